@@ -4,7 +4,7 @@
  * API gets.
  */
 
-/** The status codes of gRPC that errors have. */
+/** The gRPC status codes that the table uses. */
 export const Status = {
   cancelled: 1,
   unknown: 2,
@@ -35,15 +35,15 @@ export interface ErrorRule {
   readonly etcdText: string | null;
 }
 
-const rule =
+const ruleBuilder =
   <Outcome extends ErrorRule['outcome']>(outcome: Outcome) =>
   (status: keyof typeof Status, text?: string) => ({
     outcome,
     status: Status[status],
     etcdText: text === undefined ? null : `etcdserver: ${text}`,
   });
-const refused = rule('refused');
-const notDone = rule('not-done');
+const refused = ruleBuilder('refused');
+const notDone = ruleBuilder('not-done');
 
 export const ERRORS = {
   // Routing and connections.
@@ -61,7 +61,7 @@ export const ERRORS = {
   /** The client was closed. */
   closed: notDone('unavailable', 'server stopped'),
   cancelled: notDone('cancelled'),
-  /** The request was in flight at two nodes as they died. */
+  /** The request was in flight at two nodes when they crashed, so it may be the cause. */
   'nodes-failed': notDone('aborted'),
   internal: notDone('internal'),
   /** The JSON gateway has no such path. */
@@ -85,7 +85,7 @@ export const ERRORS = {
   'response-must-wait': refused('resourceExhausted', 'too many requests'),
 
   // The form of the request.
-  /** The bytes are not a message of this method. gRPC has this status for that. */
+  /** The bytes are not a message of this method. gRPC itself reports that as INTERNAL. */
   malformed: refused('internal'),
   invalid: refused('invalidArgument'),
   /** This server does not have the method, or the kind of request. */
@@ -99,8 +99,9 @@ export const ERRORS = {
   // Sessions.
   'session-expired': refused('failedPrecondition'),
   'session-full': refused('resourceExhausted', 'too many requests'),
+  /** The session no longer stores the result of this retried write. */
   'answer-forgotten': refused('unknown'),
-  /** The user lacks the right for a write whose sequence number was used before. */
+  /** The user lacks the permission for a retried write, so the stored result is not revealed. */
   'answer-withheld': refused('unknown'),
 
   // Keys and leases.
@@ -168,17 +169,15 @@ export const ERRORS = {
   'permission-not-granted': refused('failedPrecondition', 'permission is not granted to the role'),
 } as const satisfies Record<string, ErrorRule>;
 
-/** The message of `cluster-replaced`. */
 export const CLUSTER_REPLACED =
   'the cluster was wiped or restored, and no longer has the history that this request began in; read the keys again';
 
-/** The message of `key-in-use`. */
 export const KEY_IN_USE =
   'the key NAME/LEASE of this candidate exists already; give the lock or the election a name that no other key begins with';
 
 export type ErrorCode = keyof typeof ERRORS;
 
-/** The codes with the outcome `refused`. The replicated state has only these. */
+/** The codes with the outcome `refused`. The state machine returns only these. */
 export type RefusalCode = {
   [Code in ErrorCode]: (typeof ERRORS)[Code]['outcome'] extends 'refused' ? Code : never;
 }[ErrorCode];
@@ -191,9 +190,6 @@ export function errorRule(code: string): ErrorRule | undefined {
 export const isRefusalCode = (code: string): code is RefusalCode =>
   errorRule(code)?.outcome === 'refused';
 
-/**
- * Whether the result of a retried write is no longer available. An earlier attempt may have been applied, so the caller
- * gets the outcome `unknown`.
- */
+/** Whether the stored result of a retried write is unavailable. The write may have been applied or not. */
 export const isAnswerMissing = (code: string): boolean =>
   code === 'answer-forgotten' || code === 'answer-withheld';

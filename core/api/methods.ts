@@ -21,7 +21,7 @@ export type NewResponse<Name extends MethodName> = Encodable<
 /**
  * Where a request goes. The names are those of `RequestKind` (core/session/frames.ts).
  * - `write`: to the leader, through the log. A retry has the same sequence number, and is deduplicated.
- * - `read`: to a follower, linearizably. `staleRead`: to any node. These and the following are safe to retry.
+ * - `read`: to a follower, linearizably. `staleRead`: to any node. All routes but `write` need no deduplication.
  * - `leaderRead`: to the leader, but not through the log.
  * - `login`: to the leader, which checks the password.
  * - `watch`: a stream from a follower, which continues at another one.
@@ -29,15 +29,12 @@ export type NewResponse<Name extends MethodName> = Encodable<
 export type Route = 'write' | 'read' | 'staleRead' | 'leaderRead' | 'login' | 'watch';
 
 interface Row<Request> {
-  /** `Request.method` in the envelope. A number is never used for another method. */
+  /** Identifies the method in a request frame (`Request.method`). A number is never reused. */
   readonly number: number;
-  /**
-   * The route in front of Relevo's nodes. With `proxy`, the proxy answers by itself, from other methods or from the
-   * nodes' status.
-   */
+  /** The route if the backend is Relevo. With `proxy`, the proxy builds the answer from other methods or node states. */
   readonly route: Route | 'proxy' | ((request: Request) => Route);
   /**
-   * The route in front of etcd, if it differs. With `sentOnce`, the request goes to the leader and is never retried,
+   * The route if the backend is etcd, if different. With `sentOnce`, the request goes to the leader and is never retried,
    * because etcd would apply it twice. The methods of `relevo.v1` do not exist there.
    */
   readonly overEtcd?: Route | 'sentOnce';
@@ -142,18 +139,18 @@ function routeRange({ serializable }: Partial<Pick<RangeRequest, 'serializable'>
 }
 
 /** What the route of a transaction depends on. */
-interface Branches {
-  readonly success?: readonly Step[] | undefined;
-  readonly failure?: readonly Step[] | undefined;
+interface TxnBranches {
+  readonly success?: readonly TxnOperation[] | undefined;
+  readonly failure?: readonly TxnOperation[] | undefined;
 }
 
-interface Step {
+interface TxnOperation {
   readonly requestRange?: { readonly serializable?: boolean | undefined } | undefined;
-  readonly requestTxn?: Branches | undefined;
+  readonly requestTxn?: TxnBranches | undefined;
 }
 
 /** A transaction with nothing but ranges is a read. It may be stale if it has ranges, and all of them allow that. */
-function routeTxn(txn: Branches): Route {
+function routeTxn(txn: TxnBranches): Route {
   let route: Route | null = null;
   const pending = [txn];
   // The loop also visits the nested transactions that it appends.
@@ -168,7 +165,7 @@ function routeTxn(txn: Branches): Route {
   return route ?? 'read';
 }
 
-/** The methods that a proxy answers in front of Relevo's nodes, and those that the nodes answer. */
+/** The methods that the proxy answers itself if the backend is Relevo, and those that the nodes answer. */
 export type ProxyMethodName = {
   [Name in MethodName]: (typeof ROWS)[Name]['route'] extends 'proxy' ? Name : never;
 }[MethodName];

@@ -18,18 +18,19 @@ import {
 import { copies, decode, decodeViews, encode, type Encodable } from '../protobuf/index.js';
 import { METHODS } from './methods.js';
 
-const OPERATIONS = {
+/** The fields that hold each method in a transaction. With them, a single request is handled like such an operation. */
+const OPERATION_FIELDS = {
   Put: ['requestPut', 'responsePut'],
   DeleteRange: ['requestDeleteRange', 'responseDeleteRange'],
   Txn: ['requestTxn', 'responseTxn'],
 } as const;
 
-/** The methods whose responses may lack pairs. */
-export type PairsMethod = keyof typeof OPERATIONS;
+export type PairsMethod = keyof typeof OPERATION_FIELDS;
 
-export const mayOmitPairs = (name: string): name is PairsMethod => Object.hasOwn(OPERATIONS, name);
+export const mayOmitPairs = (name: string): name is PairsMethod =>
+  Object.hasOwn(OPERATION_FIELDS, name);
 
-/** Yields encoded RangeRequests, and takes the whole RangeResponse to each. */
+/** A generator that yields encoded RangeRequests, and receives the complete encoded RangeResponse for each. */
 export type Reads<Result> = Generator<Uint8Array, Result, Uint8Array>;
 
 type Pair = KeyValue<Uint8Array>;
@@ -43,15 +44,15 @@ interface Step {
 }
 
 /** A range of keys. As in etcd, an empty `rangeEnd` means only `key`, and `\0` means all keys from `key` on. */
-interface Keys {
+interface KeyRange {
   readonly key: string;
   readonly rangeEnd: string;
 }
 
-/** The response as a node sends it without pairs. Throws a `MalformedMessage`. */
+/** Removes all pairs from an encoded response, as a node does. Throws a `MalformedMessage`. */
 export function withoutPairs(name: PairsMethod, payload: Uint8Array): Uint8Array {
   const message = decodeViews<object>(METHODS[name].response, payload);
-  removePairs({ [OPERATIONS[name][1]]: message });
+  removePairs({ [OPERATION_FIELDS[name][1]]: message });
   return encode<object>(METHODS[name].response, message);
 }
 
@@ -64,6 +65,7 @@ function removePairs({
   if (responsePut) responsePut.prevKv = undefined;
   if (responseDeleteRange) responseDeleteRange.prevKvs = [];
   if (responseRange) {
+    // `more` without any pairs tells `restoreStep` that they were omitted.
     responseRange.more ||= responseRange.kvs.length > 0;
     responseRange.kvs = [];
   }
@@ -82,7 +84,7 @@ export function* withPairs(
   serializable: boolean,
 ): Reads<Uint8Array | null> {
   const method = METHODS[name];
-  const [requestField, responseField] = OPERATIONS[name];
+  const [requestField, responseField] = OPERATION_FIELDS[name];
   const message = decodeViews<{ header?: { revision: number } | undefined }>(
     method.response,
     partialResponse,
@@ -93,7 +95,7 @@ export function* withPairs(
   });
   if (steps === null || message.header === undefined) return null;
   const history = new History(steps, message.header.revision, serializable);
-  for (const [at, step] of steps.entries()) yield* complete(step, at, history);
+  for (const [stepIndex, step] of steps.entries()) yield* restoreStep(step, stepIndex, history);
   return encode<object>(method.response, message);
 }
 
@@ -103,26 +105,30 @@ function flattenSteps(step: Step): Step[] | null {
   if (txn === undefined || result === undefined) return [step];
   const branch = result.succeeded ? txn.success : txn.failure;
   if (branch.length !== result.responses.length) return null;
-  const inner = branch.map((request, at) =>
-    flattenSteps({ request, response: result.responses[at] ?? {} }),
+  const inner = branch.map((request, stepIndex) =>
+    flattenSteps({ request, response: result.responses[stepIndex] ?? {} }),
   );
   return inner.every((steps) => steps !== null) ? inner.flat() : null;
 }
 
-/** Reads the missing pairs of the step with the index `at`, and puts them into its response. */
-function* complete({ request, response }: Step, at: number, history: History): Reads<void> {
+/** Reads the missing pairs of one step, and puts them into its response. */
+function* restoreStep(
+  { request, response }: Step,
+  stepIndex: number,
+  history: History,
+): Reads<void> {
   const { requestPut: put, requestDeleteRange: deletion, requestRange: range } = request;
   const { responsePut, responseDeleteRange, responseRange } = response;
   if (put?.prevKv && responsePut && responsePut.prevKv === undefined) {
-    [responsePut.prevKv] = yield* history.pairsBefore(at, { key: put.key, rangeEnd: '' });
+    [responsePut.prevKv] = yield* history.pairsBefore(stepIndex, { key: put.key, rangeEnd: '' });
   }
   if (deletion?.prevKv && responseDeleteRange) {
     if (responseDeleteRange.prevKvs.length === responseDeleteRange.deleted) return;
     const { key, rangeEnd } = deletion;
-    responseDeleteRange.prevKvs = yield* history.pairsBefore(at, { key, rangeEnd });
+    responseDeleteRange.prevKvs = yield* history.pairsBefore(stepIndex, { key, rangeEnd });
   }
   if (range && responseRange?.more && responseRange.kvs.length === 0) {
-    const { kvs, more, count } = yield* history.range(at, range);
+    const { kvs, more, count } = yield* history.range(stepIndex, range);
     // The result is encoded at once, because the objects of many ranges together may not fit into the heap.
     const encoded = encode(RangeResponse, { header: responseRange.header, kvs, more, count });
     Object.assign(response, { responseRange: encoded });
@@ -131,35 +137,36 @@ function* complete({ request, response }: Step, at: number, history: History): R
 
 type RangeResult = Pick<RangeResponse<Uint8Array>, 'kvs' | 'more' | 'count'>;
 
-/** Reads the keys as each step has seen them. All changes of the steps have one revision, and a key changes only once. */
+/** Reads the keys as each step saw them. All changes of a write share one revision, and each key changes at most once. */
 class History {
   /** For each step, the keys that it has changed, or null if it changed nothing. */
-  readonly #changes: readonly (Keys | null)[];
-  readonly #puts: readonly (string | undefined)[];
-  /** The revisions before and after the write. */
-  readonly #before: number;
-  readonly #after: number;
+  readonly #changes: readonly (KeyRange | null)[];
+  readonly #putKeys: readonly (string | undefined)[];
+  readonly #revisionBefore: number;
+  readonly #revisionAfter: number;
   readonly #serializable: boolean;
 
   constructor(steps: readonly Step[], revision: number, serializable: boolean) {
     this.#changes = steps.map(changedKeys);
-    this.#puts = steps.map(({ request }) => request.requestPut?.key);
-    this.#before = this.#changes.some((keys) => keys !== null) ? revision - 1 : revision;
-    this.#after = revision;
+    this.#putKeys = steps.map(({ request }) => request.requestPut?.key);
+    this.#revisionBefore = this.#changes.some((keys) => keys !== null) ? revision - 1 : revision;
+    this.#revisionAfter = revision;
     this.#serializable = serializable;
   }
 
-  *range(at: number, range: RangeRequest): Reads<RangeResult> {
-    const touches = (keys: Keys | null): boolean => keys !== null && overlap(keys, range);
+  *range(stepIndex: number, range: RangeRequest): Reads<RangeResult> {
+    const touches = (keys: KeyRange | null): boolean => keys !== null && overlap(keys, range);
     if (range.revision > 0) return yield* this.#read(range, range.revision);
-    if (!this.#changes.slice(0, at).some(touches)) return yield* this.#read(range, this.#before);
-    if (!this.#changes.slice(at).some(touches)) return yield* this.#read(range, this.#after);
-    // No revision has the keys as they were between the two changes.
+    if (!this.#changes.slice(0, stepIndex).some(touches))
+      return yield* this.#read(range, this.#revisionBefore);
+    if (!this.#changes.slice(stepIndex).some(touches))
+      return yield* this.#read(range, this.#revisionAfter);
+    // Steps before and after this one changed the range, so no revision shows it. It is rebuilt from both revisions.
     const keys = { key: range.key, rangeEnd: range.rangeEnd };
-    const pairs = yield* this.pairsBefore(at, keys);
-    for (const key of this.#puts.slice(0, at)) {
+    const pairs = yield* this.pairsBefore(stepIndex, keys);
+    for (const key of this.#putKeys.slice(0, stepIndex)) {
       if (key === undefined || !includes(keys, key)) continue;
-      pairs.push(...(yield* this.#read({ key }, this.#after)).kvs);
+      pairs.push(...(yield* this.#read({ key }, this.#revisionAfter)).kvs);
     }
     return selectPairs(
       pairs.sort((left, right) => copies.compare(left.key, right.key)),
@@ -167,12 +174,12 @@ class History {
     );
   }
 
-  /** The pairs from before the first step, without those that were changed before step `at`. */
-  *pairsBefore(at: number, keys: Keys): Reads<Pair[]> {
-    const { kvs } = yield* this.#read(keys, this.#before);
+  /** The pairs from before the first step, without those that were changed before step `stepIndex`. */
+  *pairsBefore(stepIndex: number, keys: KeyRange): Reads<Pair[]> {
+    const { kvs } = yield* this.#read(keys, this.#revisionBefore);
     const earlier = this.#changes
-      .slice(0, at)
-      .filter((each): each is Keys => each !== null && overlap(each, keys))
+      .slice(0, stepIndex)
+      .filter((each): each is KeyRange => each !== null && overlap(each, keys))
       .sort((left, right) => (left.key < right.key ? 1 : -1));
     if (earlier.length === 0) return kvs;
     // The pairs ascend, and `earlier` has its lowest key last. So a change that ends before a pair can be dropped.
@@ -199,21 +206,24 @@ class History {
   }
 }
 
-function changedKeys({ request: { requestPut, requestDeleteRange }, response }: Step): Keys | null {
+function changedKeys({
+  request: { requestPut, requestDeleteRange },
+  response,
+}: Step): KeyRange | null {
   if (requestPut) return { key: requestPut.key, rangeEnd: '' };
   return (response.responseDeleteRange?.deleted ?? 0) > 0 ? (requestDeleteRange ?? null) : null;
 }
 
-function includes({ key, rangeEnd }: Keys, wanted: string): boolean {
+function includes({ key, rangeEnd }: KeyRange, wanted: string): boolean {
   return rangeEnd === ''
     ? key === wanted
     : key <= wanted && (rangeEnd === '\0' || wanted < rangeEnd);
 }
 
-const overlap = (left: Keys, right: Keys): boolean =>
+const overlap = (left: KeyRange, right: KeyRange): boolean =>
   includes(left, right.key) || includes(right, left.key);
 
-const ORDERS: Readonly<Record<number, (left: Pair, right: Pair) => number>> = {
+const COMPARATORS: Readonly<Record<number, (left: Pair, right: Pair) => number>> = {
   [SortTarget.KEY]: (left, right) => copies.compare(left.key, right.key),
   [SortTarget.VERSION]: (left, right) => left.version - right.version,
   [SortTarget.CREATE]: (left, right) => left.createRevision - right.createRevision,
@@ -221,15 +231,14 @@ const ORDERS: Readonly<Record<number, (left: Pair, right: Pair) => number>> = {
   [SortTarget.VALUE]: (left, right) => copies.compare(left.value, right.value),
 };
 
-/** What a node answers if the range has these pairs, which are in the order of their keys (core/kv/ranges/range-selection.ts). */
+/** Filters, sorts and limits pairs like a node (core/kv/ranges/range-selection.ts). They must be sorted by key. */
 function selectPairs(pairs: readonly Pair[], range: RangeRequest): RangeResult {
   if (range.countOnly) return { kvs: [], more: false, count: pairs.length };
   const { sortOrder, sortTarget, minModRevision, minCreateRevision } = range;
   const limit = range.limit > 0 ? range.limit : Infinity;
   const hasFilters =
     minModRevision || range.maxModRevision || minCreateRevision || range.maxCreateRevision;
-  // Like etcd: without a sort order or a filter, only the first `limit` + 1 pairs are sorted. A maximum of 0 is no
-  // filter.
+  // As in etcd, without a sort order or a filter, only the first `limit` + 1 pairs are sorted.
   const candidates =
     sortOrder === SortOrder.NONE && !hasFilters ? pairs.slice(0, limit + 1) : pairs;
   const found = candidates.filter(
@@ -240,7 +249,8 @@ function selectPairs(pairs: readonly Pair[], range: RangeRequest): RangeResult {
       createRevision <= (range.maxCreateRevision || Infinity),
   );
   const sign = sortOrder === SortOrder.DESCEND ? -1 : 1;
-  found.sort((left, right) => sign * (ORDERS[sortTarget]?.(left, right) ?? 0));
+  found.sort((left, right) => sign * (COMPARATORS[sortTarget]?.(left, right) ?? 0));
+  // As on a node, `keysOnly` also drops the lease, unless the pairs are sorted by value.
   const applyKeysOnly = (pair: Pair): Pair =>
     range.keysOnly
       ? { ...pair, value: NO_VALUE, lease: sortTarget === SortTarget.VALUE ? pair.lease : 0 }

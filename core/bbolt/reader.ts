@@ -1,5 +1,5 @@
 /**
- * Reads a bbolt file one node at a time, to import a snapshot of etcd. `format.ts` describes the layout. The file may
+ * Reads a bbolt file (etcd's B+tree, see `format.ts`) one tree node at a time, to import a snapshot. The file may
  * be damaged or hostile. No page is read twice and no two elements may overlap, so the work is bounded by the size of
  * the file.
  */
@@ -19,7 +19,7 @@ import {
   viewOf,
 } from './format.js';
 
-/** The message says what is wrong with the file, and has none of its data. */
+/** The error message says what is wrong, and never quotes keys or values. */
 export class DatabaseDamaged extends Error {
   override readonly name = 'DatabaseDamaged';
 }
@@ -46,9 +46,9 @@ const PAGE_BYTES_MAX = 1024 * 1024;
 const DEPTH_MAX = 64;
 /** The limit of bbolt itself. */
 const KEY_BYTES_MAX = 32_768;
-/** It bounds the memory for one entry. */
+/** This limit bounds the memory for one entry. */
 const VALUE_BYTES_MAX = 256 * 1024 * 1024;
-/** The entries of a node that end after this are read one by one. */
+/** This much of a node is read at once. Entries beyond it are read one by one. */
 const READ_AHEAD_BYTES = 64 * 1024;
 
 /** Whether the file begins like a bbolt file. */
@@ -69,16 +69,16 @@ export class DatabaseReader {
     const second = readMeta(file, first.pageBytes);
     this.#file = file;
     this.#meta = second.transaction > first.transaction ? second : first;
-    const { pages, pageBytes } = this.#meta;
-    if (pages * pageBytes > file.size) {
-      throw new DatabaseDamaged(`it has ${file.size} of ${pages * pageBytes} bytes`);
+    const { pageCount, pageBytes } = this.#meta;
+    if (pageCount * pageBytes > file.size) {
+      throw new DatabaseDamaged(`it has ${file.size} of ${pageCount * pageBytes} bytes`);
     }
-    this.#visited = new Uint8Array(Math.ceil(pages / 8));
+    this.#visited = new Uint8Array(Math.ceil(pageCount / 8));
   }
 
-  /** The name and the entries of each bucket, in order. Each can be read only once. */
+  /** Yields the name and the entries of each bucket (a named tree), in order. Each can be read only once. */
   *buckets(): Generator<[name: Uint8Array, entries: Iterable<StoredEntry>], void> {
-    for (const bucket of checkOrder(this.#entries(this.#node(this.#meta.root), 0))) {
+    for (const bucket of checkOrder(this.#entries(this.#readNode(this.#meta.root), 0))) {
       if (!bucket.isBucket || bucket.value.length < BUCKET_BYTES) {
         throw new DatabaseDamaged(`the entry at byte ${bucket.offset} is not a bucket`);
       }
@@ -89,9 +89,11 @@ export class DatabaseReader {
   *#bucketEntries({ key, value, offset }: StoredEntry): Generator<StoredEntry, void> {
     const root = readUint64(viewOf(value), 0);
     // Root page 0 means an inline bucket: its only leaf is in the value, after the bucket's header.
-    const inline = offset + key.length + BUCKET_BYTES;
+    const inlineOffset = offset + key.length + BUCKET_BYTES;
     const node =
-      root === 0 ? new Node(this.#file, inline, value.length - BUCKET_BYTES) : this.#node(root);
+      root === 0
+        ? new Node(this.#file, inlineOffset, value.length - BUCKET_BYTES)
+        : this.#readNode(root);
     yield* this.#entries(node, 0);
   }
 
@@ -102,23 +104,23 @@ export class DatabaseReader {
     }
     if (node.type !== PageType.branch) throw node.damageError('is neither a branch nor a leaf');
     if (depth === DEPTH_MAX) throw node.damageError(`is below ${DEPTH_MAX} other branches`);
-    for (const child of node.children()) yield* this.#entries(this.#node(child), depth + 1);
+    for (const child of node.children()) yield* this.#entries(this.#readNode(child), depth + 1);
   }
 
-  #node(id: number): Node {
-    const { pages, pageBytes } = this.#meta;
-    if (id < META_PAGES || id >= pages)
+  #readNode(id: number): Node {
+    const { pageCount, pageBytes } = this.#meta;
+    if (id < META_PAGES || id >= pageCount)
       throw new DatabaseDamaged(`it has no page ${id} for a tree`);
     const header = viewOf(this.#file.read(id * pageBytes, HEADER_BYTES));
     if (readUint64(header, Header.id) !== id)
       throw new DatabaseDamaged(`page ${id} has another id`);
     const end = id + 1 + header.getUint32(Header.furtherPages, true);
-    if (end > pages) throw new DatabaseDamaged(`page ${id} is longer than the file`);
-    for (let page = id; page < end; page++) this.#visit(page);
+    if (end > pageCount) throw new DatabaseDamaged(`page ${id} is longer than the file`);
+    for (let page = id; page < end; page++) this.#markVisited(page);
     return new Node(this.#file, id * pageBytes, (end - id) * pageBytes);
   }
 
-  #visit(page: number): void {
+  #markVisited(page: number): void {
     const [at, bit] = [Math.floor(page / 8), 1 << (page % 8)];
     const bits = this.#visited[at] as number;
     if ((bits & bit) !== 0) throw new DatabaseDamaged(`page ${page} is used twice`);
@@ -132,18 +134,18 @@ class Node {
   readonly #file: FileBytes;
   readonly #offset: number;
   readonly #size: number;
-  readonly #beginning: Uint8Array;
+  readonly #readAhead: Uint8Array;
   readonly #elements: DataView;
 
   constructor(file: FileBytes, offset: number, size: number) {
     this.#file = file;
     this.#offset = offset;
     this.#size = size;
-    this.#beginning = file.read(offset, Math.min(size, READ_AHEAD_BYTES));
-    const header = viewOf(this.#bytes(0, HEADER_BYTES));
+    this.#readAhead = file.read(offset, Math.min(size, READ_AHEAD_BYTES));
+    const header = viewOf(this.#readBytes(0, HEADER_BYTES));
     this.type = header.getUint16(Header.type, true);
     this.#elements = viewOf(
-      this.#bytes(HEADER_BYTES, header.getUint16(Header.elements, true) * ELEMENT_BYTES),
+      this.#readBytes(HEADER_BYTES, header.getUint16(Header.elements, true) * ELEMENT_BYTES),
     );
   }
 
@@ -167,7 +169,7 @@ class Node {
         throw this.damageError(`has a key of ${keyBytes} bytes with a value of ${valueBytes}`);
       }
       end = start + keyBytes + valueBytes;
-      const bytes = this.#bytes(start, end - start);
+      const bytes = this.#readBytes(start, end - start);
       yield {
         key: bytes.subarray(0, keyBytes),
         value: bytes.subarray(keyBytes),
@@ -181,10 +183,10 @@ class Node {
     return new DatabaseDamaged(`the page at byte ${this.#offset} ${problem}`);
   }
 
-  #bytes(start: number, length: number): Uint8Array {
+  #readBytes(start: number, length: number): Uint8Array {
     const end = start + length;
     if (end > this.#size) throw this.damageError('is too short for its entries');
-    if (end <= this.#beginning.length) return this.#beginning.subarray(start, end);
+    if (end <= this.#readAhead.length) return this.#readAhead.subarray(start, end);
     return this.#file.read(this.#offset + start, length);
   }
 }
@@ -192,7 +194,7 @@ class Node {
 interface MetaPage {
   readonly pageBytes: number;
   readonly root: number;
-  readonly pages: number;
+  readonly pageCount: number;
   readonly transaction: bigint;
 }
 
@@ -213,7 +215,7 @@ function readMeta(file: FileBytes, offset: number): MetaPage {
   return {
     pageBytes,
     root: readUint64(view, Meta.root),
-    pages: readUint64(view, Meta.pages),
+    pageCount: readUint64(view, Meta.pages),
     transaction,
   };
 }
@@ -237,5 +239,6 @@ function* checkOrder(entries: Iterable<StoredEntry>): Generator<StoredEntry, voi
 function isBefore(left: Uint8Array, right: Uint8Array): boolean {
   let at = 0;
   while (at < left.length && left[at] === right[at]) at++;
+  // The end of a key counts as -1, so a prefix sorts first.
   return (left[at] ?? -1) < (right[at] ?? -1);
 }

@@ -21,10 +21,12 @@ import {
 
 export const PAGE_BYTES = 4096;
 
+/** The list of free pages, which is empty, follows the two meta pages. */
 const FREELIST_PAGE = 2;
-/** A leaf takes a further page if more than this part of it would stay empty. */
-const UNUSED_MAX = 1 / 8;
-/** etcd stops with a panic when it deletes a key below a branch with fewer children. */
+const NO_FLAGS = 0;
+/** A leaf grows by another page, instead of ending, if more than this fraction of it would stay empty. */
+const UNUSED_FRACTION_MAX = 1 / 8;
+/** etcd panics when it deletes a key below a branch with fewer children. */
 const CHILDREN_MIN = 2;
 
 export interface NewEntry {
@@ -86,13 +88,13 @@ function* buildNodes(buckets: readonly NewBucket[]): Generator<Node, void> {
   const roots: NewEntry[] = [];
   let firstPage = FREELIST_PAGE + 1;
   for (const bucket of buckets) {
-    const tree = new Tree(firstPage, 0);
+    const tree = new TreeBuilder(firstPage, NO_FLAGS);
     const value = new Uint8Array(BUCKET_BYTES);
     writeUint64(viewOf(value), 0, yield* tree.build(bucket.entries()));
     roots.push(entryOf(bucket.name, value));
     firstPage = tree.nextPage;
   }
-  yield* new Tree(firstPage, BUCKET_FLAG).build(roots);
+  yield* new TreeBuilder(firstPage, BUCKET_FLAG).build(roots);
 }
 
 const pagesFor = (bytes: number): number => Math.ceil(bytes / PAGE_BYTES);
@@ -101,7 +103,7 @@ const branchBytes = (children: readonly Child[]): number =>
   children.reduce((bytes, { key }) => bytes + ELEMENT_BYTES + key.length, HEADER_BYTES);
 
 /** Builds one B+tree from the leaves up, from sorted entries. */
-class Tree {
+class TreeBuilder {
   nextPage: number;
   readonly #flags: number;
   /** For each level from the leaves up: the nodes that have no parent yet. */
@@ -118,16 +120,17 @@ class Tree {
     let leaf: NewEntry[] = [];
     let bytes = HEADER_BYTES;
     for (const entry of entries) {
-      const added = ELEMENT_BYTES + entry.key.length + entry.value.length;
-      const room = pagesFor(bytes) * PAGE_BYTES;
-      if (bytes + added > room && room - bytes <= room * UNUSED_MAX) {
+      const entryBytes = ELEMENT_BYTES + entry.key.length + entry.value.length;
+      const capacity = pagesFor(bytes) * PAGE_BYTES;
+      if (bytes + entryBytes > capacity && capacity - bytes <= capacity * UNUSED_FRACTION_MAX) {
         yield* this.#addLeaf(leaf, bytes);
         [leaf, bytes] = [[], HEADER_BYTES];
       }
       leaf.push(entry);
-      bytes += added;
+      bytes += entryBytes;
     }
     yield* this.#addLeaf(leaf, bytes);
+    // Gives the remaining nodes of each level a parent, until only the root is left.
     for (let level = 0; ; level++) {
       const children = this.#levels[level] as Child[];
       if (children.length === 1) return (children[0] as Child).id;
@@ -138,19 +141,19 @@ class Tree {
   #addLeaf(entries: readonly NewEntry[], bytes: number): Generator<Node, void> {
     const [id, pages] = [this.nextPage, pagesFor(bytes)];
     const key = entries[0]?.key ?? new Uint8Array(0);
-    return this.#add({ kind: 'leaf', id, pages, entries, flags: this.#flags }, key, 0);
+    return this.#emit({ kind: 'leaf', id, pages, entries, flags: this.#flags }, key, 0);
   }
 
   #addBranch(children: readonly Child[], level: number): Generator<Node, void> {
     const [id, pages] = [this.nextPage, pagesFor(branchBytes(children))];
-    return this.#add({ kind: 'branch', id, pages, children }, (children[0] as Child).key, level);
+    return this.#emit({ kind: 'branch', id, pages, children }, (children[0] as Child).key, level);
   }
 
   /**
    * Yields a node, and its parent if that is full. The last children are kept for the next parent, which needs at least
    * `CHILDREN_MIN`.
    */
-  *#add(node: Node, key: Uint8Array, level: number): Generator<Node, void> {
+  *#emit(node: Node, key: Uint8Array, level: number): Generator<Node, void> {
     this.nextPage += node.pages;
     yield node;
     const siblings = (this.#levels[level] ??= []);
@@ -163,18 +166,18 @@ class Tree {
 function leafPage({ id, pages, entries, flags }: Extract<Node, { kind: 'leaf' }>): Uint8Array {
   const page = newPage(id, pages, PageType.leaf, entries.length);
   const view = viewOf(page);
-  let element = HEADER_BYTES;
-  let data = element + entries.length * ELEMENT_BYTES;
+  let elementOffset = HEADER_BYTES;
+  let dataOffset = elementOffset + entries.length * ELEMENT_BYTES;
   for (const entry of entries) {
     const { key, value } = entry;
-    view.setUint32(element + Leaf.flags, flags, true);
-    view.setUint32(element + Leaf.keyDistance, data - element, true);
-    view.setUint32(element + Leaf.keyBytes, key.length, true);
-    view.setUint32(element + Leaf.valueBytes, value.length, true);
-    page.set(key, data);
-    page.set(value, data + key.length);
-    element += ELEMENT_BYTES;
-    data += key.length + value.length;
+    view.setUint32(elementOffset + Leaf.flags, flags, true);
+    view.setUint32(elementOffset + Leaf.keyDistance, dataOffset - elementOffset, true);
+    view.setUint32(elementOffset + Leaf.keyBytes, key.length, true);
+    view.setUint32(elementOffset + Leaf.valueBytes, value.length, true);
+    page.set(key, dataOffset);
+    page.set(value, dataOffset + key.length);
+    elementOffset += ELEMENT_BYTES;
+    dataOffset += key.length + value.length;
   }
   return page;
 }
@@ -182,15 +185,15 @@ function leafPage({ id, pages, entries, flags }: Extract<Node, { kind: 'leaf' }>
 function branchPage({ id, pages, children }: Extract<Node, { kind: 'branch' }>): Uint8Array {
   const page = newPage(id, pages, PageType.branch, children.length);
   const view = viewOf(page);
-  let element = HEADER_BYTES;
-  let data = element + children.length * ELEMENT_BYTES;
+  let elementOffset = HEADER_BYTES;
+  let dataOffset = elementOffset + children.length * ELEMENT_BYTES;
   for (const child of children) {
-    view.setUint32(element + Branch.keyDistance, data - element, true);
-    view.setUint32(element + Branch.keyBytes, child.key.length, true);
-    writeUint64(view, element + Branch.child, child.id);
-    page.set(child.key, data);
-    element += ELEMENT_BYTES;
-    data += child.key.length;
+    view.setUint32(elementOffset + Branch.keyDistance, dataOffset - elementOffset, true);
+    view.setUint32(elementOffset + Branch.keyBytes, child.key.length, true);
+    writeUint64(view, elementOffset + Branch.child, child.id);
+    page.set(child.key, dataOffset);
+    elementOffset += ELEMENT_BYTES;
+    dataOffset += child.key.length;
   }
   return page;
 }

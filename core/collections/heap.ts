@@ -7,7 +7,7 @@
 export interface HeapEntry<Item> {
   readonly key: number;
   readonly item: Item;
-  /** It counts the insertions, and decides between equal keys. */
+  /** The sequence number of the insertion. It breaks ties between equal keys. */
   readonly order: number;
   /** The index in the array, or -1 after the entry was removed. */
   index: number;
@@ -26,7 +26,6 @@ export class Heap<Item> {
     return this.#entries[0];
   }
 
-  /** Inserts an item in O(log n) time. */
   add(key: number, item: Item): HeapEntry<Item> {
     const entry = { key, item, order: ++this.#lastOrder, index: this.#entries.length };
     this.#entries.push(entry);
@@ -41,19 +40,20 @@ export class Heap<Item> {
     entry.index = -1;
     const last = this.#entries.pop();
     if (last === undefined || last === entry) return;
-    this.#put(last, index);
+    // The last entry fills the hole. It may belong above or below it, so at most one of the two sifts moves it.
+    this.#placeAt(last, index);
     this.#siftUp(last);
     this.#siftDown(last);
   }
 
-  /** Removes the items for which `keeps` returns false, and returns them in order. */
-  removeUnless(keeps: (item: Item) => boolean): Item[] {
-    const removed = this.#entries.filter(({ item }) => !keeps(item));
+  /** Removes the items for which `shouldKeep` returns false, and returns them in order. */
+  removeUnless(shouldKeep: (item: Item) => boolean): Item[] {
+    const removed = this.#entries.filter(({ item }) => !shouldKeep(item));
     for (const entry of removed) this.remove(entry);
     return removed.sort((a, b) => (isBefore(a, b) ? -1 : 1)).map(({ item }) => item);
   }
 
-  #put(entry: HeapEntry<Item>, index: number): void {
+  #placeAt(entry: HeapEntry<Item>, index: number): void {
     this.#entries[index] = entry;
     entry.index = index;
   }
@@ -63,8 +63,8 @@ export class Heap<Item> {
       const { index } = entry;
       const parent = this.#entries[(index - 1) >> 1] as HeapEntry<Item>;
       if (!isBefore(entry, parent)) return;
-      this.#put(entry, parent.index);
-      this.#put(parent, index);
+      this.#placeAt(entry, parent.index);
+      this.#placeAt(parent, index);
     }
   }
 
@@ -76,8 +76,8 @@ export class Heap<Item> {
       const child =
         right !== undefined && left !== undefined && isBefore(right, left) ? right : left;
       if (child === undefined || !isBefore(child, entry)) return;
-      this.#put(entry, child.index);
-      this.#put(child, index);
+      this.#placeAt(entry, child.index);
+      this.#placeAt(child, index);
     }
   }
 }

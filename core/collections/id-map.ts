@@ -1,27 +1,27 @@
 /**
  * A map from ids to values, for data that changes all the time, such as pending requests.
  *
- * A `Map` allocates a new table after a number of changes, and the old table refers to the new one. If the garbage
- * collector has moved one of them to the old generation, everything in the later tables stays in memory until the next
- * full collection. This took a third of the time of a busy client.
+ * V8's `Map` replaces its table after a number of changes, and the old table refers to the new one. Once a table is in
+ * the old generation, it keeps all later tables and their values alive until the next full garbage collection. That
+ * costs a busy client a third of its CPU time.
  *
- * This map keeps one table. It uses open addressing with linear probing, and its deletion closes the gap (Knuth, The
- * Art of Computer Programming, vol. 3, 6.4, algorithms L and R).
+ * This map replaces its table only to grow. It uses open addressing with linear probing, and a deletion closes the gap
+ * (Knuth, The Art of Computer Programming, vol. 3, 6.4, algorithms L and R).
  */
 
 /** The first table has 2^BITS_MIN slots. */
 const BITS_MIN = 3;
-const FREE = -1;
+const FREE_SLOT = -1;
 /**
  * 2^32 divided by the golden ratio (Knuth, 6.4: Fibonacci hashing). It spreads consecutive ids over the table.
  * Otherwise they would form one long run of used slots, and each deletion would have to walk through it.
  */
-const SPREAD = 0x9e3779b1;
+const HASH_MULTIPLIER = 0x9e3779b1;
 
 /** The methods behave like those of a `Map`. Ids must be integers that are not negative. */
 export class IdMap<Value> {
-  #ids = freeIds(BITS_MIN);
-  #values = noValues<Value>(BITS_MIN);
+  #ids = newIdTable(BITS_MIN);
+  #values = newValueTable<Value>(BITS_MIN);
   #bits = BITS_MIN;
   size = 0;
 
@@ -34,18 +34,18 @@ export class IdMap<Value> {
   }
 
   set(id: number, value: Value): void {
-    const at = this.#findSlot(id);
-    if (this.#ids[at] === FREE) {
+    const slot = this.#findSlot(id);
+    if (this.#ids[slot] === FREE_SLOT) {
       // Linear probing is fast only while at least half of the slots are free.
       if (2 * this.size >= this.#ids.length) {
         this.#grow();
         this.set(id, value);
         return;
       }
-      this.#ids[at] = id;
+      this.#ids[slot] = id;
       this.size += 1;
     }
-    this.#values[at] = value;
+    this.#values[slot] = value;
   }
 
   delete(id: number): boolean {
@@ -53,24 +53,24 @@ export class IdMap<Value> {
     const values = this.#values;
     const mask = ids.length - 1;
     let gap = this.#findSlot(id);
-    if (ids[gap] === FREE) return false;
+    if (ids[gap] === FREE_SLOT) return false;
     // Entries after the gap that belong before it move into it. Otherwise `get` would no longer find them.
-    for (let at = (gap + 1) & mask; ids[at] !== FREE; at = (at + 1) & mask) {
-      const other = ids[at] ?? FREE;
+    for (let slot = (gap + 1) & mask; ids[slot] !== FREE_SLOT; slot = (slot + 1) & mask) {
+      const otherId = ids[slot] ?? FREE_SLOT;
       // An entry stays if its search begins after the gap. The mask makes the distances wrap around.
-      if (((at - this.#hash(other)) & mask) < ((at - gap) & mask)) continue;
-      ids[gap] = other;
-      values[gap] = values[at];
-      gap = at;
+      if (((slot - this.#homeSlot(otherId)) & mask) < ((slot - gap) & mask)) continue;
+      ids[gap] = otherId;
+      values[gap] = values[slot];
+      gap = slot;
     }
-    ids[gap] = FREE;
+    ids[gap] = FREE_SLOT;
     values[gap] = undefined;
     this.size -= 1;
     return true;
   }
 
   clear(): void {
-    this.#ids.fill(FREE);
+    this.#ids.fill(FREE_SLOT);
     this.#values.fill(undefined);
     this.size = 0;
   }
@@ -90,9 +90,9 @@ export class IdMap<Value> {
   #sortedIds(): number[] {
     const sorted: number[] = [];
     if (this.size === 0) return sorted;
-    for (let at = 0; at < this.#ids.length; at += 1) {
-      const id = this.#ids[at] ?? FREE;
-      if (id !== FREE) sorted.push(id);
+    for (let slot = 0; slot < this.#ids.length; slot += 1) {
+      const id = this.#ids[slot] ?? FREE_SLOT;
+      if (id !== FREE_SLOT) sorted.push(id);
     }
     return sorted.sort((a, b) => a - b);
   }
@@ -101,30 +101,31 @@ export class IdMap<Value> {
   #findSlot(id: number): number {
     const ids = this.#ids;
     const mask = ids.length - 1;
-    let at = this.#hash(id);
-    for (let found = ids[at]; found !== id && found !== FREE; found = ids[at]) at = (at + 1) & mask;
-    return at;
+    let slot = this.#homeSlot(id);
+    for (let found = ids[slot]; found !== id && found !== FREE_SLOT; found = ids[slot])
+      slot = (slot + 1) & mask;
+    return slot;
   }
 
   /** Returns the slot where the search for an id begins: the upper bits of the product, which are mixed best. */
-  #hash(id: number): number {
-    return Math.imul(id, SPREAD) >>> (32 - this.#bits);
+  #homeSlot(id: number): number {
+    return Math.imul(id, HASH_MULTIPLIER) >>> (32 - this.#bits);
   }
 
   #grow(): void {
     const entries = [...this];
     this.#bits += 1;
-    this.#ids = freeIds(this.#bits);
-    this.#values = noValues(this.#bits);
+    this.#ids = newIdTable(this.#bits);
+    this.#values = newValueTable(this.#bits);
     this.size = 0;
     for (const [id, value] of entries) this.set(id, value);
   }
 }
 
-function freeIds(bits: number): Float64Array {
-  return new Float64Array(2 ** bits).fill(FREE);
+function newIdTable(bits: number): Float64Array {
+  return new Float64Array(2 ** bits).fill(FREE_SLOT);
 }
 
-function noValues<Value>(bits: number): (Value | undefined)[] {
+function newValueTable<Value>(bits: number): (Value | undefined)[] {
   return new Array<Value | undefined>(2 ** bits).fill(undefined);
 }

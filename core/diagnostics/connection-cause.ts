@@ -7,7 +7,7 @@ import { isPublicAddress } from './public-address.js';
 
 /**
  * The result of a TCP connection attempt. It is `silent` if nothing came back, and `refused` if the host answered that
- * no process listens.
+ * no process listens. `no-name` means that the DNS lookup failed.
  */
 export type PortState = 'open' | 'refused' | 'silent' | 'no-route' | 'no-name';
 
@@ -26,26 +26,23 @@ export interface Cause {
   readonly isMisconfigured: boolean;
 }
 
-const SETTING = { node: 'NODES', proxy: 'RELEVO_ENDPOINTS' } as const;
-const LISTENING = { node: 'HOST and PORT', proxy: 'PROXY_HOST and PROXY_PORT' } as const;
+const ADDRESS_SETTING = { node: 'NODES', proxy: 'RELEVO_ENDPOINTS' } as const;
+const LISTEN_SETTINGS = { node: 'HOST and PORT', proxy: 'PROXY_HOST and PROXY_PORT' } as const;
 
-/**
- * Returns the most likely cause. `state` is the result for `port`. `other` is the result for `otherPort`, or null if
- * that was not tried.
- */
+/** Returns the most likely cause, from the states of the two ports. `otherState` is null if that port was not tried. */
 export function explainFailedConnection(
-  to: Destination,
+  destination: Destination,
   state: Exclude<PortState, 'open'>,
-  other: PortState | null,
+  otherState: PortState | null,
 ): Cause {
-  const { kind, host, port, otherPort } = to;
+  const { kind, host, port, otherPort } = destination;
   const address = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
   if (state === 'no-name') {
-    const text = `the name ${host} does not resolve. Check it in ${SETTING[kind]}, and check the name server`;
+    const text = `the name ${host} does not resolve. Check it in ${ADDRESS_SETTING[kind]}, and check the name server`;
     return { text, isMisconfigured: false };
   }
-  if (state === 'refused') return explainRefusal(to, address, other);
-  if (other === 'open' || other === 'refused') {
+  if (state === 'refused') return explainRefusal(destination, address, otherState);
+  if (otherState === 'open' || otherState === 'refused') {
     const text =
       `${address} does not answer, but port ${otherPort} of that host does. A firewall or security group drops ` +
       `TCP port ${port}: allow it`;
@@ -55,24 +52,24 @@ export function explainFailedConnection(
     state === 'silent' ? `${address} does not answer` : `there is no route to ${address}`;
   if (isPublicAddress(host)) {
     const text =
-      `${symptom}. ${host} is a public address: use the private one in ${SETTING[kind]}. If you mean the public one, ` +
+      `${symptom}. ${host} is a public address: use the private one in ${ADDRESS_SETTING[kind]}. If you mean the public one, ` +
       `allow TCP port ${port} in its firewall or security group`;
     return { text, isMisconfigured: true };
   }
   const ports = otherPort === null ? `port ${port}` : `ports ${port} and ${otherPort}`;
   const text =
     `${symptom}. Its host is down, a firewall or security group drops TCP ${ports}, or the address in ` +
-    `${SETTING[kind]} is wrong`;
+    `${ADDRESS_SETTING[kind]} is wrong`;
   return { text, isMisconfigured: false };
 }
 
 function explainRefusal(
   { kind, otherPort }: Destination,
   address: string,
-  other: PortState | null,
+  otherState: PortState | null,
 ): Cause {
   const symptom = `nothing listens at ${address} (connection refused)`;
-  if (other === 'open') {
+  if (otherState === 'open') {
     const text =
       `${symptom}, but the node runs: its port ${otherPort} is open. Remove PORT from its settings, or use the same ` +
       'NODES on all hosts';
@@ -80,6 +77,6 @@ function explainRefusal(
   }
   const text =
     `${symptom}. Start the ${kind} there; if it does not start, its log says why. If it runs, compare its ` +
-    `${LISTENING[kind]} with this address`;
+    `${LISTEN_SETTINGS[kind]} with this address`;
   return { text, isMisconfigured: false };
 }

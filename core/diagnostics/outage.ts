@@ -8,28 +8,28 @@ import type { Cause } from './connection-cause.js';
 /** The last failed attempt to connect. */
 export interface DialFailure {
   readonly message: string;
-  /** The other side has rejected us, and the log has its reason already. */
+  /** True if the other side has rejected the handshake. The reason was logged at that time. */
   readonly isRejection: boolean;
   /** The number of failed attempts in a row. */
   readonly count: number;
 }
 
-/** Hosts start one after another. After this time, a missing one is worth a warning. */
+/** Hosts start one after another, so an outage causes a warning only after this time, unless it is a misconfiguration. */
 const WARN_AFTER_MS = 60_000;
-const REPEAT_MS = 600_000;
-const TEXTS_MAX = 8;
+const WARNING_INTERVAL_MS = 600_000;
+const LOGGED_CAUSES_MAX = 8;
 
 export class Outage {
-  readonly #since: number;
+  readonly #startedAt: number;
   #cause: Cause | null = null;
   /** The number of failed attempts when the port was first seen open, or null while it is not open. */
-  #failuresAtOpening: number | null = null;
-  /** Each text is logged once, because attempts to reach a host that is down alternate between two errors. */
-  readonly #logged = new Set<string>();
+  #failuresWhenPortOpened: number | null = null;
+  /** All causes logged so far. The last one is not enough, because a host that is down alternates between two errors. */
+  readonly #loggedCauses = new Set<string>();
   #warnedAt: number | null = null;
 
   constructor(now: number) {
-    this.#since = now;
+    this.#startedAt = now;
   }
 
   /** The latest cause, or null if it is not known yet. */
@@ -44,7 +44,7 @@ export class Outage {
 
   /** Records a cause that a probe of the port has found. Returns the level at which to log it, or null if no line is due. */
   recordProbe(cause: Cause, now: number): 'info' | 'warn' | null {
-    this.#failuresAtOpening = null;
+    this.#failuresWhenPortOpened = null;
     return this.#recordCause(cause, now);
   }
 
@@ -54,23 +54,27 @@ export class Outage {
    */
   recordOpenPort(failure: DialFailure | null, now: number): 'info' | 'warn' | null {
     const count = failure?.count ?? 0;
-    this.#failuresAtOpening = Math.min(this.#failuresAtOpening ?? count, count);
-    if (failure === null || (!failure.isRejection && count < this.#failuresAtOpening + 2)) {
+    // The minimum handles a count that has started again from 0.
+    this.#failuresWhenPortOpened = Math.min(this.#failuresWhenPortOpened ?? count, count);
+    if (failure === null || (!failure.isRejection && count < this.#failuresWhenPortOpened + 2)) {
       this.#cause = null;
       return null;
     }
     // A new rejection was already logged when it arrived.
-    const isLogged = failure.isRejection && !this.#logged.has(failure.message);
+    const isLogged = failure.isRejection && !this.#loggedCauses.has(failure.message);
     const level = this.#recordCause({ text: failure.message, isMisconfigured: true }, now);
     return isLogged ? null : level;
   }
 
   #recordCause(cause: Cause, now: number): 'info' | 'warn' | null {
     this.#cause = cause;
-    const isNew = !this.#logged.has(cause.text) && this.#logged.size < TEXTS_MAX;
-    if (isNew) this.#logged.add(cause.text);
-    if (!cause.isMisconfigured && now - this.#since < WARN_AFTER_MS) return isNew ? 'info' : null;
-    if (!isNew && this.#warnedAt !== null && now - this.#warnedAt < REPEAT_MS) return null;
+    const isNew =
+      !this.#loggedCauses.has(cause.text) && this.#loggedCauses.size < LOGGED_CAUSES_MAX;
+    if (isNew) this.#loggedCauses.add(cause.text);
+    if (!cause.isMisconfigured && now - this.#startedAt < WARN_AFTER_MS)
+      return isNew ? 'info' : null;
+    if (!isNew && this.#warnedAt !== null && now - this.#warnedAt < WARNING_INTERVAL_MS)
+      return null;
     this.#warnedAt = now;
     return 'warn';
   }

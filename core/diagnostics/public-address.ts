@@ -7,10 +7,7 @@
 const NOT_PUBLIC =
   /^(?:0|10|127|169\.254|192\.168|172\.(?:1[6-9]|2\d|3[01])|100\.(?:6[4-9]|[7-9]\d|1[01]\d|12[0-7]))\./;
 
-/**
- * Whether `host` is a public IPv4 address. Host names do not count. Nor does IPv6, where it is normal to use a public
- * address.
- */
+/** Whether `host` is a public IPv4 address. IPv6 does not count, because public addresses are normal there. */
 export function isPublicAddress(host: string): boolean {
   return /^\d+\.\d+\.\d+\.\d+$/.test(host) && !NOT_PUBLIC.test(host);
 }

@@ -1,20 +1,23 @@
 /**
  * A phrase describes an event, or a part of one such as its reason, as a code with parameters. Raft, the nodes and the
  * playground report phrases instead of sentences, so that logs can print them in English and the dashboard in the
- * user's language. english.ts lists the codes.
+ * user's language. english.ts has a template for each code, such as `does not campaign: {Reason}`.
+ *
+ * A capitalised placeholder such as `{Reason}` takes a nested phrase, which is translated too. A lower-case one such as
+ * `{term}` takes a plain text or number.
  */
 import { ENGLISH } from './english.js';
 
 export type Code = keyof typeof ENGLISH;
 
-/** It has the shape of the message `Phrase` in status.proto, so it is sent without conversion. */
+/** A phrase has the shape of the message `Phrase` in status.proto, so it is sent without conversion. */
 export interface Phrase {
   /** A `Code`, unless the phrase comes from a process of a newer release. */
   readonly code: string;
   readonly parameters: Parameter[];
 }
 
-/** A parameter is either a nested `phrase` or a plain `value`. */
+/** Fills the placeholder `name` with a plain `value`, or with a nested `phrase`. In that case `value` is empty. */
 interface Parameter {
   readonly name: string;
   readonly value: string;
@@ -28,11 +31,12 @@ export type Placeholder<Template> = Template extends `${string}{${infer Name}}${
 
 export type ParameterName<C extends Code> = Placeholder<(typeof ENGLISH)[C]>;
 
+/** Requires a phrase for each capitalised placeholder, and a plain value for each other one. */
 type Values<Names extends string> = {
   readonly [Name in Names]: Name extends Capitalize<Name> ? Phrase : string | number;
 };
 
-/** What follows a code in a call: the values for its template, or nothing if the template needs none. */
+/** The arguments of `phrase` after the code: none if the template has no placeholders, otherwise their values. */
 export type Arguments<C extends Code> = [ParameterName<C>] extends [never]
   ? []
   : [values: Values<ParameterName<C>>];
@@ -51,7 +55,7 @@ export function phrase(
 
 const isCode = (code: string): code is Code => Object.hasOwn(ENGLISH, code);
 
-/** Writes a phrase with the templates of one language. An unknown code is written as it is. */
+/** Formats a phrase with the templates of one language. For an unknown code, it returns the code itself. */
 export function formatPhrase(
   { code, parameters }: Phrase,
   templateFor: (code: Code) => string,
@@ -83,7 +87,7 @@ export function describeViolation(property: string, detail: string): Phrase {
   return phrase('violation', { Property: { code, parameters: [] }, detail });
 }
 
-/** Returns the fields of a `FeedLine` (status.proto) that say what has happened. */
+/** Builds the event fields of a line in the dashboard's event feed (status.proto, FeedLine). */
 export function feedEvent(
   kind: string,
   event: Phrase,

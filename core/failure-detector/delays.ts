@@ -7,7 +7,6 @@ import type { DetectorRules } from './rules.js';
 
 /** All times are in ms. Points in time are on the monotonic clock of this process. */
 export interface Delays {
-  /** By how much a peer may be late. */
   marginMs: number;
   /** The round trip of the network alone, or 0 if it is unknown. The user of the detector sets it. */
   roundTripMs: number;
@@ -16,7 +15,7 @@ export interface Delays {
   /** The longest recent delay. It decays from the time `fadesAt` on. */
   peakMs: number;
   fadesAt: number;
-  /** How long `peakMs` stays after a wrong suspicion, and after each delay that would have repeated it. */
+  /** For how long a long delay postpones the decay of `peakMs`. Wrong suspicions raise it. */
   memoryMs: number;
   /** When the last delay ended that was long enough for a suspicion. */
   longDelayAt: number;
@@ -27,11 +26,11 @@ export interface Delays {
 /** The margin is always longer than an ordinary garbage collection. */
 export const MARGIN_MS_MIN = 80;
 const MARGIN_MS_MAX = 5_000;
-const MEAN_WEIGHT = 1 / 32;
-/** One long delay must not look like many short ones. */
+const NEW_SAMPLE_WEIGHT = 1 / 32;
+/** Samples are capped, so that one long pause does not dominate the average. */
 const MEAN_SAMPLE_MS_MAX = 200;
 /** After this time without a long delay, the next wrong suspicion counts as the first. */
-const CALM_MS = 600_000;
+const FORGET_MS = 600_000;
 const BURST_MS = 2_000;
 const ROUND_TRIP_GROWTH_MAX = 1.25;
 
@@ -48,10 +47,7 @@ export function newDelays(): Delays {
   };
 }
 
-/**
- * Records that a message or a timer was late by `delayMs`, and updates the margin. For `excusedMs` of that time, this
- * process itself did not run.
- */
+/** Records a late message or timer, and updates the margin. This process was paused for `excusedMs` of `delayMs`. */
 export function observe(
   delays: Delays,
   delayMs: number,
@@ -64,14 +60,15 @@ export function observe(
     delays.fadesAt = now;
   }
   const lateMs = delayMs - excusedMs;
+  // `isDelay` is false for a silence so long that it was an outage.
   if (now >= delays.settledAt && rules.isDelay(lateMs)) {
-    delays.meanMs += MEAN_WEIGHT * (Math.min(delayMs, MEAN_SAMPLE_MS_MAX) - delays.meanMs);
+    delays.meanMs += NEW_SAMPLE_WEIGHT * (Math.min(delayMs, MEAN_SAMPLE_MS_MAX) - delays.meanMs);
     // A delay of over half the peak shows that long pauses still happen.
     if (lateMs > Math.max(MARGIN_MS_MIN, delays.peakMs / 2)) postponeDecay(delays, now);
     delays.peakMs = Math.max(delays.peakMs, lateMs);
   }
-  const forPeak = Math.max(MARGIN_MS_MIN, rules.marginForPeak(delays.peakMs));
-  const margin = delays.roundTripMs + forPeak + rules.marginForMean(delays.meanMs);
+  const peakMarginMs = Math.max(MARGIN_MS_MIN, rules.marginForPeak(delays.peakMs));
+  const margin = delays.roundTripMs + peakMarginMs + rules.marginForMean(delays.meanMs);
   delays.marginMs = Math.min(MARGIN_MS_MAX, margin);
 }
 
@@ -83,8 +80,9 @@ export function observeWrongSuspicion(
   rules: DetectorRules,
 ): void {
   if (!rules.isDelay(lateMs)) return;
+  // This ends `ignoreBurst`, so that `observe` counts the delay.
   delays.settledAt = now;
-  delays.memoryMs = rules.memoryMs(now > delays.longDelayAt + CALM_MS ? 0 : delays.memoryMs);
+  delays.memoryMs = rules.memoryMs(now > delays.longDelayAt + FORGET_MS ? 0 : delays.memoryMs);
   delays.longDelayAt = now;
   observe(delays, lateMs, 0, now, rules);
 }
@@ -95,14 +93,14 @@ export function ignoreBurst(delays: Delays, now: number): void {
 }
 
 function postponeDecay(delays: Delays, now: number): void {
-  if (now > delays.longDelayAt + CALM_MS) delays.memoryMs = 0;
+  if (now > delays.longDelayAt + FORGET_MS) delays.memoryMs = 0;
   delays.longDelayAt = now;
   delays.fadesAt = now + delays.memoryMs;
 }
 
 /**
  * Returns the next estimate of a round trip. `lastMs` is 0 if there is none yet. The estimate falls at once and rises
- * slowly, so that it follows the network, and not the pauses of processes.
+ * slowly, so that it follows the network, and not the pauses of processes. The extra 1 ms lets a tiny estimate grow.
  */
 export function nextRoundTrip(lastMs: number, measuredMs: number): number {
   return lastMs === 0 ? measuredMs : Math.min(measuredMs, ROUND_TRIP_GROWTH_MAX * lastMs + 1);

@@ -1,10 +1,9 @@
 /**
- * The failure detector, with which a follower watches its leader, and a proxy watches a node. Each heartbeat of the
- * peer says when the next one is due. The peer is suspected when it is late by the margin (`delays.ts`), and no other
- * message has come either.
+ * The failure detector, with which a follower watches its leader, and a proxy watches a node. Each heartbeat says when
+ * the next one is due. The peer is suspected if it then stays silent for the margin, an adaptive timeout (`delays.ts`).
  *
- * The margin is not one timer, but several checks in a row. After a pause of this process, only one of them is due. So
- * the messages that arrived during the pause are read before the last check.
+ * The margin is split into several checks in a row, and the time by which a check runs late is not held against the
+ * peer. So after a pause of this process, it reads the waiting messages before it suspects the peer.
  */
 import {
   MARGIN_MS_MIN,
@@ -24,7 +23,7 @@ export interface Detector extends Delays {
   expectedAt: number;
   /** Since when the peer is late: `expectedAt`, or the time of a later message. */
   lateSince: number;
-  /** For how much of that time this process did not run. */
+  /** For how long this process itself was paused since `lateSince`. */
   excusedMs: number;
   /** True if another process suspects the peer too. */
   isConfirmed: boolean;
@@ -60,7 +59,7 @@ export function recordMessage(
   rules: DetectorRules,
 ): void {
   if (detector.checkAt !== null && now > detector.lateSince) {
-    discountOwnPause(detector, now - detector.checkAt, rules);
+    excuseOwnPause(detector, now - detector.checkAt, rules);
     observe(detector, now - detector.lateSince, detector.excusedMs, now, rules);
   }
   if (nextInMs !== null) {
@@ -78,11 +77,11 @@ export function check(detector: Detector, now: number, rules: DetectorRules): bo
   const { checkAt } = detector;
   if (checkAt === null || now < checkAt) return false;
   const marginMs = currentMarginMs(detector);
-  discountOwnPause(detector, now - checkAt, rules);
+  excuseOwnPause(detector, now - checkAt, rules);
   const since = detector.lateSince + detector.excusedMs;
-  const leftMs = since + marginMs - now;
-  if (leftMs >= 1) {
-    detector.checkAt = now + Math.min(leftMs, marginMs / CHECKS_PER_MARGIN);
+  const remainingMs = since + marginMs - now;
+  if (remainingMs >= 1) {
+    detector.checkAt = now + Math.min(remainingMs, marginMs / CHECKS_PER_MARGIN);
     return false;
   }
   detector.checkAt = null;
@@ -100,7 +99,7 @@ export function confirmSuspicion(detector: Detector, now: number): void {
   detector.checkAt = Math.min(detector.checkAt, Math.max(now, detector.lateSince));
 }
 
-/** Ends a suspicion, because the peer has sent a message. If the peer was only late, the margin grows. */
+/** Ends a suspicion, because the peer has sent a message. A mere delay raises the margin, but a long outage does not. */
 export function clearSuspicion(detector: Detector, now: number, rules: DetectorRules): void {
   if (detector.suspectedSince === null) return;
   const lateMs = now - detector.suspectedSince;
@@ -113,7 +112,6 @@ export function clearSuspicion(detector: Detector, now: number, rules: DetectorR
   }
 }
 
-/** No more heartbeats are expected from the peer. */
 export function stopWatching(detector: Detector): void {
   detector.checkAt = null;
 }
@@ -127,6 +125,6 @@ function currentMarginMs({ marginMs, isConfirmed }: Detector): number {
   return isConfirmed ? Math.max(MARGIN_MS_MIN, marginMs / 2) : marginMs;
 }
 
-function discountOwnPause(detector: Detector, lateMs: number, rules: DetectorRules): void {
+function excuseOwnPause(detector: Detector, lateMs: number, rules: DetectorRules): void {
   if (lateMs > 0) detector.excusedMs += rules.excusedMs(lateMs);
 }

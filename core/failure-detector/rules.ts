@@ -5,15 +5,9 @@ export interface DetectorRules {
   readonly excusedMs: (lateMs: number) => number;
   /** The margin for the longest recent delay. It is larger than that delay, because the next one may be a little longer. */
   readonly marginForPeak: (peakMs: number) => number;
-  /**
-   * The extra margin for the average delay. If every message is somewhat late, a host is overloaded, and far longer
-   * pauses will follow.
-   */
+  /** The extra margin for the average delay. A high average means an overloaded host, so longer pauses will follow. */
   readonly marginForMean: (meanMs: number) => number;
-  /**
-   * Whether a silence counts as a delay. A very long one was an outage, and learning from it would only slow the
-   * detection of the next one.
-   */
+  /** Whether a silence was a delay and not an outage. Learning from an outage would slow the next detection. */
   readonly isDelay: (silenceMs: number) => boolean;
   /** For how long a wrong suspicion is remembered. `lastMs` is the previous result, or 0 if that was long ago. */
   readonly memoryMs: (lastMs: number) => number;

@@ -42,10 +42,7 @@ export const PORTABLE_COPIES: ByteCopies = {
 /** The implementation in use. */
 export let copies = PORTABLE_COPIES;
 
-/**
- * Installs the native functions of Node, which give the same results many times as fast. A browser keeps the portable
- * ones.
- */
+/** Installs Node's native functions, which are much faster. A browser keeps the portable ones. */
 export function useCopies(native: ByteCopies): void {
   copies = native;
 }

@@ -2,7 +2,7 @@
  * Decodes the messages of etcd's API with the descriptions of `schema.ts`. The bytes come from clients, and may be
  * hostile. Source: the encoding guide of Protocol Buffers.
  *
- * As in etcd's decoder, the last value of a field counts, repeated parts of a nested message are merged, and the last
+ * As in etcd's decoder, the last value of a field counts, occurrences of the same nested message are merged, and the last
  * field of a oneof replaces the others. This decoder refuses what releases of etcd read differently: a wrong wire type,
  * a group, a message of a oneof that comes twice, and text that is not UTF-8.
  */
@@ -14,7 +14,7 @@ export class MalformedMessage extends Error {
   override readonly name = 'MalformedMessage';
 }
 
-/** etcd allows 128 transactions within each other, and each takes two levels. */
+/** etcd allows 128 nested transactions, and each takes two levels of messages. */
 export const DEPTH_MAX = 400;
 
 /**
@@ -44,7 +44,7 @@ export function decodeViews<Views>(
   return message as Views;
 }
 
-/** One field of an encoded message, as views of it. */
+/** One field of an encoded message, as views of the message's bytes. */
 export interface EncodedField {
   readonly number: number;
   /** The field with its tag. Joining such fields gives a valid message. */
@@ -64,18 +64,18 @@ export function* iterateFields(bytes: Uint8Array): Iterable<EncodedField> {
   while (reader.at < bytes.length) {
     const start = reader.at;
     const tag = reader.tag();
-    const content = reader.skip(tag & 7, bytes.length);
+    const contentStart = reader.skip(tag & 7, bytes.length);
     yield {
       number: tag >>> 3,
       whole: bytes.subarray(start, reader.at),
-      content: bytes.subarray(content, reader.at),
+      content: bytes.subarray(contentStart, reader.at),
     };
   }
 }
 
 type Properties = Record<string, unknown>;
 
-const PARTS_OF_MESSAGE = 4;
+const PARTS_PER_MESSAGE = 4;
 const NO_BYTES = new Uint8Array(0);
 const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true, fatal: true });
 
@@ -103,19 +103,19 @@ export class MessageReader {
   readInto(message: Properties, type: MessageType, end: number, depth: number): void {
     if (depth > DEPTH_MAX) throw new MalformedMessage(`it has more than ${DEPTH_MAX} levels`);
     while (this.at < end) {
-      if (--this.#partsLeft < 0) throw tooManyParts();
+      if (--this.#partsLeft < 0) throw tooManyPartsError();
       const tag = this.tag();
       const field = type.byNumber[tag >>> 3];
       if (field === undefined) {
         this.skip(tag & 7, end);
         continue;
       }
-      if (field.oneof !== '') chooseOneof(message, type, field);
+      if (field.oneof !== '') clearOneof(message, type, field);
       if (field.isRepeated) {
-        this.#append(message[field.name] as unknown[], field, tag & 7, end, depth);
+        this.#readRepeated(message[field.name] as unknown[], field, tag & 7, end, depth);
       } else {
         const earlier = field.type === null ? undefined : message[field.name];
-        message[field.name] = this.#value(field, tag & 7, end, depth, earlier);
+        message[field.name] = this.#readValue(field, tag & 7, end, depth, earlier);
       }
     }
     if (this.at > end) throw new MalformedMessage('it ends within a number');
@@ -137,10 +137,10 @@ export class MessageReader {
   skip(wireType: number, end: number): number {
     const start = this.at;
     if (wireType === DELIMITED) {
-      const fieldEnd = this.#fieldEnd(end);
-      const content = this.at;
+      const fieldEnd = this.#readFieldEnd(end);
+      const contentStart = this.at;
       this.at = fieldEnd;
-      return content;
+      return contentStart;
     }
     if (wireType === VARINT) this.varint();
     else if (wireType === FIXED_64) this.at += 8;
@@ -150,31 +150,38 @@ export class MessageReader {
     return start;
   }
 
-  /** A list of numbers may be packed into one field. */
-  #append(list: unknown[], field: Field, wireType: number, end: number, depth: number): void {
-    if (wireType === DELIMITED && isNumber(field)) {
-      const listEnd = this.#fieldEnd(end);
+  /** Appends one element of a repeated field to `list`, or all numbers if they are packed into one field. */
+  #readRepeated(list: unknown[], field: Field, wireType: number, end: number, depth: number): void {
+    if (wireType === DELIMITED && isNumeric(field)) {
+      const listEnd = this.#readFieldEnd(end);
       while (this.at < listEnd) {
-        if (--this.#partsLeft < 0) throw tooManyParts();
-        list.push(this.#value(field, VARINT, listEnd, depth, undefined));
+        if (--this.#partsLeft < 0) throw tooManyPartsError();
+        list.push(this.#readValue(field, VARINT, listEnd, depth, undefined));
       }
       if (this.at > listEnd) throw new MalformedMessage('a list in it ends within a number');
       return;
     }
-    list.push(this.#value(field, wireType, end, depth, undefined));
+    list.push(this.#readValue(field, wireType, end, depth, undefined));
   }
 
-  #value(field: Field, wireType: number, end: number, depth: number, earlier: unknown): unknown {
+  /** Reads one value. A nested message is merged into `earlier`, the field's previous value, if there is one. */
+  #readValue(
+    field: Field,
+    wireType: number,
+    end: number,
+    depth: number,
+    earlier: unknown,
+  ): unknown {
     const { kind } = field;
     const isDelimited = kind === 'bytes' || kind === 'message' || kind === 'string';
     if (wireType !== (isDelimited ? DELIMITED : VARINT)) {
       throw new MalformedMessage(`its field ${field.protoName} has wire type ${wireType}`);
     }
     if (!isDelimited) return convertNumber(kind, this.varint());
-    const fieldEnd = this.#fieldEnd(end);
+    const fieldEnd = this.#readFieldEnd(end);
     if (field.type !== null) {
-      this.#partsLeft -= PARTS_OF_MESSAGE - 1;
-      if (this.#partsLeft < 0) throw tooManyParts();
+      this.#partsLeft -= PARTS_PER_MESSAGE - 1;
+      if (this.#partsLeft < 0) throw tooManyPartsError();
       const type = field.type();
       const message = earlier ?? type.create(this.#makesViews ? NO_BYTES : '');
       this.readInto(message as Properties, type, fieldEnd, depth + 1);
@@ -188,7 +195,7 @@ export class MessageReader {
   }
 
   /** Reads the length of a field, and returns the offset of its end. */
-  #fieldEnd(end: number): number {
+  #readFieldEnd(end: number): number {
     const length = this.varint();
     if (typeof length === 'number' && this.at + length <= end) return this.at + length;
     throw new MalformedMessage(`a field that begins at byte ${this.at} is longer than its message`);
@@ -216,11 +223,12 @@ export class MessageReader {
   }
 }
 
-const tooManyParts = (): MalformedMessage =>
+const tooManyPartsError = (): MalformedMessage =>
   new MalformedMessage('it has too many parts; split it');
 
-function chooseOneof(message: Properties, type: MessageType, chosen: Field): void {
-  if (message[chosen.name] !== undefined && !isNumber(chosen)) {
+/** Clears all fields of the oneof before `chosen` is set. Only a numeric field may occur twice. */
+function clearOneof(message: Properties, type: MessageType, chosen: Field): void {
+  if (message[chosen.name] !== undefined && !isNumeric(chosen)) {
     throw new MalformedMessage(`its field ${chosen.protoName} comes twice`);
   }
   for (const { oneof, name } of type.fields) if (oneof === chosen.oneof) message[name] = undefined;
@@ -234,7 +242,7 @@ function decodeText(bytes: Uint8Array, { protoName }: Field): string {
   }
 }
 
-const isNumber = ({ kind }: Field): boolean =>
+const isNumeric = ({ kind }: Field): boolean =>
   kind !== 'bytes' && kind !== 'string' && kind !== 'message';
 
 /** Converts a varint to the type of its field. `ScalarKind` says which numbers are clamped. */
@@ -245,7 +253,7 @@ function convertNumber(kind: Field['kind'], value: Int64): Int64 | boolean {
     return kind === 'enum' ? low | 0 : low >>> 0;
   }
   if (typeof value === 'number' || kind === 'unsignedId') return value;
-  const whole = int64Of(kind === 'uint64' ? value : BigInt.asIntN(64, value));
-  if (kind === 'id' || typeof whole === 'number') return whole;
-  return whole < 0 ? Number.MIN_SAFE_INTEGER : Number.MAX_SAFE_INTEGER;
+  const integer = int64Of(kind === 'uint64' ? value : BigInt.asIntN(64, value));
+  if (kind === 'id' || typeof integer === 'number') return integer;
+  return integer < 0 ? Number.MIN_SAFE_INTEGER : Number.MAX_SAFE_INTEGER;
 }

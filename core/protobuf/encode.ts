@@ -14,19 +14,19 @@ export function encode<Views>(
   message: NoInfer<Encodable<Views>>,
 ): Uint8Array {
   writer.begin();
-  writer.message(type, message);
+  writer.writeMessage(type, message);
   return writer.finish();
 }
 
 /** Small messages are written into one buffer of this size, which saves an allocation for each. */
-const SHARED_BYTES = 8 * 1024;
+const SHARED_BUFFER_BYTES = 8 * 1024;
 /** The head of a field is its tag (up to 5 bytes), and a number or a length (up to 10). */
 const HEAD_BYTES_MAX = 15;
 const GROWTH_FACTOR = 3;
 const SPARE_BYTES = 1024;
 const UTF8 = new TextEncoder();
 
-class Writer {
+class BackwardWriter {
   #bytes = new Uint8Array(0);
   /** The message so far is from `#start` to `#end`. The bytes before it are free. */
   #start = 0;
@@ -40,8 +40,8 @@ class Writer {
   finish(): Uint8Array {
     const message = this.#bytes.subarray(this.#start, this.#end);
     this.#end = this.#start;
-    // Small messages would keep a large buffer in memory.
-    if (this.#bytes.length > SHARED_BYTES) {
+    // A large buffer is not reused, because a later small message in it would keep all of it in memory.
+    if (this.#bytes.length > SHARED_BUFFER_BYTES) {
       this.#bytes = new Uint8Array(0);
       this.#start = this.#end = 0;
     }
@@ -49,7 +49,7 @@ class Writer {
   }
 
   /** Omits zero, false and empty values, except in a list, a oneof or as a nested message, where presence matters. */
-  message({ fields }: MessageType, message: object): void {
+  writeMessage({ fields }: MessageType, message: object): void {
     for (let at = fields.length - 1; at >= 0; at--) {
       const field = fields[at] as Field;
       const value = (message as Readonly<Record<string, unknown>>)[field.name];
@@ -57,13 +57,13 @@ class Writer {
       if (field.isRepeated) {
         const list = value as readonly unknown[];
         if (list.length > 1) this.#reserve(list);
-        for (let index = list.length - 1; index >= 0; index--) this.#field(field, list[index]);
-      } else if (field.oneof !== '' || field.type !== null) this.#field(field, value);
-      else if (value && (value as { length?: number }).length !== 0) this.#field(field, value);
+        for (let index = list.length - 1; index >= 0; index--) this.#writeField(field, list[index]);
+      } else if (field.oneof !== '' || field.type !== null) this.#writeField(field, value);
+      else if (value && (value as { length?: number }).length !== 0) this.#writeField(field, value);
     }
   }
 
-  /** Makes room for the encoded elements of a list in one step, so that a long list is copied only once. */
+  /** Makes room for the already encoded elements of a list in one step, so that a long list is copied only once. */
   #reserve(list: readonly unknown[]): void {
     let bytes = 0;
     for (const element of list)
@@ -72,39 +72,42 @@ class Writer {
   }
 
   /** Writes one field. Its tag is 8 times its number, plus the wire type: 0 for a varint, 2 for data with a length. */
-  #field(field: Field, value: unknown): void {
+  #writeField(field: Field, value: unknown): void {
     if (typeof value !== 'object' && typeof value !== 'string') {
-      this.#head(field.number * 8, typeof value === 'boolean' ? Number(value) : (value as Int64));
+      this.#writeHead(
+        field.number * 8,
+        typeof value === 'boolean' ? Number(value) : (value as Int64),
+      );
       return;
     }
-    const before = this.#end - this.#start;
+    const lengthBefore = this.#end - this.#start;
     if (typeof value === 'string' || ArrayBuffer.isView(value)) {
       const data = value as string | Uint8Array;
-      this.#data(field.kind === 'string' ? UTF8.encode(data as string) : data);
-    } else if (field.type !== null && value !== null) this.message(field.type(), value);
+      this.#writeBytes(field.kind === 'string' ? UTF8.encode(data as string) : data);
+    } else if (field.type !== null && value !== null) this.writeMessage(field.type(), value);
     else throw new TypeError(`${field.protoName} is not of the type ${field.kind}`);
-    this.#head(field.number * 8 + 2, this.#end - this.#start - before);
+    this.#writeHead(field.number * 8 + 2, this.#end - this.#start - lengthBefore);
   }
 
   /** Writes a tag, and the number or the length that follows it. Usually each has one byte. */
-  #head(tag: number, value: Int64): void {
+  #writeHead(tag: number, value: Int64): void {
     if (this.#start < HEAD_BYTES_MAX) this.#grow(HEAD_BYTES_MAX);
     if (typeof value === 'number' && (value & 0x7f) === value) this.#bytes[--this.#start] = value;
-    else this.#varint(value);
+    else this.#writeVarint(value);
     if (tag < 0x80) this.#bytes[--this.#start] = tag;
-    else this.#varint(tag);
+    else this.#writeVarint(tag);
   }
 
-  #data(data: string | Uint8Array): void {
+  #writeBytes(data: string | Uint8Array): void {
     if (this.#start < data.length) this.#grow(data.length);
     this.#start -= data.length;
     if (typeof data === 'string') copies.write(this.#bytes, this.#start, data);
     else this.#bytes.set(data, this.#start);
   }
 
-  #varint(value: Int64): void {
+  #writeVarint(value: Int64): void {
     if (typeof value !== 'number' || value < 0 || !Number.isSafeInteger(value)) {
-      this.#longVarint(BigInt(value));
+      this.#writeBigVarint(BigInt(value));
       return;
     }
     let size = 1;
@@ -115,7 +118,7 @@ class Writer {
     this.#bytes[at] = rest;
   }
 
-  #longVarint(value: bigint): void {
+  #writeBigVarint(value: bigint): void {
     if (value < -(2n ** 63n) || value >= 2n ** 64n) {
       throw new RangeError(`${value} can't be sent: it has more than 64 bits`);
     }
@@ -130,9 +133,9 @@ class Writer {
   /** Moves the message to the end of a new buffer, with room for `needed` bytes before it. */
   #grow(needed: number): void {
     const length = this.#end - this.#start;
-    // The heads of the fields around a large value usually fit too, so it is not moved again.
+    // The spare bytes hold the heads of the enclosing fields, so that a large value is not copied again.
     const bytes = new Uint8Array(
-      Math.max(SHARED_BYTES, GROWTH_FACTOR * length + needed + SPARE_BYTES),
+      Math.max(SHARED_BUFFER_BYTES, GROWTH_FACTOR * length + needed + SPARE_BYTES),
     );
     bytes.set(this.#bytes.subarray(this.#start, this.#end), bytes.length - length);
     this.#bytes = bytes;
@@ -141,4 +144,4 @@ class Writer {
   }
 }
 
-const writer = new Writer();
+const writer = new BackwardWriter();

@@ -3,12 +3,12 @@
  * from these tables. `npm run generate` writes one for each message of the API (proto/generated/messages.ts).
  */
 
-/** An id of 64 bits: a number if that is exact, otherwise a bigint. So `===` and the keys of a Map work. */
+/** A 64-bit integer: a number if that is exact, otherwise a bigint. Each value has one form, so `===` and Maps work. */
 export type Int64 = number | bigint;
 
 /**
- * `id` and `unsignedId` are fields with `[jstype = JS_STRING]`, and keep all 64 bits. The other numbers of 64 bits only
- * count, compare or limit. They are clamped to ±(2^53 - 1).
+ * `id` and `unsignedId` are fields with `[jstype = JS_STRING]`, and keep all 64 bits. `int64` and `uint64` are counts,
+ * revisions or limits, so the decoder clamps them to ±(2^53 - 1).
  */
 export type ScalarKind =
   'bytes' | 'string' | 'bool' | 'enum' | 'uint32' | 'int64' | 'uint64' | 'id' | 'unsignedId';
@@ -29,7 +29,10 @@ export interface Field {
   readonly values: Readonly<Record<string, number>> | null;
 }
 
-/** Describes one message. `Strings` is its decoded type with byte strings, and `Views` is the same with Uint8Arrays. */
+/**
+ * Describes one message. `Strings` is its decoded type if bytes fields become byte strings (one character for each
+ * byte). `Views` is its decoded type if they become Uint8Arrays.
+ */
 export interface MessageType<Strings = unknown, Views = unknown> {
   /** The full name, such as `etcdserverpb.PutRequest`. */
   readonly name: string;
@@ -45,10 +48,7 @@ export interface MessageType<Strings = unknown, Views = unknown> {
 export type StringsOf<Type extends MessageType> = NonNullable<Type['forms']>['strings'];
 export type ViewsOf<Type extends MessageType> = NonNullable<Type['forms']>['views'];
 
-/**
- * What `encode` takes. Every field may be missing. Bytes may be a byte string. A message within the message may be
- * encoded already.
- */
+/** The input of `encode`. Fields are optional, bytes may be byte strings, and nested messages may be encoded already. */
 export type Encodable<Views> = {
   readonly [Name in keyof Views]?: EncodableValue<NonNullable<Views[Name]>> | undefined;
 };

@@ -13,10 +13,10 @@ import { resetElectionTimer, nextHintDue } from './election-timers.js';
 import { becomeLeader } from './leader.js';
 import { isVoter } from './membership.js';
 import { setVote, send } from './outbox.js';
-import { failReads } from './read-index.js';
+import { failFollowerReads } from './read-index.js';
 import { isInstalling } from './snapshot-transfer.js';
 import { becomeFollower } from './step-down.js';
-import { stopWatching, suspicionText } from './suspicion.js';
+import { stopWatching, describeSuspicion } from './suspicion.js';
 import { term, type Message, type MessageOf, type NodeId } from './types.js';
 import { formatNodes } from './decision-text.js';
 import { phrase, type Phrase } from '../events/phrase.js';
@@ -37,7 +37,7 @@ export function startPreVote(raft: RunningState, hinted: boolean): void {
   const granted = isVoter(raft.log.membership, raft.id) ? [raft.id] : [];
   enterElection(raft, 'pre-candidate', { hinted, transfer: false, granted });
   const reason = hinted
-    ? (suspicionText(raft) ?? phrase('leader-disconnected'))
+    ? (describeSuspicion(raft) ?? phrase('leader-disconnected'))
     : phrase('election-timeout');
   explain(raft, phrase('pre-vote-started', { Reason: reason }));
   sendToVoters(raft, {
@@ -55,39 +55,39 @@ export function startElection(raft: RunningState, hinted: boolean, transfer: boo
     skipCampaign(raft);
     return;
   }
-  const next = raft.term + 1;
-  if (next >= Number.MAX_SAFE_INTEGER) {
+  const nextTerm = raft.term + 1;
+  if (nextTerm >= Number.MAX_SAFE_INTEGER) {
     throw new RangeError('the term has reached 2^53: start a new cluster from its data');
   }
   const { election, leader } = raft;
-  const byTransfer =
+  const transferReason =
     leader === null ? phrase('transfer-from-leader') : phrase('transfer-from', { node: leader });
   const reason = transfer
-    ? byTransfer
+    ? transferReason
     : phrase('pre-vote-won', { voters: formatNodes(election?.granted ?? []) });
-  setVote(raft, { term: term(next), votedFor: raft.id });
+  setVote(raft, { term: term(nextTerm), votedFor: raft.id });
   resetElectionTimer(raft);
   raft.timers.hintDue = null;
   // The node's own vote is not counted yet: it must be on disk first.
   enterElection(raft, 'candidate', { hinted, transfer, granted: [] });
-  explain(raft, phrase('election-started', { term: next, Reason: reason }));
+  explain(raft, phrase('election-started', { term: nextTerm, Reason: reason }));
   sendToVoters(raft, { type: 'vote-request', term: raft.term, last: raft.log.last, transfer });
 }
 
 /** A node is `muted` if it has no data although the cluster has. `lost` is set if its disk lost acknowledged entries. */
 function mayCampaign(raft: RunningState): boolean {
   return raft.rules.mayCampaign(
-    mayBeNeeded(raft),
+    isVoterOrLeaving(raft),
     raft.muted || raft.vote.lost !== undefined,
     isInstalling(raft),
   );
 }
 
 /**
- * True for a voter, and for a node whose removal may not be committed yet: until then its log may be the only one that
- * a quorum votes for. Its own vote does not count in that case (dissertation, 4.2.2).
+ * True for a voter, even if an uncommitted entry removes it. Its log may be the only one that can win an election, so
+ * it must campaign, but without counting its own vote (dissertation, 4.2.2).
  */
-function mayBeNeeded({ id, log, commitIndex }: RunningState): boolean {
+function isVoterOrLeaving({ id, log, commitIndex }: RunningState): boolean {
   return isVoter(log.membership, id) || isVoter(log.membershipAt(commitIndex).membership, id);
 }
 
@@ -113,7 +113,7 @@ function enterElection(
   role: 'pre-candidate' | 'candidate',
   election: NonNullable<RunningState['election']>,
 ): void {
-  failReads(raft, 'leader-changed');
+  failFollowerReads(raft, 'leader-changed');
   stopWatching(raft);
   raft.role = role;
   raft.leader = null;
@@ -148,7 +148,7 @@ export function onVoteReply(
 }
 
 /** The node's own vote counts once it is on disk, because then the node cannot vote for another candidate. */
-export function onVoteRecordDurable(raft: RunningState): void {
+export function countDurableOwnVote(raft: RunningState): void {
   const { term: durable, votedFor } = raft.outbox.durable;
   if (raft.role === 'candidate' && durable === raft.term && votedFor === raft.id) {
     countVoteFrom(raft, raft.id);
@@ -181,7 +181,7 @@ function winIfQuorum(raft: RunningState): void {
   }
 }
 
-/** After a split vote, an election that a hint started is repeated soon, without waiting for the election timer. */
+/** A refusal may mean a split vote. If a hint started the election, it is retried before the election timer expires. */
 function retrySoon(raft: RunningState): void {
   const { election, timers } = raft;
   if (election?.hinted !== true || timers.hintDue !== null) return;
@@ -196,8 +196,8 @@ export function scheduleEarlyPreVote(raft: RunningState, due: number): void {
   timers.hintDue = due;
 }
 
-/** Starts the first or the next pre-vote of a hint when it is due. */
-export function tickHint(raft: RunningState): void {
+/** Starts the pre-vote that a hint has scheduled, and schedules its retry. */
+export function tickEarlyPreVote(raft: RunningState): void {
   const { timers, now } = raft;
   if (timers.hintDue === null || now < timers.hintDue) return;
   timers.hintAttempts += 1;

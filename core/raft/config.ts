@@ -19,10 +19,7 @@ export interface RaftConfig {
   /** The timeout is a random number between this and `electionTimeoutMsMax`. If both are equal, it is fixed. */
   readonly electionTimeoutMsMin: number;
   readonly electionTimeoutMsMax: number;
-  /**
-   * The time between two heartbeats. It must be shorter than the election timeout, or followers would replace a healthy
-   * leader.
-   */
+  /** The heartbeat interval. It must be below the election timeout, or followers would replace a healthy leader. */
   readonly heartbeatMs: number;
   /**
    * Seed of the random generator. It must differ at each start of a node: the ids of its ReadIndex requests begin at a
@@ -32,13 +29,13 @@ export interface RaftConfig {
   /** Whether a lost connection to the leader starts an election before the election timer expires. */
   readonly hints: boolean;
   /**
-   * Whether a silent leader is suspected after a time that follows the measured delays (`suspicion.ts`). The election timeouts
-   * then apply only while no leader is known, and grow with the delays. Default: false.
+   * Whether the timeout for a silent leader adapts to the measured delays (`suspicion.ts`). The election timeouts then
+   * apply only while no leader is known, and grow with the delays. Default: false.
    */
   readonly adaptive?: boolean;
   /**
-   * A factor for the random pauses before such early elections, which keep two nodes from campaigning together. Default: 1, for
-   * links that take less than a millisecond. The playground has slower ones.
+   * Scales the random pause before an election that `hints` starts early. The pause keeps two nodes from campaigning
+   * together. The default of 1 suits links below one millisecond.
    */
   readonly hintPauses?: number;
   /** Limit for the entries of one append-request, in bytes. A single larger entry is still sent. Default: 256 KiB. */
@@ -52,7 +49,7 @@ export interface RaftConfig {
    * the meantime carry it, which saves one message per follower. 0, the default: no delay.
    */
   readonly commitDelayMs?: number;
-  /** `RULES`, unless a test or a lesson replaces one of them. */
+  /** The safety rules. Only tests and the dashboard's lessons replace one, to show what then breaks. */
   readonly rules?: Rules;
   readonly detectorRules?: DetectorRules;
 }

@@ -17,10 +17,7 @@ export function timeoutFactor({ detector, config }: RunningState): number {
   return detector === null ? 1 : Math.max(1, detector.marginMs / config.electionTimeoutMsMin);
 }
 
-/**
- * Restarts the election timer. The timeout is random, so that usually one node wins before another one starts (paper,
- * 5.2).
- */
+/** Restarts the timer with a random timeout, so that usually one node wins before another starts (paper, 5.2). */
 export function resetElectionTimer(raft: RunningState): void {
   const { electionTimeoutMsMin: min, electionTimeoutMsMax: max } = raft.config;
   raft.timers.electionDue =
@@ -36,10 +33,7 @@ export function backoffFactor({ detector, leader, term, log }: RunningState): nu
   return 1 << Math.min(DOUBLINGS_MAX, detector.timeouts, Math.max(0, term - log.lastTerm - 1));
 }
 
-/**
- * When the first pre-vote after a lost connection is due. All followers lose it at the same moment, so each waits for a
- * random time.
- */
+/** When the first pre-vote after a lost connection is due. It is random, because all followers notice at once. */
 export function firstHintDue(raft: RunningState): number {
   return raft.now + draw(raft, 0, FIRST_PAUSE_MS_MAX) * raft.config.hintPauses;
 }

@@ -42,7 +42,7 @@ export function onLeaderRequest(raft: RunningState, from: NodeId, request: Leade
         type: 'heartbeat-reply',
         term: raft.term,
         round: request.round,
-        matchIndex: acknowledged(raft),
+        matchIndex: durableMatchIndex(raft),
         ...(request.timing && { sentAtUs: request.timing.sentAtUs }),
       });
       break;
@@ -58,7 +58,7 @@ function refuseOldLeader(raft: RunningState, to: NodeId, request: LeaderRequest)
   explain(raft, phrase('old-leader-refused', { node: to, term: request.term, ownTerm: term }));
   switch (request.type) {
     case 'append-request':
-      refuse(raft, to, request.previous.index);
+      refuseAppend(raft, to, request.previous.index);
       break;
     case 'heartbeat-request':
       send(raft, to, { type: 'heartbeat-reply', term, round: 0, matchIndex: logIndex(0) });
@@ -71,7 +71,7 @@ function refuseOldLeader(raft: RunningState, to: NodeId, request: LeaderRequest)
   }
 }
 
-/** There is a leader in this term: a candidate gives up, the election timer restarts, and no pre-vote stays due. */
+/** Accepts the leader: a candidate gives up, the election timer restarts, and a planned pre-vote is cancelled. */
 function followLeader(raft: RunningState, leader: NodeId, term: Term): void {
   const { timers } = raft;
   if (raft.role !== 'follower') {
@@ -97,7 +97,7 @@ function onAppendRequest(raft: RunningState, from: NodeId, request: AppendReques
   const { previous, entries } = request;
   // The snapshot that is being installed will replace this log.
   if (isInstalling(raft)) return;
-  if (!matches(raft, previous.index, previous.term)) {
+  if (!logMatchesAt(raft, previous.index, previous.term)) {
     const localTerm = raft.log.termAt(previous.index);
     const reason =
       localTerm === null
@@ -111,26 +111,26 @@ function onAppendRequest(raft: RunningState, from: NodeId, request: AppendReques
         Reason: reason,
       }),
     );
+    // `confirmed` says that this node has acknowledged `previous` before, so its disk must have lost the entry.
     if (request.confirmed === true) recordLostEntries(raft, previous, from);
-    refuse(raft, from, previous.index, previous.term, request.confirmed);
+    refuseAppend(raft, from, previous.index, previous.term, request.confirmed);
     return;
   }
   appendNewEntries(raft, request);
-  const covered = logIndex(previous.index + entries.length);
+  const requestLastIndex = logIndex(previous.index + entries.length);
   // Every later leader has all committed entries (paper, 5.4.3), so they need no comparison.
-  raft.verifiedIndex = highest(raft.verifiedIndex, covered, raft.commitIndex);
+  raft.verifiedIndex = highest(raft.verifiedIndex, requestLastIndex, raft.commitIndex);
   const commitAdvanced = commitUpTo(raft, request.commitIndex);
-  const match = acknowledged(raft);
-  // The leader counts an acknowledgement towards a commit, so the entries must be on disk. `acknowledgeDurable` replies
-  // then.
-  if (match < covered) return;
+  const match = durableMatchIndex(raft);
+  // Only durable entries may be acknowledged. `acknowledgeDurable` replies after the write.
+  if (match < requestLastIndex) return;
   // The leader only wanted to send the commit index, and already knows this match index.
-  if (commitAdvanced && entries.length === 0 && covered <= raft.acknowledgedIndex) return;
+  if (commitAdvanced && entries.length === 0 && requestLastIndex <= raft.acknowledgedIndex) return;
   acknowledge(raft, from, match);
 }
 
 /** The consistency check of AppendEntries. An entry that was compacted here is committed, so the leader has it too. */
-function matches({ log, rules }: RunningState, index: LogIndex, term: Term): boolean {
+function logMatchesAt({ log, rules }: RunningState, index: LogIndex, term: Term): boolean {
   return index < log.base.index || rules.agrees(log.termAt(index), term);
 }
 
@@ -191,8 +191,8 @@ function recordLostEntries(raft: RunningState, confirmed: LogPosition, leader: N
     });
   }
   // `votesAs` returns the more up-to-date position. So the record changes only if `confirmed` is the newest.
-  const known = rules.votesAs(log.last, lost);
-  if (rules.votesAs(known, confirmed) === confirmed) setLost(raft, confirmed);
+  const newestKnown = rules.votesAs(log.last, lost);
+  if (rules.votesAs(newestKnown, confirmed) === confirmed) setLost(raft, confirmed);
 }
 
 /** Follows the leader's commit index as far as the log is verified. Returns true if the commit index has increased. */
@@ -203,7 +203,7 @@ function commitUpTo(raft: RunningState, leaderCommit: LogIndex): boolean {
   return true;
 }
 
-function acknowledged({ rules, log, verifiedIndex }: RunningState): LogIndex {
+function durableMatchIndex({ rules, log, verifiedIndex }: RunningState): LogIndex {
   return rules.acknowledged(log.durableIndex, verifiedIndex);
 }
 
@@ -212,16 +212,16 @@ function acknowledge(raft: RunningState, leader: NodeId, matchIndex: LogIndex): 
   send(raft, leader, { type: 'append-reply', term: raft.term, success: true, matchIndex });
 }
 
-/** More of the log is durable. One acknowledgement covers all of it. */
+/** Acknowledges all entries that have become durable since the last acknowledgement. */
 export function acknowledgeDurable(raft: RunningState): void {
   const { leader, role } = raft;
   if (role !== 'follower' || leader === null) return;
-  const match = acknowledged(raft);
+  const match = durableMatchIndex(raft);
   if (match > raft.acknowledgedIndex) acknowledge(raft, leader, match);
 }
 
 /** Refuses a request, and names the newest position that may match, so the leader can skip whole terms (paper, 5.3). */
-function refuse(
+function refuseAppend(
   raft: RunningState,
   to: NodeId,
   refusedIndex: LogIndex,

@@ -1,7 +1,4 @@
-/**
- * Checks that must hold after every step, also in production. They are cheap. If one fails, the node stops
- * before it can send anything wrong.
- */
+/** Cheap checks after every Raft event (step), also in production. A failure stops the node before it sends anything. */
 import type { RunningState } from './running-state.js';
 import type { LogIndex, NodeId, Role, Term } from './types.js';
 
@@ -10,8 +7,7 @@ export class InvariantBroken extends Error {
   override readonly name = 'InvariantBroken';
 }
 
-/** The state before the step. */
-interface Before {
+interface StateBeforeStep {
   readonly term: Term;
   readonly votedFor: NodeId | null;
   readonly role: Role;
@@ -21,14 +17,14 @@ interface Before {
 }
 
 /** Records the values that `checkStep` compares with the state after the step. */
-export function captureBefore(raft: RunningState): Before {
+export function captureBefore(raft: RunningState): StateBeforeStep {
   const { vote, role, commitIndex, log } = raft;
   const { lastIndex, durableIndex } = log;
   return { term: vote.term, votedFor: vote.votedFor, role, commitIndex, lastIndex, durableIndex };
 }
 
 /** Throws InvariantBroken if a check fails. */
-export function checkStep(raft: RunningState, previous: Before): void {
+export function checkStep(raft: RunningState, previous: StateBeforeStep): void {
   const broken = checkOrder(raft) ?? checkTransition(raft, previous) ?? checkRole(raft, previous);
   if (broken === null) return;
   const { id, term, commitIndex, log } = raft;
@@ -45,6 +41,7 @@ export function checkStep(raft: RunningState, previous: Before): void {
 function checkOrder(raft: RunningState): string | null {
   const { log, commitIndex, verifiedIndex, outbox } = raft;
   const { base, durableIndex, lastIndex } = log;
+  // Each condition is the negated invariant, so that NaN fails too.
   if (!(base.index <= commitIndex && commitIndex <= lastIndex)) return 'base <= commit <= last';
   if (!(base.index <= durableIndex && durableIndex <= lastIndex)) return 'base <= durable <= last';
   if (!(verifiedIndex <= lastIndex)) return 'verified <= last';
@@ -54,27 +51,28 @@ function checkOrder(raft: RunningState): string | null {
 }
 
 /** Checks that the step took nothing back that other nodes rely on: a term, a vote, or a committed or durable entry. */
-function checkTransition(raft: RunningState, previous: Before): string | null {
+function checkTransition(raft: RunningState, previous: StateBeforeStep): string | null {
   const { vote, commitIndex, log, truncatedFrom, installed } = raft;
   if (!(vote.term >= previous.term)) return 'the term never decreases';
   const hadVoted = vote.term === previous.term && previous.votedFor !== null;
   if (hadVoted && vote.votedFor !== previous.votedFor) return 'one vote a term';
   if (!(commitIndex >= previous.commitIndex)) return 'the commit index never decreases';
+  // An installed snapshot replaces the whole log, so the remaining checks do not apply.
   if (installed) return null;
   const firstTruncated = truncatedFrom ?? Infinity;
   if (!(firstTruncated > previous.commitIndex)) return 'committed entries are never truncated';
   if (!(log.lastIndex >= Math.min(previous.lastIndex, firstTruncated - 1)))
     return 'only a truncation shortens the log';
-  const isDurable = log.durableIndex >= Math.min(previous.durableIndex, firstTruncated - 1);
-  return isDurable ? null : 'durable stays durable';
+  const staysDurable = log.durableIndex >= Math.min(previous.durableIndex, firstTruncated - 1);
+  return staysDurable ? null : 'durable stays durable';
 }
 
 /** Checks what must hold for a leader, such as "Leader Append-Only" (paper, figure 3). */
-function checkRole(raft: RunningState, previous: Before): string | null {
+function checkRole(raft: RunningState, previous: StateBeforeStep): string | null {
   const { leadership, outbox, log, id, term } = raft;
-  const leads = raft.role === 'leader';
-  const isLeader = raft.leader === id;
-  if (isLeader !== leads || (leadership !== null) !== leads)
+  const hasLeaderRole = raft.role === 'leader';
+  const isOwnLeader = raft.leader === id;
+  if (isOwnLeader !== hasLeaderRole || (leadership !== null) !== hasLeaderRole)
     return 'the role and the known leader agree';
   if (leadership === null) return null;
   const { durable } = outbox;

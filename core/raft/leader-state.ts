@@ -46,7 +46,6 @@ export interface Leadership {
   heartbeatDue: number;
   /** When the leader sends the commit index to idle followers, unless another message carries it before. */
   announceDue: number | null;
-  /** Total size of the uncommitted entries. */
   uncommittedBytes: number;
   readonly reads: ReadRounds;
   transfer: Transfer | null;
@@ -63,7 +62,7 @@ export function newLeadership(heartbeatDue: number, uncommittedBytes: number): L
   };
 }
 
-/** Returns null if the node is not another member. */
+/** Returns null for the leader itself, and for a node that is not a member. */
 export function findProgress(leadership: Leadership, node: NodeId): Progress | null {
   for (const peer of leadership.peers) if (peer.node === node) return peer;
   return null;
@@ -103,19 +102,19 @@ export interface Progress {
   probedAt: number | null;
   /** When `matchIndex` last changed, or the first batch in flight was sent. */
   movedAt: number;
-  /** When the last message of this term arrived, in milliseconds. */
+  /** When the follower's last message of this term arrived. */
   lastContactAt: number;
-  /** For how much of the time since then the leader itself did not run, in milliseconds. Only with adaptive timers. */
+  /** For how long the leader itself was paused since `lastContactAt`. Only adaptive timers measure this. */
   excusedMs: number;
   /** The round trip of a heartbeat. It is 0 until it is measured, which only adaptive timers do. */
   roundTripMs: number;
-  /** Its process is known to have ended, and no message has arrived since then. */
+  /** True if the follower's process is known to have ended, and no message has arrived since then. */
   gone: boolean;
   /** The highest commit index that was sent in an append-request. */
   commitSent: LogIndex;
   /** True if its last successful append-reply asked for each new commit index at once. */
   awaitsCommit: boolean;
-  /** The snapshot that it is receiving. This is null in the other two states. */
+  /** The transfer in progress. It is null unless `state` is `snapshot`. */
   sending: OutgoingSnapshot | null;
 }
 
@@ -166,19 +165,19 @@ export function becomeSnapshot(progress: Progress, snapshot: SnapshotMeta, now: 
   progress.sending = { snapshot, offset: 0, sentAt: now, resent: 0 };
 }
 
-/** Records an acknowledgement. Returns false if it contains nothing new (rule 21 in docs/rules.md). */
+/** Sets the match index and frees the batches up to it. Returns whether it changed. `match` must not be lower. */
 export function acknowledge(progress: Progress, match: LogIndex, now: number): boolean {
   if (match === progress.matchIndex) return false;
   progress.matchIndex = match;
   progress.movedAt = now;
   if (progress.nextIndex <= match) progress.nextIndex = logIndex(match + 1);
   const { inflight } = progress;
-  let acknowledged = 0;
+  let acknowledgedBatches = 0;
   for (const last of inflight) {
     if (last > match) break;
-    acknowledged += 1;
+    acknowledgedBatches += 1;
   }
-  if (acknowledged === inflight.length) inflight.length = 0;
-  else if (acknowledged > 0) inflight.splice(0, acknowledged);
+  if (acknowledgedBatches === inflight.length) inflight.length = 0;
+  else if (acknowledgedBatches > 0) inflight.splice(0, acknowledgedBatches);
   return true;
 }

@@ -24,7 +24,7 @@ import { becomeFollower } from './step-down.js';
 import { measureRoundTrip, observeOwnPause, planHeartbeat } from './suspicion.js';
 import {
   sendTimeoutNow,
-  askTransferee,
+  sendTimeoutNowIfCaughtUp,
   beginTransfer,
   bestTransferee,
   endTransfer,
@@ -47,10 +47,10 @@ export function becomeLeader(raft: RunningState): void {
   timers.hintDue = null;
   timers.leaderLost = false;
   dropVoteRequests(raft);
-  const uncommitted = log.bytesBetween(raft.commitIndex, log.lastIndex);
+  const uncommittedBytes = log.bytesBetween(raft.commitIndex, log.lastIndex);
   // The failure detector of a follower starts with the first heartbeat, so with adaptive timers that is sent at once.
-  const firstMs = raft.detector === null ? raft.config.heartbeatMs : 0;
-  const leadership = newLeadership(raft.now + firstMs, uncommitted);
+  const firstHeartbeatDelayMs = raft.detector === null ? raft.config.heartbeatMs : 0;
+  const leadership = newLeadership(raft.now + firstHeartbeatDelayMs, uncommittedBytes);
   raft.leadership = leadership;
   raft.verifiedIndex = log.lastIndex;
   syncPeers(raft, leadership);
@@ -88,7 +88,7 @@ export function tickLeader(raft: RunningState, leadership: Leadership): void {
   answerConfirmedReads(raft);
   for (const peer of leadership.peers) {
     sendHeartbeat(raft, peer, timing);
-    if (leadership.transfer?.asked === true) askTransferee(raft, peer);
+    if (leadership.transfer?.asked === true) sendTimeoutNowIfCaughtUp(raft, peer);
   }
 }
 
@@ -97,13 +97,14 @@ export function tickLeader(raft: RunningState, leadership: Leadership): void {
  * clients do not wait, and look for another leader.
  */
 function isQuorumActive(raft: RunningState, { peers }: Leadership): boolean {
-  let active = isVoter(raft.log.membership, raft.id) ? 1 : 0;
+  let activeVoters = isVoter(raft.log.membership, raft.id) ? 1 : 0;
   const timeoutMs = raft.config.electionTimeoutMsMax * timeoutFactor(raft);
   for (const { node, lastContactAt, excusedMs } of peers) {
+    // `excusedMs` is the time for which this leader itself was paused.
     const silent = raft.now - lastContactAt - excusedMs >= timeoutMs;
-    if (!silent && isVoter(raft.log.membership, node)) active += 1;
+    if (!silent && isVoter(raft.log.membership, node)) activeVoters += 1;
   }
-  return raft.rules.isQuorum(active, raft.log.membership.voters.length);
+  return raft.rules.isQuorum(activeVoters, raft.log.membership.voters.length);
 }
 
 /**
@@ -123,10 +124,7 @@ function stepDown(raft: RunningState, reason: Phrase): void {
   becomeFollower(raft, raft.term, null);
 }
 
-/**
- * A leader with a slow disk still sends heartbeats, so no follower would replace it. It gives up the leadership by
- * itself.
- */
+/** Gives up the leadership. A leader with a slow disk still sends heartbeats, so no follower would replace it. */
 export function onDiskStalled(raft: RunningState): void {
   if (raft.leadership === null) return;
   if (raft.leadership.transfer === null && bestTransferee(raft) === null) {
@@ -137,8 +135,8 @@ export function onDiskStalled(raft: RunningState): void {
 }
 
 /**
- * Asks the target of the transfer to campaign at once. The missing entries were already sent to it, and messages arrive
- * in order. This node can't wait for their acknowledgement, because it handles no more replies.
+ * Starts a transfer, and asks its target to campaign at once. The missing entries were already sent, and messages
+ * arrive in order. This node can't wait for their acknowledgement, because it handles no more replies.
  */
 export function onDiskFailed(raft: RunningState): void {
   onDiskStalled(raft);
@@ -161,7 +159,7 @@ export function onFollowerLost(raft: RunningState, leadership: Leadership, node:
 }
 
 /** Handles any reply of this term, and the ReadIndex request of a follower. */
-export function onLeaderMessage(
+export function onFollowerMessage(
   raft: RunningState,
   leadership: Leadership,
   from: NodeId,
@@ -193,7 +191,7 @@ export function onLeaderMessage(
   }
 }
 
-/** Reports an acknowledgement beyond the end of the leader's log, and returns false for it. */
+/** Returns whether the index is within the leader's log. If not, it reports the invalid acknowledgement. */
 function checkMatchIndex(raft: RunningState, peer: Progress, matchIndex: LogIndex): boolean {
   if (matchIndex <= raft.log.lastIndex) return true;
   explain(
@@ -216,11 +214,12 @@ function onSnapshotReply(
     onSnapshotOffset(raft, peer, reply);
     return;
   }
+  // A snapshot has only committed entries, so this reply cannot be about one that this leader has sent.
   if (reply.index > raft.commitIndex) return;
-  const waited = peer.state === 'snapshot';
+  const wasSendingSnapshot = peer.state === 'snapshot';
   onAcknowledged(raft, peer, reply.index, false);
   // The log in memory has been compacted in the meantime, so the follower needs a newer snapshot.
-  if (waited && peer.state === 'snapshot') sendSnapshot(raft, peer);
+  if (wasSendingSnapshot && peer.state === 'snapshot') sendSnapshot(raft, peer);
 }
 
 /** A leader that was removed from the membership steps down once the removal is committed (dissertation, 4.2.2). */

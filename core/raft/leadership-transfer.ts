@@ -26,14 +26,14 @@ export function beginTransfer(raft: RunningState, to: NodeId | null, stepDown: b
     raft.effects.push({ type: 'transfer-ended', done: false });
     return;
   }
-  const running = leadership.transfer;
-  if (running !== null && (to === null || to === running.to)) {
-    running.stepDown ||= stepDown;
+  const current = leadership.transfer;
+  if (current !== null && (to === null || to === current.to)) {
+    current.stepDown ||= stepDown;
     return;
   }
-  if (running !== null) endTransfer(raft, leadership, false);
-  const target = to === null ? bestTransferee(raft) : findProgress(leadership, to);
-  if (target === null || !isVoter(raft.log.membership, target.node)) {
+  if (current !== null) endTransfer(raft, leadership, false);
+  const transferee = to === null ? bestTransferee(raft) : findProgress(leadership, to);
+  if (transferee === null || !isVoter(raft.log.membership, transferee.node)) {
     const reason =
       to === null ? 'no other voter answers' : `${formatNode(to)} is not another voter`;
     explain(raft, phrase('transfer-failed', { detail: reason }));
@@ -42,25 +42,25 @@ export function beginTransfer(raft: RunningState, to: NodeId | null, stepDown: b
   }
   // Writes wait during a transfer, so it must end even if the transferee has failed.
   const due = raft.now + raft.config.electionTimeoutMsMin * timeoutFactor(raft);
-  leadership.transfer = { to: target.node, due, stepDown, asked: false };
-  explain(raft, phrase('transfer-started', { node: target.node }));
-  askTransferee(raft, target);
+  leadership.transfer = { to: transferee.node, due, stepDown, asked: false };
+  explain(raft, phrase('transfer-started', { node: transferee.node }));
+  sendTimeoutNowIfCaughtUp(raft, transferee);
 }
 
 /** The reachable voter with the longest matching log, or null. */
 export function bestTransferee(raft: RunningState): Progress | null {
   let best: Progress | null = null;
   for (const peer of raft.leadership?.peers ?? []) {
-    const silent =
+    const isSilent =
       raft.now - peer.lastContactAt >= raft.config.electionTimeoutMsMin * timeoutFactor(raft);
-    if (silent || peer.gone || !isVoter(raft.log.membership, peer.node)) continue;
+    if (isSilent || peer.gone || !isVoter(raft.log.membership, peer.node)) continue;
     if (best === null || peer.matchIndex > best.matchIndex) best = peer;
   }
   return best;
 }
 
-/** Asks the transferee to campaign once it has the whole log, and again with each heartbeat. */
-export function askTransferee(raft: RunningState, peer: Progress): void {
+/** Does nothing unless `peer` is the transferee and has the whole log. */
+export function sendTimeoutNowIfCaughtUp(raft: RunningState, peer: Progress): void {
   const transfer = raft.leadership?.transfer;
   if (!transfer || transfer.to !== peer.node) return;
   if (peer.matchIndex < raft.log.lastIndex) return;

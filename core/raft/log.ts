@@ -13,7 +13,7 @@ export interface LogState {
 }
 
 /** A membership, and the index of the entry that contains it. It applies from that entry on. */
-export interface MembershipStep {
+export interface IndexedMembership {
   readonly index: LogIndex;
   readonly membership: Membership;
 }
@@ -49,16 +49,17 @@ export class RaftLog {
   /** Entries up to here are on this node's disk. */
   durableIndex: LogIndex;
   /** The memberships in the log, ordered by index; never empty. */
-  memberships: readonly MembershipStep[];
+  memberships: readonly IndexedMembership[];
   /**
    * The newest membership and the index of its entry. It applies even before it is committed. If the entry is truncated,
    * the membership before it applies again.
    */
   membership: Membership;
   membershipIndex: LogIndex;
+  /** An entry that was released (see `release`) is represented by its source. */
   private readonly entries: (Entry | EntrySource)[];
 
-  constructor(state: LogState, memberships: readonly MembershipStep[]) {
+  constructor(state: LogState, memberships: readonly IndexedMembership[]) {
     const newest = newestMembership(memberships);
     this.memberships = memberships;
     this.membership = newest.membership;
@@ -84,7 +85,7 @@ export class RaftLog {
   }
 
   /** The membership that applies at the entry `index`. An index before the oldest known membership gets that one. */
-  membershipAt(index: number): MembershipStep {
+  membershipAt(index: number): IndexedMembership {
     let at = this.memberships.length - 1;
     while (at > 0 && (this.memberships[at]?.index ?? 0) > index) at -= 1;
     return this.memberships[at] ?? newestMembership(this.memberships);
@@ -105,12 +106,12 @@ export class RaftLog {
       );
     }
     const entries: Entry[] = [];
-    for (let index = after + 1; index <= upTo; index++) entries.push(this.at(index));
+    for (let index = after + 1; index <= upTo; index++) entries.push(this.getEntry(index));
     return entries;
   }
 
   /** The entry must be in memory. */
-  private at(index: number): Entry {
+  private getEntry(index: number): Entry {
     const stored = this.entries[index - this.base.index - 1] as Entry | EntrySource;
     return 'body' in stored ? stored : stored.entryAt(logIndex(index));
   }
@@ -120,7 +121,7 @@ export class RaftLog {
     const batch: Entry[] = [];
     let bytes = 0;
     for (let index: number = from; index <= this.lastIndex; index++) {
-      const entry = this.at(index);
+      const entry = this.getEntry(index);
       bytes += entryBytes(entry);
       if (bytes > maxBytes && index > from) break;
       batch.push(entry);
@@ -132,13 +133,13 @@ export class RaftLog {
     let bytes = 0;
     const last = Math.min(upTo, this.lastIndex);
     for (let index = Math.max(after, this.base.index) + 1; index <= last; index++) {
-      bytes += entryBytes(this.at(index));
+      bytes += entryBytes(this.getEntry(index));
     }
     return bytes;
   }
 
   /**
-   * The newest position at or before `index` whose term is at most `term`. If the other log has `term` at `index`, the
+   * The newest position at or before `index` whose term is at most `term`. If a peer's log has `term` at `index`, the
    * two logs cannot agree between this position and `index`. The result is never before `base`: everything up to `base`
    * is committed, so every leader has it.
    */
@@ -157,10 +158,7 @@ export class RaftLog {
     return { index: logIndex(this.base.index + low), term: entry.term };
   }
 
-  /**
-   * Appends `entries`. The caller must ensure that they continue the log. Returns true if one of them changes the
-   * membership.
-   */
+  /** Appends entries, which must continue the log. Returns true if one of them changes the membership. */
   append(entries: readonly Entry[]): boolean {
     const before = this.memberships;
     for (const entry of entries) {
@@ -184,13 +182,13 @@ export class RaftLog {
 
   /** Undoes the memberships from `from` on. Returns true if there was one. */
   undoMemberships(from: LogIndex): boolean {
-    const left = this.memberships.filter(({ index }, at) => at === 0 || index < from);
-    if (left.length === this.memberships.length) return false;
-    this.setMemberships(left);
+    const remaining = this.memberships.filter(({ index }, at) => at === 0 || index < from);
+    if (remaining.length === this.memberships.length) return false;
+    this.setMemberships(remaining);
     return true;
   }
 
-  private setMemberships(memberships: readonly MembershipStep[]): void {
+  private setMemberships(memberships: readonly IndexedMembership[]): void {
     const { membership, index } = newestMembership(memberships);
     this.memberships = memberships;
     this.membership = membership;
@@ -213,7 +211,7 @@ export class RaftLog {
     this.entries.splice(0, index - this.base.index);
     this.base = { index, term };
     const oldest = this.membershipAt(index);
-    this.memberships = this.memberships.filter((step) => step.index >= oldest.index);
+    this.memberships = this.memberships.filter((each) => each.index >= oldest.index);
   }
 
   /** Removes all entries, because a snapshot replaces them. */
@@ -227,7 +225,7 @@ export class RaftLog {
   }
 }
 
-function newestMembership(memberships: readonly MembershipStep[]): MembershipStep {
+function newestMembership(memberships: readonly IndexedMembership[]): IndexedMembership {
   const newest = memberships.at(-1);
   if (newest === undefined) throw new RangeError('a log has at least its first membership');
   return newest;

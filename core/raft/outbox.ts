@@ -10,7 +10,7 @@ import { InvariantBroken } from './invariants.js';
 import type { RunningState } from './running-state.js';
 import { logIndex, type LogPosition, type Message, type NodeId, type Vote } from './types.js';
 
-/** Replaces the term and the vote, and keeps `lost`. `persistVote` writes the record. */
+/** Changes the vote record (term and vote) in memory, and keeps its `lost`. `persistVote` writes it to disk. */
 export function setVote(raft: RunningState, vote: Omit<Vote, 'lost'>): void {
   const { lost } = raft.vote;
   if (vote.term !== raft.term) {
@@ -44,8 +44,7 @@ export function send(raft: RunningState, to: NodeId, message: Message): void {
     raft.effects.push({ type: 'send', to, message });
     return;
   }
-  // Only the newest message of each type for each node is kept, because it contains all that matters. So the list can't
-  // grow while the disk hangs and other nodes repeat their requests.
+  // A newer message replaces a held one of the same type and receiver. So the list can't grow while the disk hangs.
   outbox.held = outbox.held.filter((held) => held.to !== to || held.message.type !== message.type);
   outbox.held.push({ to, message });
 }
@@ -69,12 +68,12 @@ export function dropVoteRequests({ outbox }: RunningState): void {
 
 /** Requests a write of the newest record, unless it is on disk or a write is in progress. */
 export function persistVote({ outbox, vote, effects }: RunningState): void {
-  if (outbox.writing !== null || isSame(vote, outbox.durable)) return;
+  if (outbox.writing !== null || isSameRecord(vote, outbox.durable)) return;
   outbox.writing = vote;
   effects.push({ type: 'persist-vote', vote });
 }
 
-const isSame = (left: Vote, right: Vote): boolean =>
+const isSameRecord = (left: Vote, right: Vote): boolean =>
   left.term === right.term &&
   left.votedFor === right.votedFor &&
   left.lost?.index === right.lost?.index &&

@@ -24,10 +24,7 @@ export function syncPeers(raft: RunningState, leadership: Leadership): void {
     );
 }
 
-/**
- * Appends the bodies, or emits `proposal-refused`. An appended entry may still be lost if the leader changes before its
- * commit.
- */
+/** Appends the bodies, or emits `proposal-refused`. A change of leader may still discard uncommitted entries. */
 export function propose(raft: RunningState, bodies: readonly EntryBody[]): void {
   const { leadership, leader, config } = raft;
   if (leadership === null) {
@@ -72,7 +69,7 @@ export function appendBodies(
   leadership.uncommittedBytes += bytes;
   append(raft, entries);
   if (raft.membershipChanged) syncPeers(raft, leadership);
-  // These entries carry the commit index. The delay begins again when a follower has acknowledged them.
+  // These entries carry the commit index, so the separate message that was planned for it is not needed.
   leadership.announceDue = null;
   replicateToAll(raft, leadership);
 }
@@ -86,6 +83,7 @@ export function changeMembership(raft: RunningState, change: MembershipChange): 
   }
   const reason = changeBlockedReason(raft, leadership, change);
   const membership = reason ?? applyChange(raft.log.membership, change);
+  // A string is the reason why the change is blocked or invalid.
   if (typeof membership === 'string') {
     raft.effects.push({ type: 'change-refused', reason: membership });
   } else {
@@ -93,7 +91,7 @@ export function changeMembership(raft: RunningState, change: MembershipChange): 
   }
 }
 
-/** Why this leader cannot make the change yet, although it may be able to in a moment. Null if it can. */
+/** Returns the temporary reason why this leader cannot make the change, or null if there is none. */
 export function changeBlockedReason(
   raft: RunningState,
   leadership: Leadership,
@@ -103,10 +101,10 @@ export function changeBlockedReason(
   if (leadership.transfer !== null)
     return 'the leadership is being transferred: ask the next leader';
   // Two uncommitted changes could have majorities that do not overlap. An earlier leader may have left such a change on
-  // another node. It can no longer win once this leader has committed an entry of its own term.
-  const pending = log.membershipIndex > commitIndex;
-  if (!rules.mayChangeMembership(pending, log.termAt(commitIndex) === raft.term)) {
-    return pending
+  // another node. That node can't win an election once this leader has committed an entry of its own term.
+  const hasPendingChange = log.membershipIndex > commitIndex;
+  if (!rules.mayChangeMembership(hasPendingChange, log.termAt(commitIndex) === raft.term)) {
+    return hasPendingChange
       ? `the change at entry ${log.membershipIndex} is not committed yet`
       : 'the leader has not yet committed an entry of its own term';
   }

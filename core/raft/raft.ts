@@ -1,6 +1,6 @@
 /**
  * The public class of the Raft module. Its driver, which is the code that does the I/O, passes events to `step` and
- * carries out the effects. Most other members only show the state. The algorithm begins in `step.ts`, and README.md is
+ * carries out the effects. Most other methods only read the state. The algorithm begins in `step.ts`, and README.md is
  * the contract.
  */
 import type { RaftConfig, RaftStart } from './config.js';
@@ -67,6 +67,7 @@ export class Raft {
   /** When the next `tick` is due at the latest, in milliseconds of the driver's clock. */
   deadline(): number {
     const { state } = this;
+    // The first tick is due at once, because it starts the timers.
     if (!state.started) return 0;
     if (state.leadership !== null) return leaderDeadline(state.leadership);
     const { electionDue, hintDue } = state.timers;
@@ -82,7 +83,7 @@ export class Raft {
     return describeDetection(this.state);
   }
 
-  /** The longest time that the election timer runs now, in milliseconds. */
+  /** The current upper bound of the election timeout, which grows with measured delays and failed elections. */
   get electionTimeoutMs(): number {
     return (
       this.state.config.electionTimeoutMsMax * timeoutFactor(this.state) * backoffFactor(this.state)
@@ -147,7 +148,7 @@ export class Raft {
     return typeof after === 'string' ? after : null;
   }
 
-  /** Why this node cannot make the change yet, although it may be able to in a moment, or null if it can. */
+  /** The temporary reason why this node cannot make the change, or null if there is none. */
   changeBlockedReason(change: MembershipChange): string | null {
     const { leadership } = this.state;
     return leadership === null
@@ -165,7 +166,7 @@ export class Raft {
     return hasHistory(this.state);
   }
 
-  /** The last entry that this node confirmed to a leader and then lost. Null if nothing is missing. */
+  /** The last entry that this node acknowledged and that its disk then lost. Null if nothing is missing. */
   get lost(): LogPosition | null {
     return this.state.vote.lost ?? null;
   }

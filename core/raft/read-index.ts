@@ -12,7 +12,7 @@ import { timeoutFactor } from './election-timers.js';
 import { findProgress, type PendingRead, type ReadRounds } from './leader-state.js';
 import { isVoter } from './membership.js';
 import { send } from './outbox.js';
-import { noteRequest } from './suspicion.js';
+import { speedUpHeartbeats } from './suspicion.js';
 import type { LogIndex, NodeId, MessageOf } from './types.js';
 import { formatNode } from './decision-text.js';
 import { phrase } from '../events/phrase.js';
@@ -21,15 +21,16 @@ import { phrase } from '../events/phrase.js';
 export function onLeaderRead(raft: RunningState, read: PendingRead): void {
   const { leadership } = raft;
   if (leadership === null) return;
-  noteRequest(raft);
+  speedUpHeartbeats(raft);
   const { reads } = leadership;
-  if (mayAnswer(raft) && isConfirmed(raft, read, [])) {
-    answer(raft, read, raft.commitIndex);
+  // No round is needed if the leader and the asking follower are already a quorum.
+  if (hasCommittedInTerm(raft) && isConfirmed(raft, read, [])) {
+    answerRead(raft, read, raft.commitIndex);
     return;
   }
   // A newer request of the same follower also covers its older one.
   if (read.from !== null) reads.waiting = reads.waiting.filter((other) => other.from !== read.from);
-  if (reads.waiting.length === 0 && !mayAnswer(raft)) {
+  if (reads.waiting.length === 0 && !hasCommittedInTerm(raft)) {
     explain(raft, phrase('reads-delayed'));
   }
   reads.waiting.push(read);
@@ -37,14 +38,14 @@ export function onLeaderRead(raft: RunningState, read: PendingRead): void {
 }
 
 /** Before its first commit, a leader may not know that older entries are committed (rule 28 in docs/rules.md). */
-function mayAnswer(raft: RunningState): boolean {
+function hasCommittedInTerm(raft: RunningState): boolean {
   return raft.rules.mayAnswerReads(raft.log.termAt(raft.commitIndex), raft.term);
 }
 
 /** Continues the reads that waited for the first commit of this term. */
 export function releaseReads(raft: RunningState): void {
   const reads = raft.leadership?.reads;
-  if (reads === undefined || !mayAnswer(raft)) return;
+  if (reads === undefined || !hasCommittedInTerm(raft)) return;
   const waiting = reads.waiting;
   reads.waiting = [];
   for (const read of waiting) onLeaderRead(raft, read);
@@ -52,7 +53,7 @@ export function releaseReads(raft: RunningState): void {
 
 /** Starts a round if none is in progress. Reads that arrive during a round share the next one. */
 function startRound(raft: RunningState, reads: ReadRounds): void {
-  if (reads.current !== null || reads.waiting.length === 0 || !mayAnswer(raft)) return;
+  if (reads.current !== null || reads.waiting.length === 0 || !hasCommittedInTerm(raft)) return;
   reads.newest = raft.rules.nextRound(reads.newest);
   reads.current = {
     number: reads.newest,
@@ -84,7 +85,7 @@ export function answerConfirmedReads(raft: RunningState): void {
   if (!reads || !current) return;
   const open: PendingRead[] = [];
   for (const read of current.reads) {
-    if (isConfirmed(raft, read, current.confirmed)) answer(raft, read, current.index);
+    if (isConfirmed(raft, read, current.confirmed)) answerRead(raft, read, current.index);
     else open.push(read);
   }
   current.reads = open;
@@ -117,7 +118,7 @@ function isConfirmed(raft: RunningState, read: PendingRead, confirmed: readonly 
   return raft.rules.confirmsRead(count, raft.log.membership.voters.length);
 }
 
-function answer(raft: RunningState, { from, id }: PendingRead, index: LogIndex): void {
+function answerRead(raft: RunningState, { from, id }: PendingRead, index: LogIndex): void {
   if (from === null) {
     raft.effects.push({ type: 'read-ready', id, index });
     return;
@@ -129,17 +130,14 @@ function answer(raft: RunningState, { from, id }: PendingRead, index: LogIndex):
 }
 
 /** Leadership has ended. The reads fail, and may be sent to another node. */
-export function failPendingReads(raft: RunningState, reads: ReadRounds): void {
+export function failLeaderReads(raft: RunningState, reads: ReadRounds): void {
   for (const { from, id } of [...(reads.current?.reads ?? []), ...reads.waiting]) {
     if (from === null) raft.effects.push({ type: 'read-failed', id, reason: 'leader-changed' });
     else send(raft, from, { type: 'read-index-reply', term: raft.term, id, index: null });
   }
 }
 
-/**
- * Handles a read on a follower. One ReadIndex request serves all reads that arrived while the previous one was in
- * progress.
- */
+/** Handles a read on a follower. Reads that arrive during a ReadIndex request share the next one. */
 export function requestReadIndex(raft: RunningState, read: number): void {
   const { readIndexRequests } = raft;
   if (raft.leader === null) {
@@ -182,18 +180,19 @@ export function retryReadIndex(raft: RunningState): void {
   if (raft.now - raft.readIndexRequests.silentSince >= timeoutMs) {
     const leader = raft.leader === null ? 'the leader' : formatNode(raft.leader);
     explain(raft, phrase('reads-cancelled', { leader }));
-    failReads(raft, 'leader-changed');
+    failFollowerReads(raft, 'leader-changed');
   } else {
     sendReadIndexRequest(raft);
   }
 }
 
-/** A reply is valid for every read that arrived before the request was sent. */
+/** Completes the reads of this request and of all earlier ones. A null `index` means that the leader has changed. */
 export function onReadIndexReply(
   raft: RunningState,
   { id, index }: MessageOf<'read-index-reply'>,
 ): void {
   const { readIndexRequests } = raft;
+  // This process never sent that id, so the reply is for an earlier process of this node.
   if (id >= readIndexRequests.nextId) return;
   const answered = readIndexRequests.open.filter((request) => request.id <= id);
   if (answered.length === 0) return;
@@ -211,7 +210,10 @@ export function onReadIndexReply(
 }
 
 /** Fails all reads of a follower, because the leader that it asked will not answer. The caller may retry them. */
-export function failReads(raft: RunningState, reason: 'no-leader' | 'leader-changed'): void {
+export function failFollowerReads(
+  raft: RunningState,
+  reason: 'no-leader' | 'leader-changed',
+): void {
   const { readIndexRequests } = raft;
   if (readIndexRequests.open.length === 0 && readIndexRequests.waiting.length === 0) return;
   const reads = [

@@ -15,7 +15,7 @@ import { quorumValue } from './quorum.js';
 import { releaseReads } from './read-index.js';
 import { resendChunk, sendSnapshot } from './snapshot-transfer.js';
 import { marginMs } from './suspicion.js';
-import { askTransferee } from './leadership-transfer.js';
+import { sendTimeoutNowIfCaughtUp } from './leadership-transfer.js';
 import { logIndex, type LogIndex, type MessageOf } from './types.js';
 import { describePosition } from './decision-text.js';
 import { phrase } from '../events/phrase.js';
@@ -24,10 +24,7 @@ export function replicateToAll(raft: RunningState, leadership: Leadership): void
   for (const peer of leadership.peers) replicate(raft, peer);
 }
 
-/**
- * Sends one probe, or batches until `maxInflightBatches` are unacknowledged. The limit keeps a slow follower from
- * filling the buffers.
- */
+/** Sends one probe, or batches up to `maxInflightBatches`, which keeps a slow follower from filling the buffers. */
 export function replicate(raft: RunningState, peer: Progress): void {
   if (peer.state === 'probe') {
     if (peer.probedAt !== null) return;
@@ -89,15 +86,15 @@ export function onAppendReply(raft: RunningState, peer: Progress, reply: AppendR
   }
   const { refusedIndex, hint } = reply;
   const answersProbe = peer.state === 'probe' && refusedIndex === peer.nextIndex - 1;
-  // The follower has recorded the loss and votes as if it still had the entries. So they can be sent again.
+  // The follower's disk has lost acknowledged entries. Resending is safe: it votes as if it still had them.
   if (reply.lost === true && answersProbe) peer.matchIndex = logIndex(0);
   // Replies may be late or duplicated. The refusal of an earlier request must not undo newer progress.
-  const stale =
+  const isStale =
     peer.state === 'snapshot' ||
     refusedIndex <= peer.matchIndex ||
     (peer.state === 'probe' && !answersProbe);
-  if (stale) return;
-  becomeProbe(peer, nextProbe(raft, refusedIndex, hint.index, hint.term) + 1);
+  if (isStale) return;
+  becomeProbe(peer, findPossibleMatch(raft, refusedIndex, hint.index, hint.term) + 1);
   explain(
     raft,
     phrase('probing', {
@@ -117,7 +114,7 @@ export function onAppendReply(raft: RunningState, peer: Progress, reply: AppendR
  * The position where the logs may agree: at or before the follower's hint, and before the refused index. The follower
  * cannot have entries of a later term than the hint's at these positions, so whole terms are skipped.
  */
-function nextProbe(
+function findPossibleMatch(
   raft: RunningState,
   refused: LogIndex,
   hint: LogIndex,
@@ -128,7 +125,7 @@ function nextProbe(
   return raft.log.newestAtMost(logIndex(upTo), hintTerm).index;
 }
 
-/** The follower's log is durable and equal to the leader's up to `matchIndex`. */
+/** Records that the follower has the log up to `matchIndex` on disk. Then commits and sends what that allows. */
 export function onAcknowledged(
   raft: RunningState,
   peer: Progress,
@@ -136,30 +133,31 @@ export function onAcknowledged(
   answersProbe: boolean,
 ): void {
   const match = raft.rules.nextMatch(peer.matchIndex, matchIndex);
-  const moved = acknowledge(peer, match, raft.now);
-  const agreed = moved || (answersProbe && matchIndex >= peer.nextIndex - 1);
-  if (peer.state === 'probe' && agreed) becomeReplicate(peer);
+  const hasAdvanced = acknowledge(peer, match, raft.now);
+  const logsMatch = hasAdvanced || (answersProbe && matchIndex >= peer.nextIndex - 1);
+  if (peer.state === 'probe' && logsMatch) becomeReplicate(peer);
   if (peer.state === 'snapshot' && peer.matchIndex >= raft.log.base.index) becomeReplicate(peer);
-  if (moved && match > raft.commitIndex) advanceCommit(raft);
+  if (hasAdvanced && match > raft.commitIndex) advanceCommit(raft);
   replicate(raft, peer);
   scheduleCommitUpdate(raft, peer);
-  if (moved) askTransferee(raft, peer);
+  if (hasAdvanced) sendTimeoutNowIfCaughtUp(raft, peer);
 }
 
 /** Handles a heartbeat reply. The follower is reachable, so an overdue probe, batch or chunk is sent again. */
 export function onHeartbeatMatch(raft: RunningState, peer: Progress, matchIndex: LogIndex): void {
   const { heartbeatMs } = raft.config;
   // The failure detector's margin lengthens the timeouts below, because a reply may only be late.
-  const before = raft.now - marginMs(raft);
+  const nowMinusMargin = raft.now - marginMs(raft);
   if (matchIndex > peer.matchIndex) onAcknowledged(raft, peer, matchIndex, false);
   if (peer.state === 'snapshot') {
     resendChunk(raft, peer);
   } else if (peer.state === 'probe') {
-    if (peer.probedAt !== null && before - peer.probedAt < heartbeatMs) return;
+    if (peer.probedAt !== null && nowMinusMargin - peer.probedAt < heartbeatMs) return;
     peer.probedAt = null;
     replicate(raft, peer);
-  } else if (before - peer.movedAt >= 2 * heartbeatMs) {
-    // A smaller `matchIndex` than before: the follower restarted. It accepts no commit index before a probe.
+  } else if (nowMinusMargin - peer.movedAt >= 2 * heartbeatMs) {
+    // Probes again if batches are stuck, or if the follower reports a lower match index. The latter means that it has
+    // restarted, and it accepts no commit index until a probe has verified its log.
     if (peer.inflight.length === 0 && matchIndex >= peer.matchIndex) return;
     becomeProbe(peer, peer.matchIndex + 1);
     replicate(raft, peer);
@@ -171,15 +169,15 @@ export function onHeartbeatMatch(raft: RunningState, peer: Progress, matchIndex:
  * the current term (paper, 5.4.2). A leader that is no longer a voter does not count itself.
  */
 export function advanceCommit(raft: RunningState): void {
-  const { leadership, log, rules, commitIndex: before } = raft;
+  const { leadership, log, rules, commitIndex: oldCommitIndex } = raft;
   if (leadership === null) return;
-  const matches: number[] = [];
+  const matchIndexes: number[] = [];
   for (const voter of raft.log.membership.voters) {
-    if (voter === raft.id) matches.push(rules.ownMatch(log.durableIndex, log.lastIndex));
-    else matches.push(findProgress(leadership, voter)?.matchIndex ?? 0);
+    if (voter === raft.id) matchIndexes.push(rules.ownMatch(log.durableIndex, log.lastIndex));
+    else matchIndexes.push(findProgress(leadership, voter)?.matchIndex ?? 0);
   }
-  const index = logIndex(quorumValue(matches));
-  if (index <= before) return;
+  const index = logIndex(quorumValue(matchIndexes));
+  if (index <= oldCommitIndex) return;
   const entryTerm = log.termAt(index);
   // An entry of an older term can still be overwritten although a majority has it: a node whose last entry has a later
   // term could win an election without it (paper, figure 8).
@@ -187,10 +185,10 @@ export function advanceCommit(raft: RunningState): void {
     explain(raft, phrase('commit-delayed', { index, term: String(entryTerm), ownTerm: raft.term }));
     return;
   }
-  const isFirstOfTerm = log.termAt(before) !== raft.term;
+  const isFirstOfTerm = log.termAt(oldCommitIndex) !== raft.term;
   raft.commitIndex = index;
   if (isFirstOfTerm) explain(raft, phrase('first-commit', { index }));
-  leadership.uncommittedBytes -= log.bytesBetween(before, index);
+  leadership.uncommittedBytes -= log.bytesBetween(oldCommitIndex, index);
   if (isFirstOfTerm) releaseReads(raft);
   for (const peer of leadership.peers) scheduleCommitUpdate(raft, peer);
 }

@@ -1,6 +1,6 @@
 /**
- * The rules of the protocol as predicates. Each one has a name and its own tests, and a test or a lesson can replace it
- * with a wrong one. The numbers are those of docs/rules.md. Production uses `RULES`.
+ * The rules of the protocol as small functions. Tests and the dashboard's lessons replace one with a wrong version, to
+ * show what breaks. That is why even constant rules are functions. The numbers refer to docs/rules.md.
  */
 import { isQuorum } from './quorum.js';
 import type { LogIndex, LogPosition, NodeId, Term, Vote } from './types.js';
@@ -42,7 +42,7 @@ export interface Rules {
   readonly isQuorum: (count: number, voters: number) => boolean;
   /** Rules 9, 10: a node that receives messages from a leader does not help another node to replace it. */
   readonly isSticky: (contact: LeaderContact, candidate: NodeId, timeoutMs: number) => boolean;
-  /** Rule 11: no campaign while a snapshot is being installed, because it will change the log and the membership. */
+  /** Rule 11: a voter may campaign, unless it may have lost data (`muted`) or a snapshot is about to replace its log. */
   readonly mayCampaign: (voter: boolean, muted: boolean, installing: boolean) => boolean;
   /** Rule 8: requests from the leader of an older term are refused. The refusal carries the newer term. */
   readonly obeys: (fromLeader: Term, current: Term) => boolean;
@@ -52,7 +52,7 @@ export interface Rules {
   readonly agrees: (local: Term | null, fromLeader: Term) => boolean;
   /** Rule 14: two entries conflict only if their terms differ. */
   readonly conflicts: (local: Term, fromLeader: Term) => boolean;
-  /** Rule 16: a follower commits up to the leader's commit index, but only where its log is verified. */
+  /** Rule 16: a follower commits up to the leader's commit index, but only where its log is known to match. */
   readonly followerCommit: (fromLeader: LogIndex, verified: LogIndex) => LogIndex;
   /** Rule 17: a heartbeat carries no commit index beyond the entries that the follower is known to have. */
   readonly heartbeatCommit: (match: LogIndex, commit: LogIndex) => LogIndex;
@@ -76,7 +76,7 @@ export interface Rules {
   readonly trustsClock: (peers: readonly LastContact[], now: number) => boolean;
   /** Rule 31: a leader may answer a read only after a quorum has confirmed that it still leads. */
   readonly confirmsRead: (confirmations: number, voters: number) => boolean;
-  /** Rule 35: everything in the snapshot is committed here already. */
+  /** Rule 35: a received snapshot is not installed if all its entries are already committed on this node. */
   readonly isOldSnapshot: (snapshot: LogIndex, commit: LogIndex) => boolean;
   /** Rule 34: the log contains everything in a snapshot if its entry at the snapshot's index has the same term. */
   readonly holdsSnapshot: (local: Term | null, snapshot: Term) => boolean;
@@ -88,7 +88,7 @@ export interface Rules {
   readonly mayPropose: (transferring: boolean) => boolean;
 }
 
-const smaller = (a: LogIndex, b: LogIndex): LogIndex => (a < b ? a : b);
+const minIndex = (a: LogIndex, b: LogIndex): LogIndex => (a < b ? a : b);
 
 const isUpToDate = (candidate: LogPosition, local: LogPosition): boolean =>
   candidate.term > local.term || (candidate.term === local.term && candidate.index >= local.index);
@@ -116,11 +116,11 @@ export const RULES: Rules = Object.freeze<Rules>({
   isOfThisTerm: (reply, current) => reply === current,
   agrees: (local, fromLeader) => local === fromLeader,
   conflicts: (local, fromLeader) => local !== fromLeader,
-  followerCommit: smaller,
-  heartbeatCommit: smaller,
+  followerCommit: minIndex,
+  heartbeatCommit: minIndex,
   mayCommitByCount: (entry, current) => entry === current,
   ownMatch: (durable) => durable,
-  acknowledged: smaller,
+  acknowledged: minIndex,
   nextMatch: (known, reported) => (reported > known ? reported : known),
   isStillThere: (inLog, reported) => inLog === reported,
   mayAnswerReads: (committed, current) => committed === current,

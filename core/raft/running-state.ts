@@ -22,7 +22,7 @@ export interface RunningState extends CommonState {
   readonly outbox: Outbox;
   /** The state of the random generator. */
   random: number;
-  /** What the driver must do after this step. This field and the following ones are reset at the start of each step. */
+  /** What Raft's caller must do after this step (one event). Each step resets this field and the following ones. */
   effects: Effect[];
   /** The lowest index that was truncated in this step. `invariants.ts` checks it. */
   truncatedFrom: LogIndex | null;
@@ -35,12 +35,12 @@ export interface RunningState extends CommonState {
 export function loadState(config: RaftConfig, state: RaftState): RunningState {
   const { outbox, log, memberships, random } = state;
   const { current, durable, writing, held } = outbox;
-  const complete = applyDefaults(config);
+  const settings = applyDefaults(config);
   return {
     ...copyCommonState(state),
     id: config.id,
-    config: complete,
-    rules: complete.rules,
+    config: settings,
+    rules: settings.rules,
     log: new RaftLog(log, memberships),
     vote: current,
     term: current.term,
@@ -73,7 +73,7 @@ export function explain(raft: RunningState, phrase: Phrase, vote?: VoteAnswer): 
   );
 }
 
-/** Appends to the log in memory and on disk. A membership applies from here on (dissertation, 4.1). */
+/** Appends to the log in memory and requests the disk write. A new membership applies at once (dissertation, 4.1). */
 export function append(raft: RunningState, entries: readonly Entry[]): void {
   if (raft.log.append(entries)) raft.membershipChanged = true;
   raft.effects.push({ type: 'append-log', entries });

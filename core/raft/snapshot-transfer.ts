@@ -1,7 +1,7 @@
 /**
  * InstallSnapshot (paper, section 7). A leader removes old entries once a snapshot covers them. A follower that still
  * needs these entries gets the snapshot instead, one chunk at a time. This file has the follower's side first, and the
- * leader's side from `sendSnapshot` on. Raft only tracks offsets: the driver reads and writes the file.
+ * leader's side from `sendSnapshot` on. Raft only tracks offsets: its caller, the driver, does the file I/O.
  */
 import { InvariantBroken } from './invariants.js';
 import { explain, type RunningState } from './running-state.js';
@@ -20,22 +20,20 @@ export function isInstalling({ incomingSnapshot }: RunningState): boolean {
   return (incomingSnapshot.storing ?? incomingSnapshot.stored) === incomingSnapshot.snapshot.size;
 }
 
-/**
- * Stores a chunk from the leader of this term. If it is not the expected one, the reply names the offset that this node
- * needs.
- */
+/** Stores a chunk from the leader. For an unexpected chunk, it replies with the offset that it needs. */
 export function onSnapshotChunk(raft: RunningState, { snapshot, offset, data }: Chunk): void {
   if (isInstalling(raft)) return;
   if (commitIfKnown(raft, snapshot)) {
     raft.incomingSnapshot = null;
-    if (raft.log.durableIndex >= snapshot.index) reply(raft, snapshot, snapshot.size, true);
+    if (raft.log.durableIndex >= snapshot.index) sendReply(raft, snapshot, snapshot.size, true);
     return;
   }
   const incomingSnapshot = startOrResumeReceiving(raft, snapshot);
+  // A chunk is still being written. `onSnapshotStored` replies after that.
   if (incomingSnapshot.storing !== null) return;
   const end = offset + data.length;
   if (offset !== incomingSnapshot.stored || end > snapshot.size || data.length === 0) {
-    reply(raft, snapshot, incomingSnapshot.stored, false);
+    sendReply(raft, snapshot, incomingSnapshot.stored, false);
     return;
   }
   incomingSnapshot.storing = end;
@@ -60,11 +58,11 @@ function startOrResumeReceiving(
   snapshot: SnapshotMeta,
 ): NonNullable<RunningState['incomingSnapshot']> {
   const { incomingSnapshot } = raft;
-  const same =
+  const isSameSnapshot =
     incomingSnapshot?.snapshot.index === snapshot.index &&
     incomingSnapshot.snapshot.term === snapshot.term &&
     incomingSnapshot.snapshot.size === snapshot.size;
-  if (same) return incomingSnapshot;
+  if (isSameSnapshot) return incomingSnapshot;
   explain(
     raft,
     phrase('receiving-snapshot', {
@@ -76,16 +74,13 @@ function startOrResumeReceiving(
   return (raft.incomingSnapshot = { snapshot, stored: 0, storing: null });
 }
 
-/**
- * Asks for the next chunk, after the driver has stored one. `offset` is 0 if the stored bytes failed verification and
- * were removed.
- */
+/** Asks the leader for the chunk at `offset`, which is 0 if the stored file failed verification. */
 export function onSnapshotStored(raft: RunningState, index: LogIndex, offset: number): void {
   const { incomingSnapshot } = raft;
   if (incomingSnapshot === null || incomingSnapshot.snapshot.index !== index) return;
   incomingSnapshot.stored = offset;
   incomingSnapshot.storing = null;
-  reply(raft, incomingSnapshot.snapshot, offset, false);
+  sendReply(raft, incomingSnapshot.snapshot, offset, false);
 }
 
 /** The snapshot replaces the whole log, including entries after it that conflict (rule 34 in docs/rules.md). */
@@ -103,11 +98,13 @@ export function onSnapshotInstalled(raft: RunningState, snapshot: SnapshotMeta):
   raft.incomingSnapshot = null;
   raft.snapshot = snapshot;
   raft.verifiedIndex = raft.acknowledgedIndex = index;
+  // The driver already has this state, so it needs no `commit` effect.
   raft.commitIndex = raft.reported.commitIndex = index;
+  // A node that started without data may vote again.
   raft.muted = false;
   clearLostIfRestored(raft);
   explain(raft, phrase('snapshot-received', { index }));
-  reply(raft, snapshot, snapshot.size, true);
+  sendReply(raft, snapshot, snapshot.size, true);
 }
 
 /** This node's own snapshot is complete. Entries that it covers may be removed from memory. */
@@ -127,7 +124,7 @@ export function onSnapshotSaved(
   raft.log.dropTo(logIndex(Math.min(keepAfter, raft.snapshot.index, raft.log.durableIndex)));
 }
 
-function reply(
+function sendReply(
   raft: RunningState,
   { index }: SnapshotMeta,
   offset: number,
@@ -198,18 +195,18 @@ export function onSnapshotGone(raft: RunningState, to: NodeId, index: LogIndex):
 }
 
 /** A snapshot is no longer kept for a follower that was silent for this number of election timeouts. */
-const ABSENT_TIMEOUTS = 10;
+const SILENT_TIMEOUTS_MAX = 10;
 
 /** The snapshots that are being sent to followers. The driver must keep them. */
 export function snapshotsInUse({ leadership, now, config }: RunningState): LogIndex[] {
-  const absentMs = ABSENT_TIMEOUTS * config.electionTimeoutMsMax;
+  const silenceMsMax = SILENT_TIMEOUTS_MAX * config.electionTimeoutMsMax;
   return (leadership?.peers ?? []).flatMap(({ sending, lastContactAt }) =>
-    sending === null || now - lastContactAt >= absentMs ? [] : [sending.snapshot.index],
+    sending === null || now - lastContactAt >= silenceMsMax ? [] : [sending.snapshot.index],
   );
 }
 
 /**
- * The follower names the next byte that it needs. If that is the chunk in flight, the reply is a duplicate. It gets no
+ * Sends the chunk that the follower asks for. If that is the chunk in flight, the reply is a duplicate. It gets no
  * answer, because otherwise every later chunk would be sent twice.
  */
 export function onSnapshotOffset(

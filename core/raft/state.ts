@@ -1,12 +1,12 @@
 /**
  * The state that Raft keeps between two steps, as plain data, and its initial value after a restart. It extends "State"
  * in figure 2 of the paper. Plain data can be copied and compared, which the model checker needs. Times are in ms of
- * the driver's clock.
+ * the clock of the driver, which is the code that calls Raft and does its I/O.
  */
 import { newDetector, type Detector } from '../failure-detector/index.js';
 import type { RaftConfig, RaftStart } from './config.js';
 import type { Leadership } from './leader-state.js';
-import type { LogState, MembershipStep } from './log.js';
+import type { LogState, IndexedMembership } from './log.js';
 import { draw } from './random.js';
 import { RULES } from './rules.js';
 import type { SnapshotMeta, LogIndex, Message, NodeId, Role, Term, Vote } from './types.js';
@@ -15,10 +15,7 @@ import { logIndex } from './types.js';
 export interface Timers {
   /** When a node that does not lead starts a pre-vote, unless a leader contacts it. */
   electionDue: number;
-  /**
-   * When a hint starts a pre-vote: a lost connection to the leader, or a late heartbeat. It is null if no such pre-vote
-   * is planned.
-   */
+  /** When an early pre-vote starts, or null. A hint causes it: a lost connection to the leader, or a late heartbeat. */
   hintDue: number | null;
   /** How many pre-votes this hint has started. */
   hintAttempts: number;
@@ -28,7 +25,7 @@ export interface Timers {
   leaderLost: boolean;
 }
 
-/** The state of adaptive timers. What it has learnt about delays stays when the leader changes. */
+/** The failure detector that watches the leader. Its measurements are kept when the leader changes. */
 export interface LeaderDetector extends Detector {
   /** How often the election timer has expired since the last message of a leader. */
   timeouts: number;
@@ -82,7 +79,7 @@ export interface ReportedState {
   commitIndex: LogIndex;
 }
 
-/** The vote record on disk, and the messages that wait for a newer one (README, item 1). */
+/** The term and vote on disk, and the messages that are `held` until a newer record is durable. */
 export interface Outbox {
   /** The record on disk. Its term is at most the current one. */
   durable: Vote;
@@ -129,7 +126,7 @@ export interface RaftState extends Readonly<CommonState> {
   /** `current` is the newest term and vote, which may not be on disk yet. */
   readonly outbox: Readonly<Outbox> & { readonly current: Vote };
   readonly log: LogState;
-  readonly memberships: readonly MembershipStep[];
+  readonly memberships: readonly IndexedMembership[];
 }
 
 export function copyCommonState(source: Readonly<CommonState>): CommonState {
@@ -144,20 +141,21 @@ export function copyCommonState(source: Readonly<CommonState>): CommonState {
     snapshot: source.snapshot,
     muted: source.muted,
     timers: { ...source.timers },
-    detector: copy(source.detector),
-    election: copy(source.election),
-    leadership: copy(source.leadership),
-    readIndexRequests: copy(source.readIndexRequests),
-    incomingSnapshot: copy(source.incomingSnapshot),
+    detector: deepCopy(source.detector),
+    election: deepCopy(source.election),
+    leadership: deepCopy(source.leadership),
+    readIndexRequests: deepCopy(source.readIndexRequests),
+    incomingSnapshot: deepCopy(source.incomingSnapshot),
     reported: { ...source.reported },
   };
 }
 
-/** A deep copy of plain data. */
-function copy<T>(value: T): T {
+function deepCopy<T>(value: T): T {
   if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return value.map(copy) as T;
-  return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, copy(inner)])) as T;
+  if (Array.isArray(value)) return value.map(deepCopy) as T;
+  return Object.fromEntries(
+    Object.entries(value).map(([key, inner]) => [key, deepCopy(inner)]),
+  ) as T;
 }
 
 /** The state of a node after recovery. Throws a RangeError if `start` contradicts itself. */
@@ -170,12 +168,14 @@ export function initialState(config: RaftConfig, start: RaftStart): RaftState {
   // voted in that term, because the message with a vote waits for the vote record.
   const { voteAtStart, votesAs } = config.rules ?? RULES;
   const vote = voteAtStart(start.vote);
-  const { lost = null, ...rest } = vote;
-  const entered: Vote = last.term > vote.term ? { term: last.term, votedFor: null } : rest;
-  const isLost = lost !== null && votesAs(last, lost) === lost;
-  const current = isLost ? { ...entered, lost } : entered;
+  const { lost = null, ...voteWithoutLost } = vote;
+  const termAndVote: Vote =
+    last.term > vote.term ? { term: last.term, votedFor: null } : voteWithoutLost;
+  // The record of entries that the disk has lost stays only while the log is still behind them.
+  const isStillBehind = lost !== null && votesAs(last, lost) === lost;
+  const current = isStillBehind ? { ...termAndVote, lost } : termAndVote;
   const snapshotIndex = snapshot?.index ?? base.index;
-  const memberships: MembershipStep[] = [{ index: snapshotIndex, membership }];
+  const memberships: IndexedMembership[] = [{ index: snapshotIndex, membership }];
   for (const { index, body } of entries) {
     if (body.kind !== 'membership' || index <= snapshotIndex) continue;
     memberships.push({ index, membership: body.membership });
@@ -221,16 +221,16 @@ export function initialState(config: RaftConfig, start: RaftStart): RaftState {
 }
 
 function checkStart({ base, entries, snapshot, commitIndex }: RaftStart): void {
-  let { index, term: newest } = base;
+  let { index, term: previousTerm } = base;
   for (const entry of entries) {
-    if (entry.index !== index + 1 || entry.term < newest) {
+    if (entry.index !== index + 1 || entry.term < previousTerm) {
       throw new RangeError(
         `the log has entry ${entry.index} of term ${entry.term} after entry ` +
-          `${index} of term ${newest}: recover the log again`,
+          `${index} of term ${previousTerm}: recover the log again`,
       );
     }
     index = entry.index;
-    newest = entry.term;
+    previousTerm = entry.term;
   }
   const snapshotIndex = snapshot?.index ?? base.index;
   if (base.index > snapshotIndex || snapshotIndex > commitIndex || commitIndex > index) {

@@ -6,7 +6,7 @@ import { InvariantBroken } from './invariants.js';
 import type { RunningState } from './running-state.js';
 import { resetElectionTimer } from './election-timers.js';
 import { setVote, dropVoteRequests } from './outbox.js';
-import { failPendingReads, failReads } from './read-index.js';
+import { failLeaderReads, failFollowerReads } from './read-index.js';
 import { observeOwnPause, stopWatching } from './suspicion.js';
 import { endTransfer } from './leadership-transfer.js';
 import type { NodeId, Term } from './types.js';
@@ -27,7 +27,7 @@ export function becomeFollower(raft: RunningState, term: Term, leader: NodeId | 
   if (newTerm) {
     setVote(raft, { term, votedFor: null, ...(raft.muted && { muted: true }) });
   }
-  if (raft.leader !== leader) failReads(raft, 'leader-changed');
+  if (raft.leader !== leader) failFollowerReads(raft, 'leader-changed');
   if (raft.leader !== leader || newTerm) {
     raft.timers.leaderLost = false;
     stopWatching(raft);
@@ -42,7 +42,7 @@ export function becomeFollower(raft: RunningState, term: Term, leader: NodeId | 
   if (leadership !== null) {
     if (newTerm) observeOwnPause(raft, leadership);
     raft.leadership = null;
-    failPendingReads(raft, leadership.reads);
+    failLeaderReads(raft, leadership.reads);
     endTransfer(raft, leadership, newTerm);
   }
 }

@@ -2,8 +2,8 @@
  * The dispatcher of Raft. Every event enters through `step`, which passes it to the module of the right role. Handlers
  * change the state and collect effects. They do no I/O, so the same events always give the same result.
  */
-import { startElection, startPreVote, scheduleEarlyPreVote, tickHint } from './candidate.js';
-import { onPreVoteReply, onVoteRecordDurable, onVoteReply } from './candidate.js';
+import { startElection, startPreVote, scheduleEarlyPreVote } from './candidate.js';
+import { tickEarlyPreVote, onPreVoteReply, countDurableOwnVote, onVoteReply } from './candidate.js';
 import { explain, type RunningState } from './running-state.js';
 import { resetElectionTimer, firstHintDue } from './election-timers.js';
 import { acknowledgeDurable, onLeaderRequest } from './follower.js';
@@ -13,7 +13,7 @@ import {
   onDiskFailed,
   onDiskStalled,
   onFollowerLost,
-  onLeaderMessage,
+  onFollowerMessage,
   tickLeader,
 } from './leader.js';
 import { validateMessage } from './message-validation.js';
@@ -32,7 +32,7 @@ import {
   clearSuspicion,
   forgetPeer,
   isWatching,
-  noteRequest,
+  speedUpHeartbeats,
   ignoreBurst,
   checkLeader,
   watchLeader,
@@ -44,12 +44,12 @@ import { phrase } from '../events/phrase.js';
 
 /** Handles one event and returns the effects. Throws InvariantBroken. */
 export function step(raft: RunningState, event: RaftEvent, now: number): Effect[] {
-  const was = captureBefore(raft);
-  begin(raft, now);
-  handle(raft, event);
+  const before = captureBefore(raft);
+  beginStep(raft, now);
+  dispatch(raft, event);
   leaveIfRemoved(raft);
-  finish(raft);
-  checkStep(raft, was);
+  finishStep(raft);
+  checkStep(raft, before);
   return raft.effects;
 }
 
@@ -58,7 +58,7 @@ export function hasHistory({ log, term, snapshot }: RunningState): boolean {
   return log.lastIndex > 0 || term > 0 || snapshot !== null;
 }
 
-function begin(raft: RunningState, now: number): void {
+function beginStep(raft: RunningState, now: number): void {
   raft.effects = [];
   raft.truncatedFrom = null;
   raft.membershipChanged = false;
@@ -70,11 +70,8 @@ function begin(raft: RunningState, now: number): void {
   }
 }
 
-/**
- * Emits the effects for what this step has changed. Doing it once at the end lets a new term and a vote share one disk
- * write.
- */
-function finish(raft: RunningState): void {
+/** Emits the effects for this step's changes. Doing so at the end lets a new term and a vote share one disk write. */
+function finishStep(raft: RunningState): void {
   const { reported, effects, role, term, leader, commitIndex } = raft;
   persistVote(raft);
   if (commitIndex > reported.commitIndex) {
@@ -93,7 +90,7 @@ function finish(raft: RunningState): void {
   }
 }
 
-function handle(raft: RunningState, event: RaftEvent): void {
+function dispatch(raft: RunningState, event: RaftEvent): void {
   switch (event.type) {
     case 'tick':
       tick(raft);
@@ -102,7 +99,7 @@ function handle(raft: RunningState, event: RaftEvent): void {
       onMessage(raft, event.from, event.message);
       break;
     case 'propose':
-      noteRequest(raft);
+      speedUpHeartbeats(raft);
       propose(raft, event.bodies);
       break;
     case 'read':
@@ -125,6 +122,7 @@ function handle(raft: RunningState, event: RaftEvent): void {
       onConnectionLost(raft, event.peer);
       break;
     case 'receiving':
+      // A long message from the leader is still arriving, which shows that the leader is alive.
       if (event.peer === raft.leader && isWatching(raft)) watchLeader(raft, undefined);
       break;
     case 'snapshot-saved':
@@ -164,11 +162,10 @@ function tick(raft: RunningState): void {
   }
   if (checkLeader(raft)) {
     resetElectionTimer(raft);
-    // No random pause: unlike broken connections, suspicions do not begin at the same moment on all nodes.
+    // The leader is now suspected. The pre-vote needs no random delay, because nodes suspect it at different times.
     scheduleEarlyPreVote(raft, raft.now);
   }
-  // A hint is a sign that the leader has failed. It starts a pre-vote before the election timer expires.
-  tickHint(raft);
+  tickEarlyPreVote(raft);
   if (raft.now >= raft.timers.electionDue && !isWatching(raft)) {
     if (raft.detector !== null) raft.detector.timeouts += 1;
     startPreVote(raft, false);
@@ -178,7 +175,7 @@ function tick(raft: RunningState): void {
 
 function onVoteDurable(raft: RunningState, vote: Vote): void {
   voteBecameDurable(raft, vote);
-  onVoteRecordDurable(raft);
+  countDurableOwnVote(raft);
 }
 
 /** Ignores a report about entries that were truncated since their write began (rule 23 in docs/rules.md). */
@@ -230,7 +227,7 @@ function onMessage(raft: RunningState, from: NodeId, message: Message): void {
       onTimeoutNow(raft, from, message.term);
       break;
     default:
-      onReply(raft, from, message);
+      onReplyOrReadRequest(raft, from, message);
   }
 }
 
@@ -242,8 +239,8 @@ function onTimeoutNow(raft: RunningState, from: NodeId, term: Term): void {
   startElection(raft, false, true);
 }
 
-/** A reply with a higher term makes this node a follower. A lower term is stale (rules 8 and 21 in docs/rules.md). */
-function onReply(raft: RunningState, from: NodeId, message: Message): void {
+/** Handles replies and ReadIndex requests. A higher term makes this node a follower, and a lower one is stale. */
+function onReplyOrReadRequest(raft: RunningState, from: NodeId, message: Message): void {
   const { leadership, term, rules } = raft;
   if (message.term > term) {
     explain(raft, phrase('newer-term', { term: message.term, node: from, ownTerm: term }));
@@ -263,6 +260,6 @@ function onReply(raft: RunningState, from: NodeId, message: Message): void {
   } else if (message.type === 'read-index-reply') {
     if (from === raft.leader) onReadIndexReply(raft, message);
   } else if (leadership !== null) {
-    onLeaderMessage(raft, leadership, from, message);
+    onFollowerMessage(raft, leadership, from, message);
   }
 }

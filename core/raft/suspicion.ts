@@ -2,8 +2,8 @@
  * Connects Raft to the failure detector, for adaptive timers (`RaftConfig.adaptive`). A fixed election timeout must
  * suit the worst network, so it makes every failover slow.
  *
- * Instead, the leader says in each heartbeat when it sends the next one. A follower suspects a leader that is later
- * than the margin, which follows from the measured delays. A suspicion only starts a pre-vote, so safety does not
+ * Instead, the leader says in each heartbeat when it sends the next one. A follower suspects a leader that is late by
+ * more than a margin, which adapts to measured delays. A suspicion only starts a pre-vote, so safety does not
  * depend on it.
  */
 import * as detection from '../failure-detector/index.js';
@@ -12,21 +12,18 @@ import type { Leadership, Progress } from './leader-state.js';
 import type { Detection, HeartbeatTiming, NodeId } from './types.js';
 import { phrase, type Phrase } from '../events/phrase.js';
 
-/** While clients wait, heartbeats are this many times as frequent. An idle cluster has no reason to pay for that. */
+/** Under load, the heartbeat interval is divided by this, for a faster failover. An idle cluster saves the messages. */
 const BUSY_FACTOR = 4;
 /** No network has a longer round trip. A longer measurement includes the pause of a process. */
 const ROUND_TRIP_MS_MAX = 1_000;
 const US_PER_MS = 1_000;
 
-/**
- * True while the detector replaces the election timer. A leader with fixed timers announces no interval, so it is not
- * watched.
- */
+/** True while the detector replaces the election timer. That needs a leader that announces its heartbeats. */
 export function isWatching({ detector }: RunningState): boolean {
   return detector !== null && detector.checkAt !== null;
 }
 
-/** By how much a message may be later than fixed timers expect, in ms. */
+/** The detector's margin in ms, which callers add to their timeouts. It is 0 with fixed timers. */
 export function marginMs({ detector }: RunningState): number {
   return detector?.marginMs ?? 0;
 }
@@ -64,7 +61,7 @@ export function checkLeader(raft: RunningState): boolean {
   return true;
 }
 
-/** Ends the suspicion of `node`, from which a message has arrived. It need not be the leader any more. */
+/** Ends the suspicion of `node`, from which a message has arrived. That node may no longer be the leader. */
 export function clearSuspicion({ detector, now, config }: RunningState, node: NodeId): void {
   if (detector?.suspect === node) detection.clearSuspicion(detector, now, config.detectorRules);
 }
@@ -114,7 +111,7 @@ export function planHeartbeat(
 }
 
 /** Makes heartbeats more frequent for a moment, because a write or a read has arrived. */
-export function noteRequest({ detector, config, now }: RunningState): void {
+export function speedUpHeartbeats({ detector, config, now }: RunningState): void {
   if (detector !== null) detector.busyUntil = now + config.heartbeatMs / 2;
 }
 
@@ -142,7 +139,7 @@ export function describeDetection(raft: RunningState): Detection | null {
 }
 
 /** Explains the suspicion that starts a pre-vote. Returns null if the leader is not suspected. */
-export function suspicionText({ detector, leader }: RunningState): Phrase | null {
+export function describeSuspicion({ detector, leader }: RunningState): Phrase | null {
   if (detector === null || detector.suspectedSince === null) return null;
   if (leader !== null && leader !== detector.suspect) return null;
   return phrase('heartbeat-late', { ms: Math.floor(detector.marginMs) });

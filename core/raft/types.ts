@@ -19,26 +19,20 @@ export const term = (value: number): Term => value as Term;
 export const logIndex = (value: number): LogIndex => value as LogIndex;
 export const nodeId = (value: number): NodeId => value as NodeId;
 
-/** The members of the cluster, in ascending order. Learners receive the log, but do not vote and do not count. */
+/** The members of the cluster, in ascending order. Learners receive the log, but are part of no quorum. */
 export interface Membership {
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
 }
 
-/**
- * The content of an entry. A new leader appends an `empty` one. At a `snapshot` entry, every node writes a snapshot of
- * its state.
- */
+/** The content of an entry. A new leader appends an `empty` one. At a `snapshot` entry, every node takes a snapshot. */
 export type EntryBody =
   | { readonly kind: 'empty' }
   | {
       readonly kind: 'command';
       /** JSON members without braces, which only the state machine understands. Each access may decode them again. */
       readonly text: string;
-      /**
-       * These three members avoid that cost. They give the length of `text` (or of its UTF-8), its first characters,
-       * and a test for a prefix.
-       */
+      /** These avoid decoding `text`: its length (in characters or bytes), its first characters, and a prefix test. */
       readonly length?: number;
       readonly opening?: string;
       startsWith?(ascii: string): boolean;
@@ -75,8 +69,8 @@ export interface Vote {
    */
   readonly muted?: true;
   /**
-   * The newest entry that this node confirmed to a leader and then lost, because its disk came back with an older copy
-   * of the log. Until its log is as new again, the node votes as if its log ended there, and does not campaign.
+   * The newest entry that this node acknowledged to a leader and then lost, because its disk came back with an older copy
+   * of the log. Until its log is as up-to-date again, the node votes as if its log ended there, and does not campaign.
    */
   readonly lost?: LogPosition;
 }
@@ -94,7 +88,7 @@ export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 export interface HeartbeatTiming {
   /** The next heartbeat is sent after this time. */
   readonly intervalMs: number;
-  /** On the leader's clock, in microseconds. The reply returns it. */
+  /** On the leader's clock, in microseconds. The reply echoes it, to measure the round trip. */
   readonly sentAtUs: number;
   /** The longest round trip between the leader and another node, in microseconds; 0: unknown. */
   readonly roundTripUs: number;
@@ -135,7 +129,7 @@ export type Message =
       readonly type: 'vote-request';
       readonly term: Term;
       readonly last: LogPosition;
-      /** The leader asked the sender to take over, so stickiness does not apply (3.10). */
+      /** The leader asked the sender to take over, so even nodes with a live leader may vote (dissertation, 3.10). */
       readonly transfer: boolean;
     }
   | { readonly type: 'vote-reply'; readonly term: Term; readonly granted: boolean }
@@ -146,7 +140,7 @@ export type Message =
       readonly entries: readonly Entry[];
       /** The leader's commit index, but at most the last index that this message covers. */
       readonly commitIndex: LogIndex;
-      /** The receiver has confirmed `previous` to this leader. If it is missing now, the disk lost it. */
+      /** The receiver has acknowledged `previous` to this leader. If it is missing now, the disk lost it. */
       readonly confirmed?: true;
     }
   | {
@@ -166,7 +160,7 @@ export type Message =
       readonly refusedIndex: LogIndex;
       /** The newest position at or before `refusedIndex` in the follower's log that may match. */
       readonly hint: LogPosition;
-      /** The follower had confirmed `refusedIndex` and lost it. It has recorded the loss (`Vote.lost`). */
+      /** The follower had acknowledged `refusedIndex` and lost it. It has recorded the loss (`Vote.lost`). */
       readonly lost?: true;
     }
   | {
@@ -174,7 +168,7 @@ export type Message =
       readonly term: Term;
       /** min(match index of the receiver, commit index). */
       readonly commitIndex: LogIndex;
-      /** The newest read round. A reply confirms this round and all earlier ones. */
+      /** The newest round of ReadIndex. A reply confirms this round and all earlier ones. */
       readonly round: number;
       readonly timing?: HeartbeatTiming;
     }
@@ -182,7 +176,7 @@ export type Message =
       readonly type: 'heartbeat-reply';
       readonly term: Term;
       readonly round: number;
-      /** Up to here the log is durable and verified against this leader; 0 if nothing is verified yet. */
+      /** Up to here the log is durable and known to equal this leader's; 0 if nothing is known yet. */
       readonly matchIndex: LogIndex;
       /** From the `timing` of the heartbeat. */
       readonly sentAtUs?: number;
@@ -301,10 +295,7 @@ export type Effect =
       readonly snapshot: SnapshotMeta;
       readonly offset: number;
     }
-  /**
-   * Follower: store the chunk and report `snapshot-stored`. After the last chunk, report `snapshot-installed` or
-   * `snapshot-rejected` instead.
-   */
+  /** Follower: store the chunk. Report `snapshot-stored`, or at the end `snapshot-installed` or `snapshot-rejected`. */
   | {
       readonly type: 'store-snapshot';
       readonly snapshot: SnapshotMeta;
@@ -319,7 +310,7 @@ export type Effect =
       readonly leader: NodeId | null;
     }
   | { readonly type: 'membership-changed'; readonly membership: Membership }
-  /** The disk lost entries that this node had confirmed. `last` is the end of the log. */
+  /** The disk lost entries that this node had acknowledged. `last` is the end of the log. */
   | {
       readonly type: 'entries-lost';
       readonly last: LogIndex;
@@ -331,7 +322,7 @@ export type Effect =
 
 export type EffectOf<Type extends Effect['type']> = Effect & { readonly type: Type };
 
-/** How a node answers a candidate. It is for people: Raft never reads it. */
+/** How a node answers a candidate. It is only for display: Raft never reads it. */
 export interface VoteAnswer {
   readonly candidate: NodeId;
   /** The term in which the candidate wants to lead. */

@@ -15,7 +15,7 @@ import { term as toTerm, type LogPosition, type MessageOf, type NodeId } from '.
 import { describeLogs, formatNode } from './decision-text.js';
 import { phrase, type Phrase } from '../events/phrase.js';
 
-/** For this many heartbeats after the leader's last message, a node helps nobody to replace the leader. */
+/** For this many heartbeat intervals after the leader's last message, a node refuses other candidates. */
 const STICKY_HEARTBEATS = 10;
 
 /** Why a `muted` node does not vote: it has no data, so its disk may have been replaced, with its earlier votes. */
@@ -29,8 +29,8 @@ export function onVoteRequest(
 ): void {
   // This check comes before the term: a node with a working leader ignores requests of a higher term.
   const overridesLeader = request.transfer || endsTermAnyway(raft, from);
-  const leaderAlive = overridesLeader ? null : checkStickiness(raft, from);
-  const reasonToIgnore = raft.muted ? WAITS_FOR_DATA : leaderAlive;
+  const stickinessReason = overridesLeader ? null : checkStickiness(raft, from);
+  const reasonToIgnore = raft.muted ? WAITS_FOR_DATA : stickinessReason;
   const negativeAnswer = { candidate: from, term: request.term, preVote: false, granted: false };
   if (request.term > raft.term) {
     if (reasonToIgnore !== null) {
@@ -56,7 +56,7 @@ function checkVote(
   request: MessageOf<'vote-request'>,
 ): Phrase | null {
   const { vote, leader, rules } = raft;
-  if (request.term < raft.term) return olderTerm(raft, request.term);
+  if (request.term < raft.term) return explainOlderTerm(raft, request.term);
   if (raft.muted) return WAITS_FOR_DATA;
   if (!rules.mayVote(vote, from)) {
     const other = vote.votedFor === null ? 'nobody' : formatNode(vote.votedFor);
@@ -87,17 +87,15 @@ function grantVote(raft: RunningState, candidate: NodeId, reason: Phrase): void 
 }
 
 /**
- * A voter that has won its pre-vote will refuse the next heartbeat, and so depose the leader. With adaptive timers, a leader often
- * comes back at that moment. If the others then ignored the candidate, nobody would lead until an election timer expires.
+ * Whether the leader's term ends even if this node ignores the candidate. A candidate has a higher term, so its reply
+ * to the next heartbeat deposes the leader. That is common with adaptive timers, where a suspected leader is often only
+ * late. Ignoring the candidate would then leave the cluster without a leader until an election timer expires.
  */
 function endsTermAnyway({ detector, log }: RunningState, candidate: NodeId): boolean {
   return detector !== null && isVoter(log.membership, candidate);
 }
 
-/**
- * Answers whether this node would vote for the sender in the next term. The answer binds nobody, so it is not written
- * to disk.
- */
+/** Answers whether this node would vote for the sender in the next term. That is no promise, so it is not persisted. */
 export function onPreVoteRequest(
   raft: RunningState,
   from: NodeId,
@@ -110,6 +108,7 @@ export function onPreVoteRequest(
     ? phrase('pre-vote-granted', { node: from, Reason: explainGrant(raft, request) })
     : phrase('pre-vote-refused', { node: from, Reason: refusal });
   explain(raft, decision, { candidate: from, term: proposedTerm, preVote: true, granted });
+  // `hinted` means that the sender has lost its connection to the leader, or has missed a heartbeat.
   if (granted) yieldToCandidate(raft, from);
   else if (request.hinted) campaignInstead(raft, request.last);
   if (request.hinted && request.term === raft.term) confirmSuspicion(raft);
@@ -122,7 +121,7 @@ function checkPreVote(
   from: NodeId,
   request: MessageOf<'pre-vote-request'>,
 ): Phrase | null {
-  if (request.term < raft.term) return olderTerm(raft, request.term);
+  if (request.term < raft.term) return explainOlderTerm(raft, request.term);
   if (raft.muted) return WAITS_FOR_DATA;
   return checkStickiness(raft, from) ?? checkLogUpToDate(raft, request.last);
 }
@@ -147,13 +146,13 @@ function yieldToCandidate(raft: RunningState, to: NodeId): void {
  */
 function campaignInstead(raft: RunningState, last: LogPosition): void {
   const { detector, role, leader, vote, timers } = raft;
-  const isFree = role === 'pre-candidate' || (leader === null && vote.votedFor === null);
-  if (detector === null || !isFree || checkLogUpToDate(raft, last) === null) return;
+  const isLeaderless = role === 'pre-candidate' || (leader === null && vote.votedFor === null);
+  if (detector === null || !isLeaderless || checkLogUpToDate(raft, last) === null) return;
   timers.hintAttempts = 0;
   timers.hintDue = Math.min(timers.hintDue ?? Infinity, firstHintDue(raft));
 }
 
-function olderTerm(raft: RunningState, requestTerm: number): Phrase {
+function explainOlderTerm(raft: RunningState, requestTerm: number): Phrase {
   return phrase('older-term', { term: requestTerm, ownTerm: raft.term });
 }
 
@@ -166,17 +165,15 @@ function checkStickiness(raft: RunningState, candidate: NodeId): Phrase | null {
   const { leaderContactAt, leaderLost: lost } = timers;
   const silenceMs = leaderContactAt === null ? null : now - leaderContactAt;
   const contact = { leading: role === 'leader', leader, silenceMs, lost };
-  // The limit is a few heartbeats, because with fixed timeouts another node may have a shorter timeout than this one.
+  // With fixed timers, the limit is short because other nodes may have shorter timeouts. While the failure detector
+  // watches the leader, there is no limit: the detector decides when the leader is lost.
   const stickyMs = Math.min(config.electionTimeoutMsMin, STICKY_HEARTBEATS * config.heartbeatMs);
   if (!rules.isSticky(contact, candidate, isWatching(raft) ? Infinity : stickyMs)) return null;
   if (role === 'leader') return phrase('voter-leads');
   return leader === null ? phrase('some-leader-alive') : phrase('leader-alive', { node: leader });
 }
 
-/**
- * The election restriction (paper, 5.4.1): returns a reason to refuse if the candidate's log is less up-to-date, and
- * otherwise null.
- */
+/** The election restriction (paper, 5.4.1). Returns a reason to refuse a less up-to-date log, or null. */
 function checkLogUpToDate(raft: RunningState, last: LogPosition): Phrase | null {
   const ownLast = votingPosition(raft);
   if (raft.rules.isUpToDate(last, ownLast)) return null;
@@ -187,5 +184,6 @@ function explainGrant(raft: RunningState, { last }: { readonly last: LogPosition
   return describeLogs(last, votingPosition(raft), false);
 }
 
+/** The end of this node's log for elections. It includes acknowledged entries that the disk has lost. */
 const votingPosition = ({ rules, log, vote }: RunningState): LogPosition =>
   rules.votesAs(log.last, vote.lost ?? null);

@@ -1,17 +1,17 @@
 /**
- * The frames of a session as plain data. A caller opens a call with a `Request`. It gets any number of messages (`Reply`
- * with `more`), as many as it allows, and then exactly one result. A put is a call without messages. The frames have the
- * same shape as the types that are generated from relevo/v1/session.proto, so no conversion is necessary.
+ * The frames of the session protocol between clients, proxies and nodes. A `Request` opens a call. The call gets any
+ * number of streamed messages (`Reply` with `more`), and then exactly one result. A put gets only the result. The
+ * frames have the shape of the types that are generated from relevo/v1/session.proto, so they need no conversion.
  */
 import type { ErrorCode } from '../api/errors.js';
 import { METHODS } from '../api/methods.js';
 
 /** A node sends its state to the proxies at least this often, in ms. */
-export const STATE_EVERY_MS = 100;
+export const STATE_INTERVAL_MS = 100;
 
 export type { ErrorCode };
 
-/** The enums of session.proto, which describes each value. The generated ones need a package, so they are not pure. */
+/** Copies of the enums that session.proto describes. The generated ones import a package, which core/ must not do. */
 export const RequestKind = {
   write: 1,
   read: 2,
@@ -40,7 +40,7 @@ export const NodeRole = {
 } as const;
 export type NodeRole = number;
 
-/** The sender of a request (session.proto, Caller). No member is an empty text. */
+/** The sender of a request (session.proto, Caller). A missing field is undefined, never an empty string. */
 export interface Caller {
   /** The token of a login, or undefined if nobody is logged in. */
   readonly token?: string | undefined;
@@ -62,7 +62,7 @@ export function isSameCaller(one: Caller = ANONYMOUS, other: Caller = ANONYMOUS)
 }
 
 /**
- * A request of a session. `payload` is the client's bytes. The other members are its envelope, and are never read from
+ * A request of a session. `payload` is the client's bytes. The other fields are its envelope, and are never read from
  * the payload. session.proto describes each field.
  */
 export interface Request {
@@ -82,7 +82,7 @@ export interface Request {
   caller?: Caller | undefined;
   /** The caller is that of the previous request. Only the codec sets this, in its own copy. */
   sameCaller?: boolean | undefined;
-  /** The `position` of the last message that the client got, or undefined if it got none. */
+  /** The resume token of the last message that the client got, or undefined if it got none. */
   position?: Uint8Array | undefined;
   /** The proxy opens or uses a session of its own. */
   inProxySession?: boolean | undefined;
@@ -174,12 +174,12 @@ export interface LeaderTimeout {
   wrongSuspicions: number;
 }
 
-/** Why a process cannot connect to nodes. `isMisconfigured` is true for a misconfiguration. */
+/** Why a process cannot connect to nodes. Without `isMisconfigured`, the node may simply not have started yet. */
 export interface ConnectionProblems {
   problems: { node: number; text: string; isMisconfigured: boolean }[];
 }
 
-/** The answer to the greeting, with the limits of the receiver (session.proto, Welcome). */
+/** The answer to the first frame of a connection, with the limits of the server (session.proto, Welcome). */
 export interface Welcome {
   protocol: number;
   clusterId: string;
@@ -198,26 +198,25 @@ export function awaitsReply(kind: RequestKind): boolean {
   return kind !== RequestKind.grant && kind !== RequestKind.cancel;
 }
 
-/** Whether a request counts for `Welcome.requestsMax`. */
-export function isLimited(kind: RequestKind): boolean {
+export function countsTowardRequestsMax(kind: RequestKind): boolean {
   return awaitsReply(kind) && kind !== RequestKind.ping;
 }
 
 /** Limit for the timeout of a request, in milliseconds (session.proto, Request.timeout_ms). */
 export const TIMEOUT_MS_MAX = 600_000;
-/** The limit for the download of a snapshot, which may be gigabytes over a slow network. */
-export const SNAPSHOT_MS_MAX = 24 * 3_600_000;
+/** A snapshot download may take longer, because it can be gigabytes over a slow network. */
+export const SNAPSHOT_TIMEOUT_MS_MAX = 24 * 3_600_000;
 
-/** The timeout of a request, in milliseconds. `ownMs` applies if the request has none. */
-export function effectiveTimeoutMs({ timeoutMs, method }: Request, ownMs: number): number {
-  const max = method === METHODS.Snapshot.number ? SNAPSHOT_MS_MAX : TIMEOUT_MS_MAX;
-  return Math.min(timeoutMs > 0 ? timeoutMs : ownMs, max);
+/** Returns the capped timeout of a request. `defaultMs` applies if the request's timeout is 0. */
+export function effectiveTimeoutMs({ timeoutMs, method }: Request, defaultMs: number): number {
+  const max = method === METHODS.Snapshot.number ? SNAPSHOT_TIMEOUT_MS_MAX : TIMEOUT_MS_MAX;
+  return Math.min(timeoutMs > 0 ? timeoutMs : defaultMs, max);
 }
 
 // The next two functions list all fields in the order of session.proto. V8 then gives created and decoded frames the same hidden
 // class, which makes reading and copying them faster.
 
-/** A reply with the given outcome and default values. The caller sets the other members. */
+/** A reply with the given outcome and default values. The caller sets the other fields. */
 export function emptyReply(id: number, outcome: Outcome): Reply {
   return {
     id,
@@ -237,7 +236,7 @@ export function emptyReply(id: number, outcome: Outcome): Reply {
   };
 }
 
-/** A request with the given kind and default values. The caller sets the other members. */
+/** A request with the given kind and default values. The caller sets the other fields. */
 export function emptyRequest(id: number, kind: RequestKind): Request {
   return {
     id,
@@ -271,8 +270,8 @@ export function needsLogin({ code }: Reply): boolean {
 }
 
 /**
- * Whether this refusal of a write says nothing about an earlier attempt. A stored answer is only for the owner of the session,
- * and without a login a client can't prove that it is the owner. A proxy needs no login for its own session.
+ * Whether an earlier attempt of this refused write may have been applied. Only the session's owner gets the stored
+ * result of that attempt, and a client needs a login to prove ownership. A proxy needs none for its own session.
  */
 export function hidesEarlierAttempt(
   { kind, inProxySession }: Pick<Request, 'kind' | 'inProxySession'>,

@@ -1,5 +1,5 @@
 import { emptyReply, NO_BYTES, Outcome, RequestKind, type Request } from './frames.js';
-import { CONNECTIONS_OF_ADDRESS, OpenSessions, SessionOwner } from './open-sessions.js';
+import { ADDRESS_LIMIT_FACTOR, OpenSessions, ConnectionSessions } from './open-sessions.js';
 
 const request = (kind: number, id: number, session = 0): Request => ({
   kind,
@@ -18,7 +18,7 @@ const opened = (id: number, session: number) => ({ ...emptyReply(id, Outcome.ok)
 
 const MAX = 2;
 
-class Client extends SessionOwner {
+class Client extends ConnectionSessions {
   constructor(
     readonly sessionsOfAll: OpenSessions,
     address = '10.0.0.1',
@@ -27,7 +27,7 @@ class Client extends SessionOwner {
   }
 
   admits(asked: Request, now = 0): boolean {
-    return this.sessionsOfAll.trackRequest(this, asked, MAX, now) === null;
+    return this.sessionsOfAll.trackOrRefuse(this, asked, MAX, now) === null;
   }
 
   answered(id: number, session: number): void {
@@ -69,10 +69,10 @@ test('a client that connects again and again still has what it left open', () =>
       if (at % 2 === 0) client.answered(1, 1 + at);
       return isAdmitted;
     });
-  const most = MAX * CONNECTIONS_OF_ADDRESS;
+  const most = MAX * ADDRESS_LIMIT_FACTOR;
   const admitted = connections(most + 10, '10.0.0.1').filter(Boolean);
   expect(admitted).toHaveLength(most);
-  const refusal = all.trackRequest(new SessionOwner('10.0.0.1'), open(1), MAX, 0);
+  const refusal = all.trackOrRefuse(new ConnectionSessions('10.0.0.1'), open(1), MAX, 0);
   expect(refusal).toMatch(
     /clients at 10.0.0.1 have 200 sessions open.*their share of MAX_SESSIONS/,
   );

@@ -9,23 +9,24 @@ const NO_SESSION = 0;
 const IDLE_MS_MAX = 300_000;
 /** The time of a session's last use is updated at most this often, because each update reorders the sessions. */
 const TOUCH_INTERVAL_MS = 1_000;
-/** An address may have this many times the sessions of one connection. */
-export const CONNECTIONS_OF_ADDRESS = 100;
+/** The limit for an address is the limit for one connection multiplied by this factor. */
+export const ADDRESS_LIMIT_FACTOR = 100;
 
-/** A connection of a client. */
-export class SessionOwner {
-  sessions = 0;
-  /** A session that is being opened has a negative placeholder as its id. This maps request ids to placeholders. */
-  readonly opening = new Map<number, number>();
+/** Counts the sessions that one client connection has opened or is opening. */
+export class ConnectionSessions {
+  sessionCount = 0;
+  /** The placeholder of each session that is being opened, by request id. */
+  readonly placeholders = new Map<number, number>();
 
   constructor(readonly address: string) {}
 }
 
 interface OpenSession {
-  readonly owner: SessionOwner;
+  readonly connection: ConnectionSessions;
   readonly usedAt: number;
 }
 
+/** Sessions by id. Until the reply brings the id, the key is a placeholder, which is negative to differ from all ids. */
 type Sessions = Map<number, OpenSession>;
 
 export class OpenSessions {
@@ -34,46 +35,57 @@ export class OpenSessions {
   #lastPlaceholder = 0;
 
   /**
-   * Tracks the session that a request opens, uses or closes. `max` is the limit for one connection. Returns the reason
-   * to refuse the request if it would open one session too many, and otherwise null.
+   * Tracks the session that a request opens, uses or closes, and returns null. If a new session would exceed a limit,
+   * it returns the error message for the caller's refusal. `limit` is the number of sessions for one connection.
    */
-  trackRequest(owner: SessionOwner, request: Request, max: number, now: number): string | null {
+  trackOrRefuse(
+    connection: ConnectionSessions,
+    request: Request,
+    limit: number,
+    now: number,
+  ): string | null {
     const { kind, id, session } = request;
-    if (kind === RequestKind.openSession) return this.#open(owner, id, max, now);
-    const sessions = session === NO_SESSION ? undefined : this.#byAddress.get(owner.address);
-    const found = sessions?.get(session);
-    if (sessions === undefined || found === undefined) return null;
+    if (kind === RequestKind.openSession) return this.#reserveOrRefuse(connection, id, limit, now);
+    const sessions = session === NO_SESSION ? undefined : this.#byAddress.get(connection.address);
+    const tracked = sessions?.get(session);
+    if (sessions === undefined || tracked === undefined) return null;
     if (kind === RequestKind.closeSession) remove(sessions, session);
-    else if (now - found.usedAt >= TOUCH_INTERVAL_MS) {
+    else if (now - tracked.usedAt >= TOUCH_INTERVAL_MS) {
+      // A Map keeps the order of insertion, so this moves the session to the end.
       sessions.delete(session);
-      sessions.set(session, { owner: found.owner, usedAt: now });
+      sessions.set(session, { connection: tracked.connection, usedAt: now });
     }
     return null;
   }
 
   /** Replaces the placeholder with the id of the new session, or frees it if the request has failed. */
-  trackReply({ address, opening }: SessionOwner, { id, session }: Reply): void {
-    const key = opening.get(id);
+  trackReply({ address, placeholders }: ConnectionSessions, { id, session }: Reply): void {
+    const key = placeholders.get(id);
     if (key === undefined) return;
-    opening.delete(id);
+    placeholders.delete(id);
     const sessions = this.#byAddress.get(address);
-    const found = sessions?.get(key);
-    if (sessions === undefined || found === undefined) return;
+    const tracked = sessions?.get(key);
+    if (sessions === undefined || tracked === undefined) return;
     remove(sessions, key);
     if (session === NO_SESSION) return;
-    sessions.set(session, found);
-    found.owner.sessions += 1;
+    sessions.set(session, tracked);
+    tracked.connection.sessionCount += 1;
   }
 
-  #open(owner: SessionOwner, id: number, max: number, now: number): string | null {
-    const { address } = owner;
-    this.#sweepNextAddress(now);
+  #reserveOrRefuse(
+    connection: ConnectionSessions,
+    id: number,
+    limit: number,
+    now: number,
+  ): string | null {
+    const { address } = connection;
+    this.#removeIdleOfNextAddress(now);
     const sessions = this.#byAddress.get(address) ?? new Map<number, OpenSession>();
     removeIdle(sessions, now);
-    if (owner.sessions >= max) {
-      return `this connection has opened ${max} sessions, its share of MAX_SESSIONS; close those that are not needed any more.`;
+    if (connection.sessionCount >= limit) {
+      return `this connection has opened ${limit} sessions, its share of MAX_SESSIONS; close those that are not needed any more.`;
     }
-    if (sessions.size >= max * CONNECTIONS_OF_ADDRESS) {
+    if (sessions.size >= limit * ADDRESS_LIMIT_FACTOR) {
       return (
         `clients at ${address} have ${sessions.size} sessions open, their share of ` +
         `MAX_SESSIONS; close those that are not needed any more.`
@@ -81,14 +93,14 @@ export class OpenSessions {
     }
     this.#byAddress.set(address, sessions);
     this.#lastPlaceholder -= 1;
-    sessions.set(this.#lastPlaceholder, { owner, usedAt: now });
-    owner.opening.set(id, this.#lastPlaceholder);
-    owner.sessions += 1;
+    sessions.set(this.#lastPlaceholder, { connection, usedAt: now });
+    connection.placeholders.set(id, this.#lastPlaceholder);
+    connection.sessionCount += 1;
     return null;
   }
 
-  /** Cleans up one address at each call, in turn. So addresses that never return do not stay in memory. */
-  #sweepNextAddress(now: number): void {
+  /** Each call handles one address, round-robin. So addresses that never return do not stay in memory. */
+  #removeIdleOfNextAddress(now: number): void {
     const [first] = this.#byAddress;
     if (first === undefined) return;
     const [address, sessions] = first;
@@ -106,8 +118,8 @@ function removeIdle(sessions: Sessions, now: number): void {
 }
 
 function remove(sessions: Sessions, key: number): void {
-  const found = sessions.get(key);
-  if (found === undefined) return;
+  const tracked = sessions.get(key);
+  if (tracked === undefined) return;
   sessions.delete(key);
-  found.owner.sessions -= 1;
+  tracked.connection.sessionCount -= 1;
 }

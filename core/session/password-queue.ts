@@ -2,12 +2,11 @@
  * The queue of logins that wait for their password check. It makes guessing slow, without locking an account or
  * delaying other users:
  * - Client addresses are served round-robin, and so are the user names of one address.
- * - After a wrong password, that name pauses at that address, with exponential backoff.
- * - Clients with different certificates count as different addresses, because a load balancer is one address.
+ * - After a wrong password, logins of that user from that address pause, with exponential backoff.
+ * - Clients with different certificates count as different sources, because they may share a load balancer's address.
  * - A repeat of the last wrong password causes no pause. It comes from a client that still has an old password.
  */
 
-/** A login that waits for its check. */
 export interface Attempt {
   readonly address: string;
   /** The name in the certificate of the client, if it has one. */
@@ -17,15 +16,15 @@ export interface Attempt {
   readonly password?: string | undefined;
 }
 
-/** Half of the requests that a proxy may have at a node, so that waiting logins leave room for other requests. */
+/** Half of the requests that a proxy may have in flight at a node, so that waiting logins leave room for other requests. */
 export const WAITING_MAX = 4_096;
 /** The pause after the first wrong password. Each further one doubles it. */
 const PAUSE_MS_MIN = 50;
 export const PAUSE_MS_MAX = 1_000;
 /** Wrong passwords are forgotten after this time without another one. */
-const REMEMBERED_MS = 60_000;
-/** The limit on remembered pauses. Checks are slow, so a node does not reach it within `REMEMBERED_MS`. */
-const REMEMBERED_MAX = 10_000;
+const FORGET_AFTER_MS = 60_000;
+/** The limit on remembered pauses. Checks are slow, so a node does not reach it within `FORGET_AFTER_MS`. */
+const PAUSES_MAX = 10_000;
 
 interface Pause {
   readonly ms: number;
@@ -33,8 +32,8 @@ interface Pause {
   /** The last wrong password. */
   readonly password: string | undefined;
   /**
-   * The order flips with each wrong password. The newest attempt must get turns, or the real user would wait behind all earlier
-   * guesses. So must the oldest, or a client that repeats a wrong password would always be first.
+   * Whether the newest waiting attempt is checked next. This flips with each wrong password. With oldest-first only,
+   * the real user would wait behind all earlier guesses. With newest-first only, a fast guesser would always be first.
    */
   readonly isNewestFirst: boolean;
 }
@@ -47,21 +46,17 @@ interface Source<Item> {
 }
 
 export class PasswordQueue<Item extends Attempt> {
-  readonly #parallel: number;
+  readonly #concurrency: number;
   /** The sources that have waiting attempts, in round-robin order. */
   readonly #sources = new Map<string, Source<Item>>();
-  /**
-   * The pauses by `userKey`, oldest first. A source has an entry too, under `sourceKey`, but only for its
-   * `isNewestFirst`.
-   */
+  /** The pauses by `userKey`, oldest first. An entry under a `sourceKey` only stores that source's `isNewestFirst`. */
   readonly #pauses = new Map<string, Pause>();
   readonly #running = new Set<Item>();
   #size = 0;
   #resumeAt = Infinity;
 
-  /** `parallel` is how many checks may run at the same time. */
-  constructor(parallel: number) {
-    this.#parallel = parallel;
+  constructor(concurrency: number) {
+    this.#concurrency = concurrency;
   }
 
   get size(): number {
@@ -75,7 +70,7 @@ export class PasswordQueue<Item extends Attempt> {
 
   /**
    * Queues an attempt, and returns null. If the queue is full, it removes and returns an attempt that the caller must
-   * reject: the oldest one of the address and user that have the most.
+   * reject: the oldest one of the address and user with the most waiting attempts.
    */
   add(item: Item): Item | null {
     const source = this.#sources.get(sourceKey(item)) ?? {
@@ -95,20 +90,20 @@ export class PasswordQueue<Item extends Attempt> {
     return rejected;
   }
 
-  /** Returns the attempt to check now, or null. `done` must follow for it. */
+  /** Removes and returns the next attempt, or null if none may start now. Call `done` after its check. */
   next(now: number): Item | null {
     this.#resumeAt = Infinity;
-    if (this.#running.size >= this.#parallel) return null;
-    for (const [address, source] of this.#sources) {
+    if (this.#running.size >= this.#concurrency) return null;
+    for (const [key, source] of this.#sources) {
       // The order of a source's users flips too, for the reason given at `isNewestFirst`.
-      const isReversed = this.#findPause(address, now)?.isNewestFirst === true;
+      const isReversed = this.#findPause(key, now)?.isNewestFirst === true;
       for (const [user, items] of isReversed ? [...source.users].reverse() : source.users) {
         const [oldest] = items;
         if (oldest === undefined || !this.#checkPause(oldest, now)) continue;
         const isNewestFirst = this.#findPause(userKey(oldest), now)?.isNewestFirst === true;
         const item = (isNewestFirst ? items.pop() : items.shift()) ?? oldest;
         if (!isReversed) moveToEnd(source.users, user, items);
-        moveToEnd(this.#sources, address, source);
+        moveToEnd(this.#sources, key, source);
         this.#countRemoval(item);
         this.#running.add(item);
         return item;
@@ -117,10 +112,7 @@ export class PasswordQueue<Item extends Attempt> {
     return null;
   }
 
-  /**
-   * Records the result of a check. A right password does not end the pauses, because an attacker at the same address
-   * would profit from that.
-   */
+  /** Records a check's result. A correct password ends no pause: that would help an attacker at the same address. */
   done(item: Item, wasWrong: boolean, now: number): void {
     this.#running.delete(item);
     if (!wasWrong) return;
@@ -130,10 +122,10 @@ export class PasswordQueue<Item extends Attempt> {
     const ms = isRepeat ? last.ms : Math.min(PAUSE_MS_MAX, 2 * (last?.ms ?? PAUSE_MS_MIN / 2));
     // A repeat may have been checked at the same time as the first guess. It must not shorten that guess's pause.
     const until = isRepeat ? Math.max(now, last.until) : now + ms;
-    this.#pause(userKey(item), { ms, until, password }, now);
-    this.#pause(sourceKey(item), { ms: 0, until: now, password: undefined }, now);
+    this.#storePauseAndFlipOrder(userKey(item), { ms, until, password }, now);
+    this.#storePauseAndFlipOrder(sourceKey(item), { ms: 0, until: now, password: undefined }, now);
     for (const oldest of this.#pauses.keys()) {
-      if (this.#pauses.size <= REMEMBERED_MAX) break;
+      if (this.#pauses.size <= PAUSES_MAX) break;
       this.#pauses.delete(oldest);
     }
   }
@@ -154,35 +146,36 @@ export class PasswordQueue<Item extends Attempt> {
     return taken;
   }
 
-  /** Returns false during a pause, and lowers `#resumeAt` to its end. After the pause, attempts run one at a time. */
+  /** Returns whether the attempt may start. During a pause it may not, and `#resumeAt` is lowered to the pause's end. */
   #checkPause(item: Item, now: number): boolean {
     const key = userKey(item);
     const pause = this.#findPause(key, now);
     if (pause === undefined) return true;
+    // After a pause, the user's attempts run one at a time, so that parallel guesses cannot avoid the next pause.
     if (now >= pause.until) return ![...this.#running].some((other) => userKey(other) === key);
     this.#resumeAt = Math.min(this.#resumeAt, pause.until);
     return false;
   }
 
-  #pause(key: string, pause: Omit<Pause, 'isNewestFirst'>, now: number): void {
+  #storePauseAndFlipOrder(key: string, pause: Omit<Pause, 'isNewestFirst'>, now: number): void {
     const isNewestFirst = this.#findPause(key, now)?.isNewestFirst !== true;
     moveToEnd(this.#pauses, key, { ...pause, isNewestFirst });
   }
 
   #findPause(key: string, now: number): Pause | undefined {
     const pause = this.#pauses.get(key);
-    return pause !== undefined && now < pause.until + REMEMBERED_MS ? pause : undefined;
+    return pause !== undefined && now < pause.until + FORGET_AFTER_MS ? pause : undefined;
   }
 
   /** Updates the counts after an attempt was taken from its list. */
   #countRemoval(item: Item): void {
-    const [address, { user }] = [sourceKey(item), item];
-    const source = this.#sources.get(address);
+    const [key, { user }] = [sourceKey(item), item];
+    const source = this.#sources.get(key);
     if (source === undefined) return;
     this.#size -= 1;
     source.size -= 1;
     if (source.users.get(user)?.length === 0) source.users.delete(user);
-    if (source.size === 0) this.#sources.delete(address);
+    if (source.size === 0) this.#sources.delete(key);
   }
 }
 

@@ -3,14 +3,13 @@
  * together, and each side sends them when a connection starts. docs/releases.md has the details.
  */
 
-/** The versions as a program sends them. */
 export interface Versions {
   /** The version in package.json. */
   readonly release: string;
   /** The range of protocol versions (proto/relevo/v1) that the program supports. */
   readonly protocolMin: number;
   readonly protocolMax: number;
-  /** The highest format level that the program can read, for the commands in the log and the lines of a snapshot. */
+  /** The highest format level that the program can read. A level is a version of the log's and snapshots' contents. */
   readonly formatMax: number;
 }
 
@@ -32,7 +31,7 @@ export const PROGRAM: Program = Object.freeze({
   formatWritten: 2,
 });
 
-/** The versions in the greeting of a session. */
+/** Picks the versions for the first frame of a session. */
 export function greetingVersions({
   release,
   protocolMin,
@@ -47,7 +46,7 @@ export function commonProtocol(first: Versions, second: Versions): number | null
   return highest >= Math.max(first.protocolMin, second.protocolMin) ? highest : null;
 }
 
-/** A program, and its name for use in a sentence. */
+/** The versions of a program. `who` names the program in error messages. */
 export interface NamedVersions {
   readonly who: string;
   readonly versions: Versions;
@@ -62,8 +61,8 @@ export interface NamedNodeVersions extends NamedVersions {
 export function protocolProblem(first: NamedVersions, second: NamedVersions): string | null {
   if (commonProtocol(first.versions, second.versions) !== null) return null;
   return (
-    `${first.who} (${formatRelease(first.versions)}) speaks ${formatProtocols(first.versions)} of the protocol, ` +
-    `${second.who} (${formatRelease(second.versions)}) ${formatProtocols(second.versions)}: upgrade by way of a release that ` +
+    `${first.who} (${describeRelease(first.versions)}) speaks ${describeProtocols(first.versions)} of the protocol, ` +
+    `${second.who} (${describeRelease(second.versions)}) ${describeProtocols(second.versions)}: upgrade by way of a release that ` +
     'speaks a version of each, or run the same release on both'
   );
 }
@@ -73,7 +72,7 @@ export function formatProblem({ who, versions }: NamedVersions, level: number): 
   const { formatMax } = versions;
   if (level <= formatMax) return null;
   return (
-    `${who} (${formatRelease(versions)}) reads formats up to level ${formatMax}, and the cluster writes level ${level}, ` +
+    `${who} (${describeRelease(versions)}) reads formats up to level ${formatMax}, and the cluster writes level ${level}, ` +
     `which does not go back: start a release there that reads level ${level}`
   );
 }
@@ -88,17 +87,17 @@ export function nodesProblem(first: NamedNodeVersions, second: NamedNodeVersions
 }
 
 /** Names the release in a message, for example `release 0.1.0`. */
-export function formatRelease(versions: Versions): string {
+export function describeRelease(versions: Versions): string {
   return `release ${printableRelease(versions)}`;
 }
 
-function formatProtocols({ protocolMin, protocolMax }: Versions): string {
+function describeProtocols({ protocolMin, protocolMax }: Versions): string {
   return protocolMin === protocolMax
     ? `version ${protocolMin}`
     : `versions ${protocolMin} to ${protocolMax}`;
 }
 
-/** Returns the release without unusual characters. It comes from another program, and appears in logs and terminals. */
+/** Sanitises the release for logs and terminals, because it comes from another program. */
 export function printableRelease({ release }: Versions): string {
   return release.slice(0, RELEASE_CHARACTERS_MAX).replace(/[^\w.+-]/g, '?');
 }

@@ -10,6 +10,7 @@ export interface NamedInspection {
 }
 
 export interface Difference {
+  /** `node` means that two directories have the same node id. The other kinds name what differs. */
   readonly kind: 'cluster' | 'node' | 'entry' | 'snapshot';
   /** The index of the entry or the snapshot. It is null for the other kinds. */
   readonly index: number | null;
@@ -19,7 +20,7 @@ export interface Difference {
 }
 
 export interface Comparison {
-  /** The newest entry and the newest snapshot of each directory. */
+  /** For each directory, the indexes of its last entry, its last committed entry, and its newest snapshot (0 if none). */
   readonly positions: readonly {
     readonly name: string;
     readonly last: number;
@@ -53,25 +54,25 @@ export function compare(inspections: readonly NamedInspection[]): Comparison {
 const labelValue = ({ name }: NamedInspection, value: string) => ({ name, value });
 
 function compareIdentities(left: NamedInspection, right: NamedInspection): Difference[] {
-  const [ours, theirs] = [left.inspection.identity, right.inspection.identity];
-  if (ours === null || theirs === null) return [];
-  if (ours.clusterId !== theirs.clusterId) {
-    const values = [labelValue(left, ours.clusterId), labelValue(right, theirs.clusterId)];
+  const [leftIds, rightIds] = [left.inspection.identity, right.inspection.identity];
+  if (leftIds === null || rightIds === null) return [];
+  if (leftIds.clusterId !== rightIds.clusterId) {
+    const values = [labelValue(left, leftIds.clusterId), labelValue(right, rightIds.clusterId)];
     return [{ kind: 'cluster', index: null, message: 'they belong to different clusters', values }];
   }
-  if (ours.nodeId !== theirs.nodeId) return [];
-  const values = [labelValue(left, ours.storeId), labelValue(right, theirs.storeId)];
-  return [{ kind: 'node', index: null, message: `both are node ${ours.nodeId}`, values }];
+  if (leftIds.nodeId !== rightIds.nodeId) return [];
+  const values = [labelValue(left, leftIds.storeId), labelValue(right, rightIds.storeId)];
+  return [{ kind: 'node', index: null, message: `both are node ${leftIds.nodeId}`, values }];
 }
 
 /** Returns only the first different entry. All entries after it differ too, because their checksums form a chain. */
 function compareEntries(left: NamedInspection, right: NamedInspection): Difference[] {
-  const theirs = new Map(right.inspection.entries.map((entry) => [entry.index, entry]));
+  const rightEntries = new Map(right.inspection.entries.map((entry) => [entry.index, entry]));
   for (const entry of left.inspection.entries) {
-    const found = theirs.get(entry.index);
-    if (found === undefined || found.text === entry.text) continue;
-    const values = [labelValue(left, entry.text), labelValue(right, found.text)];
-    const areBothCommitted = entry.status === 'committed' && found.status === 'committed';
+    const counterpart = rightEntries.get(entry.index);
+    if (counterpart === undefined || counterpart.text === entry.text) continue;
+    const values = [labelValue(left, entry.text), labelValue(right, counterpart.text)];
+    const areBothCommitted = entry.status === 'committed' && counterpart.status === 'committed';
     const message = areBothCommitted
       ? `entry ${entry.index} differs, although it is committed in both`
       : `entry ${entry.index} differs; the one that is not committed will be replaced`;
@@ -82,9 +83,9 @@ function compareEntries(left: NamedInspection, right: NamedInspection): Differen
 
 function compareSnapshots(left: NamedInspection, right: NamedInspection): Difference[] {
   return left.inspection.snapshots.flatMap(({ index, checksum }) => {
-    const found = right.inspection.snapshots.find((snapshot) => snapshot.index === index);
-    if (found === undefined || found.checksum === checksum) return [];
-    const values = [labelValue(left, checksum), labelValue(right, found.checksum)];
+    const counterpart = right.inspection.snapshots.find((snapshot) => snapshot.index === index);
+    if (counterpart === undefined || counterpart.checksum === checksum) return [];
+    const values = [labelValue(left, checksum), labelValue(right, counterpart.checksum)];
     const message = `the data as of ${index} differs`;
     return [{ kind: 'snapshot' as const, index, message, values }];
   });

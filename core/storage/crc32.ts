@@ -5,15 +5,15 @@
  */
 const POLYNOMIAL = 0xedb88320;
 const TABLES = makeTables();
-/** From this length on, a native function saves more than its call costs. */
-const LONG_BYTES = 256;
+/** For shorter inputs, the overhead of the native call outweighs its speed. */
+const NATIVE_BYTES_MIN = 256;
 
-type Checksum = (bytes: Uint8Array, before: number) => number;
-let native: Checksum | undefined;
+type Crc32Function = (bytes: Uint8Array, previousCrc: number) => number;
+let nativeCrc32: Crc32Function | undefined;
 
-/** Installs `crc32` of zlib, which is four times as fast. A browser does not have it, nor does Node before 20.15. */
-export function useNativeCrc32(checksum: Checksum | undefined): void {
-  native = checksum;
+/** Installs `crc32` of zlib, which is four times as fast as this code. Browsers and Node before 20.15 lack it. */
+export function useNativeCrc32(implementation: Crc32Function | undefined): void {
+  nativeCrc32 = implementation;
 }
 
 /** Builds eight tables of 256 entries in one array. Table n has the CRC of each byte when n zero bytes follow it. */
@@ -25,16 +25,16 @@ function makeTables(): Int32Array {
     tables[byte] = crc;
   }
   for (let at = 256; at < tables.length; at++) {
-    const before = tables[at - 256] ?? 0;
-    tables[at] = (before >>> 8) ^ (tables[before & 255] ?? 0);
+    const previousCrc = tables[at - 256] ?? 0;
+    tables[at] = (previousCrc >>> 8) ^ (tables[previousCrc & 255] ?? 0);
   }
   return tables;
 }
 
 /** Returns the checksum of the bytes [start, end). `crc` is the checksum of the bytes before them. */
 export function crc32(bytes: Uint8Array, start = 0, end = bytes.length, crc = 0): number {
-  if (native !== undefined && end - start >= LONG_BYTES)
-    return native(bytes.subarray(start, end), crc);
+  if (nativeCrc32 !== undefined && end - start >= NATIVE_BYTES_MIN)
+    return nativeCrc32(bytes.subarray(start, end), crc);
   const tables = TABLES;
   let state = ~crc;
   let at = start;

@@ -173,7 +173,7 @@ class User {
     };
     const membership = { voters: [nodeId(1)], learners: [] };
     this.bench.storage.beginSnapshot({ index: marker, term: entry.term, membership }, source);
-    while (this.bench.storage.work(7));
+    while (this.bench.storage.writeSnapshotSlice(7));
   }
 
   hear(): void {

@@ -62,7 +62,7 @@ export interface InspectedSnapshot {
   readonly size: number;
   /** CRC-32 of the whole file. */
   readonly checksum: string;
-  /** The cluster in its header. This and the next three fields are null if the file is damaged. */
+  /** This field and the next three come from the header. If the file is damaged, they are null and `fault` says why. */
   readonly clusterId: string | null;
   readonly term: number | null;
   readonly chain: string | null;
@@ -77,13 +77,14 @@ export interface Inspection {
     readonly path: string;
     readonly size: number;
     readonly checksum: string;
-    /** The owner in its header. It is null if the header is damaged. */
+    /** The ids of the cluster and the directory that wrote this log file. It is null if the header is damaged. */
     readonly owner: Owner | null;
   }[];
   /** The index before the first entry of the log. */
   readonly base: number;
   readonly entries: readonly InspectedEntry[];
   readonly notes: readonly InspectedNote[];
+  /** The highest indexes that the log records as synced and as committed. */
   readonly confirmed: number;
   readonly committed: number;
   /** The first invalid line, or null. */
@@ -107,17 +108,17 @@ export function* inspect(): Steps<Inspection> {
     snapshots.push(yield* inspectSnapshot(index));
   }
   const files = yield* readSegmentFiles(yield* listDirectory(LOG));
-  const newest = snapshots.find(({ fault }) => fault === null);
+  const newestValid = snapshots.find(({ fault }) => fault === null);
   const truncationBytes = yield* readFile(CUT);
   const truncationFrom =
     truncationBytes === null ? null : (readTruncation(truncationBytes)?.from ?? null);
-  const scanner = new LogScanner(snapshotPosition(newest), truncationFrom);
+  const scanner = new LogScanner(snapshotPosition(newestValid), truncationFrom);
   for (const file of files) scanner.add(file);
   const { scan } = scanner;
   // A number is the version of another file format.
-  const known = identity === null || typeof identity === 'number' ? null : identity;
+  const validIdentity = identity === null || typeof identity === 'number' ? null : identity;
   return {
-    identity: known,
+    identity: validIdentity,
     vote: voteBytes === null ? null : (readVote(voteBytes)?.vote ?? null),
     segments: files.map(({ first, bytes }) => ({
       path: segmentPath(first),
@@ -131,7 +132,7 @@ export function* inspect(): Steps<Inspection> {
     committed: scan.committed,
     bad: scan.bad ? { ...scan.bad, isDamage: isDamaged(scan, RULES) } : null,
     snapshots,
-    verdict: yield* dryRunRecovery(known, scan),
+    verdict: yield* dryRunRecovery(validIdentity, scan),
   };
 }
 
@@ -157,10 +158,10 @@ function* inspectSnapshot(index: number): Steps<InspectedSnapshot> {
   });
   const contents = reader.finish();
   const file = { path, index, size: size ?? 0, checksum: hex(crc) };
-  const none = { clusterId: null, term: null, chain: null, membership: null };
-  if (typeof contents === 'string') return { ...file, ...none, fault: contents };
+  const noHeader = { clusterId: null, term: null, chain: null, membership: null };
+  if (typeof contents === 'string') return { ...file, ...noHeader, fault: contents };
   const { clusterId, at, membership } = contents.header;
-  if (at.index !== index) return { ...file, ...none, fault: `it has index ${at.index}` };
+  if (at.index !== index) return { ...file, ...noHeader, fault: `it has index ${at.index}` };
   const chain = hex(at.chain);
   return { ...file, clusterId, term: at.term, chain, membership, fault: null };
 }
@@ -191,6 +192,7 @@ function inspectLines(
       const location = { path: segmentPath(segment.first), line: at + 1 };
       const note = text.startsWith('{"note"') ? parseNote(text) : null;
       if (note !== null) notes.push({ ...note, ...location });
+      // The scan has the parsed entries in the order of their lines, so this is the next one.
       const entry = scan.entries[entries.length];
       if (!text.startsWith('{"index"') || entry === undefined) continue;
       const { index, term, body } = entry;
@@ -215,8 +217,8 @@ function classifyEntry(index: number, { committed, confirmed }: Scan): EntryStat
 /** Runs recovery up to its first write. Recovery checks everything before that, so the verdict is known by then. */
 function* dryRunRecovery(identity: Identity | null, scan: Scan): Steps<Inspection['verdict']> {
   // Without a valid identity, recovery ends before it compares these placeholders.
-  const expect: ExpectedIdentity = identity ?? { clusterId: '', nodeId: nodeId(0), name: '' };
-  const steps = recover(expect, RULES, NO_READER);
+  const expected: ExpectedIdentity = identity ?? { clusterId: '', nodeId: nodeId(0), name: '' };
+  const steps = recover(expected, RULES, NO_READER);
   let step = steps.next();
   while (step.done !== true) {
     const operation = step.value;

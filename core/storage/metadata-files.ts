@@ -19,13 +19,13 @@ export const encodeIdentity = (identity: Identity): Uint8Array =>
     askedToLead: identity.askedToLead,
   });
 
-/** These texts appear in error messages on a terminal, so they must not contain control characters. */
+/** Ids and names appear in error messages on a terminal, so they must not contain control characters. */
 const isValidText = (text: unknown): text is string =>
   typeof text === 'string' && /^[^\0-\x1f\x7f-\x9f]{0,256}$/.test(text);
 
 /** Returns null if the file is damaged. If it is intact but has another format, returns the number of that format. */
-export function readIdentity(file: Uint8Array): Identity | number | null {
-  const value = asObject(unsealFile('identity', file));
+export function readIdentity(bytes: Uint8Array): Identity | number | null {
+  const value = asObject(unsealFile('identity', bytes));
   const { format, clusterId, nodeId: node, name, storeId, voters, askedToLead } = value;
   if (!isCount(format)) return null;
   if (format !== FORMAT) return format;
@@ -36,7 +36,7 @@ export function readIdentity(file: Uint8Array): Identity | number | null {
   return { format, clusterId, name, storeId, askedToLead, ...ids };
 }
 
-/** A vote and its owner. The vote of another directory is not valid in this one. */
+/** A vote with the ids of the directory that wrote it, so that recovery can refuse a file copied from another node. */
 export interface OwnedVote {
   readonly owner: Owner;
   readonly vote: Vote;
@@ -48,6 +48,7 @@ export const encodeVote = ({ owner, vote }: OwnedVote): Uint8Array =>
     storeId: owner.storeId,
     term: vote.term,
     votedFor: vote.votedFor,
+    // These two fields exist only on a node that has lost data. `Vote` describes them.
     ...(vote.muted === true && { muted: true }),
     ...(vote.lost !== undefined && { lost: { index: vote.lost.index, term: vote.lost.term } }),
   });
@@ -60,8 +61,8 @@ function readPosition(value: unknown): LogPosition | null {
 }
 
 /** Returns null if the file is damaged. */
-export function readVote(file: Uint8Array): OwnedVote | null {
-  const value = asObject(unsealFile('vote', file));
+export function readVote(bytes: Uint8Array): OwnedVote | null {
+  const value = asObject(unsealFile('vote', bytes));
   const { clusterId, storeId, term: voteTerm, votedFor, muted } = value;
   if (!isCount(voteTerm) || !(votedFor === null || isCount(votedFor))) return null;
   if (typeof clusterId !== 'string' || typeof storeId !== 'string') return null;
@@ -91,8 +92,8 @@ export const encodeTruncation = ({ owner, from }: Truncation): Uint8Array =>
   seal('cut', { clusterId: owner.clusterId, storeId: owner.storeId, from });
 
 /** Returns null if the file is damaged. */
-export function readTruncation(file: Uint8Array): Truncation | null {
-  const { clusterId, storeId, from } = asObject(unsealFile('cut', file));
+export function readTruncation(bytes: Uint8Array): Truncation | null {
+  const { clusterId, storeId, from } = asObject(unsealFile('cut', bytes));
   if (typeof clusterId !== 'string' || typeof storeId !== 'string') return null;
   return isCount(from) && from > 0 ? { owner: { clusterId, storeId }, from } : null;
 }
@@ -105,15 +106,15 @@ export const encodeCommitted = ({ storeId }: Owner, index: number): Uint8Array =
   seal('committed', { storeId, index });
 
 /**
- * Throws `Refused` if the file names an entry after `last`, the end of the log. The node overwrites the file in place
+ * Throws `Refused` if the file names an entry after `lastIndex`, the end of the log. The node overwrites the file in place
  * without a sync. So only its first line counts, and an invalid file is ignored.
  */
-export function checkCommitted(file: Uint8Array, owner: Owner, last: number): void {
-  const line = file.subarray(0, file.indexOf(LINE_FEED) + 1);
+export function checkCommitted(bytes: Uint8Array, owner: Owner, lastIndex: number): void {
+  const line = bytes.subarray(0, bytes.indexOf(LINE_FEED) + 1);
   const { storeId, index } = asObject(unsealFile('committed', line));
-  if (storeId !== owner.storeId || !isCount(index) || index <= last) return;
+  if (storeId !== owner.storeId || !isCount(index) || index <= lastIndex) return;
   throw damageError(
-    `${LOG}/ ends at entry ${last}, but ${COMMITTED} shows that it had the entries up to ${index}. Its newest file was ` +
+    `${LOG}/ ends at entry ${lastIndex}, but ${COMMITTED} shows that it had the entries up to ${index}. Its newest file was ` +
       'shortened, removed, or replaced by an older copy. If no other node has these entries, relevo recover saves the rest',
   );
 }

@@ -19,10 +19,7 @@ export interface StorageRules {
   syncsTruncation(): boolean;
   /** Before a truncation, a file on disk announces it, because a crash may leave it half done. */
   announcesCut(): boolean;
-  /**
-   * Rule 23: the write in progress must not report entries that were removed since it started. Returns the last index
-   * that it may report.
-   */
+  /** Rule 23: returns the last index that a write in progress may report, without entries truncated meanwhile. */
   reportsAfterCut(writing: number, cutFrom: number): number;
   /**
    * Returns the failure of a request, which stops the node. A failed sync is never retried, because the kernel may have

@@ -7,7 +7,7 @@
  */
 import { crc32, readHex, writeHex } from './crc32.js';
 
-/** The format of the data files. Each header contains it. */
+/** The version of the file format. Each header contains it. */
 export const FORMAT = 1;
 
 export const LINE_FEED = 10;
@@ -31,7 +31,6 @@ export function seal(name: string, value: object): Uint8Array {
   return line;
 }
 
-/** Returns whether the bytes from `at` on begin with `prefix`. */
 export function startsWith(bytes: Uint8Array, at: number, prefix: Uint8Array): boolean {
   for (let offset = 0; offset < prefix.length; offset++) {
     if (bytes[at + offset] !== prefix[offset]) return false;
@@ -41,27 +40,25 @@ export function startsWith(bytes: Uint8Array, at: number, prefix: Uint8Array): b
 
 /** Returns the checksum in the line [start, end), or -1 if the line has none. */
 export function checksumAt(bytes: Uint8Array, start: number, end: number): number {
-  const tail = end - TAIL_BYTES;
-  if (tail < start || !startsWith(bytes, tail, TAIL_START)) return -1;
+  const tailStart = end - TAIL_BYTES;
+  if (tailStart < start || !startsWith(bytes, tailStart, TAIL_START)) return -1;
   if (!startsWith(bytes, end - TAIL_END.length, TAIL_END)) return -1;
-  return readHex(bytes, tail + TAIL_START.length);
+  return readHex(bytes, tailStart + TAIL_START.length);
 }
 
-/**
- * Verifies the sealed line [start, end), which excludes the line feed. Returns the value of its field `name`, or null
- * if the line is invalid.
- */
+/** Returns the field `name` of the sealed line [start, end), or null if it is invalid. `end` excludes the line feed. */
 export function unseal(name: string, bytes: Uint8Array, start: number, end: number): unknown {
   const expected = checksumAt(bytes, start, end);
-  const body = end - TAIL_BYTES;
-  if (expected < 0 || crc32(bytes, start, body) !== expected) return null;
-  const value = parse(bytes.subarray(start, body));
+  const bodyEnd = end - TAIL_BYTES;
+  if (expected < 0 || crc32(bytes, start, bodyEnd) !== expected) return null;
+  const value = parseBody(bytes.subarray(start, bodyEnd));
   if (typeof value !== 'object' || value === null || !Object.hasOwn(value, name)) return null;
   const values: unknown[] = Object.values(value);
   return values.length === 1 ? values[0] : null;
 }
 
-function parse(body: Uint8Array): unknown {
+/** Parses a line without its tail, which had the closing brace. Returns null if it is not JSON. */
+function parseBody(body: Uint8Array): unknown {
   try {
     return JSON.parse(decoder.decode(body) + '}');
   } catch {
@@ -69,10 +66,7 @@ function parse(body: Uint8Array): unknown {
   }
 }
 
-/**
- * Returns the UTF-8 of a long text. Lines are mostly ASCII, and `encode` takes twice as long because it counts the
- * bytes first.
- */
+/** Encodes a long text. It first assumes ASCII, which is twice as fast as `encode`, because no bytes are counted. */
 export function encodeUtf8(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
   return encoder.encodeInto(text, bytes).read === text.length ? bytes : encoder.encode(text);

@@ -40,7 +40,7 @@ import { replaceFile } from './disk/file-operations.js';
 
 export interface StorageOptions {
   readonly rules: StorageRules;
-  /** A new segment starts at the first entry that would begin at or after this size, in bytes. */
+  /** A new segment (log file) starts at the first entry that would begin at or after this size, in bytes. */
   readonly segmentBytes: number;
   /** Receives the state of snapshots from other nodes. */
   readonly reader: StateReader;
@@ -54,7 +54,7 @@ export class Storage {
   readonly #snapshots: Snapshots;
   readonly #receiver: SnapshotReceiver;
   /** Events that do not result from a completion. The next `tick` or `complete` returns them. */
-  readonly #events: StorageEvent[] = [];
+  readonly #queuedEvents: StorageEvent[] = [];
   #now = 0;
 
   /** Continues from the result of `Storage.recover` for the same directory. */
@@ -93,6 +93,7 @@ export class Storage {
   /** Replaces identity.json, and reports `identity-saved` when that is done. */
   saveIdentity(identity: Identity): void {
     const operations = replaceFile(IDENTITY, encodeIdentity(identity), '.', this.#rules);
+    // The identity shares the disk queue of the vote.
     this.#requests.submitAll('vote', operations, { for: 'identity', identity });
   }
 
@@ -144,8 +145,8 @@ export class Storage {
   /** When `tick` is due at the latest, or Infinity. */
   deadline(): number {
     if (this.#requests.stopped) return Infinity;
-    if (this.#events.length > 0) return this.#now;
-    if (this.#receiver.isFinishing) return this.#now;
+    if (this.#queuedEvents.length > 0) return this.#now;
+    if (this.#receiver.isLoading) return this.#now;
     return Math.min(this.#log.deadline, this.#snapshots.deadline);
   }
 
@@ -153,9 +154,9 @@ export class Storage {
     this.#now = now;
     if (this.#requests.stopped) return [];
     this.#log.tick(now);
-    if (now >= this.#snapshots.deadline) this.#snapshots.sweep(now);
-    if (this.#receiver.isFinishing) this.#events.push(...this.#receiver.finish());
-    return this.#events.length > 0 ? this.#events.splice(0) : [];
+    if (now >= this.#snapshots.deadline) this.#snapshots.removeReplaced(now);
+    if (this.#receiver.isLoading) this.#queuedEvents.push(...this.#receiver.continueLoading());
+    return this.#queuedEvents.length > 0 ? this.#queuedEvents.splice(0) : [];
   }
 
   /** Returns the bytes of the entries [first, last] as in the log, without notes. Do not change them. */
@@ -172,16 +173,16 @@ export class Storage {
   }
 
   /**
-   * Starts to write a snapshot of the state at a marker, which is an entry of the log. `work` continues it, and
-   * `snapshot-saved` reports its end. An older snapshot in progress is abandoned. The storage closes the source.
+   * Starts a snapshot of the state at the log entry `marker`, and abandons an older one in progress.
+   * `writeSnapshotSlice` continues it, and `snapshot-saved` reports its end. The storage closes the source.
    */
   beginSnapshot(marker: Marker, source: SnapshotSource): void {
-    this.#snapshots.begin(marker, this.#log.cache.position(marker.index), source);
+    this.#snapshots.startWriting(marker, this.#log.cache.position(marker.index), source);
   }
 
-  /** The hash of the newest snapshot, or null if there is none. */
+  /** The index and the checksum of the newest snapshot, or null if there is none. */
   get snapshotHash(): SnapshotHash | null {
-    return this.#snapshots.hash;
+    return this.#snapshots.newest;
   }
 
   /** Gives up the snapshot that is being written. The older snapshot and the log stay. */
@@ -193,13 +194,13 @@ export class Storage {
    * Processes at most `budgetLines` lines of the snapshot. Returns true if it can continue at once. Throws
    * `LineTooLong`, or what the source throws. Call `abandonSnapshot` then.
    */
-  work(budgetLines: number): boolean {
-    return this.#requests.stopped ? false : this.#snapshots.work(budgetLines);
+  writeSnapshotSlice(budgetLines: number): boolean {
+    return this.#requests.stopped ? false : this.#snapshots.writeSlice(budgetLines);
   }
 
-  /** Returns the lowest index for which the log's lines after it, up to `last`, have at most `bytesMax` bytes. */
-  reach(last: LogIndex, bytesMax: number): LogIndex {
-    return logIndex(this.#log.reach(last, bytesMax));
+  /** Finds the longest tail of the log up to `last` that fits into `bytesMax`. Returns the index before that tail. */
+  indexBeforeTail(last: LogIndex, bytesMax: number): LogIndex {
+    return logIndex(this.#log.indexBeforeTail(last, bytesMax));
   }
 
   /** Evicts lines up to `applied` from memory until `bytesMax` bytes remain. They are read again on demand. */
@@ -212,14 +213,14 @@ export class Storage {
     return this.#log.cache.evicted;
   }
 
-  /** Returns a source that decodes this command from its line. It must be committed, and in the log. */
+  /** Returns a source that decodes this command from its line. The command must be committed, and in the log. */
   sourceOf(command: Entry): EntrySource {
     return this.#log.cache.sourceOf(command);
   }
 
   /** Removes entries up to `keepAfter` from disk and memory, but only those that a snapshot covers. */
   releaseLog(keepAfter: LogIndex): void {
-    this.#log.release(Math.min(keepAfter, this.#snapshots.index));
+    this.#log.release(Math.min(keepAfter, this.#snapshots.newestIndex));
   }
 
   /** Keeps the snapshots with these indexes even if newer ones exist, until the next call. */
@@ -233,21 +234,20 @@ export class Storage {
   }
 
   /**
-   * Stores the next bytes of another node's snapshot. Reports `snapshot-stored`, also if it needs another offset. After
-   * the last bytes it reports `snapshot-installed`, or `snapshot-rejected` and then `snapshot-stored` with offset 0.
+   * Stores the next bytes of another node's snapshot, and reports `snapshot-stored` with the offset that it needs next.
+   * After the last bytes it reports `snapshot-installed`, or `snapshot-rejected` and `snapshot-stored` with offset 0.
    *
-   * An installed snapshot replaces the whole log. So do not call this if the log has an entry with the snapshot's index
-   * and term.
+   * An installed snapshot replaces the whole log. So do not call this if the log contains the snapshot's last entry.
    */
   storeSnapshot(meta: SnapshotMeta, offset: number, data: Uint8Array): void {
     const { committed } = this.#log;
     const events = this.#rules.isOlderSnapshot(meta.index, committed)
       ? this.#receiver.reject(meta, describeOldSnapshot(committed))
       : this.#receiver.store(meta, offset, data);
-    this.#events.push(...events);
+    this.#queuedEvents.push(...events);
   }
 
-  /** Converts a completion of the disk to events. Pass each event to the core before the next completion. */
+  /** Converts a completion of the disk to events. Pass each event to Raft before the next completion. */
   complete({ id, result }: DiskCompletion, now: number): StorageEvent[] {
     this.#now = now;
     const { waiting, stopped } = this.#requests;
@@ -261,7 +261,7 @@ export class Storage {
     }
     // A failed result gets here only if a test has replaced the rule `failureOf`.
     const events = this.#handleCompletion(purpose, result.ok ? result : { ok: true }, now);
-    return this.#events.length > 0 ? [...this.#events.splice(0), ...events] : events;
+    return this.#queuedEvents.length > 0 ? [...this.#queuedEvents.splice(0), ...events] : events;
   }
 
   #handleCompletion(
@@ -288,14 +288,14 @@ export class Storage {
       case 'snapshot-rename':
         return savedEvents(this.#snapshots.onRenamed(purpose.index, now));
       case 'snapshot-clean':
-        return savedEvents(this.#snapshots.onCleaned());
+        return savedEvents(this.#snapshots.onReplacedRemoved());
       case 'incoming-write':
         return this.#receiver.onWritten(purpose.index, purpose.offset);
       case 'incoming-rename':
         return this.#installSnapshot(this.#receiver.onRenamed(purpose.index), now);
       case 'read': {
         const { index, offset, token } = purpose;
-        const data = result.data ?? NOTHING;
+        const data = result.data ?? NO_BYTES;
         return [{ type: 'snapshot-read', index, offset, token, data }];
       }
     }
@@ -305,12 +305,13 @@ export class Storage {
     if (contents === null) return [];
     const { header, meta } = contents;
     const { committed } = this.#log;
+    // This is checked again, because the commit index may have advanced during the transfer.
     if (this.#rules.isOlderSnapshot(meta.index, committed)) {
       return this.#receiver.reject(meta, describeOldSnapshot(committed));
     }
     this.#log.reset(header.at);
     this.#snapshots.adopt(contents);
-    this.#snapshots.sweep(now);
+    this.#snapshots.removeReplaced(now);
     return [{ type: 'snapshot-installed', snapshot: meta }];
   }
 }
@@ -318,7 +319,7 @@ export class Storage {
 const savedEvents = (snapshot: SnapshotMeta | null): StorageEvent[] =>
   snapshot === null ? [] : [{ type: 'snapshot-saved', snapshot }];
 
-const NOTHING = new Uint8Array(0);
+const NO_BYTES = new Uint8Array(0);
 
 const describeOldSnapshot = (committed: number): string =>
   `entries up to ${committed} are committed here, and it is not newer`;

@@ -38,9 +38,9 @@ export type DiskOperation =
   | { readonly op: 'truncate'; readonly path: string; readonly size: number }
   /** Creates the directory and its parents. No error if it exists. */
   | { readonly op: 'make-directory'; readonly path: string }
-  /** The sorted names in a directory. It is empty if it does not exist. */
+  /** Returns the sorted `names` in a directory, or an empty list if the directory does not exist. */
   | { readonly op: 'list'; readonly path: string }
-  /** At most `length` bytes from `offset` on. It is null if the file does not exist. */
+  /** Returns at most `length` bytes from `offset` on as `data`, which is null if the file does not exist. */
   | {
       readonly op: 'read';
       readonly path: string;
@@ -64,7 +64,7 @@ export interface DiskCompletion {
 export interface Disk {
   submit(request: DiskRequest): void;
   /**
-   * Reads synced bytes of a segment synchronously, for a follower that is far behind. Throws if that fails. If a disk
+   * Reads synced bytes of a log file synchronously, for a follower that is far behind. Throws if that fails. If a disk
    * does not have this method, the whole log stays in memory.
    */
   readNow?(path: string, offset: number, length: number): Uint8Array;
@@ -109,7 +109,7 @@ export interface Identity {
   readonly askedToLead: boolean;
 }
 
-/** The owner of a file. Segments and the vote contain both ids, a snapshot only the id of the cluster. */
+/** The data directory that wrote a file. Log files and the vote contain both ids, a snapshot only the cluster's. */
 export type Owner = Pick<Identity, 'clusterId' | 'storeId'>;
 
 /** The result of recovery, after all repairs. */
@@ -124,7 +124,7 @@ export interface Recovered {
   readonly commitIndex: LogIndex;
   readonly snapshot: SnapshotMeta | null;
   readonly snapshotHash: SnapshotHash | null;
-  /** What recovery truncated or moved to the quarantine, as texts for the log of the process. */
+  /** Messages for the operator, such as what recovery has truncated or moved to quarantine/. */
   readonly remarks: readonly string[];
   /** The positions of the lines in the files, for internal use by the storage. */
   readonly log: LogState;
@@ -151,6 +151,7 @@ export type StorageEvent =
   | { readonly type: 'log-durable'; readonly last: LogPosition }
   /** This node's own snapshot is durable, and the snapshots that it replaces are removed. */
   | { readonly type: 'snapshot-saved'; readonly snapshot: SnapshotMeta }
+  /** A snapshot that is being received is written up to `offset`, where the leader must continue. */
   | { readonly type: 'snapshot-stored'; readonly index: LogIndex; readonly offset: number }
   /** A received snapshot is verified and durable. The log now begins after it, and the `StateReader` has its state. */
   | { readonly type: 'snapshot-installed'; readonly snapshot: SnapshotMeta }

@@ -129,7 +129,7 @@ export class StorageHarness {
   /** Delivers all completions, writes due notes, and works on snapshots, until nothing is left. */
   settle(): void {
     for (let more = true; more;) {
-      more = this.storage.work(100);
+      more = this.storage.writeSnapshotSlice(100);
       while (this.deliver()) more = true;
       const deadline = this.storage.deadline();
       if (deadline === Infinity) continue;

@@ -130,7 +130,7 @@ class Writer {
     const storage = this.#storage;
     if (storage === null) return;
     for (let actions = this.#random.integer(1, 3); actions > 0; actions--) this.#act(storage);
-    storage.work(50);
+    storage.writeSnapshotSlice(50);
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = setTimeout(() => {
       for (const event of storage.tick(performance.now())) this.#hear(event);

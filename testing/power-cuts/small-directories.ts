@@ -38,7 +38,7 @@ class Maker {
   /** Completes all requests. Also writes the notes if `isQuiet`. */
   settle(isQuiet: boolean): void {
     for (let round = 0; round < 3; round++) {
-      while (this.storage.work(10));
+      while (this.storage.writeSnapshotSlice(10));
       for (let lane = this.#disk.busy()[0]; lane !== undefined; lane = this.#disk.busy()[0]) {
         const completion = this.#disk.step(lane);
         if (completion !== null) this.storage.complete(completion, this.#now);

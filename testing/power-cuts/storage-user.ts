@@ -131,7 +131,7 @@ export class StorageUser {
       case 'wait':
         this.#now += 25;
         this.hear(this.#storage.tick(this.#now));
-        while (this.#storage.work(2));
+        while (this.#storage.writeSnapshotSlice(2));
     }
   }
 
@@ -197,7 +197,7 @@ export class StorageUser {
         close: () => undefined,
       },
     );
-    while (this.#storage.work(2));
+    while (this.#storage.writeSnapshotSlice(2));
   }
 
   /** Begins to receive another node's snapshot, or passes its next part to the storage. */

@@ -37,13 +37,14 @@ const encoder = new TextEncoder();
 const EMPTY = '"empty":{}';
 const SNAPSHOT = '"snapshot":{}';
 const MEMBERSHIP = '"membership":';
+/** The tail of a line is its checksum field and the closing brace. `TAIL_BYTES` does not count the line feed. */
 const BLANK_TAIL = ',"crc":"00000000"}\n';
 const [LETTER_E, LETTER_M, LETTER_S] = encoder.encode('ems');
 const DIGIT_ZERO = '0'.charCodeAt(0);
 const DIGIT_NINE = '9'.charCodeAt(0);
 const SAFE_DIGITS_MAX = String(Number.MAX_SAFE_INTEGER).length;
-const PREFIX = '{"index":';
-const TERM = ',"term":';
+const INDEX_KEY = '{"index":';
+const TERM_KEY = ',"term":';
 
 const emptyBody: EntryBody = Object.freeze({ kind: 'empty' });
 const snapshotBody: EntryBody = Object.freeze({ kind: 'snapshot' });
@@ -70,7 +71,7 @@ function encodeBody(body: EntryBody): string {
 /** Returns true if no command may have this text, because it is empty or begins like one of Raft's own entries. */
 function isReserved(text: string): boolean {
   const firstLetter = text.charCodeAt(1);
-  // A fast path: the first letter, which follows the opening quote, is rarely e, m or s.
+  // A fast path: "empty", "membership" and "snapshot" begin with e, m and s after the quote, and few commands do.
   if (firstLetter !== LETTER_E && firstLetter !== LETTER_M && firstLetter !== LETTER_S)
     return text.length === 0;
   return text.startsWith(EMPTY) || text.startsWith(SNAPSHOT) || text.startsWith(MEMBERSHIP);
@@ -81,7 +82,7 @@ export const membershipText = (membership: Membership): string =>
 
 /** Returns the JSON fields between the term and the checksum of a line that has no line feed. */
 export function extractContent(line: string): string {
-  const start = line.indexOf(',', line.indexOf(TERM) + TERM.length) + 1;
+  const start = line.indexOf(',', line.indexOf(TERM_KEY) + TERM_KEY.length) + 1;
   return line.slice(start, -TAIL_BYTES);
 }
 
@@ -98,9 +99,9 @@ export function parseBody(text: string): EntryBody | null {
 export function parseMembership(text: string): Membership | null {
   const match = /^"membership":\{"voters":\[([0-9,]*)\],"learners":\[([0-9,]*)\]\}$/.exec(text);
   if (match === null) return null;
-  const nodes = (list = ''): ReturnType<typeof nodeId>[] =>
+  const parseIds = (list = ''): ReturnType<typeof nodeId>[] =>
     list === '' ? [] : list.split(',').map((digits) => nodeId(Number(digits)));
-  const membership = { voters: nodes(match[1]), learners: nodes(match[2]) };
+  const membership = { voters: parseIds(match[1]), learners: parseIds(match[2]) };
   return membershipText(membership) === text ? membership : null;
 }
 
@@ -110,7 +111,8 @@ export function formatLines(entries: readonly Entry[], from: number, to: number)
   for (let at = from; at < to; at++) {
     const entry = entries[at];
     if (entry === undefined) break;
-    text += PREFIX + entry.index + TERM + entry.term + ',' + encodeBody(entry.body) + BLANK_TAIL;
+    text +=
+      INDEX_KEY + entry.index + TERM_KEY + entry.term + ',' + encodeBody(entry.body) + BLANK_TAIL;
   }
   return text;
 }
@@ -131,9 +133,9 @@ export function writeChecksums(
   let start = from;
   for (let line = 0; line < count; line++) {
     const lineEnd = copies.indexOf(bytes, LINE_FEED, start);
-    const tail = lineEnd - TAIL_BYTES;
-    chain = computeChain(chain, bytes, start, tail);
-    writeHex(bytes, tail + TAIL_START.length, chain);
+    const tailStart = lineEnd - TAIL_BYTES;
+    chain = computeChain(chain, bytes, start, tailStart);
+    writeHex(bytes, tailStart + TAIL_START.length, chain);
     start = lineEnd + 1;
     starts.push(start);
   }
@@ -148,10 +150,10 @@ export function computeChain(
   previousChain: number,
   bytes: Uint8Array,
   start: number,
-  tail: number,
+  tailStart: number,
 ): number {
   writeHex(previousDigits, 0, previousChain);
-  return crc32(bytes, start, tail, crc32(previousDigits));
+  return crc32(bytes, start, tailStart, crc32(previousDigits));
 }
 
 /** Encodes entries that follow an entry with the checksum `previousChain`. */
@@ -176,16 +178,16 @@ export function decodeLines(previousChain: string, bytes: Uint8Array): StoredEnt
   const piece: PieceLines = { bytes, starts };
   const cursor: LineCursor = { bytes, text, at: 0, textAt: 0, chain };
   while (cursor.at < bytes.length) {
-    const line = readEntry(cursor);
-    if (typeof line === 'string') throw new LinesMalformed(entries.length + 1, line);
-    const before = entries[entries.length - 1];
-    if (before !== undefined && line.index !== before.index + 1) {
+    const entry = readEntry(cursor);
+    if (typeof entry === 'string') throw new LinesMalformed(entries.length + 1, entry);
+    const previous = entries[entries.length - 1];
+    if (previous !== undefined && entry.index !== previous.index + 1) {
       throw new LinesMalformed(
         entries.length + 1,
-        `index ${line.index} follows index ${before.index}`,
+        `index ${entry.index} follows index ${previous.index}`,
       );
     }
-    entries.push(new StoredEntry(line.index, line.term, line.body, piece, entries.length));
+    entries.push(new StoredEntry(entry.index, entry.term, entry.body, piece, entries.length));
     starts.push(cursor.at);
   }
   // The copy frees the spare capacity of the array, which matters because most messages have few lines.
@@ -211,33 +213,33 @@ export function skipLine(cursor: LineCursor): void {
   cursor.textAt = cursor.text.indexOf('\n', cursor.textAt) + 1;
 }
 
-/** Reads the next entry and verifies its checksum. If the line is invalid, returns the reason and does not move on. */
+/** Reads the next entry and verifies its checksum. If the line is invalid, returns the reason and keeps the cursor. */
 export function readEntry(cursor: LineCursor): Entry | string {
   const { bytes, text, at, textAt } = cursor;
   const textLineEnd = text.indexOf('\n', textAt);
   if (textLineEnd < 0) return 'it does not end with a line feed';
   const isAscii = text.length === bytes.length;
   const lineEnd = isAscii ? textLineEnd : copies.indexOf(bytes, LINE_FEED, at);
-  const written = checksumAt(bytes, at, lineEnd);
-  if (written < 0) return 'it does not end with a checksum';
+  const stored = checksumAt(bytes, at, lineEnd);
+  if (stored < 0) return 'it does not end with a checksum';
   const chain = computeChain(cursor.chain, bytes, at, lineEnd - TAIL_BYTES);
-  if (chain !== written) return `its checksum is ${hex(written)}, and ${hex(chain)} was expected`;
-  const line = parseEntry(text, textAt, textLineEnd - TAIL_BYTES);
-  if (typeof line !== 'string') {
+  if (chain !== stored) return `its checksum is ${hex(stored)}, and ${hex(chain)} was expected`;
+  const entry = parseEntry(text, textAt, textLineEnd - TAIL_BYTES);
+  if (typeof entry !== 'string') {
     cursor.at = lineEnd + 1;
     cursor.textAt = textLineEnd + 1;
     cursor.chain = chain;
   }
-  return line;
+  return entry;
 }
 
 /** Parses `{"index":12,"term":2,<body>` in text [start, end). A string result says why it is invalid. */
 function parseEntry(text: string, start: number, end: number): Entry | string {
-  if (!text.startsWith(PREFIX, start)) return 'it does not begin with {"index":';
-  const indexAt = start + PREFIX.length;
+  if (!text.startsWith(INDEX_KEY, start)) return 'it does not begin with {"index":';
+  const indexAt = start + INDEX_KEY.length;
   const indexEnd = skipDigits(text, indexAt);
-  if (!text.startsWith(TERM, indexEnd)) return 'it has no term';
-  const termAt = indexEnd + TERM.length;
+  if (!text.startsWith(TERM_KEY, indexEnd)) return 'it has no term';
+  const termAt = indexEnd + TERM_KEY.length;
   const termEnd = skipDigits(text, termAt);
   const index = parsePositive(text, indexAt, indexEnd);
   const entryTerm = parsePositive(text, termAt, termEnd);
@@ -268,7 +270,7 @@ function parsePositive(text: string, start: number, end: number): number {
 /** Reads the term of the valid line that begins at `start`, without decoding the line. */
 export function readTerm(bytes: Uint8Array, start: number): number {
   let value = 0;
-  for (let at = bytes.indexOf(COMMA, start) + TERM.length; ; at++) {
+  for (let at = bytes.indexOf(COMMA, start) + TERM_KEY.length; ; at++) {
     const code = bytes[at] ?? 0;
     if (code < DIGIT_ZERO || code > DIGIT_NINE) return value;
     value = value * 10 + (code - DIGIT_ZERO);

@@ -1,5 +1,5 @@
 /**
- * Reads lines that were evicted from memory back from their log file. The log may be half as large as the data, so
+ * Reads lines that were evicted from memory back from their segment (file). The log may be half as large as the store, so
  * `LogCache` keeps only its end. The older part is needed after a restart, and for a follower that is far behind.
  * docs/decisions/slabs.md says why these reads are synchronous.
  */
@@ -17,7 +17,7 @@ const READ_BYTES = 256 * 1024;
 
 /**
  * Reads a piece: one buffer with the lines of consecutive entries, from the index `first` up to at most `last`. The
- * entries must be synced. Other lines between them are skipped. Throws if the read fails, or if a checksum is wrong.
+ * entries must be synced. Lines that are not entries are skipped. Throws if the read fails, or if a checksum is wrong.
  */
 export function readPiece(
   disk: LineReader,
@@ -27,30 +27,33 @@ export function readPiece(
   bytesMax = READ_BYTES,
 ): Piece {
   const { offsets } = segment;
-  const from = first - segment.first;
+  const firstLine = first - segment.first;
   const startOf = (line: number): number => offsets[line] ?? segment.size;
-  let end = from + 1;
-  const endMax = Math.min(offsets.length, last + 1 - segment.first);
-  while (end < endMax && startOf(end + 1) - startOf(from) <= bytesMax) end++;
+  let endLine = firstLine + 1;
+  const endLineMax = Math.min(offsets.length, last + 1 - segment.first);
+  while (endLine < endLineMax && startOf(endLine + 1) - startOf(firstLine) <= bytesMax) endLine++;
   // Each checksum also covers the previous one, so the read begins one entry earlier.
-  const offset = startOf(Math.max(0, from - 1));
+  const offset = startOf(Math.max(0, firstLine - 1));
   const path = segmentPath(segment.first);
-  const file = disk.readNow(path, offset, startOf(end) - offset);
-  const bytes = new Uint8Array(startOf(end) - startOf(from));
+  const fileBytes = disk.readNow(path, offset, startOf(endLine) - offset);
+  const bytes = new Uint8Array(startOf(endLine) - startOf(firstLine));
+  // `starts` gets the offset of each line in `bytes`, and then the end of the last line.
   const starts = [0];
-  let chain =
-    from === 0 ? segment.after.chain : readChain(file, copies.indexOf(file, LINE_FEED, 0) + 1);
-  for (let line = from, filled = 0; line < end; line++) {
+  let checksum =
+    firstLine === 0
+      ? segment.after.chain
+      : readChain(fileBytes, copies.indexOf(fileBytes, LINE_FEED, 0) + 1);
+  for (let line = firstLine, filled = 0; line < endLine; line++) {
     const start = startOf(line) - offset;
-    const lineEnd = copies.indexOf(file, LINE_FEED, start);
+    const lineEnd = copies.indexOf(fileBytes, LINE_FEED, start);
     // NaN equals no checksum, so a line without a line feed fails the next check.
-    chain = lineEnd < 0 ? NaN : computeChain(chain, file, start, lineEnd - TAIL_BYTES);
-    if (chain !== checksumAt(file, start, lineEnd)) {
+    checksum = lineEnd < 0 ? NaN : computeChain(checksum, fileBytes, start, lineEnd - TAIL_BYTES);
+    if (checksum !== checksumAt(fileBytes, start, lineEnd)) {
       throw new Error(
         `${path}: the checksum of entry ${segment.first + line} is wrong; the disk is damaged`,
       );
     }
-    bytes.set(file.subarray(start, lineEnd + 1), filled);
+    bytes.set(fileBytes.subarray(start, lineEnd + 1), filled);
     starts.push((filled += lineEnd + 1 - start));
   }
   return { first, bytes, starts };
@@ -59,18 +62,18 @@ export function readPiece(
 /** Reads the bytes of evicted pieces. It caches the last piece, because entries are applied in order. */
 export class PieceReader {
   readonly #disk: LineReader;
-  #last: Piece | null = null;
+  #cached: Piece | null = null;
 
   constructor(disk: LineReader) {
     this.#disk = disk;
   }
 
   bytesOf(segment: Segment, { first, starts }: Piece): Uint8Array {
-    if (this.#last?.first !== first) {
+    if (this.#cached?.first !== first) {
       const lineCount = starts.length - 1;
-      this.#last = readPiece(this.#disk, segment, first, first + lineCount - 1, Infinity);
+      this.#cached = readPiece(this.#disk, segment, first, first + lineCount - 1, Infinity);
     }
-    return this.#last.bytes;
+    return this.#cached.bytes;
   }
 }
 
@@ -90,7 +93,7 @@ export class RecoveredPiece implements Piece {
     this.#source = new Uint8Array(length);
   }
 
-  /** After `evict` it may throw, like `readPiece`. */
+  /** After `evict`, this reads from the disk and may throw, like `readPiece`. */
   get bytes(): Uint8Array {
     const source = this.#source;
     return source instanceof PieceReader ? source.bytesOf(this.#segment, this) : source;
@@ -98,11 +101,11 @@ export class RecoveredPiece implements Piece {
 
   /** Copies the next line into the reserved bytes. Returns its number in this piece. */
   addLine(line: Uint8Array): number {
-    const number = this.starts.length - 1;
-    const start = this.starts[number] as number;
+    const lineNumber = this.starts.length - 1;
+    const start = this.starts[lineNumber] as number;
     this.bytes.set(line, start);
     this.starts.push(start + line.length);
-    return number;
+    return lineNumber;
   }
 
   evict(reader: PieceReader): void {

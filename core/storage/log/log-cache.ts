@@ -16,7 +16,7 @@ import { concatenate } from '../../collections/concatenate.js';
 /** Short batches of lines share one buffer, the arena, to save allocations. */
 const ARENA_BYTES = 256 * 1024;
 const ARENA_TEXT_MAX = ARENA_BYTES / 8;
-/** Eviction begins only at this multiple of the limit, so that the list of pieces is not shifted for each entry. */
+/** Eviction begins only at this multiple of `bytesMax`, so that it removes pieces in batches. */
 const EVICTION_SLACK = 1.125;
 const encoder = new TextEncoder();
 
@@ -30,7 +30,7 @@ const hasLine = (piece: Piece, index: number): boolean =>
 export interface EvictedLines {
   /** Reads a piece that begins with this entry. Throws if the entry is not in the log. */
   pieceAt(index: number): Piece;
-  /** Returns the position of this entry, if it is the one before a segment. */
+  /** Returns the position of this entry if a log file begins right after it. The file's header has that position. */
   positionBefore(index: number): ChainPosition | undefined;
 }
 
@@ -41,7 +41,7 @@ const NO_EVICTED_LINES: EvictedLines = {
   positionBefore: () => undefined,
 };
 
-/** This many pieces are cached after they were read from the disk, because a message to a follower uses each twice. */
+/** How many pieces stay cached after a read from the disk. Building a message to a follower needs each piece twice. */
 const READ_PIECES_MAX = 48;
 
 export class LogCache {
@@ -52,27 +52,23 @@ export class LogCache {
   #pieces: Piece[];
   #arena = new Uint8Array(0);
   /** The bytes of the arena before this offset are in use, and never change. */
-  #arenaAt = 0;
+  #arenaOffset = 0;
   /** The last result of `sourceOf`. The entries of a term share it. */
-  #source: EntrySource | null = null;
+  #lastSource: EntrySource | null = null;
   readonly #evictedLines: EvictedLines;
   /** The pieces that were last read from `#evictedLines`, the newest first. */
   #recentlyRead: Piece[] = [];
-  /** The size of the lines in `#pieces`. */
-  #bytes: number;
+  #bytesInMemory: number;
 
   constructor({ base, pieces }: LogLines, evictedLines = NO_EVICTED_LINES) {
     this.#evictedLines = evictedLines;
-    this.#bytes = pieces.reduce((sum, piece) => sum + countBytes(piece), 0);
+    this.#bytesInMemory = pieces.reduce((sum, piece) => sum + countBytes(piece), 0);
     this.#base = base;
     this.#pieces = [...pieces];
     this.last = this.#findLastPosition();
   }
 
-  /**
-   * Appends entries. Throws if they do not continue the log. Throws InvariantBroken if entries from another node have a
-   * chain value that does not match.
-   */
+  /** Throws if the indexes do not continue the log, and `InvariantBroken` if received lines do not continue its chain. */
   append(entries: readonly Entry[]): void {
     for (let at = 0; at < entries.length;) {
       const received = StoredEntry.pieceOf(entries[at]);
@@ -81,8 +77,9 @@ export class LogCache {
       if (received === null) {
         while (end < entries.length && StoredEntry.pieceOf(entries[end]) === null) end++;
         this.#checkIndexes(entries, at, end);
-        this.#encode(entries, at, end);
+        this.#appendNew(entries, at, end);
       } else {
+        // Finds the following entries that are consecutive lines of the same piece.
         const shift = StoredEntry.lineInPiece(entries[at]) - at;
         while (
           StoredEntry.pieceOf(entries[end]) === received &&
@@ -91,7 +88,7 @@ export class LogCache {
           end++;
         }
         this.#checkIndexes(entries, at, end);
-        this.#adopt(received, at + shift, end - at);
+        this.#appendReceived(received, at + shift, end - at);
       }
       at = end;
     }
@@ -107,38 +104,40 @@ export class LogCache {
     }
   }
 
-  #encode(entries: readonly Entry[], from: number, to: number): void {
+  #appendNew(entries: readonly Entry[], from: number, to: number): void {
     const text = formatLines(entries, from, to);
     const first = this.last.index + 1;
-    const { bytes, start, end } = this.#store(text);
+    const { bytes, start, end } = this.#encodeText(text);
     const piece = this.#extendOrAddPiece(first, bytes, start);
-    this.#bytes += end - start;
+    this.#bytesInMemory += end - start;
     const chain = writeChecksums(bytes, start, end, to - from, this.last.chain, piece.starts);
     this.last = { index: first + to - from - 1, term: entries[to - 1]?.term ?? 0, chain };
   }
 
-  /** Encodes the text into the arena. It gets its own bytes if it is long, or does not fit because it is not ASCII. */
-  #store(text: string): { bytes: Uint8Array; start: number; end: number } {
+  /**
+   * Encodes the text into the arena. A long text gets its own buffer, and so does one whose UTF-8 overflows the arena.
+   */
+  #encodeText(text: string): { bytes: Uint8Array; start: number; end: number } {
     if (text.length <= ARENA_TEXT_MAX) {
-      if (text.length > this.#arena.length - this.#arenaAt) {
+      if (text.length > this.#arena.length - this.#arenaOffset) {
         this.#arena = new Uint8Array(ARENA_BYTES);
-        this.#arenaAt = 0;
+        this.#arenaOffset = 0;
       }
-      const start = this.#arenaAt;
+      const start = this.#arenaOffset;
       const { read, written } = encoder.encodeInto(text, this.#arena.subarray(start));
-      this.#arenaAt += written;
-      if (read === text.length) return { bytes: this.#arena, start, end: this.#arenaAt };
+      this.#arenaOffset += written;
+      if (read === text.length) return { bytes: this.#arena, start, end: this.#arenaOffset };
     }
     const bytes = encodeUtf8(text);
     return { bytes, start: 0, end: bytes.length };
   }
 
   /** Adds lines from another node without copying them, after verifying that they continue the chain of this log. */
-  #adopt(received: PieceLines, from: number, count: number): void {
+  #appendReceived(received: PieceLines, from: number, count: number): void {
     const start = received.starts[from] ?? 0;
     const firstLineEnd = received.starts[from + 1] ?? 0;
-    const tail = firstLineEnd - 1 - TAIL_BYTES;
-    const chain = computeChain(this.last.chain, received.bytes, start, tail);
+    const checksumStart = firstLineEnd - 1 - TAIL_BYTES;
+    const chain = computeChain(this.last.chain, received.bytes, start, checksumStart);
     const first = this.last.index + 1;
     if (chain !== readChain(received.bytes, firstLineEnd)) {
       throw new InvariantBroken(
@@ -153,7 +152,7 @@ export class LogCache {
       starts: received.starts.slice(from, from + count + 1),
     };
     this.#pieces.push(piece);
-    this.#bytes += countBytes(piece);
+    this.#bytesInMemory += countBytes(piece);
     this.last = positionIn(piece, count - 1);
   }
 
@@ -177,10 +176,10 @@ export class LogCache {
       throw new Error(`entry ${from} cannot be truncated, because it is no longer in memory`);
     for (let last = this.#pieces.at(-1); last !== undefined; last = this.#pieces.at(-1)) {
       const keep = from - last.first;
-      this.#bytes -= countBytes(last);
+      this.#bytesInMemory -= countBytes(last);
       if (keep > 0) {
         if (keep < countLines(last)) last.starts.length = keep + 1;
-        this.#bytes += countBytes(last);
+        this.#bytesInMemory += countBytes(last);
         break;
       }
       this.#pieces.pop();
@@ -194,7 +193,7 @@ export class LogCache {
     this.last = base;
     this.#pieces = [];
     this.#recentlyRead = [];
-    this.#bytes = 0;
+    this.#bytesInMemory = 0;
   }
 
   /** The lines up to this entry are not in memory. */
@@ -202,45 +201,45 @@ export class LogCache {
     return this.#base.index;
   }
 
-  /** Removes lines up to `index` from memory, only complete pieces, until the others have at most `bytesMax` bytes. */
+  /** Evicts the oldest pieces until at most `bytesMax` bytes remain, but no piece with an entry after `index`. */
   evict(index: number, bytesMax = 0): void {
-    if (this.#bytes <= bytesMax * EVICTION_SLACK) return;
-    let pieces = 0;
+    if (this.#bytesInMemory <= bytesMax * EVICTION_SLACK) return;
+    let count = 0;
     for (const piece of this.#pieces) {
-      if (this.#bytes <= bytesMax || piece.first + countLines(piece) - 1 > index) break;
-      this.#bytes -= countBytes(piece);
-      pieces++;
+      if (this.#bytesInMemory <= bytesMax || piece.first + countLines(piece) - 1 > index) break;
+      this.#bytesInMemory -= countBytes(piece);
+      count++;
     }
-    const last = this.#pieces[pieces - 1];
+    const last = this.#pieces[count - 1];
     if (last === undefined) return;
     this.#base = positionIn(last, countLines(last) - 1);
-    this.#pieces.splice(0, pieces);
+    this.#pieces.splice(0, count);
     this.#recentlyRead = [];
   }
 
   /** Counts back from `last` while the lines fit into `bytesMax`. Returns the index before them, and the unused bytes. */
-  reach(last: number, bytesMax: number): [index: number, left: number] {
+  measureTail(last: number, bytesMax: number): [index: number, bytesLeft: number] {
     let index = last;
-    let left = bytesMax;
+    let bytesLeft = bytesMax;
     for (let at = this.#findPiece(last); at >= 0; at--) {
       const piece = this.#pieces[at];
       for (let line = index - (piece?.first ?? Infinity); line >= 0; line--, index--) {
-        left -= (piece?.starts[line + 1] ?? 0) - (piece?.starts[line] ?? 0);
-        if (left < 0) return [index, 0];
+        bytesLeft -= (piece?.starts[line + 1] ?? 0) - (piece?.starts[line] ?? 0);
+        if (bytesLeft < 0) return [index, 0];
       }
     }
-    return [index, left];
+    return [index, bytesLeft];
   }
 
   /** Returns a source that decodes this command from its line. It keeps no line in memory. */
   sourceOf({ term }: Entry): EntrySource {
-    if (this.#source?.term !== term) {
-      this.#source = {
+    if (this.#lastSource?.term !== term) {
+      this.#lastSource = {
         term,
         entryAt: (index) => createLazyEntry(this.#getPiece(index), index, term),
       };
     }
-    return this.#source;
+    return this.#lastSource;
   }
 
   /** Throws if the entry is not in the log. */
@@ -272,10 +271,7 @@ export class LogCache {
     return positionIn(piece, index - piece.first);
   }
 
-  /**
-   * Returns the lines of the entries [first, last], after the bytes in `prefix`. Throws if one of them is not in the
-   * log. Do not change the bytes.
-   */
+  /** Returns `prefix` and the lines of the entries [first, last], as read-only bytes. Throws if an entry is missing. */
   lines(first: number, last: number, prefix: readonly Uint8Array[] = []): Uint8Array {
     const parts = [...prefix];
     for (let index = first; index <= last;) {
@@ -293,19 +289,19 @@ export class LogCache {
    * fits, or first - 1 if there is none.
    */
   layOut(first: number, last: number, offset: number, limit: number, offsets: number[]): number {
-    let at = offset;
+    let lineOffset = offset;
     let index = first;
-    for (let number = this.#findPiece(first); index <= last; number++) {
-      const piece = this.#pieces[number];
+    for (let pieceNumber = this.#findPiece(first); index <= last; pieceNumber++) {
+      const piece = this.#pieces[pieceNumber];
       if (piece === undefined) break;
       for (
         let line = index - piece.first;
         line < countLines(piece) && index <= last;
         line++, index++
       ) {
-        if (at >= limit) return index - 1;
-        offsets.push(at);
-        at += (piece.starts[line + 1] ?? 0) - (piece.starts[line] ?? 0);
+        if (lineOffset >= limit) return index - 1;
+        offsets.push(lineOffset);
+        lineOffset += (piece.starts[line + 1] ?? 0) - (piece.starts[line] ?? 0);
       }
     }
     return index - 1;

@@ -33,7 +33,7 @@ test('how far back so many bytes reach', () => {
           bench.storage.linesBetween(logIndex(index + 1), logIndex(last)).length;
         let expected = last;
         while (expected > 0 && bytesAfter(expected - 1) <= bytesMax) expected -= 1;
-        expect(bench.storage.reach(logIndex(last), bytesMax)).toBe(expected);
+        expect(bench.storage.indexBeforeTail(logIndex(last), bytesMax)).toBe(expected);
       },
     ),
     { numRuns: 50 },
@@ -76,7 +76,7 @@ test('a slice of a snapshot is bounded in bytes, however long its lines are', ()
   });
   for (let slices = 0; left > 0; slices++) {
     taken = 0;
-    bench.storage.work(500);
+    bench.storage.writeSnapshotSlice(500);
     expect(taken).toBeLessThanOrEqual(1);
     expect(slices).toBeLessThan(100);
     while (bench.deliver());

@@ -45,6 +45,7 @@ export interface BadLine {
   readonly isCut: boolean;
 }
 
+/** The result of a scan. A position is an entry's index and term, with the checksum of the log up to it (`chain`). */
 export class Scan {
   /** The valid entries are those after `base`, up to `last`. */
   base = BEGINNING;
@@ -55,7 +56,7 @@ export class Scan {
   pieces: RecoveredPiece[] = [];
   entries: Entry[] = [];
   bad: BadLine | null = null;
-  /** Valid notes and headers, anywhere in the files, confirm that entries up to here were synced. */
+  /** The highest indexes that valid notes or headers record as synced (`confirmed`) and as committed. */
   confirmed = 0;
   committed = 0;
   /** How many files, from the first on, belong to a log that a snapshot has replaced. */
@@ -82,7 +83,7 @@ export class LogScanner {
   readonly #snapshot: ChainPosition | null;
   readonly #truncationFrom: number | null;
   readonly scan = new Scan();
-  readonly #reader: PieceReader | null;
+  readonly #pieceReader: PieceReader | null;
   /** How many files come before the current one. The first `add` raises it to 0. */
   #fileNumber = -1;
   #evictedPieceCount = 0;
@@ -96,7 +97,7 @@ export class LogScanner {
     truncationFrom: number | null,
     reader: PieceReader | null = null,
   ) {
-    this.#reader = reader;
+    this.#pieceReader = reader;
     this.#snapshot = snapshot;
     this.#truncationFrom = truncationFrom;
   }
@@ -107,16 +108,16 @@ export class LogScanner {
 
   add(file: SegmentFile): void {
     this.#fileNumber++;
-    if (this.scan.bad === null || this.#isReplacedBy(file)) this.#readSegment(file);
+    if (this.scan.bad === null || this.#startsReplacementLog(file)) this.#readSegment(file);
     // The notes after an interrupted truncation describe removed entries, so they do not count.
-    else if (!this.scan.bad.isCut) this.#searchConfirmations(file.bytes, 0);
+    else if (!this.scan.bad.isCut) this.#scanForSyncedIndex(file.bytes, 0);
   }
 
   /**
    * Returns true if `file` begins a new log directly after the snapshot, and the invalid line is only the unsynced end
    * of the old log. A crash during the installation of a snapshot leaves both logs.
    */
-  #isReplacedBy(file: SegmentFile): boolean {
+  #startsReplacementLog(file: SegmentFile): boolean {
     const [after, snapshot] = [readSegmentHeader(file.bytes)?.after ?? null, this.#snapshot];
     if (this.scan.bad === null || this.scan.bad.isCorrupt || this.scan.bad.isCut) return false;
     if (this.scan.confirmed >= this.scan.bad.expected) return false;
@@ -129,11 +130,11 @@ export class LogScanner {
     this.scan.bad = null;
     const lineEnd = file.bytes.indexOf(LINE_FEED);
     const after = readSegmentHeader(file.bytes)?.after ?? null;
-    const why = this.#checkHeader(file, lineEnd, after);
+    const why = this.#headerProblem(file, lineEnd, after);
     if (why !== null) {
-      // A crash can only make the header of a new segment unreadable. The oldest segment is always synced.
-      const isCorruption = this.#hasNoSegment || after !== null;
-      this.#recordBadLine(file, 0, 1, why, isCorruption);
+      // A crash explains only an unreadable header, and not that of the oldest segment, which is always synced.
+      const isCorrupt = this.#hasNoSegment || after !== null;
+      this.#recordBadLine(file, 0, 1, why, isCorrupt);
       return;
     }
     if (after === null) return;
@@ -143,7 +144,7 @@ export class LogScanner {
   }
 
   /** Returns why the header is invalid, or null. `after` is the entry before the segment, or null if unreadable. */
-  #checkHeader(file: SegmentFile, lineEnd: number, after: ChainPosition | null): string | null {
+  #headerProblem(file: SegmentFile, lineEnd: number, after: ChainPosition | null): string | null {
     if (after === null) {
       return isOtherFormat(file.bytes, 0, lineEnd)
         ? 'another version of Relevo wrote it, in another format'
@@ -252,10 +253,10 @@ export class LogScanner {
     }
     // Committed lines are never truncated, so they can be read again. The newest piece always stays in memory.
     while (
-      this.#reader !== null &&
+      this.#pieceReader !== null &&
       (pieces[this.#evictedPieceCount + 1]?.first ?? Infinity) <= this.scan.committed
     )
-      pieces[this.#evictedPieceCount++]?.evict(this.#reader);
+      pieces[this.#evictedPieceCount++]?.evict(this.#pieceReader);
   }
 
   /** Returns true at the first entry of an interrupted truncation. A valid note before that entry is kept. */
@@ -280,7 +281,7 @@ export class LogScanner {
     offset: number,
     line: number,
     why: string,
-    isCorruption: boolean,
+    isCorrupt: boolean,
   ): void {
     const expected = this.scan.last.index + 1;
     const path = segmentPath(first);
@@ -292,14 +293,14 @@ export class LogScanner {
       offset,
       expected,
       why,
-      isCorrupt: isCorruption,
+      isCorrupt,
       isCut,
     };
-    if (!isCut) this.#searchConfirmations(bytes, offset);
+    if (!isCut) this.#scanForSyncedIndex(bytes, offset);
   }
 
   /** Raises `confirmed` from the notes and headers after an invalid line. It ignores line feeds, which may be damaged. */
-  #searchConfirmations(bytes: Uint8Array, from: number): void {
+  #scanForSyncedIndex(bytes: Uint8Array, from: number): void {
     for (let at = bytes.indexOf(BRACE, from); at >= 0; at = bytes.indexOf(BRACE, at + 1)) {
       const isNote = isNoteAt(bytes, at);
       if (!isNote && !isHeaderAt(bytes, at)) continue;
@@ -314,8 +315,9 @@ export class LogScanner {
 
 /** Returns the end of the last line that fits completely into a block. A longer line forms its own block. */
 function endOfBlock(bytes: Uint8Array, from: number): number {
-  const within = bytes.lastIndexOf(LINE_FEED, from + BLOCK_BYTES - 1);
-  const lineEnd = within >= from ? within : bytes.indexOf(LINE_FEED, from + BLOCK_BYTES);
+  const lastLineFeed = bytes.lastIndexOf(LINE_FEED, from + BLOCK_BYTES - 1);
+  const lineEnd =
+    lastLineFeed >= from ? lastLineFeed : bytes.indexOf(LINE_FEED, from + BLOCK_BYTES);
   return lineEnd < 0 ? bytes.length : lineEnd + 1;
 }
 

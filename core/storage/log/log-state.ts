@@ -11,7 +11,7 @@ export interface Note {
   readonly committed: number;
 }
 
-/** A position in the log, with the chain value: the checksum that the next line is based on. */
+/** Identifies an entry. `chain` is the checksum of its line, which also covers all earlier entries. */
 export interface ChainPosition {
   readonly index: number;
   readonly term: number;
@@ -35,7 +35,7 @@ export interface LogLines {
 export interface Segment {
   /** The index of its first entry, which is also its file name. The entry may not exist yet. */
   readonly first: number;
-  /** The entry before that one, as in its header. */
+  /** The entry before `first`. The header of the file records it. */
   readonly after: ChainPosition;
   /** The size of the file, in bytes. */
   size: number;
@@ -43,7 +43,7 @@ export interface Segment {
   readonly offsets: number[];
 }
 
-/** How far the log is written. */
+/** How far the log is written. Entries are given by their indexes. */
 export interface LogProgress {
   /** The last entry that is synced. */
   durable: number;

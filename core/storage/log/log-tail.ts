@@ -24,26 +24,26 @@ export type LogEvent =
 
 /** No segment is this large, so one read gets the rest of a file. */
 const SEGMENT_BYTES_MAX = 1024 ** 3;
-const ENTRY = /^\{"index":(\d+),"term":(\d+),.*,"crc":"[0-9a-f]{8}"\}$/s;
-/** The last bytes of a line, which include its checksum, serve as a mark to recognize the line. */
-const MARK_BYTES = 12;
+const ENTRY_LINE = /^\{"index":(\d+),"term":(\d+),.*,"crc":"[0-9a-f]{8}"\}$/s;
+/** The last bytes of a line include its checksum, so they serve as its fingerprint. */
+const FINGERPRINT_BYTES = 12;
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** The end of the last entry that was read. If the file no longer has `mark` there, it was truncated. */
+/** The end of the last entry that was read. If `fingerprint` is no longer before it, the file was truncated. */
 interface ReadPosition {
   readonly segment: number;
   readonly offset: number;
-  readonly mark: string;
+  readonly fingerprint: string;
 }
 
-const startOf = (segment: number): ReadPosition => ({ segment, offset: 0, mark: '' });
+const startOf = (segment: number): ReadPosition => ({ segment, offset: 0, fingerprint: '' });
 
 export class LogTail {
   #position: ReadPosition | null = null;
   #lastIndex = 0;
   /** The first entry of each term that was read. Index and term identify an entry (Raft paper, section 5.3). */
-  #terms: { readonly index: number; readonly term: number }[] = [];
+  #termStarts: { readonly index: number; readonly term: number }[] = [];
 
   /** Reports what has changed since the last call. The first call begins with the two newest segments. */
   *read(onEvent: (event: LogEvent) => void): Steps<void> {
@@ -52,47 +52,52 @@ export class LogTail {
     const [oldest] = segments;
     if (oldest === undefined) return;
     const position = this.#position ?? startOf(segments.at(-2) ?? oldest);
-    const continues = yield* this.#readFrom(position, onEvent);
-    // If the position was truncated or removed, all segments are read again. `#add` skips the known entries.
+    const isPositionValid = yield* this.#readFrom(position, onEvent);
+    // If the position was truncated or removed, all segments are read again. `#report` skips the known entries.
     for (const segment of segments) {
-      if (continues && segment <= position.segment) continue;
+      if (isPositionValid && segment <= position.segment) continue;
       if (!(yield* this.#readFrom(startOf(segment), onEvent))) return;
     }
   }
 
-  /** Returns false if the position no longer exists. */
+  /** Reports the entries from the position to the end of its segment. Returns false if the position no longer exists. */
   *#readFrom(
-    { segment, offset, mark }: ReadPosition,
+    { segment, offset, fingerprint }: ReadPosition,
     onEvent: (event: LogEvent) => void,
   ): Steps<boolean> {
-    const from = offset - mark.length;
+    const from = offset - fingerprint.length;
     const path = segmentPath(segment);
     const { data } = yield* perform({ op: 'read', path, offset: from, length: SEGMENT_BYTES_MAX });
-    if (!data || decoder.decode(data.subarray(0, mark.length)) !== mark) return false;
-    let start = mark.length;
+    if (!data || decoder.decode(data.subarray(0, fingerprint.length)) !== fingerprint) return false;
+    let start = fingerprint.length;
     for (let end = data.indexOf(LINE_FEED, start); end >= 0; end = data.indexOf(LINE_FEED, start)) {
       const line = decoder.decode(data.subarray(start, end));
       start = end + 1;
-      const [, index, term] = ENTRY.exec(line) ?? [];
+      const [, index, term] = ENTRY_LINE.exec(line) ?? [];
+      // Headers and progress records are not entries.
       if (index === undefined) continue;
-      this.#position = { segment, offset: from + start, mark: `${line.slice(1 - MARK_BYTES)}\n` };
+      this.#position = {
+        segment,
+        offset: from + start,
+        fingerprint: `${line.slice(1 - FINGERPRINT_BYTES)}\n`,
+      };
       const content = extractContent(line);
-      this.#add({ type: 'entry', index: Number(index), term: Number(term), content }, onEvent);
+      this.#report({ type: 'entry', index: Number(index), term: Number(term), content }, onEvent);
     }
     return true;
   }
 
-  #add(entry: FollowedEntry, onEvent: (event: LogEvent) => void): void {
+  #report(entry: FollowedEntry, onEvent: (event: LogEvent) => void): void {
     const { index, term } = entry;
     if (index <= this.#lastIndex) {
-      const known = this.#terms.findLast((first) => first.index <= index);
+      const known = this.#termStarts.findLast((first) => first.index <= index);
       if (known === undefined || known.term === term) return;
-      this.#terms = this.#terms.filter((first) => first.index < index);
+      this.#termStarts = this.#termStarts.filter((first) => first.index < index);
       onEvent({ type: 'replaced', from: index });
     } else if (this.#lastIndex > 0 && index > this.#lastIndex + 1) {
       onEvent({ type: 'skipped', from: this.#lastIndex + 1, to: index - 1 });
     }
-    if (this.#terms.at(-1)?.term !== term) this.#terms.push({ index, term });
+    if (this.#termStarts.at(-1)?.term !== term) this.#termStarts.push({ index, term });
     this.#lastIndex = index;
     onEvent(entry);
   }

@@ -3,7 +3,7 @@
  * `#flush` submits them with a sync. At most one write is in progress. Entries that arrive meanwhile share the next
  * write and its sync (group commit).
  *
- * The log consists of files called segments. Between the entries stand notes, which say how far the log was synced.
+ * The log consists of files called segments. Notes are lines between the entries that record how far the log was synced.
  * Recovery needs them to tell damage from a write that a crash interrupted.
  */
 import type { Entry } from '../../raft/index.js';
@@ -24,7 +24,7 @@ import {
 import type { Disk, DiskOperation, Owner } from '../types.js';
 import { syncDirectory } from '../disk/file-operations.js';
 
-/** A note usually travels with the next entries. If none come for this time, it is written alone. */
+/** A note is usually written with the next entries. If none come for this time, it is written alone. */
 const NOTE_DELAY_MS = 20;
 
 /** After an entry that marks a snapshot, a new segment starts if the current one has 1/16 of its full size. */
@@ -137,9 +137,10 @@ export class LogWriter {
     const active = this.#segments.at(-1);
     if (note === null || active === undefined) return;
     const data = encodeNote(note);
-    // The note of synced entries must survive a power failure. The commit index in it is not essential.
+    // A higher synced index must survive a power failure. A higher commit index alone is not worth a sync.
     const op = note.synced > progress.noted.synced ? 'append-sync' : 'append';
     const path = segmentPath(active.first);
+    // This marks a write as in progress, but one that makes no further entry durable.
     progress.writing = progress.durable;
     progress.unsynced = op === 'append';
     this.#requests.submit('log', { op, path, size: active.size, data }, { for: 'log-write' });
@@ -160,7 +161,7 @@ export class LogWriter {
     return position;
   }
 
-  /** Starts the log again after a snapshot that it does not contain. */
+  /** Replaces the log with an empty one that begins after `after`, the last entry of a received snapshot. */
   reset(after: ChainPosition): void {
     const { segment, operations } = planReplacement(
       this.#owner,
@@ -185,14 +186,14 @@ export class LogWriter {
     };
   }
 
-  /** Removes the files of entries up to `index`, only complete segments, and removes their lines from memory. */
+  /** Removes the segments that end at or before `index`, except the newest one, and evicts their lines. */
   release(index: number): void {
     const upTo = Math.min(index, this.#progress.durable);
     const operations: DiskOperation[] = [];
-    for (let old = this.#segments[0]; old !== undefined; old = this.#segments[0]) {
-      if (this.#segments.length === 1 || lastIndexIn(old) > upTo) break;
+    for (let oldest = this.#segments[0]; oldest !== undefined; oldest = this.#segments[0]) {
+      if (this.#segments.length === 1 || lastIndexIn(oldest) > upTo) break;
       this.#segments.shift();
-      operations.push({ op: 'remove', path: segmentPath(old.first) });
+      operations.push({ op: 'remove', path: segmentPath(oldest.first) });
     }
     if (operations.length > 0) operations.push(...syncDirectory(LOG, this.#rules));
     // The eviction may read a line from a file, so it must come before the removal.
@@ -202,19 +203,21 @@ export class LogWriter {
 
   /** Keeps at most `bytesMax` bytes of lines in memory, or more if they are after `applied` or not durable. */
   evict(applied: number, bytesMax: number): void {
+    // Without synchronous reads, evicted lines could not be read back.
     if (this.#requests.disk.readNow === undefined) return;
-    // The newest durable line is followed by bytes that are perhaps not written yet, so it is never read.
+    // The newest durable line stays in memory, because a read of it could include later bytes that are not written yet.
     this.cache.evict(Math.min(applied, this.#progress.durable - 1), bytesMax);
   }
 
-  /** Returns the lowest index for which the log after it, up to `last`, has at most `bytesMax` bytes. */
-  reach(last: number, bytesMax: number): number {
-    let [index, left] = this.cache.reach(last, bytesMax);
+  /** Finds the longest tail of the log up to `last` that fits into `bytesMax`. Returns the index before that tail. */
+  indexBeforeTail(last: number, bytesMax: number): number {
+    let [index, bytesLeft] = this.cache.measureTail(last, bytesMax);
     if (index > this.cache.evicted || this.#requests.disk.readNow === undefined) return index;
+    // All lines in memory fit, so the count continues with the evicted lines.
     for (const { first, offsets, size } of this.#segments.toReversed()) {
       for (; index >= first; index--) {
-        left -= (offsets[index - first + 1] ?? size) - (offsets[index - first] ?? 0);
-        if (left < 0) return index;
+        bytesLeft -= (offsets[index - first + 1] ?? size) - (offsets[index - first] ?? 0);
+        if (bytesLeft < 0) return index;
       }
     }
     return index;
@@ -232,8 +235,8 @@ export class LogWriter {
 
   /** Returns the note to write, or null if nothing has changed since the last one. */
   #nextNote(): Note | null {
-    const { durable, committed: known, noted } = this.#progress;
-    const committed = Math.min(known, durable);
+    const { durable, committed: commitIndex, noted } = this.#progress;
+    const committed = Math.min(commitIndex, durable);
     if (durable <= noted.synced && committed <= noted.committed) return null;
     return { synced: durable, committed };
   }
@@ -272,7 +275,7 @@ export class LogWriter {
     let active = this.#segments.at(-1);
     let parts = prefix;
     let start = active?.size ?? 0;
-    const isNew = active === undefined || this.#isFull(active);
+    const isNew = active === undefined || this.#needsNewSegment(active);
     if (active === undefined || isNew) {
       // The header of a segment confirms all entries before it, so the previous segment must be synced completely.
       if (active !== undefined && this.#progress.unsynced) {
@@ -300,11 +303,11 @@ export class LogWriter {
     return operations;
   }
 
-  #isFull(active: Segment): boolean {
+  #needsNewSegment(active: Segment): boolean {
     if (active.size >= this.#segmentBytes) return true;
-    // After a snapshot, complete segments can be removed. But a minimum size avoids a large number of small files.
-    const isMarked =
+    // A segment that ends at a snapshot can be removed as a whole. The minimum size avoids many small files.
+    const endsAtMarker =
       this.#markers[0] === this.#progress.submitted && active.first <= this.#progress.submitted;
-    return isMarked && active.size >= this.#segmentBytes / MARKER_SIZE_DIVISOR;
+    return endsAtMarker && active.size >= this.#segmentBytes / MARKER_SIZE_DIVISOR;
   }
 }

@@ -24,9 +24,8 @@ export function newSegment(
 }
 
 /**
- * Removes the entries from `from` on from `segments`. Complete segments are removed first, the newest one first, with a
- * sync of the directory after each. So a crash never leaves a gap. Then the last file is truncated. If a crash
- * interrupts that, the next start completes it.
+ * Plans the removal of the entries from the index `from` on, and updates `segments` in place. Whole segments go first,
+ * from the newest to the oldest, with a directory sync after each. Then the last remaining file is truncated.
  */
 export function planTruncation(
   owner: Owner,
@@ -52,28 +51,28 @@ function truncateSegment(
   from: number,
   rules: StorageRules,
 ): DiskOperation[] {
-  const position = segment.offsets[from - segment.first];
-  if (position === undefined) return [];
+  const offset = segment.offsets[from - segment.first];
+  if (offset === undefined) return [];
   segment.offsets.length = from - segment.first;
-  segment.size = position;
+  segment.size = offset;
   const path = segmentPath(segment.first);
-  const operations: DiskOperation[] = [{ op: 'truncate', path, size: position }];
+  const operations: DiskOperation[] = [{ op: 'truncate', path, size: offset }];
   if (rules.syncsTruncation()) operations.push({ op: 'sync', path });
   if (!rules.announcesCut()) return operations;
-  // log/cut.json records the truncation first, so that recovery does not report a half-truncated file as damage.
-  const announcement = replaceFile(CUT, encodeTruncation({ owner, from }), LOG, rules);
-  return [...announcement, ...operations, ...finishTruncation(rules)];
+  // The file `CUT` records the truncation first, so that recovery does not report a half-truncated file as damage.
+  const writeRecord = replaceFile(CUT, encodeTruncation({ owner, from }), LOG, rules);
+  return [...writeRecord, ...operations, ...finishTruncation(rules)];
 }
 
-/** Removes log/cut.json. That must be durable before the next write, or a restart would also remove the new entries. */
+/** Removes the truncation record, durably. Otherwise a restart would also truncate the entries written after this. */
 export const finishTruncation = (rules: StorageRules): DiskOperation[] => [
   { op: 'remove', path: CUT },
   ...syncDirectory(LOG, rules),
 ];
 
 /**
- * Starts the log again after a snapshot. The segments after the snapshot are removed first, the newest one first. The
- * new segment is created before the old ones are removed. So a log without any segment is always a sign of damage.
+ * Plans an empty log that begins after `after`, the last entry of a snapshot. It removes the later segments, creates
+ * the new one, and only then removes the earlier ones. So a log without any segment is always a sign of damage.
  */
 export function planReplacement(
   owner: Owner,
@@ -87,8 +86,8 @@ export function planReplacement(
     operations.push({ op: 'remove', path: segmentPath(first) }, ...syncDirectory(LOG, rules));
   }
   operations.push(...replaceFile(segmentPath(segment.first), header, LOG, rules));
-  const before = segments.filter((old) => old.first <= after.index);
-  for (const { first } of before) operations.push({ op: 'remove', path: segmentPath(first) });
-  if (before.length > 0) operations.push(...syncDirectory(LOG, rules));
+  const earlier = segments.filter((old) => old.first <= after.index);
+  for (const { first } of earlier) operations.push({ op: 'remove', path: segmentPath(first) });
+  if (earlier.length > 0) operations.push(...syncDirectory(LOG, rules));
   return { segment, operations };
 }

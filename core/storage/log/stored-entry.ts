@@ -21,10 +21,10 @@ export class StoredEntry implements Entry {
     readonly term: Entry['term'],
     readonly body: EntryBody,
     piece: PieceLines,
-    at: number,
+    line: number,
   ) {
     this.#piece = piece;
-    this.#line = at;
+    this.#line = line;
   }
 
   /** Returns the piece with the line of the entry, or null if it has none. */
@@ -50,33 +50,33 @@ export const COMMA = ','.charCodeAt(0);
 export function withLazyText(entry: Entry, piece: PieceLines & { readonly first: number }): Entry {
   const { index, term: entryTerm, body } = entry;
   const { first, starts } = piece;
-  // In V8, one substring keeps the text of the whole piece in memory. So all its lines are treated alike.
+  // In V8, one substring keeps the text of the whole piece in memory. So the average line length decides for all.
   const bytes = (starts.at(-1) ?? 0) - (starts[0] ?? 0);
   if (body.kind !== 'command' || bytes < LONG_LINE_BYTES * (starts.length - 1)) return entry;
-  const at = index - first;
-  const command = new StoredCommand(body.length ?? body.text.length, piece, at);
-  return new StoredEntry(index, entryTerm, command, piece, at);
+  const line = index - first;
+  const command = new StoredCommand(body.length ?? body.text.length, piece, line);
+  return new StoredEntry(index, entryTerm, command, piece, line);
 }
 
-/** Makes a command from its line. `piece` has that line, and begins with the entry `first`. */
+/** Creates a command entry that decodes its text on demand. `piece` has its line, and begins at the index `first`. */
 export function createLazyEntry(
   piece: PieceLines & { readonly first: number },
   index: Entry['index'],
   entryTerm: Entry['term'],
 ): Entry {
-  const at = index - piece.first;
-  const length = textEnd(piece, at) - textStart(piece, at);
-  return new StoredEntry(index, entryTerm, new StoredCommand(length, piece, at), piece, at);
+  const line = index - piece.first;
+  const length = textEnd(piece, line) - textStart(piece, line);
+  return new StoredEntry(index, entryTerm, new StoredCommand(length, piece, line), piece, line);
 }
 
-/** Returns where the text of line `at` begins: after the index and the term. */
-function textStart({ bytes, starts }: PieceLines, at: number): number {
-  return bytes.indexOf(COMMA, bytes.indexOf(COMMA, starts[at]) + 1) + 1;
+/** Returns where the text of line `line` begins: after the index and the term. */
+function textStart({ bytes, starts }: PieceLines, line: number): number {
+  return bytes.indexOf(COMMA, bytes.indexOf(COMMA, starts[line]) + 1) + 1;
 }
 
-/** Returns where the text of line `at` ends: before the checksum and the line feed. */
-function textEnd({ starts }: PieceLines, at: number): number {
-  return (starts[at + 1] ?? 0) - TAIL_BYTES - 1;
+/** Returns where the text of line `line` ends: before the checksum and the line feed. */
+function textEnd({ starts }: PieceLines, line: number): number {
+  return (starts[line + 1] ?? 0) - TAIL_BYTES - 1;
 }
 
 /** The body of a command whose text is decoded on each access. */
@@ -88,14 +88,14 @@ class StoredCommand {
   readonly #firstLetter: number | undefined;
 
   constructor(
-    /** The length of the text, or of its UTF-8. */
+    /** The size of the text: in characters if it was decoded before, otherwise in bytes. */
     readonly length: number,
     piece: PieceLines,
-    at: number,
+    line: number,
   ) {
     this.#piece = piece;
-    this.#line = at;
-    this.#firstLetter = piece.bytes[textStart(piece, at) + 1];
+    this.#line = line;
+    this.#firstLetter = piece.bytes[textStart(piece, line) + 1];
   }
 
   get text(): string {
@@ -109,14 +109,14 @@ class StoredCommand {
     return new TextDecoder().decode(this.#bytes().subarray(0, OPENING_BYTES));
   }
 
-  startsWith(ascii: string): boolean {
-    if (ascii.length > 1 && ascii.charCodeAt(1) !== this.#firstLetter) return false;
+  startsWith(asciiPrefix: string): boolean {
+    if (asciiPrefix.length > 1 && asciiPrefix.charCodeAt(1) !== this.#firstLetter) return false;
     const { bytes } = this.#piece;
     const start = textStart(this.#piece, this.#line);
-    for (let at = 0; at < ascii.length; at++) {
-      if (bytes[start + at] !== ascii.charCodeAt(at)) return false;
+    for (let i = 0; i < asciiPrefix.length; i++) {
+      if (bytes[start + i] !== asciiPrefix.charCodeAt(i)) return false;
     }
-    return ascii.length <= this.length;
+    return asciiPrefix.length <= this.length;
   }
 
   #bytes(): Uint8Array {

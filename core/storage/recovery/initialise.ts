@@ -52,14 +52,11 @@ Change nothing here by hand: log, snapshot, identity and vote have checksums, an
 if one is wrong. Do not copy this directory to make a second node.
 `;
 
-/**
- * Yields the operations that create the directory. `contents` writes the log, and the snapshot of a restored backup. By
- * default the log is empty.
- */
+/** Creates the directory. `writeContents` writes an empty log by default. For a backup, it adds the snapshot. */
 export function* initialise(
   identity: Identity,
   vote: Vote,
-  contents: () => Steps<void> = () => performAll(emptyLog(identity, BEGINNING)),
+  writeContents: () => Steps<void> = () => performAll(emptyLog(identity, BEGINNING)),
 ): Steps<void> {
   const readme = new TextEncoder().encode(README_TEXT);
   yield* performAll([
@@ -69,7 +66,7 @@ export function* initialise(
     { op: 'make-directory', path: QUARANTINE },
     ...newFile(README, readme),
   ]);
-  yield* contents();
+  yield* writeContents();
   yield* performAll([
     { op: 'sync-directory', path: LOG },
     { op: 'sync-directory', path: DATA },

@@ -21,28 +21,28 @@ import type { Owner, Identity } from '../types.js';
 import { checkOwner } from './owner-checks.js';
 import { syncDirectory } from '../disk/file-operations.js';
 
-const NOTHING = new Uint8Array(0);
+const NO_BYTES = new Uint8Array(0);
 
 /**
  * Reads the segments one by one. Only the bytes from the first file with an invalid line on stay in memory, because
- * they may have to be moved to the quarantine.
+ * they may have to be copied to quarantine/, where recovery keeps what it removes.
  */
 export function* readSegments(
   names: readonly string[],
   scanner: LogScanner,
   identity: Identity,
 ): Steps<SegmentFile[]> {
-  const found = parseFileNumbers(names);
-  if (found.length === 0)
+  const firstIndexes = parseFileNumbers(names);
+  if (firstIndexes.length === 0)
     throw damageError(`${LOG}/ has no log file, but a node always has at least one`);
   const files: SegmentFile[] = [];
-  for (const first of found) {
-    const bytes = (yield* readFile(segmentPath(first))) ?? NOTHING;
+  for (const first of firstIndexes) {
+    const bytes = (yield* readFile(segmentPath(first))) ?? NO_BYTES;
     // A file that another directory wrote is not damage, and must not be truncated. The operator must replace it.
     const header = readSegmentHeader(bytes);
     if (header !== null) checkOwner(segmentPath(first), header.owner, identity);
     scanner.add({ first, bytes });
-    files.push({ first, bytes: scanner.scan.bad === null ? NOTHING : bytes });
+    files.push({ first, bytes: scanner.scan.bad === null ? NO_BYTES : bytes });
   }
   return files;
 }
@@ -59,7 +59,7 @@ export function validateLog(scan: Scan, rules: StorageRules): void {
   throw damageError(`${location}. ${explanation}`);
 }
 
-/** Truncates the end that was never synced, and removes segments that a snapshot has replaced. */
+/** Removes segments that a snapshot has replaced, and truncates the log at `scan.bad`, its first invalid line. */
 export function* repairLog(
   files: readonly SegmentFile[],
   scan: Scan,
@@ -73,10 +73,11 @@ export function* repairLog(
   }
   if (superseded > 0) yield* performAll(syncDirectory(LOG, rules));
   if (bad === null) return;
-  for (let number = files.length - 1; number >= bad.file; number--) {
-    const file = files[number];
+  // The newest file goes first, so that a crash leaves no gap in the log.
+  for (let fileNumber = files.length - 1; fileNumber >= bad.file; fileNumber--) {
+    const file = files[fileNumber];
     if (file !== undefined)
-      yield* truncateFile(file, number === bad.file ? bad.offset : 0, bad, rules);
+      yield* truncateFile(file, fileNumber === bad.file ? bad.offset : 0, bad, rules);
   }
   remarks.push(
     `cut ${bad.path} from line ${bad.line} on (${bad.why})${bad.isCut ? '' : ': it was never synced'}; it is kept in ${QUARANTINE}/`,
@@ -114,9 +115,9 @@ export function* reconcileWithSnapshot(
   remarks: string[],
 ): Steps<LogState> {
   const { base, last, pieces, entries, segments } = scan;
-  if (snapshot !== null && !containsPosition(scan, snapshot, rules)) {
-    const replaced = planReplacement(owner, segments, snapshot, rules);
-    yield* performAll(replaced.operations);
+  if (snapshot !== null && !hasPosition(scan, snapshot, rules)) {
+    const replacement = planReplacement(owner, segments, snapshot, rules);
+    yield* performAll(replacement.operations);
     remarks.push(
       `the log ended at ${last.index}: the snapshot at entry ${snapshot.index} replaces it`,
     );
@@ -124,7 +125,7 @@ export function* reconcileWithSnapshot(
     const progress = initialProgress(index, index, index);
     return {
       lines: { base: snapshot, pieces: [] },
-      segments: [replaced.segment],
+      segments: [replacement.segment],
       markers: [],
       ...progress,
     };
@@ -136,11 +137,14 @@ export function* reconcileWithSnapshot(
   return { lines: { base, pieces }, segments, markers, ...progress };
 }
 
-function containsPosition({ base, pieces }: Scan, at: ChainPosition, rules: StorageRules): boolean {
+/** Whether the log has an entry with this index, term and `chain` (the checksum of the log up to that entry). */
+function hasPosition({ base, pieces }: Scan, wanted: ChainPosition, rules: StorageRules): boolean {
   const cache = new LogCache({ base, pieces });
-  const isThere = base.index <= at.index && at.index <= cache.last.index;
-  const own = isThere ? cache.position(at.index) : null;
-  return !rules.snapshotReplacesLog(own?.term ?? null, at.term) && own?.chain === at.chain;
+  const isInRange = base.index <= wanted.index && wanted.index <= cache.last.index;
+  const inLog = isInRange ? cache.position(wanted.index) : null;
+  return (
+    !rules.snapshotReplacesLog(inLog?.term ?? null, wanted.term) && inLog?.chain === wanted.chain
+  );
 }
 
 /** `noted` is the last entry that the files record as synced. */

@@ -85,7 +85,7 @@ function* recoverOrThrow(
 ): Steps<Recovered | Blank> {
   const root = yield* listDirectory('.');
   // This file is read before the log, because both advance while `inspect` reads the directory of a running node.
-  const committed = root.includes(COMMITTED) ? yield* readFile(COMMITTED) : null;
+  const committedBytes = root.includes(COMMITTED) ? yield* readFile(COMMITTED) : null;
   const names = {
     root,
     log: yield* listDirectory(LOG),
@@ -96,37 +96,38 @@ function* recoverOrThrow(
   if (identityBytes === null) return yield* checkBlank(names.log, names.data);
   const identity = checkIdentity(identityBytes, expected, remarks);
   const vote = yield* recoverVote(identity, names.log, names.data);
-  const found = yield* findSnapshot(names.data, reader);
-  const snapshot = found.newest;
-  const snapshotAt = snapshot?.header.at ?? null;
+  const snapshots = yield* findSnapshot(names.data, reader);
+  const snapshot = snapshots.newest;
+  const snapshotPosition = snapshot?.header.at ?? null;
   // This file exists only if a crash has interrupted a truncation of the log.
   const truncationBytes = yield* readFile(CUT);
   const truncation = truncationBytes && readTruncation(truncationBytes);
   const scanner = new LogScanner(
-    snapshotAt,
+    snapshotPosition,
     truncation?.from ?? null,
     disk && new PieceReader(disk),
   );
   const files = yield* readSegments(names.log, scanner, identity);
-  yield* checkSnapshotOwners(identity, found);
+  yield* checkSnapshotOwners(identity, snapshots);
   if (truncationBytes !== null) checkTruncation(truncation, identity);
   const { scan } = scanner;
   validateLog(scan, rules);
-  checkSnapshotFitsLog(found, scan);
+  checkSnapshotFitsLog(snapshots, scan);
   const last = Math.max(scan.last.index, snapshot?.meta.index ?? 0);
-  if (committed !== null) checkCommitted(committed, identity, last);
-  // If the process was killed, the files may exist only in the page cache, and all later changes depend on them.
+  if (committedBytes !== null) checkCommitted(committedBytes, identity, last);
+  // All checks have passed. The repairs rely on files that a killed process may have left only in the page cache.
   yield* syncAll([], files, snapshot?.meta ?? null);
-  yield* removeUnfinished(names);
+  yield* removeTempFiles(names);
   yield* repairLog(files, scan, rules, remarks);
   if (truncation !== null) yield* performAll(finishTruncation(rules));
-  const log = yield* reconcileWithSnapshot(identity, scan, snapshotAt, rules, remarks);
-  yield* clearSnapshots(found, rules, remarks);
+  const log = yield* reconcileWithSnapshot(identity, scan, snapshotPosition, rules, remarks);
+  yield* removeUnusedSnapshots(snapshots, rules, remarks);
   yield* syncAll([IDENTITY, VOTE], log.segments, snapshot?.meta ?? null);
   const { base } = log.lines;
   return {
     identity,
     vote,
+    // If the snapshot has replaced the log, no lines remain, and the scanned entries are obsolete.
     entries: log.lines.pieces.length === 0 ? [] : scan.entries,
     base: { index: logIndex(base.index), term: term(base.term) },
     commitIndex: logIndex(log.committed),
@@ -139,26 +140,26 @@ function* recoverOrThrow(
 
 /** Without identity.json the directory counts as blank, unless it has files that only a complete directory can have. */
 function* checkBlank(log: readonly string[], data: readonly string[]): Steps<Blank> {
-  const used = data.find((name) => numberInName(name) !== null);
+  const snapshotName = data.find((name) => numberInName(name) !== null);
   const segments = log.filter((name) => numberInName(name) !== null);
-  let usedFile = used === undefined ? null : `${DATA}/${used}`;
+  let fileWithData = snapshotName === undefined ? null : `${DATA}/${snapshotName}`;
   for (const name of segments) {
     const bytes = yield* readFile(`${LOG}/${name}`);
-    if (bytes !== null && holdsMoreThanHeader(bytes)) usedFile ??= `${LOG}/${name}`;
+    if (bytes !== null && holdsMoreThanHeader(bytes)) fileWithData ??= `${LOG}/${name}`;
   }
   const vote = yield* readFile(VOTE);
-  if (vote !== null && readVote(vote)?.vote.term !== 0) usedFile ??= VOTE;
-  if (usedFile !== null) throw damageError(`${IDENTITY} is missing beside ${usedFile}`);
+  if (vote !== null && readVote(vote)?.vote.term !== 0) fileWithData ??= VOTE;
+  if (fileWithData !== null) throw damageError(`${IDENTITY} is missing beside ${fileWithData}`);
   return { code: 'blank', message: 'the directory has no data of a node yet' };
 }
 
 /**
- * Returns true if a line after the first one begins like a log line. Other bytes there may remain from the
- * longer header of an earlier attempt: after a crash, a file may have its length, but not its content.
+ * Returns true if a line after the header begins like a log line. Other bytes there do not count: a crash during an
+ * earlier initialisation may have left them.
  */
 function holdsMoreThanHeader(bytes: Uint8Array): boolean {
-  for (let feed = bytes.indexOf(LINE_FEED); feed >= 0; feed = bytes.indexOf(LINE_FEED, feed + 1)) {
-    if (bytes[feed + 1] === OPENING_BRACE && bytes[feed + 2] === QUOTE) return true;
+  for (let end = bytes.indexOf(LINE_FEED); end >= 0; end = bytes.indexOf(LINE_FEED, end + 1)) {
+    if (bytes[end + 1] === OPENING_BRACE && bytes[end + 2] === QUOTE) return true;
   }
   return false;
 }
@@ -219,7 +220,7 @@ function* recoverVote(
 interface FoundSnapshots {
   readonly newest: SnapshotContents | null;
   /** A damaged snapshot that is newer than `newest`, or null. */
-  readonly bad: { readonly index: number; readonly why: string } | null;
+  readonly damaged: { readonly index: number; readonly why: string } | null;
   /** The indexes of the snapshots older than `newest`. They are not read. */
   readonly older: readonly number[];
 }
@@ -227,21 +228,21 @@ interface FoundSnapshots {
 /** Finds the newest valid snapshot. If the newest file is damaged, it tries only the one before it. */
 function* findSnapshot(names: readonly string[], reader: StateReader): Steps<FoundSnapshots> {
   const indexes = parseFileNumbers(names).reverse();
-  let bad: FoundSnapshots['bad'] = null;
+  let damaged: FoundSnapshots['damaged'] = null;
   for (const [at, index] of indexes.entries()) {
     const contents: SnapshotContents | string = yield* readSnapshot(index, reader);
     if (typeof contents !== 'string')
-      return { newest: contents, bad, older: indexes.slice(at + 1) };
-    if (bad !== null) break;
-    bad = { index, why: contents };
+      return { newest: contents, damaged, older: indexes.slice(at + 1) };
+    if (damaged !== null) break;
+    damaged = { index, why: contents };
   }
-  if (bad !== null) throw damageError(`${snapshotPath(bad.index)}: ${bad.why}`);
-  return { newest: null, bad: null, older: [] };
+  if (damaged !== null) throw damageError(`${snapshotPath(damaged.index)}: ${damaged.why}`);
+  return { newest: null, damaged: null, older: [] };
 }
 
 /** A string result says why the file is invalid. */
-function* readSnapshot(index: number, state: StateReader): Steps<SnapshotContents | string> {
-  const reader = new SnapshotReader(state);
+function* readSnapshot(index: number, stateReader: StateReader): Steps<SnapshotContents | string> {
+  const reader = new SnapshotReader(stateReader);
   yield* readParts(snapshotPath(index), (part) => reader.feed(part));
   const contents = reader.finish();
   if (typeof contents === 'string' || contents.header.at.index === index) return contents;
@@ -265,22 +266,22 @@ function* checkSnapshotOwners(identity: Identity, { newest, older }: FoundSnapsh
 }
 
 /** Checks that snapshot and log fit together, so that no entry is missing between them. */
-function checkSnapshotFitsLog({ newest, bad }: FoundSnapshots, scan: Scan): void {
+function checkSnapshotFitsLog({ newest, damaged }: FoundSnapshots, scan: Scan): void {
   const { base, last } = scan;
-  if (bad !== null && (newest === null || last.index < bad.index)) {
-    throw damageError(`${snapshotPath(bad.index)}: ${bad.why}`);
+  if (damaged !== null && (newest === null || last.index < damaged.index)) {
+    throw damageError(`${snapshotPath(damaged.index)}: ${damaged.why}`);
   }
   const index = newest?.header.at.index ?? 0;
   if (base.index > index) {
-    const has =
+    const snapshotText =
       newest === null ? 'there is no snapshot' : `the newest snapshot ends at entry ${index}`;
     throw damageError(
-      `${segmentPath(base.index + 1)}, line 1: the log begins after entry ${base.index}, and ${has}`,
+      `${segmentPath(base.index + 1)}, line 1: the log begins after entry ${base.index}, and ${snapshotText}`,
     );
   }
 }
 
-function* removeUnfinished(names: Record<'root' | 'log' | 'data', readonly string[]>): Steps<void> {
+function* removeTempFiles(names: Record<'root' | 'log' | 'data', readonly string[]>): Steps<void> {
   const paths = [
     ...names.root,
     ...names.log.map((name) => `${LOG}/${name}`),
@@ -292,27 +293,27 @@ function* removeUnfinished(names: Record<'root' | 'log' | 'data', readonly strin
 }
 
 /** Moves a damaged newest snapshot to the quarantine, and removes older ones. */
-function* clearSnapshots(
-  { bad, older }: FoundSnapshots,
+function* removeUnusedSnapshots(
+  { damaged, older }: FoundSnapshots,
   rules: StorageRules,
   remarks: string[],
 ): Steps<void> {
-  if (bad !== null) {
-    const path = snapshotPath(bad.index);
-    const reason = `${path}: ${bad.why}. An older snapshot and the whole log after it exist, so it was not needed.`;
+  if (damaged !== null) {
+    const path = snapshotPath(damaged.index);
+    const reason = `${path}: ${damaged.why}. An older snapshot and the whole log after it exist, so it was not needed.`;
     yield* moveToQuarantine(path, DATA, reason, rules);
-    remarks.push(`set ${path} aside in ${QUARANTINE}/: ${bad.why}`);
+    remarks.push(`set ${path} aside in ${QUARANTINE}/: ${damaged.why}`);
   }
   for (const index of older) yield* perform({ op: 'remove', path: snapshotPath(index) });
 }
 
 /** Syncs the files, and then the names in all directories. */
 function* syncAll(
-  others: readonly string[],
+  otherPaths: readonly string[],
   segments: readonly { readonly first: number }[],
   snapshot: SnapshotMeta | null,
 ): Steps<void> {
-  const paths = [...others, ...segments.map(({ first }) => segmentPath(first))];
+  const paths = [...otherPaths, ...segments.map(({ first }) => segmentPath(first))];
   if (snapshot !== null) paths.push(snapshotPath(snapshot.index));
   for (const path of paths) yield* perform({ op: 'sync', path });
   for (const path of [LOG, DATA, '.']) yield* perform({ op: 'sync-directory', path });

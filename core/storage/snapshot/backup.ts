@@ -27,9 +27,9 @@ export const backupWriter = ({ clusterId, takenAt }: BackupHeader): LineFileWrit
 
 const HEADER_PARSER: HeaderParser<BackupHeader> = { name: 'backup or snapshot', read: readHeader };
 
-/** Reads a backup, or a node's snapshot file, in parts. `state` receives its lines. */
-export const backupReader = (state: StateReader): LineFileReader<BackupHeader> =>
-  new LineFileReader(HEADER_PARSER, state);
+/** Reads a backup, or a node's snapshot file, in parts. `stateReader` receives its lines. */
+export const backupReader = (stateReader: StateReader): LineFileReader<BackupHeader> =>
+  new LineFileReader(HEADER_PARSER, stateReader);
 
 function readHeader(bytes: Uint8Array, start: number, end: number): BackupHeader | null {
   const snapshot = readSnapshotHeader(bytes, start, end);
@@ -39,8 +39,8 @@ function readHeader(bytes: Uint8Array, start: number, end: number): BackupHeader
   return { clusterId, takenAt: typeof takenAt === 'string' ? takenAt : null };
 }
 
-/** The position before the first entry of a restored log. No node has this entry 1, and no node leads in its term. */
-const BASE = { index: 1, term: 1, chain: 0 } as const;
+/** A restored log begins after this made-up entry, which the snapshot covers. `chain` is the log's initial checksum. */
+const SNAPSHOT_POSITION = { index: 1, term: 1, chain: 0 } as const;
 
 /**
  * Creates a data directory with the given state, which is the same on every node of the new cluster. identity.json is
@@ -51,7 +51,7 @@ export function* restoreDirectory(
   voters: readonly number[],
   stateLines: Iterable<string>,
 ): Steps<void> {
-  const index = logIndex(BASE.index);
+  const index = logIndex(SNAPSHOT_POSITION.index);
   const { clusterId } = node;
   const membership = { voters: voters.map(nodeId), learners: [] };
   const identity = {
@@ -61,21 +61,21 @@ export function* restoreDirectory(
     voters: membership.voters,
     askedToLead: false,
   };
-  const snapshot = encodeSnapshotHeader({ clusterId, at: BASE, membership });
-  const vote: Vote = { term: term(BASE.term), votedFor: null };
+  const header = encodeSnapshotHeader({ clusterId, at: SNAPSHOT_POSITION, membership });
+  const vote: Vote = { term: term(SNAPSHOT_POSITION.term), votedFor: null };
   yield* initialise(identity, vote, function* () {
-    yield* performAll(writeSnapshot(snapshotPath(index), lineFile(snapshot, stateLines)));
-    yield* performAll(emptyLog(identity, BASE));
+    yield* performAll(writeSnapshot(snapshotPath(index), lineFile(header, stateLines)));
+    yield* performAll(emptyLog(identity, SNAPSHOT_POSITION));
   });
 }
 
 /** Writes a file in parts under a temporary name, and then renames it. */
 function* writeSnapshot(path: string, parts: Iterable<Uint8Array>): Generator<DiskOperation, void> {
-  const unfinished = path + UNFINISHED;
+  const temporaryPath = path + UNFINISHED;
   let size = 0;
   for (const data of parts) {
-    yield writePart(unfinished, size, data);
+    yield writePart(temporaryPath, size, data);
     size += data.length;
   }
-  yield* finishFile(unfinished, path, DATA, RULES);
+  yield* finishFile(temporaryPath, path, DATA, RULES);
 }

@@ -1,6 +1,6 @@
 /**
  * Writes and reads the file format that snapshots and backups share: a header line, the lines of the state, and a
- * footer with their number and the checksum of everything before it. The footer reveals a truncated or changed file.
+ * footer with the line count and the checksum of everything before it. The footer reveals a truncated or changed file.
  * Files are processed in parts, so they may be larger than the memory.
  */
 import { crc32, fromHex, hex } from '../crc32.js';
@@ -14,15 +14,12 @@ const encoder = new TextEncoder();
 const FIRST_STATE_LINE = 2;
 /** Lines are collected up to about this number of characters before they are encoded. */
 const PART_CHARS = 64 * 1024;
-/**
- * The limit for one line with its line feed, in bytes. The largest key and value take 64 MiB. V8 does not support
- * strings of 512 MiB.
- */
+/** The limit for a line with its line feed. The largest key and value take 64 MiB, and V8's strings end at 512 MiB. */
 export const LINE_BYTES_MAX = 72 * 1024 * 1024;
 /** The reader holds the last complete line, and the beginning of the next one. */
-const REST_BYTES_MAX = 2 * LINE_BYTES_MAX;
+const HELD_BACK_BYTES_MAX = 2 * LINE_BYTES_MAX;
 
-/** The writer was given a line that the reader would refuse. */
+/** A line exceeds `LINE_BYTES_MAX`. */
 export class LineTooLong extends Error {
   override readonly name = 'LineTooLong';
 }
@@ -30,33 +27,35 @@ export class LineTooLong extends Error {
 export const encodeFooter = (lines: number, crc: number): Uint8Array =>
   encoder.encode(`{"end":{"lines":${lines},"crc":"${hex(crc)}"}}\n`);
 
-/** Writes such a file line by line, and returns its parts as they become full. */
+/** Encodes a file line by line, and returns its bytes in parts. The caller writes them to the disk. */
 export class LineFileWriter {
-  #text = '';
+  #pendingText = '';
   /** The header, until it is returned with the first part. */
   #header: Uint8Array | null;
   #crc: number;
-  #lines = 0;
+  #lineCount = 0;
 
   constructor(header: Uint8Array) {
     this.#header = header;
     this.#crc = crc32(header);
   }
 
-  /** Adds a line. Returns the next part of the file if it is full. Throws `LineTooLong`. */
+  /** Returns the next part of the file, or null if too few lines are collected for one. Throws `LineTooLong`. */
   add(line: string): Uint8Array | null {
     // One UTF-16 code unit takes at most three bytes in UTF-8, so a shorter line cannot exceed the limit.
     if (3 * line.length >= LINE_BYTES_MAX) this.#checkLength(line);
-    this.#lines += 1;
-    this.#text += `${line}\n`;
-    return this.#text.length < PART_CHARS ? null : this.#takePart();
+    this.#lineCount += 1;
+    this.#pendingText += `${line}\n`;
+    return this.#pendingText.length < PART_CHARS ? null : this.#takePart();
   }
 
   #checkLength(line: string): void {
     const bytes = encodeUtf8(line).length;
     if (bytes < LINE_BYTES_MAX) return;
     const limit = `the limit is ${LINE_BYTES_MAX - 1}`;
-    throw new LineTooLong(`line ${this.#lines + FIRST_STATE_LINE} has ${bytes} bytes, ${limit}`);
+    throw new LineTooLong(
+      `line ${this.#lineCount + FIRST_STATE_LINE} has ${bytes} bytes, ${limit}`,
+    );
   }
 
   /** After `end`, this is the checksum in the footer. */
@@ -66,15 +65,15 @@ export class LineFileWriter {
 
   /** Returns the rest of the file. */
   end(): Uint8Array {
-    return concatenate([this.#takePart(), encodeFooter(this.#lines, this.#crc)]);
+    return concatenate([this.#takePart(), encodeFooter(this.#lineCount, this.#crc)]);
   }
 
   #takePart(): Uint8Array {
-    const lines = encodeUtf8(this.#text);
+    const lines = encodeUtf8(this.#pendingText);
     const header = this.#header;
     this.#crc = crc32(lines, 0, lines.length, this.#crc);
     this.#header = null;
-    this.#text = '';
+    this.#pendingText = '';
     return header === null ? lines : concatenate([header, lines]);
   }
 }
@@ -92,7 +91,6 @@ export function* lineFile(
   yield writer.end();
 }
 
-/** How the header of a file is parsed. */
 export interface HeaderParser<Header> {
   /** Returns null if the bytes [start, end) are not a valid header. */
   read(bytes: Uint8Array, start: number, end: number): Header | null;
@@ -108,55 +106,57 @@ export interface LineFile<Header> {
   readonly crc: number;
 }
 
+/** Verifies a file, and passes the lines between its header and its footer to a `StateReader`. */
 export class LineFileReader<Header> {
   readonly #headerParser: HeaderParser<Header>;
-  readonly #reader: StateReader;
-  /** The bytes from the last complete line on, which may be the footer. They are joined only when another line ends. */
-  #rest: Uint8Array[] = [];
-  #restBytes = 0;
-  /** The checksum of all bytes before `#rest`. */
+  readonly #stateReader: StateReader;
+  /** The last complete line and the bytes after it. They are held back, because that line may be the footer. */
+  #heldBack: Uint8Array[] = [];
+  #heldBackBytes = 0;
+  /** The checksum of all bytes before `#heldBack`. */
   #crc = 0;
-  /** How many bytes and how many lines of the state were read. */
-  #size = 0;
-  #lines = 0;
+  #bytesRead = 0;
+  #lineCount = 0;
   #firstError: string | null = null;
   /** The header, or null until it is read. */
   #header: Header | null = null;
 
   constructor(headerParser: HeaderParser<Header>, reader: StateReader) {
     this.#headerParser = headerParser;
-    this.#reader = reader;
+    this.#stateReader = reader;
     reader.begin?.();
   }
 
   /** Reads the next bytes of the file. They may end in the middle of a line, or of a character. */
   feed(bytes: Uint8Array): void {
-    this.#size += bytes.length;
+    this.#bytesRead += bytes.length;
     if (this.#firstError !== null) return;
     if (bytes.includes(LINE_FEED)) {
-      const joined = concatenate([...this.#rest, bytes]);
+      const joined = concatenate([...this.#heldBack, bytes]);
+      // `start` and `end` enclose the last complete line.
       const end = joined.lastIndexOf(LINE_FEED);
       const start = end <= 0 ? 0 : joined.lastIndexOf(LINE_FEED, end - 1) + 1;
-      this.#rest = [joined.slice(start)];
-      this.#restBytes = joined.length - start;
+      this.#heldBack = [joined.slice(start)];
+      this.#heldBackBytes = joined.length - start;
       this.#readLines(joined.subarray(0, start));
     } else {
       // The parts of a long line are not joined yet, because that would take quadratic time.
-      this.#rest.push(bytes.slice());
-      this.#restBytes += bytes.length;
+      this.#heldBack.push(bytes.slice());
+      this.#heldBackBytes += bytes.length;
     }
-    if (this.#restBytes > REST_BYTES_MAX) this.#fail(`line ${this.#nextLineNumber} has no end`);
+    if (this.#heldBackBytes > HELD_BACK_BYTES_MAX)
+      this.#fail(`line ${this.#nextLineNumber} has no end`);
   }
 
   /** The number of the next line in the file, from 1. */
   get #nextLineNumber(): number {
-    return this.#header === null ? 1 : this.#lines + FIRST_STATE_LINE;
+    return this.#header === null ? 1 : this.#lineCount + FIRST_STATE_LINE;
   }
 
   #fail(why: string): void {
     this.#firstError ??= why;
-    this.#rest = [];
-    this.#restBytes = 0;
+    this.#heldBack = [];
+    this.#heldBackBytes = 0;
   }
 
   /** Reads complete lines. The footer must not be among them. */
@@ -177,14 +177,14 @@ export class LineFileReader<Header> {
     const lines = bytes.subarray(from);
     const text = decodeUtf8(lines);
     if (text === null) {
-      this.#fail(`line ${this.#nextLineNumber + linesBeforeFault(lines)} is not UTF-8`);
+      this.#fail(`line ${this.#nextLineNumber + countValidLines(lines)} is not UTF-8`);
       return;
     }
     let start = 0;
-    for (let feed = text.indexOf('\n'); feed >= 0; feed = text.indexOf('\n', start)) {
-      this.#reader.add(text.slice(start, feed));
-      this.#lines += 1;
-      start = feed + 1;
+    for (let end = text.indexOf('\n'); end >= 0; end = text.indexOf('\n', start)) {
+      this.#stateReader.add(text.slice(start, end));
+      this.#lineCount += 1;
+      start = end + 1;
     }
   }
 
@@ -192,15 +192,15 @@ export class LineFileReader<Header> {
   end(): LineFile<Header> | string {
     if (this.#firstError !== null) return this.#firstError;
     if (this.#header === null) return 'it has no footer: its end is missing';
-    const footer = decodeUtf8(concatenate(this.#rest));
-    if (footer !== decodeUtf8(encodeFooter(this.#lines, this.#crc)))
-      return describeBadFooter(footer, this.#lines, this.#crc);
-    return { header: this.#header, size: this.#size, crc: this.#crc };
+    const footer = decodeUtf8(concatenate(this.#heldBack));
+    if (footer !== decodeUtf8(encodeFooter(this.#lineCount, this.#crc)))
+      return describeBadFooter(footer, this.#lineCount, this.#crc);
+    return { header: this.#header, size: this.#bytesRead, crc: this.#crc };
   }
 }
 
 /** Returns the number of lines before the first one that is not UTF-8. */
-function linesBeforeFault(bytes: Uint8Array): number {
+function countValidLines(bytes: Uint8Array): number {
   let lines = 0;
   for (let start = 0; start < bytes.length; lines++) {
     const end = bytes.indexOf(LINE_FEED, start) + 1;
@@ -215,8 +215,8 @@ function describeBadFooter(footer: string | null, lines: number, crc: number): s
   if (match === null)
     return `line ${lines + FIRST_STATE_LINE} is not a footer: the end of the file is missing`;
   if (Number(match[1]) !== lines) return `its footer counts ${match[1]} lines, and it has ${lines}`;
-  const written = match[2] ?? '';
-  if (fromHex(written) === crc)
+  const footerCrc = match[2] ?? '';
+  if (fromHex(footerCrc) === crc)
     return `its footer (line ${lines + FIRST_STATE_LINE}) has the wrong format`;
-  return `its checksum is ${hex(crc)}, and its footer (line ${lines + FIRST_STATE_LINE}) says ${written}`;
+  return `its checksum is ${hex(crc)}, and its footer (line ${lines + FIRST_STATE_LINE}) says ${footerCrc}`;
 }

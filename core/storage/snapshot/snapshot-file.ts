@@ -12,13 +12,14 @@ import { parseMembership } from '../log/entry-line.js';
 import { seal, unseal, FORMAT, asObject } from '../sealed-line.js';
 import type { SnapshotHash, StateReader } from '../types.js';
 
-/** The cluster that the snapshot belongs to, its position in the log, and the membership there. */
 export interface SnapshotHeader {
   readonly clusterId: string;
+  /** The last entry that the snapshot covers. Its `chain` is the checksum of the log up to that entry. */
   readonly at: ChainPosition;
   readonly membership: Membership;
 }
 
+/** Describes a verified file. The state itself has gone to the `StateReader`. */
 export interface SnapshotContents {
   readonly header: SnapshotHeader;
   readonly meta: SnapshotMeta;
@@ -28,6 +29,7 @@ export interface SnapshotContents {
 /** Ignores the lines, for callers that only check whether a snapshot is valid. */
 export const NO_READER: StateReader = Object.freeze({ add: () => undefined });
 
+/** Encodes the header as a sealed line: JSON that ends with its own checksum. */
 export const encodeSnapshotHeader = (header: SnapshotHeader): Uint8Array => {
   const { clusterId, at, membership } = header;
   return seal('snapshot', {
@@ -43,8 +45,8 @@ export const encodeSnapshotHeader = (header: SnapshotHeader): Uint8Array => {
 const HEADER_PARSER: HeaderParser<SnapshotHeader> = { name: 'snapshot', read: readSnapshotHeader };
 
 export class SnapshotReader extends LineFileReader<SnapshotHeader> {
-  constructor(lines: StateReader) {
-    super(HEADER_PARSER, lines);
+  constructor(stateReader: StateReader) {
+    super(HEADER_PARSER, stateReader);
   }
 
   /** Call it at the end of the file. Returns the result, or what is wrong with the file. */
@@ -68,6 +70,7 @@ export function readSnapshotHeader(
   const at = readPosition(value);
   const { format, clusterId } = value;
   if (format !== FORMAT || at === null || typeof clusterId !== 'string') return null;
+  // The log's parser validates the membership, and it takes the text of the field.
   const membership = parseMembership(`"membership":${tryStringify(value['membership'])}`);
   if (membership === null) return null;
   return at.index > 0 ? { clusterId, at, membership } : null;

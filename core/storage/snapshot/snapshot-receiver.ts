@@ -1,7 +1,7 @@
 /**
  * Stores the snapshot that the leader sends to a follower that is far behind (InstallSnapshot in the Raft paper).
  * `Storage` passes the chunks here. They go into a temporary file, which gets its final name only after it is verified.
- * Every node has the same bytes, so a new leader can continue an interrupted transfer.
+ * A snapshot has the same bytes on every node, so a new leader can continue an interrupted transfer.
  */
 import { logIndex, type SnapshotMeta } from '../../raft/index.js';
 import { SnapshotReader, type SnapshotContents } from './snapshot-file.js';
@@ -14,14 +14,13 @@ import { writePart, finishFile } from '../disk/file-operations.js';
 
 interface Incoming {
   readonly meta: SnapshotMeta;
-  readonly reader: SnapshotReader;
+  readonly fileReader: SnapshotReader;
   /** How many bytes the disk has written, and how many it was given. */
-  stored: number;
-  submitted: number;
-  /** This is set when the file is complete and verified. */
+  storedBytes: number;
+  submittedBytes: number;
+  /** It is null until the file is complete and verified. */
   contents: SnapshotContents | null;
-  /** True when the `StateReader` is finished with the lines. Then the file is renamed. */
-  finished: boolean;
+  isLoaded: boolean;
 }
 
 export class SnapshotReceiver {
@@ -31,7 +30,7 @@ export class SnapshotReceiver {
   readonly #stateReader: StateReader;
   #incoming: Incoming | null = null;
 
-  /** `reader` receives the lines of the state as they arrive. */
+  /** `reader` loads the state machine from the lines of the file as they arrive. */
   constructor(requests: DiskRequests, rules: StorageRules, owner: Owner, reader: StateReader) {
     this.#requests = requests;
     this.#rules = rules;
@@ -43,37 +42,38 @@ export class SnapshotReceiver {
   store(meta: SnapshotMeta, offset: number, data: Uint8Array): StorageEvent[] {
     const incoming = this.#continueOrStart(meta);
     const end = offset + data.length;
-    if (offset !== incoming.submitted || end > meta.size) {
+    if (offset !== incoming.submittedBytes || end > meta.size) {
       // If a write is in progress or the file is complete, a later event answers the leader.
-      const isBusy = incoming.submitted !== incoming.stored || incoming.contents !== null;
-      return isBusy ? [] : [storedEvent(meta, incoming.stored)];
+      const isBusy = incoming.submittedBytes !== incoming.storedBytes || incoming.contents !== null;
+      return isBusy ? [] : [storedEvent(meta, incoming.storedBytes)];
     }
-    if (data.length === 0 && end < meta.size) return [storedEvent(meta, incoming.stored)];
+    if (data.length === 0 && end < meta.size) return [storedEvent(meta, incoming.storedBytes)];
     const path = partialPath(meta);
-    incoming.reader.feed(data);
-    incoming.submitted = end;
+    incoming.fileReader.feed(data);
+    incoming.submittedBytes = end;
     const purpose = { for: 'incoming-write', index: meta.index, offset: end } as const;
     this.#requests.submit('snapshot', writePart(path, offset, data), purpose);
     return [];
   }
 
   #continueOrStart(meta: SnapshotMeta): Incoming {
-    const known = this.#incoming;
-    if (known !== null && isSame(known.meta, meta)) return known;
-    this.#drop();
-    const counts = { stored: 0, submitted: 0, contents: null, finished: false };
-    this.#incoming = { meta, reader: new SnapshotReader(this.#stateReader), ...counts };
+    const current = this.#incoming;
+    if (current !== null && isSameSnapshot(current.meta, meta)) return current;
+    this.#discardTransfer();
+    const progress = { storedBytes: 0, submittedBytes: 0, contents: null, isLoaded: false };
+    this.#incoming = { meta, fileReader: new SnapshotReader(this.#stateReader), ...progress };
     return this.#incoming;
   }
 
   /** Handles the completion of the write up to `offset`. After the last write, it verifies the file. */
   onWritten(index: number, offset: number): StorageEvent[] {
     const incoming = this.#incoming;
-    if (incoming?.meta.index !== index || offset > incoming.submitted) return [];
+    if (incoming?.meta.index !== index || offset > incoming.submittedBytes) return [];
     const { meta } = incoming;
-    incoming.stored = offset;
+    incoming.storedBytes = offset;
     if (offset < meta.size) return [storedEvent(meta, offset)];
-    const contents = incoming.reader.finish();
+    const contents = incoming.fileReader.finish();
+    // A string says why the file is invalid.
     if (typeof contents === 'string') return this.reject(meta, contents);
     const fault = findMismatch(contents, meta, this.#owner);
     if (fault !== null) return this.reject(meta, fault);
@@ -81,20 +81,20 @@ export class SnapshotReceiver {
     return [];
   }
 
-  /** True if the file is complete, and the `StateReader` still has work to do. */
-  get isFinishing(): boolean {
+  /** True if the file is complete and verified, but the `StateReader` has not loaded all of the state yet. */
+  get isLoading(): boolean {
     const incoming = this.#incoming;
-    return incoming !== null && incoming.contents !== null && !incoming.finished;
+    return incoming !== null && incoming.contents !== null && !incoming.isLoaded;
   }
 
-  /** Does a part of the reader's remaining work on a complete file. When it is finished, the file is renamed. */
-  finish(): StorageEvent[] {
+  /** Lets the `StateReader` load another slice. After the last one, it renames the file, or rejects an invalid state. */
+  continueLoading(): StorageEvent[] {
     const incoming = this.#incoming;
-    if (incoming === null || !this.isFinishing || this.#stateReader.finish?.() === false) return [];
+    if (incoming === null || !this.isLoading || this.#stateReader.finish?.() === false) return [];
     const { meta } = incoming;
     const { fault = null } = this.#stateReader;
     if (fault !== null) return this.reject(meta, fault);
-    incoming.finished = true;
+    incoming.isLoaded = true;
     const operations = finishFile(partialPath(meta), snapshotPath(meta.index), DATA, this.#rules);
     this.#requests.submitAll('snapshot', operations, {
       for: 'incoming-rename',
@@ -113,17 +113,17 @@ export class SnapshotReceiver {
 
   /** Removes the received bytes and starts the transfer again. */
   reject(meta: SnapshotMeta, reason: string): StorageEvent[] {
-    this.#drop();
+    this.#discardTransfer();
     const index = logIndex(meta.index);
     return [{ type: 'snapshot-rejected', index, reason }, storedEvent(meta, 0)];
   }
 
-  #drop(): void {
+  #discardTransfer(): void {
     const incoming = this.#incoming;
     this.#incoming = null;
-    // Removes the lines that the reader has received, because they are no longer valid and use memory.
+    // `begin` resets the reader, which frees the lines that it has received.
     this.#stateReader.begin?.();
-    if (incoming === null || incoming.submitted === 0) return;
+    if (incoming === null || incoming.submittedBytes === 0) return;
     this.#requests.submit('snapshot', { op: 'remove', path: partialPath(incoming.meta) });
   }
 }
@@ -136,7 +136,7 @@ const storedEvent = ({ index }: SnapshotMeta, offset: number): StorageEvent => (
   offset,
 });
 
-const isSame = (a: SnapshotMeta, b: SnapshotMeta): boolean =>
+const isSameSnapshot = (a: SnapshotMeta, b: SnapshotMeta): boolean =>
   a.index === b.index && a.term === b.term && a.size === b.size;
 
 /** Returns how the file differs from what the leader announced or from this node's cluster, or null. */
@@ -148,7 +148,7 @@ function findMismatch(
   if (header.clusterId !== owner.clusterId) {
     return `it belongs to cluster ${header.clusterId}, and this node belongs to cluster ${owner.clusterId}`;
   }
-  if (!isSame(meta, announced)) {
+  if (!isSameSnapshot(meta, announced)) {
     return `it has index ${meta.index}, term ${meta.term}, and ${announced.index}, term ${announced.term} was announced`;
   }
   const members = membershipText(meta.membership);

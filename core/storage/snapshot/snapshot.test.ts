@@ -94,7 +94,7 @@ test('writes go on while a snapshot is written', () => {
   );
   let slices = 0;
   while (!typesOf(bench.events).includes('snapshot-saved')) {
-    bench.storage.work(500);
+    bench.storage.writeSnapshotSlice(500);
     bench.storage.append(commands(next++, 1));
     while (bench.deliver());
     slices++;
@@ -164,7 +164,7 @@ test('a large snapshot is synced on the way, so that no sync is a long one', () 
     },
   );
   while (!typesOf(bench.events).includes('snapshot-saved')) {
-    bench.storage.work(500);
+    bench.storage.writeSnapshotSlice(500);
     while (bench.deliver());
   }
 
@@ -315,7 +315,7 @@ test('a newer snapshot removes the older one, but not while it is being read', (
   bench.events = [];
 
   bench.storage.beginSnapshot(marker, { next: () => null, close: () => undefined });
-  while (bench.storage.work(10) || bench.deliver());
+  while (bench.storage.writeSnapshotSlice(10) || bench.deliver());
 
   expect(typesOf(bench.events)).toContain('snapshot-saved');
   expect(names()).toEqual([FILE, snapshotPath(13)]);

@@ -1,7 +1,7 @@
 /**
- * Manages the snapshot files of a node, for `Storage`. It writes a new snapshot in slices while other work continues,
- * reads snapshots for followers, and removes those that a newer one replaces. At most one snapshot is being written,
- * with one write at a time.
+ * Manages the snapshot files of a node, for `Storage`: it writes new ones, reads them for followers, and removes
+ * replaced ones. A new snapshot is written in slices to a temporary file, which is then renamed. It is reported as
+ * saved after the removal of the files that it replaces. Only one snapshot is written at a time.
  */
 import type { SnapshotMeta, LogIndex } from '../../raft/index.js';
 import { encodeSnapshotHeader, type SnapshotContents } from './snapshot-file.js';
@@ -21,52 +21,45 @@ export type Marker = Omit<SnapshotMeta, 'size'>;
 export interface SnapshotSource {
   /** Returns up to `linesMax` lines, and stops once they have `charsMax` characters. Returns null at the end. */
   next(linesMax: number, charsMax: number): readonly string[] | null;
-  /** This is called when no more lines are needed. */
   close(): void;
 }
 
 interface SnapshotInProgress {
   readonly marker: Marker;
   readonly source: SnapshotSource;
-  readonly file: LineFileWriter;
-  /** Parts of the file that are not submitted yet, and their size in bytes. */
-  parts: Uint8Array[];
+  readonly encoder: LineFileWriter;
+  /** The parts of the file that are not submitted to the disk yet. */
+  pendingParts: Uint8Array[];
   pendingBytes: number;
-  /** The size of the submitted part of the file, in bytes. */
-  size: number;
-  /** True while a write is in progress. */
-  busy: boolean;
-  /** True if the source has no more lines and is closed, so that `parts` has the end of the file. */
-  ended: boolean;
+  submittedBytes: number;
+  isDiskBusy: boolean;
+  /** True if the source has no more lines and is closed, so that `pendingParts` has the end of the file. */
+  isSourceDone: boolean;
 }
 
 /** A write is submitted when this number of bytes is collected. */
 const WRITE_BYTES = 256 * 1024;
-/**
- * The file is synced each time after this number of bytes. A single sync at the end would delay the syncs of the log,
- * because both use the same disk.
- */
+/** The interval between syncs. One large sync at the end would delay the syncs of the log on the same disk. */
 const SYNC_BYTES = 8 * 1024 * 1024;
 /** The limits for the lines that are encoded at once. */
 const BATCH_LINES_MAX = 128;
 const BATCH_CHARS_MAX = 64 * 1024;
 /** A replaced snapshot is kept for this time after it was last read, so that a transfer can finish. */
-const HOLD_MS = 10_000;
+const KEEP_AFTER_READ_MS = 10_000;
 
 export class Snapshots {
   readonly #requests: DiskRequests;
   readonly #rules: StorageRules;
   readonly #owner: Owner;
-  /** The hash of the newest snapshot. */
-  hash: SnapshotHash | null;
+  /** The index and the checksum of the newest complete snapshot, or null if there is none. */
+  newest: SnapshotHash | null;
   /** The index of each complete snapshot on disk, and the time from which it may be removed if it is replaced. */
   readonly #removableAt = new Map<number, number>();
-  #writing: SnapshotInProgress | null = null;
-  /** Snapshots that are being sent to other nodes. */
-  #kept: readonly number[] = [];
-  /** A complete snapshot that is reported when the ones that it replaces are removed. It is null if there is none. */
-  #saving: SnapshotMeta | null = null;
-  /** When `sweep` is due, or Infinity. */
+  #inProgress: SnapshotInProgress | null = null;
+  #keptIndexes: readonly number[] = [];
+  /** A saved snapshot whose report waits until the replaced files are removed, or null. */
+  #unreported: SnapshotMeta | null = null;
+  /** When `removeReplaced` is due, in ms. It is Infinity if no file waits for its removal. */
   deadline = Infinity;
 
   constructor(
@@ -78,120 +71,120 @@ export class Snapshots {
     this.#requests = requests;
     this.#rules = rules;
     this.#owner = owner;
-    this.hash = newest;
-    if (newest !== null) this.#addFile(newest.index);
+    this.newest = newest;
+    if (newest !== null) this.#trackFile(newest.index);
   }
 
-  /** The index of the newest snapshot, or 0. */
-  get index(): number {
-    return this.hash?.index ?? 0;
+  /** The index of the newest snapshot, or 0 if there is none. */
+  get newestIndex(): number {
+    return this.newest?.index ?? 0;
   }
 
-  /** Starts to write the state at the marker. `at` is the position of the marker in the log. */
-  begin(marker: Marker, at: ChainPosition, source: SnapshotSource): void {
+  /** Starts a snapshot of the state at the marker. `position` adds the log's checksum there, for the file's header. */
+  startWriting(marker: Marker, position: ChainPosition, source: SnapshotSource): void {
     // Every snapshot at the same marker has the same state, so the one in progress is enough.
-    if (marker.index <= this.index || marker.index === this.#writing?.marker.index) {
+    if (marker.index <= this.newestIndex || marker.index === this.#inProgress?.marker.index) {
       source.close();
       return;
     }
     this.abandon();
     const { clusterId } = this.#owner;
-    const file = new LineFileWriter(
-      encodeSnapshotHeader({ clusterId, at, membership: marker.membership }),
+    const encoder = new LineFileWriter(
+      encodeSnapshotHeader({ clusterId, at: position, membership: marker.membership }),
     );
-    this.#writing = {
+    this.#inProgress = {
       marker,
       source,
-      file,
-      parts: [],
+      encoder,
+      pendingParts: [],
       pendingBytes: 0,
-      size: 0,
-      busy: false,
-      ended: false,
+      submittedBytes: 0,
+      isDiskBusy: false,
+      isSourceDone: false,
     };
   }
 
-  /** Takes up to `budgetLines` lines from the source. Returns true if the next write has room for more lines. */
-  work(budgetLines: number): boolean {
-    const writing = this.#writing;
-    if (writing === null || writing.ended) return false;
+  /** Encodes up to `budgetLines` lines. Returns false if no lines remain, or if it must wait for the disk. */
+  writeSlice(budgetLines: number): boolean {
+    const snapshot = this.#inProgress;
+    if (snapshot === null || snapshot.isSourceDone) return false;
     let budget = budgetLines;
-    while (budget > 0 && !writing.ended && writing.pendingBytes < WRITE_BYTES) {
+    while (budget > 0 && !snapshot.isSourceDone && snapshot.pendingBytes < WRITE_BYTES) {
       const linesMax = Math.min(budget, BATCH_LINES_MAX);
-      const lines = writing.source.next(linesMax, BATCH_CHARS_MAX);
-      // Count the requested lines: a few lines may take as long, if they are long or if keys were skipped.
+      const lines = snapshot.source.next(linesMax, BATCH_CHARS_MAX);
+      // Fewer lines may come back, because they are long or keys were skipped. That takes as much time as a full batch.
       budget -= linesMax;
       if (lines === null) {
-        writing.ended = true;
-        writing.source.close();
-        collect(writing, writing.file.end());
-      } else for (const line of lines) collect(writing, writing.file.add(line));
+        snapshot.isSourceDone = true;
+        snapshot.source.close();
+        addPendingPart(snapshot, snapshot.encoder.end());
+      } else for (const line of lines) addPendingPart(snapshot, snapshot.encoder.add(line));
     }
-    this.#submitParts(writing);
-    return !writing.ended && writing.pendingBytes < WRITE_BYTES;
+    this.#submitParts(snapshot);
+    return !snapshot.isSourceDone && snapshot.pendingBytes < WRITE_BYTES;
   }
 
-  /** Handles the completion of a write, and submits the next one. */
   onWritten(index: number): void {
-    const writing = this.#writing;
-    if (writing?.marker.index !== index) return;
-    writing.busy = false;
-    this.#submitParts(writing);
+    const snapshot = this.#inProgress;
+    if (snapshot?.marker.index !== index) return;
+    snapshot.isDiskBusy = false;
+    this.#submitParts(snapshot);
   }
 
-  /** Submits the collected parts if there are enough of them. The last ones also give the file its name. */
-  #submitParts(writing: SnapshotInProgress): void {
-    const { marker, parts, size, pendingBytes, ended } = writing;
-    if (writing.busy || (pendingBytes < WRITE_BYTES && !ended)) return;
+  /** Submits the collected parts if there are enough of them. After the last parts, it renames the file. */
+  #submitParts(snapshot: SnapshotInProgress): void {
+    const { marker, pendingParts, submittedBytes: offset, pendingBytes, isSourceDone } = snapshot;
+    if (snapshot.isDiskBusy || (pendingBytes < WRITE_BYTES && !isSourceDone)) return;
     const { index } = marker;
     const path = snapshotPath(index);
-    const unfinished = path + UNFINISHED;
-    const write = writePart(unfinished, size, concatenate(parts));
-    writing.parts = [];
-    writing.pendingBytes = 0;
-    writing.size += pendingBytes;
-    writing.busy = true;
-    if (ended) {
-      const operations = [write, ...finishFile(unfinished, path, DATA, this.#rules)];
+    const temporaryPath = path + UNFINISHED;
+    const write = writePart(temporaryPath, offset, concatenate(pendingParts));
+    snapshot.pendingParts = [];
+    snapshot.pendingBytes = 0;
+    snapshot.submittedBytes += pendingBytes;
+    snapshot.isDiskBusy = true;
+    if (isSourceDone) {
+      const operations = [write, ...finishFile(temporaryPath, path, DATA, this.#rules)];
       this.#requests.submitAll('snapshot', operations, { for: 'snapshot-rename', index });
       return;
     }
     this.#requests.submit('snapshot', write, { for: 'snapshot-write', index });
-    if (Math.floor(size / SYNC_BYTES) !== Math.floor(writing.size / SYNC_BYTES)) {
-      this.#requests.submit('snapshot', { op: 'sync', path: unfinished });
+    if (Math.floor(offset / SYNC_BYTES) !== Math.floor(snapshot.submittedBytes / SYNC_BYTES)) {
+      this.#requests.submit('snapshot', { op: 'sync', path: temporaryPath });
     }
   }
 
-  /** Handles the completion of the rename. Returns the saved snapshot, or null if older ones must be removed first. */
+  /** Returns the snapshot to report as saved. If files must be removed first, `onReplacedRemoved` returns it later. */
   onRenamed(index: number, now: number): SnapshotMeta | null {
-    const writing = this.#writing;
-    if (writing?.marker.index === index) {
-      const { marker, size } = writing;
+    const snapshot = this.#inProgress;
+    if (snapshot?.marker.index === index) {
+      const { marker, submittedBytes: size } = snapshot;
       const { term, membership } = marker;
-      this.#writing = null;
-      this.#saving = { index: marker.index, term, membership, size };
-      this.hash = { index, hash: writing.file.crc };
+      this.#inProgress = null;
+      this.#unreported = { index: marker.index, term, membership, size };
+      this.newest = { index, hash: snapshot.encoder.crc };
     }
-    this.#addFile(index);
-    return this.sweep(now) ? null : this.onCleaned();
+    // An abandoned snapshot may have been renamed too. Its file is tracked, so that it is removed later.
+    this.#trackFile(index);
+    return this.removeReplaced(now) ? null : this.onReplacedRemoved();
   }
 
-  /** Handles the removal of replaced snapshots. Returns the saved snapshot that waited for it, or null. */
-  onCleaned(): SnapshotMeta | null {
-    const saving = this.#saving;
-    this.#saving = null;
-    return saving;
+  /** Returns the snapshot to report as saved, or null if none has waited for this removal. */
+  onReplacedRemoved(): SnapshotMeta | null {
+    const saved = this.#unreported;
+    this.#unreported = null;
+    return saved;
   }
 
   /** Makes a received snapshot the newest one, and abandons any snapshot in progress. */
   adopt({ meta, hash }: SnapshotContents): void {
     this.abandon();
-    this.#saving = null;
-    this.hash = hash;
-    this.#addFile(meta.index);
+    this.#unreported = null;
+    this.newest = hash;
+    this.#trackFile(meta.index);
   }
 
-  #addFile(index: number): void {
+  #trackFile(index: number): void {
     if (this.#removableAt.has(index)) return;
     // No follower has read the file yet, so it may be removed as soon as it is replaced.
     this.#removableAt.set(index, -Infinity);
@@ -199,28 +192,29 @@ export class Snapshots {
   }
 
   #updateDeadline(): void {
-    this.deadline = Math.min(...this.#replaced().map(([, removableAt]) => removableAt));
+    this.deadline = Math.min(...this.#removalCandidates().map(([, removableAt]) => removableAt));
   }
 
+  /** Stops the snapshot in progress, if there is one, and removes its temporary file. */
   abandon(): void {
-    if (this.#writing === null) return;
-    const { marker, source, ended } = this.#writing;
-    if (!ended) source.close();
-    this.#writing = null;
+    if (this.#inProgress === null) return;
+    const { marker, source, isSourceDone } = this.#inProgress;
+    if (!isSourceDone) source.close();
+    this.#inProgress = null;
     const path = snapshotPath(marker.index) + UNFINISHED;
     this.#requests.submit('snapshot', { op: 'remove', path });
   }
 
-  /** Snapshots with these indexes are not removed, even if they are replaced. */
+  /** Protects these snapshots from removal until the next call, because they are being sent to followers. */
   keep(indexes: readonly number[]): void {
-    this.#kept = indexes;
+    this.#keptIndexes = indexes;
     this.#updateDeadline();
   }
 
   /** Removes replaced snapshots that were not read recently. Returns true if it has submitted a removal. */
-  sweep(now: number): boolean {
+  removeReplaced(now: number): boolean {
     const operations: DiskOperation[] = [];
-    for (const [index, removableAt] of this.#replaced()) {
+    for (const [index, removableAt] of this.#removalCandidates()) {
       if (removableAt > now) continue;
       this.#removableAt.delete(index);
       operations.push({ op: 'remove', path: snapshotPath(index) });
@@ -232,23 +226,23 @@ export class Snapshots {
     return true;
   }
 
-  #replaced(): [index: number, removableAt: number][] {
+  #removalCandidates(): [index: number, removableAt: number][] {
     return [...this.#removableAt].filter(
-      ([index]) => index < this.index && !this.#kept.includes(index),
+      ([index]) => index < this.newestIndex && !this.#keptIndexes.includes(index),
     );
   }
 
   /** Reads a chunk for a follower. The result carries the caller's `token`. */
   read(index: LogIndex, offset: number, length: number, token: number, now: number): void {
-    if (this.#removableAt.has(index)) this.#removableAt.set(index, now + HOLD_MS);
+    if (this.#removableAt.has(index)) this.#removableAt.set(index, now + KEEP_AFTER_READ_MS);
     this.#updateDeadline();
     const operation = { op: 'read', path: snapshotPath(index), offset, length } as const;
     this.#requests.submit('snapshot', operation, { for: 'read', index, offset, token });
   }
 }
 
-function collect(writing: SnapshotInProgress, part: Uint8Array | null): void {
+function addPendingPart(snapshot: SnapshotInProgress, part: Uint8Array | null): void {
   if (part === null) return;
-  writing.parts.push(part);
-  writing.pendingBytes += part.length;
+  snapshot.pendingParts.push(part);
+  snapshot.pendingBytes += part.length;
 }

@@ -33,7 +33,7 @@ import {
   type RequestsMessage,
 } from './codec.js';
 import { matchesCluster } from '../../../core/session/cluster-id.js';
-import { isLimited, type Reply, type Request } from '../../../core/session/frames.js';
+import { countsTowardRequestsMax, type Reply, type Request } from '../../../core/session/frames.js';
 import { SESSION_PATH } from './dial.js';
 
 /** The stream of one caller. Ending it causes the handler's `closed` event. */
@@ -185,7 +185,7 @@ function decodeOrEnd(connection: SessionConnection, message: Buffer): RequestsMe
 /** Returns an error message if one message has more requests than may be in flight, and otherwise null. */
 function checkRequestCount(requests: readonly Request[], requestsMax: number): string | null {
   if (requests.length <= requestsMax) return null;
-  const count = requests.filter(({ kind }) => isLimited(kind)).length;
+  const count = requests.filter(({ kind }) => countsTowardRequestsMax(kind)).length;
   if (count <= requestsMax) return null;
   return (
     `a session message has ${count} requests, and this connection may have ${requestsMax} in ` +

@@ -10,7 +10,7 @@ import {
   type Caller,
   type Reply,
   type Request,
-  SNAPSHOT_MS_MAX,
+  SNAPSHOT_TIMEOUT_MS_MAX,
 } from '../../../core/session/frames.js';
 import type { OutgoingCall } from '../../../core/session/outgoing-calls.js';
 import type { NewCall, RequestId } from './session-types.js';
@@ -57,7 +57,7 @@ export class PendingCall implements OutgoingCall {
   isServed = false;
   heldCredit = 0;
   readonly isWatch: boolean;
-  counts = false;
+  isUnanswered = false;
   position: Uint8Array | undefined;
 
   /** Set if the call opens or uses the session that a proxy shares among its users. */
@@ -153,7 +153,7 @@ function serverTimeoutMs(remainingMs: number): number {
     Math.ceil(remainingMs - Math.min(TIMEOUT_MARGIN_MS_MAX, remainingMs / 10)),
   );
   // No call needs more time than the download of a snapshot. The limit also keeps the value within 32 bits.
-  return Math.min(timeoutMs, SNAPSHOT_MS_MAX);
+  return Math.min(timeoutMs, SNAPSHOT_TIMEOUT_MS_MAX);
 }
 
 /** Returns null for a read, and for a write that has no number yet. */

@@ -446,7 +446,7 @@ export class ClientSession {
   }
 
   #ping(now: number): void {
-    this.#pings.onPingSent(this.#outgoing.bytes, now);
+    this.#pings.onPingSent(this.#outgoing.unansweredBytes, now);
     this.#outgoing.batch.push(emptyRequest(PING_ID, RequestKind.ping));
   }
 

@@ -2,7 +2,7 @@
  * Decides how long a node may be silent before health tracking counts it as failed. The setting NODE_SILENCE chooses
  * between a fixed timeout and one that adapts to the measured delays. All times are milliseconds.
  */
-import { STATE_EVERY_MS } from '../../../core/session/frames.js';
+import { STATE_INTERVAL_MS } from '../../../core/session/frames.js';
 import * as detection from '../../../core/failure-detector/index.js';
 
 /** A node sends its state at a fixed interval, and replies at any time. */
@@ -69,12 +69,12 @@ export class FixedTimeout implements NodeTimeout {
 
 /** Uses the failure detector with which followers watch their leader (docs/decisions/failure-detection.md). */
 export class AdaptiveTimeout implements NodeTimeout {
-  readonly #detector = detection.newDetector(STATE_EVERY_MS);
+  readonly #detector = detection.newDetector(STATE_INTERVAL_MS);
   /** The latency of a read if no process pauses: one round trip to the node, and one from there to the leader. */
   #readLatencyMs = 0;
 
   get timeoutMs(): number {
-    return STATE_EVERY_MS + this.#detector.marginMs;
+    return STATE_INTERVAL_MS + this.#detector.marginMs;
   }
 
   get slackMs(): number {
@@ -101,7 +101,7 @@ export class AdaptiveTimeout implements NodeTimeout {
     detection.recordMessage(
       this.#detector,
       // Replies have no regular interval, so they only prove that the node is alive.
-      isState ? STATE_EVERY_MS : null,
+      isState ? STATE_INTERVAL_MS : null,
       now,
       detection.DETECTOR_RULES,
     );

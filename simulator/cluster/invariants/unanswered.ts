@@ -2,7 +2,7 @@
  * No process has more unanswered requests than the other side allowed in its Welcome. Otherwise the connection would be
  * closed.
  */
-import { isLimited, type Request } from '../../../core/session/frames.js';
+import { countsTowardRequestsMax, type Request } from '../../../core/session/frames.js';
 import { ROUTER_DEFAULTS } from '../state-machines.js';
 import type { Plan } from '../plan.js';
 import { PropertyBroken } from './broken.js';
@@ -12,7 +12,7 @@ export function requestsMaxOf({ requestsMax }: Plan): number {
 }
 
 export function checkUnanswered(plan: Plan, name: string, requests: readonly Request[]): void {
-  const awaited = requests.filter(({ kind }) => isLimited(kind)).length;
+  const awaited = requests.filter(({ kind }) => countsTowardRequestsMax(kind)).length;
   const max = requestsMaxOf(plan);
   if (awaited <= max) return;
   throw new PropertyBroken(

@@ -18,7 +18,7 @@ import {
   type ClusterView,
 } from '../../../../runtime/rpc/admin/admin.js';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
-import { formatRelease, printableRelease } from '../../../../core/session/versions.js';
+import { describeRelease, printableRelease } from '../../../../core/session/versions.js';
 import { describeQuotaUsage } from '../cluster/quota-usage.js';
 import { ExitCode, exitCodeForHealth } from '../exit-code.js';
 import { findVersionConflict } from '../cluster/compatibility.js';
@@ -172,5 +172,5 @@ function checkReleases(states: readonly NodeState[]): Finding {
   const format = first?.formatLevel ? `, format level ${first.formatLevel}` : '';
   return first === undefined
     ? warnFinding('releases', 'no node reports its release', 'check the logs of the nodes')
-    : okFinding('releases', formatRelease(first) + format);
+    : okFinding('releases', describeRelease(first) + format);
 }

@@ -87,7 +87,7 @@ export class Snapshots {
     this.#nextSliceAt = now + SLICE_EVERY_MS;
     this.#deadline = this.#nextSliceAt;
     try {
-      storage.work(Math.min(lines, unitsPerSlice(config)));
+      storage.writeSnapshotSlice(Math.min(lines, unitsPerSlice(config)));
     } catch (error) {
       if (!(error instanceof LineTooLong || error instanceof SnapshotMalformed)) throw error;
       // Every node would get this error, so throwing would stop the cluster. The log still has all the data.
@@ -159,13 +159,16 @@ export class Snapshots {
   #releasableIndex({ index, size }: SnapshotMeta): LogIndex {
     const { config, raft, storage } = this.#dependencies;
     const { trailingEntries, trailingBytes } = config;
-    // `storage.reach` goes back from `index` by about that many bytes of log, and returns the index there.
-    const lagLimit = Math.max(index - trailingEntries, storage.reach(index, trailingBytes));
+    // `storage.indexBeforeTail` goes back from `index` by about that many bytes of log, and returns the index there.
+    const lagLimit = Math.max(
+      index - trailingEntries,
+      storage.indexBeforeTail(index, trailingBytes),
+    );
     const transferBytes = Math.max(trailingBytes, size * TRANSFER_FRACTION);
     const transferLimit = Math.max(
       Math.min(index, ...raft.snapshotsInUse()),
       index - TRANSFER_ENTRIES_MAX,
-      storage.reach(index, transferBytes),
+      storage.indexBeforeTail(index, transferBytes),
     );
     return logIndex(Math.max(0, Math.min(transferLimit, lagLimit)));
   }

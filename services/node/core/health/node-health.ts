@@ -3,7 +3,7 @@
  * periodically and publishes the result. Proxies, readiness probes and metrics all use this one definition.
  */
 import { type NodeId, type Raft, isQuorum } from '../../../../core/raft/index.js';
-import { STATE_EVERY_MS } from '../../../../core/session/frames.js';
+import { STATE_INTERVAL_MS } from '../../../../core/session/frames.js';
 import { LeaderContact } from '../../../follower/core/leader-contact.js';
 import type { ReplicaConfig } from '../replica-config.js';
 import type { Completeness } from './completeness.js';
@@ -124,7 +124,7 @@ export class NodeHealth {
     const cutoff = now - Math.max(this.#silenceMs, timeoutMs + roundTripMs);
     this.contact.check(this.#raft.lastIndex, cutoff, now);
     this.#hasLostQuorum = this.contact.leader === this.#self && !this.#hasQuorumSince(cutoff);
-    this.#checkAt = now + STATE_EVERY_MS;
+    this.#checkAt = now + STATE_INTERVAL_MS;
   }
 
   /** Makes the next check due at the end of this event, so that proxies learn of a change at once. */

@@ -4,7 +4,7 @@
  * connection of a forwarded request. A proxy limits its own clients.
  */
 import { RequestKind, type Reply, type Request } from '../../../../core/session/frames.js';
-import { OpenSessions, SessionOwner } from '../../../../core/session/open-sessions.js';
+import { OpenSessions, ConnectionSessions } from '../../../../core/session/open-sessions.js';
 import type { ConnectionId } from '../ports.js';
 import type { RequestBatch } from './backlog.js';
 
@@ -12,7 +12,7 @@ export class SessionLimit {
   readonly #sessionsMax: number;
   readonly #sessions = new OpenSessions();
   /** The connections that have asked for a session. */
-  readonly #clients = new Map<ConnectionId, SessionOwner>();
+  readonly #clients = new Map<ConnectionId, ConnectionSessions>();
 
   constructor(sessionsMax: number) {
     this.#sessionsMax = sessionsMax;
@@ -27,9 +27,9 @@ export class SessionLimit {
     request: Request,
     now: number,
   ): string | null {
-    const client = this.#clients.get(connection) ?? new SessionOwner(address);
+    const client = this.#clients.get(connection) ?? new ConnectionSessions(address);
     if (request.kind === RequestKind.openSession) this.#clients.set(connection, client);
-    return this.#sessions.trackRequest(client, request, this.#sessionsMax, now);
+    return this.#sessions.trackOrRefuse(client, request, this.#sessionsMax, now);
   }
 
   /** Learns the ids of the sessions that these replies open. */

@@ -97,7 +97,7 @@ test('R32: vote, log and snapshot are there after a restart', async () => {
     next: (max) => (lines.length === 0 ? null : lines.splice(0, max)),
     close: () => undefined,
   });
-  while (node.storage.work(1));
+  while (node.storage.writeSnapshotSlice(1));
   await node.until(({ type }) => type === 'snapshot-saved');
   await node.until(({ type }) => type === 'vote-durable');
   node.storage.truncate(logIndex(11));

@@ -97,7 +97,7 @@ beforeEach(async () => {
     { next: () => (lines.length === 0 ? null : lines.splice(0)), close: () => undefined },
   );
   while (events.length === 0) {
-    storage.work(1);
+    storage.writeSnapshotSlice(1);
     await nextTurn();
   }
   await nextEvent();

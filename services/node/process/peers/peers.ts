@@ -13,7 +13,11 @@ import {
   allMembers,
 } from '../../../../core/raft/index.js';
 import type { NodeState } from '../../../../core/session/frames.js';
-import { commonProtocol, formatRelease, type Program } from '../../../../core/session/versions.js';
+import {
+  commonProtocol,
+  describeRelease,
+  type Program,
+} from '../../../../core/session/versions.js';
 import {
   endpointText,
   listsConflict,
@@ -247,7 +251,7 @@ export class Peers {
     const events: PeerLinkEvents = {
       connected: (greeting) => {
         const protocol = commonProtocol(greeting, this.#config.program);
-        const of = formatRelease(greeting);
+        const of = describeRelease(greeting);
         event({ type: 'peer-admission', peer: nodeId(peer), refusal: null });
         const { name, address, nodeList: theirs } = greeting;
         log('info', 'connected to peer', { peer, name, address, of, protocol });

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { Status } from '../../../../core/api/errors.js';
 import { METHODS } from '../../../../core/api/methods.js';
 import { ETCD_CLUSTER_VERSION } from '../../../../core/api/version.js';
-import { SNAPSHOT_MS_MAX } from '../../../../core/session/frames.js';
+import { SNAPSHOT_TIMEOUT_MS_MAX } from '../../../../core/session/frames.js';
 import { decodeViews, encode } from '../../../../core/protobuf/index.js';
 import { SnapshotResponse } from '../../../../proto/generated/messages.js';
 import { hasCode } from '../../../client/index.js';
@@ -24,7 +24,7 @@ export function createSnapshotHandler(upstream: Upstream): ServerStreamHandler {
   return async (request, clientCall, responses) => {
     const call = {
       ...clientCall,
-      deadline: Math.min(clientCall.deadline, Date.now() + SNAPSHOT_MS_MAX),
+      deadline: Math.min(clientCall.deadline, Date.now() + SNAPSHOT_TIMEOUT_MS_MAX),
     };
     const hash = createHash('sha256');
     let hasSentData = false;

@@ -101,7 +101,7 @@ export class ClientCalls {
       return replies.overloadedConnection(id, config);
     }
     const { sessionsPerConnection } = config;
-    const refusalText = this.#sessions.trackRequest(
+    const refusalText = this.#sessions.trackOrRefuse(
       client.sessions,
       request,
       sessionsPerConnection,

@@ -12,7 +12,7 @@ import {
   type Request,
 } from '../../../../core/session/frames.js';
 import { IdMap } from '../../../../core/collections/id-map.js';
-import { SessionOwner } from '../../../../core/session/open-sessions.js';
+import { ConnectionSessions } from '../../../../core/session/open-sessions.js';
 import type { OutgoingCall, OutgoingCalls } from '../../../../core/session/outgoing-calls.js';
 import { ClientWrites } from './fair-share.js';
 import type { RequestType } from './request-type.js';
@@ -32,7 +32,7 @@ export class ClientLink {
   requests = 0;
   bytes = 0;
   readonly writes = new ClientWrites();
-  readonly sessions: SessionOwner;
+  readonly sessions: ConnectionSessions;
   /** Its reads and watches by the id that the client chose, so that it can give them credit or cancel them. */
   readonly reads = new IdMap<PendingRequest>();
   watches = 0;
@@ -44,7 +44,7 @@ export class ClientLink {
     /** Connections from one IP address share a limit for sessions. By default, a connection shares it with none. */
     address = `connection ${connection}`,
   ) {
-    this.sessions = new SessionOwner(address);
+    this.sessions = new ConnectionSessions(address);
   }
 }
 
@@ -87,7 +87,7 @@ export class PendingRequest implements OutgoingCall {
   /** The client has its result, or does not want it any more. */
   isSettled = false;
   /** Whether `OutgoingCalls` counts the request toward the limits of its node. */
-  counts = false;
+  isUnanswered = false;
   /** Whether this attempt of a watch begins without ReadIndex, because the cluster has no leader. */
   skipsLeader = false;
   /** The place after the last message of a stream, from which any node can resume it. */

@@ -21,7 +21,7 @@ export const MEMORY: readonly SourceBug[] = [
     name: 'unlimited-timeout',
     what: 'A request may wait for 49 days.',
     file: 'core/session/frames.ts',
-    edits: [{ text: 'ownMs, max)', replacement: 'ownMs, Infinity)' }],
+    edits: [{ text: 'defaultMs, max)', replacement: 'defaultMs, Infinity)' }],
     test: {
       file: 'services/node/core/requests/request-handler.test.ts',
       name: 'no read waits for longer than ten minutes',

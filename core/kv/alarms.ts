@@ -23,8 +23,8 @@ export const ALARMS_MAX = 512;
 export const ALARM_FIELDS: text.FieldCodecs<Alarm> = {
   member: {
     write: (member) => `"member":"${member}"`,
-    read(members) {
-      const member = readString(members, 'member');
+    read(json) {
+      const member = readString(json, 'member');
       if (/^\d{1,20}$/.test(member) && BigInt(member) < 2n ** 64n) return member;
       throw new Malformed('has a "member" that is not an integer of 64 bits');
     },

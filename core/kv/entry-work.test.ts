@@ -110,7 +110,7 @@ const WORST: Record<
 
 function measured({ store }: Driver, command: Command) {
   const start = store.workDone;
-  let applied = store.begin(store.appliedIndex + 1, '', command, SLICE_UNITS);
+  let applied = store.beginApply(store.appliedIndex + 1, '', command, SLICE_UNITS);
   let longestSlice = store.workDone - start;
   while (applied === null) {
     const before = store.workDone;

@@ -17,7 +17,7 @@ import {
 export interface Epochs {
   /** The id of the cluster's first epoch, or 0 before it begins. */
   readonly origin: number;
-  /** The newest epochs, the oldest first. Each made the revisions above `after`, until the next one began. */
+  /** The last few epochs, in order. Each created the revisions above `after`, until the next epoch began. */
   readonly recent: readonly (readonly [id: number, after: number])[];
   /**
    * Marks a state from a backup, until its first epoch begins. A `moved` state continues at the revision of the old
@@ -34,7 +34,7 @@ const RECENT_MAX = 16;
 /** Epoch ids have ten digits. `deriveId` then stays below the ids reserved for proxy leases and for random sessions. */
 const EPOCH_ID_MIN = 1e9;
 const EPOCH_ID_COUNT = 2.9e9;
-/** In a derived id, the epoch id is followed by six digits. */
+/** A derived id is the epoch id times this number, plus a log index. */
 const EPOCH_ID_SCALE = 1e6;
 
 export const epochIdFrom = (random: number): number => EPOCH_ID_MIN + (random % EPOCH_ID_COUNT);
@@ -47,17 +47,17 @@ export const deriveId = ({ recent }: Epochs, index: number): number =>
 export const epochOf = ({ recent }: Epochs, revision: number): number =>
   recent.findLast(([, after]) => after < revision)?.[0] ?? 0;
 
-/** Adds an epoch that begins at this revision. */
 export function withEpoch(
   { origin, recent, source }: Epochs,
   id: number,
   revision: number,
 ): Epochs {
-  // The first epoch claims all earlier revisions, so that no client of another cluster can continue from them.
-  const begins = origin === 0 && source !== 'moved' ? 0 : revision;
+  // The first epoch also covers all earlier revisions, so a client that saw them in another cluster gets a mismatch. A
+  // moved cluster is the exception, because it continues the history of the old one.
+  const start = origin === 0 && source !== 'moved' ? 0 : revision;
   // Epochs that made no revision are dropped. The slice leaves room for the new epoch.
-  const withWrites = recent.filter(([, after]) => after < begins).slice(1 - RECENT_MAX);
-  return { origin: origin || id, recent: [...withWrites, [id, begins]] };
+  const withWrites = recent.filter(([, after]) => after < start).slice(1 - RECENT_MAX);
+  return { origin: origin || id, recent: [...withWrites, [id, start]] };
 }
 
 /** Returns the JSON fields for the first line of a snapshot. */
@@ -83,7 +83,7 @@ export function decodeEpochs(head: JsonObject): Epochs {
 /** The highest revision that a backup may have: the year 2096 in microseconds. */
 export const RESTORED_REVISION_MAX = 4e15;
 
-/** A cluster writes fewer revisions than this between its backup and the restore. */
+/** The jump if the clock is wrong. We assume that the old cluster wrote fewer revisions after its backup. */
 const REVISION_GAP = 1_000_000_000;
 
 /**

@@ -1,8 +1,9 @@
 /**
  * Executes puts, ranges, deletes and transactions on the keys, for the files in `operations/` and for `reads.ts`.
  *
- * It first evaluates the compares and checks all steps, and only then changes keys. So a refusal needs no rollback. All
- * changes of an operation get the same revision. Work on many keys pauses between slices (`work.ts`).
+ * It first evaluates the compares and checks the chosen branches, and only then changes keys. So a refusal needs no
+ * rollback. All changes of an operation get the same revision. The generators yield when `counter.left`, their budget
+ * of work, is used up (`work.ts`).
  */
 import { copies } from '../protobuf/index.js';
 import { AnswerReader } from './ranges/answer-reader.js';
@@ -11,14 +12,15 @@ import { NEWEST, visibleVersion, type Keyspace } from './data/keyspace.js';
 import type { ResultOf } from './sessions/outline.js';
 import {
   revisionCompacted,
-  comparesTooOften,
+  comparesTooExpensive,
   revisionInFuture,
   noKeyToKeep,
-  noLease,
+  leaseNotFound,
 } from './refusal.js';
 import { checkQuota, type State } from './state.js';
 import type { StoredPair } from './data/stored-pair.js';
 import {
+  NO_LEASE,
   TARGET_FIELDS,
   type ByteString,
   type LeaseId,
@@ -41,15 +43,14 @@ import { exclusiveEnd } from './data/key-range.js';
 
 /**
  * A transaction blocks all other writes. So it is refused if its compares need more work than `COMPARE_PASSES_MAX`
- * scans of all data, plus `COMPARE_UNITS_FREE`. All replicas must agree, so a change needs a new format level.
+ * scans of all data, plus `COMPARE_UNITS_BASE`. All replicas must agree, so changing these needs a new format level.
  */
 const COMPARE_PASSES_MAX = 4;
-const COMPARE_UNITS_FREE = 2 ** 21;
+const COMPARE_UNITS_BASE = 2 ** 21;
 
 /** Whether the compares of each transaction succeeded, in order. An outer transaction comes before its inner ones. */
 export type Branches = readonly boolean[];
 
-/** An operation that contains no other operations. */
 export type SimpleOperation = Put | Range | Delete;
 
 /** Executes a put, range, delete or transaction as one revision. A refusal changes nothing. */
@@ -57,16 +58,16 @@ export function* transact<Given extends Operation>(
   operation: Given,
   state: State,
 ): Steps<ResultOf<Given> | Refused> {
-  const problem = validateOperation(operation) ?? (addsData(operation) ? checkQuota(state) : null);
-  if (problem !== null) return problem;
+  const refusal = validateOperation(operation) ?? (addsData(operation) ? checkQuota(state) : null);
+  if (refusal !== null) return refusal;
   const { keyspace } = state;
   const unitsMax =
-    COMPARE_UNITS_FREE + COMPARE_PASSES_MAX * (keyspace.size + unitsOf(keyspace.bytes));
+    COMPARE_UNITS_BASE + COMPARE_PASSES_MAX * (keyspace.size + unitsOf(keyspace.bytes));
   if (estimateCompareWork(operation, keyspace) > unitsMax)
-    return comparesTooOften(COMPARE_PASSES_MAX);
+    return comparesTooExpensive(COMPARE_PASSES_MAX);
   const branches = yield* chooseBranches(operation, keyspace);
-  const steps = listSteps(operation, branches);
-  const refused = checkSteps(steps, state) ?? checkKeptValues(steps, state);
+  const operations = listSteps(operation, branches);
+  const refused = checkSteps(operations, state) ?? checkCopyQuota(operations, state);
   if (refused !== null) return refused;
   const execution = new Execution(state);
   const result = yield* perform(operation, branches[Symbol.iterator](), execution);
@@ -92,9 +93,9 @@ function estimateCompareWork(operation: Operation, keyspace: Keyspace): number {
 }
 
 /** Checks the quota for puts with `ignoreValue`. Each copies a value, so a small transaction could double the data. */
-function checkKeptValues(steps: readonly SimpleOperation[], state: State): Refused | null {
+function checkCopyQuota(operations: readonly SimpleOperation[], state: State): Refused | null {
   let bytes = 0;
-  for (const step of steps) {
+  for (const step of operations) {
     if (step.kind === 'put' && step.ignoreValue)
       bytes += state.keyspace.get(step.key)?.valueLength ?? 0;
   }
@@ -110,7 +111,6 @@ export function* endLease(contents: KeysAndLeases, lease: LeaseId): Steps<number
   return execution.revision;
 }
 
-/** Performs the operation along the given branches, and builds its result. */
 export function* perform(
   operation: Operation,
   branches: Iterator<boolean>,
@@ -133,39 +133,39 @@ export function* perform(
   }
 }
 
-/** Evaluates the compares at revision `at`, before anything changes. Appends each transaction's outcome to `branches`. */
+/** Evaluates the compares before anything changes. Appends each transaction's outcome to `branches`. */
 export function* chooseBranches(
   operation: Operation,
   keyspace: Keyspace,
-  at = NEWEST,
+  asOf = NEWEST,
   branches: boolean[] = [],
 ): Steps<Branches> {
   if (operation.kind !== 'txn') return branches;
   let succeeded = true;
   for (const compare of operation.compares) {
-    succeeded = yield* evaluateCompare(compare, keyspace, at);
+    succeeded = yield* evaluateCompare(compare, keyspace, asOf);
     if (!succeeded) break;
   }
   branches.push(succeeded);
   for (const next of succeeded ? operation.success : operation.failure) {
-    yield* chooseBranches(next, keyspace, at, branches);
+    yield* chooseBranches(next, keyspace, asOf, branches);
   }
   return branches;
 }
 
 /** Returns the puts, ranges and deletes in the taken branches, in order. */
 export function listSteps(operation: Operation, branches: Branches): readonly SimpleOperation[] {
-  const steps: SimpleOperation[] = [];
-  let txns = 0;
+  const operations: SimpleOperation[] = [];
+  let txnIndex = 0;
   const visit = (each: Operation): void => {
-    if (each.kind !== 'txn') steps.push(each);
-    else for (const next of branches[txns++] === true ? each.success : each.failure) visit(next);
+    if (each.kind !== 'txn') operations.push(each);
+    else
+      for (const next of branches[txnIndex++] === true ? each.success : each.failure) visit(next);
   };
   visit(operation);
-  return steps;
+  return operations;
 }
 
-/** The keys and the leases, which change together. */
 type KeysAndLeases = Pick<State, 'keyspace' | 'leases'>;
 
 /** Refuses a put whose lease does not exist, or that keeps the value or the lease of a missing key. */
@@ -173,38 +173,39 @@ export function checkPut(
   { key, lease, ignoreValue, ignoreLease }: Put,
   { keyspace, leases }: KeysAndLeases,
 ): Refused | null {
-  if (lease !== 0 && leases.get(lease) === undefined) return noLease(lease);
-  const keeps = ignoreValue ?? ignoreLease;
-  return keeps && keyspace.get(key) === undefined ? noKeyToKeep(key) : null;
+  if (lease !== NO_LEASE && leases.get(lease) === undefined) return leaseNotFound(lease);
+  const needsExistingKey = ignoreValue ?? ignoreLease;
+  return needsExistingKey && keyspace.get(key) === undefined ? noKeyToKeep(key) : null;
 }
 
-/** Sets the key at `revision` and sub-revision `sub`, and attaches it to the lease. Returns the previous pair. */
+/** Sets the key and its lease. `sub` orders the changes within `revision`. Returns the previous pair. */
 export function putKey(
   { key, value, lease, ignoreValue, ignoreLease }: Put,
   { keyspace, leases }: KeysAndLeases,
   revision: number,
   sub = 0,
 ): Pair | undefined {
-  const newLease = ignoreLease ? (keyspace.get(key)?.lease ?? 0) : lease;
+  const newLease = ignoreLease ? (keyspace.get(key)?.lease ?? NO_LEASE) : lease;
   const newValue = ignoreValue ? (keyspace.get(key)?.value ?? '') : value;
   const previous = keyspace.put(key, newValue, newLease, revision, sub);
-  const oldLease = previous?.lease ?? 0;
-  if (oldLease !== newLease) leases.move(key, (keyspace.find(key) as Item).id, oldLease, newLease);
+  const oldLease = previous?.lease ?? NO_LEASE;
+  if (oldLease !== newLease)
+    leases.moveKey(key, (keyspace.find(key) as Item).id, oldLease, newLease);
   return previous;
 }
 
-/** Returns why the steps cannot be executed on the present state, or null if they can. */
+/** Returns why the operations cannot be executed on the present state, or null if they can. */
 export function checkSteps(
-  steps: readonly SimpleOperation[],
+  operations: readonly SimpleOperation[],
   contents: KeysAndLeases,
 ): Refused | null {
   const { keyspace } = contents;
-  for (const step of steps) {
+  for (const step of operations) {
     if (step.kind === 'delete') continue;
-    const problem = step.kind === 'put' ? checkPut(step, contents) : checkRevision(step, keyspace);
-    if (problem !== null) return problem;
+    const refusal = step.kind === 'put' ? checkPut(step, contents) : checkRevision(step, keyspace);
+    if (refusal !== null) return refusal;
   }
-  return checkDuplicateChanges(steps, (key) => keyspace.get(key) !== undefined);
+  return checkDuplicateChanges(operations, (key) => keyspace.get(key) !== undefined);
 }
 
 function checkRevision(range: Range, keyspace: Keyspace): Refused | null {
@@ -220,40 +221,40 @@ function checkRevision(range: Range, keyspace: Keyspace): Refused | null {
 }
 
 /** Evaluates one compare. As in etcd, a compare of a range must be true for each key in it. */
-function* evaluateCompare(compare: Compare, keyspace: Keyspace, at: number): Steps<boolean> {
+function* evaluateCompare(compare: Compare, keyspace: Keyspace, asOf: number): Steps<boolean> {
   const { counter } = keyspace;
   if (compare.end === null) {
-    const pair = keyspace.getAsOf(compare.key, at);
+    const pair = keyspace.getAsOf(compare.key, asOf);
     counter.total += 1 + unitsOf(compare.key.length);
-    return pair === undefined ? holdsForMissing(compare) : holdsFor(compare, pair, counter);
+    return pair === undefined ? matchesMissingKey(compare) : matchesPair(compare, pair, counter);
   }
-  const walk = keyspace.items(compare.key, exclusiveEnd(compare), at === NEWEST);
+  const walk = keyspace.iterate(compare.key, exclusiveEnd(compare), asOf === NEWEST);
   let isFound = false;
   for (let item = walk.next(); item !== null; item = walk.next()) {
     if (counter.left <= 0) yield;
-    const pair = visibleVersion(item, at);
+    const pair = visibleVersion(item, asOf);
     if (pair === undefined) continue;
     isFound = true;
-    if (!holdsFor(compare, pair, counter)) return false;
+    if (!matchesPair(compare, pair, counter)) return false;
   }
-  return isFound || holdsForMissing(compare);
+  return isFound || matchesMissingKey(compare);
 }
 
 /** For a missing key, all numbers count as 0. A comparison with its value always fails. */
-function holdsForMissing(compare: Compare): boolean {
-  return compare.target !== 'value' && matches(0, compare.number, compare.result);
+function matchesMissingKey(compare: Compare): boolean {
+  return compare.target !== 'value' && compareValues(0, compare.number, compare.result);
 }
 
-function holdsFor(compare: Compare, pair: StoredPair, work: WorkCounter): boolean {
+function matchesPair(compare: Compare, pair: StoredPair, counter: WorkCounter): boolean {
   const { target, result } = compare;
-  if (target !== 'value') return matches(pair[TARGET_FIELDS[target]], compare.number, result);
-  work.total += unitsOf(Math.min(pair.valueLength, compare.value.length));
-  // The rest of a longer value can't change the result.
+  if (target !== 'value') return compareValues(pair[TARGET_FIELDS[target]], compare.number, result);
+  counter.total += unitsOf(Math.min(pair.valueLength, compare.value.length));
+  // One byte beyond the expected length decides the order, so the rest of a long value is not copied.
   const length = Math.min(pair.valueLength, compare.value.length + 1);
-  return matches(copies.read(pair.valueBytes, 0, length), compare.value, result);
+  return compareValues(copies.read(pair.valueBytes, 0, length), compare.value, result);
 }
 
-function matches<T extends LeaseId | string>(
+function compareValues<T extends LeaseId | string>(
   actual: T,
   expected: T,
   result: Compare['result'],
@@ -276,18 +277,18 @@ export class Execution {
   readonly #keyspace: Keyspace;
   readonly #reader: AnswerReader;
   readonly #revisionBefore: number;
-  readonly #at: number;
+  readonly #asOf: number;
   /** How many keys were changed so far. This is the sub-revision of the next operation. */
   #changes = 0;
 
-  /** Reads see revision `at`. `NEWEST` includes the changes of this operation. `bytesMax` limits the returned pairs. */
-  constructor(contents: KeysAndLeases, at = NEWEST, bytesMax?: number) {
+  /** Reads see revision `asOf`. `NEWEST` includes this operation's changes. `bytesMax` limits the returned pairs. */
+  constructor(contents: KeysAndLeases, asOf = NEWEST, bytesMax?: number) {
     const { keyspace } = contents;
     this.#contents = contents;
     this.#keyspace = keyspace;
     this.#reader = new AnswerReader(keyspace, bytesMax);
     this.#revisionBefore = keyspace.revision;
-    this.#at = at;
+    this.#asOf = asOf;
   }
 
   /** The revision to report. After the first change of a transaction, this is its new revision. */
@@ -295,7 +296,7 @@ export class Execution {
     return this.#changes > 0 ? this.#revisionBefore + 1 : this.#revisionBefore;
   }
 
-  /** Whether pairs were left out because of the limits of `AnswerReader`. The result then needs the flag `pairsOmitted`. */
+  /** Whether the result omits pairs, because they exceed the size or work limit of `AnswerReader`. */
   get hasOmittedPairs(): boolean {
     return this.#reader.hasOmittedPairs;
   }
@@ -310,7 +311,7 @@ export class Execution {
   range(range: Range): Steps<RangeResult> {
     return this.#reader.range(
       range,
-      range.revision === NEWEST ? this.#at : range.revision,
+      range.revision === NEWEST ? this.#asOf : range.revision,
       this.revision,
     );
   }
@@ -326,9 +327,9 @@ export class Execution {
   *#detachFromLeases(range: KeyRange): Steps<void> {
     const { counter } = this.#keyspace;
     for (;;) {
-      const found = this.#contents.leases.detachSome(range, Math.max(1, Math.ceil(counter.left)));
-      if (found === 0) return;
-      counter.total += found;
+      const count = this.#contents.leases.detachSome(range, Math.max(1, Math.ceil(counter.left)));
+      if (count === 0) return;
+      counter.total += count;
       if (counter.left <= 0) yield;
     }
   }

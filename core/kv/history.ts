@@ -16,16 +16,16 @@ interface OpenCursor {
   readonly oldestRevision: number;
 }
 
-/** Held changes may use the free part of the quota. If little is free, they may still use the smaller of these limits. */
-const HELD_QUOTA_FRACTION_MAX = 1 / 8;
-const HELD_BYTES_MAX = 32 * 1024 * 1024;
+/** Held changes may use the free part of the quota, but at least a reserve: the smaller of these two sizes. */
+const HELD_RESERVE_QUOTA_FRACTION = 1 / 8;
+const HELD_RESERVE_BYTES = 32 * 1024 * 1024;
 
 export class History {
   readonly #state: State;
   readonly #cursors = new Set<OpenCursor>();
   /** The oldest revision that a watch of this node still needs, or Infinity if there is none. */
   #heldFrom = Infinity;
-  /** While this is false, `work` has nothing to free. A compaction or a closed cursor sets it. */
+  /** While this is false, `freeCompacted` has nothing to free. A compaction or a closed cursor sets it. */
   hasWork = true;
 
   constructor(state: State) {
@@ -34,7 +34,7 @@ export class History {
 
   /**
    * Reads the changes from `position` on: at least one if there is one, and then as many as fit into `units` of work.
-   * Refuses a position before the compacted revision. The changes of that revision have no previous pairs, as in etcd.
+   * Refuses a position before the compacted revision. As in etcd, changes at that revision have no previous pairs.
    */
   changesFrom(position: HistoryPosition, units: number): ChangesRead | Refused {
     const { keyspace } = this.#state;
@@ -57,6 +57,7 @@ export class History {
   /** The oldest revision that `heldChangesFrom` can read. It is at most the compacted revision. */
   get oldestHeldChange(): number {
     const { compacted, oldestHeld } = this.#state.keyspace;
+    // A change includes its previous pair, so the revision before it must be in memory too.
     return Math.min(compacted, oldestHeld + 1);
   }
 
@@ -65,6 +66,7 @@ export class History {
    * into memory beside the data, the oldest are freed anyway.
    */
   holdChanges(revision: number): void {
+    // The old hold kept compacted versions, which may now be freed.
     if (this.#heldFrom < this.#state.keyspace.compacted) this.hasWork = true;
     this.#heldFrom = revision;
   }
@@ -86,27 +88,27 @@ export class History {
   }
 
   /** Ends downloads that pin too much memory. Call it while the node builds a second state from the leader's snapshot. */
-  makeRoomForState(): void {
+  makeRoomForSnapshot(): void {
     for (const cursor of this.downloads) cursor.closeIfOutOfMemory('besideSecondState');
   }
 
-  /** Frees versions that no reader needs, and returns whether more remain. Call it only through `Store.work`. */
-  work(steps: number): boolean {
+  /** Frees unneeded versions, and returns whether more remain. Call it only through `Store.freeCompacted`. */
+  freeCompacted(steps: number): boolean {
     const { keyspace, rules } = this.#state;
     for (const cursor of this.downloads) cursor.closeIfOutOfMemory('alone');
     // Watches keep versions only within the memory limit. Cursors keep theirs in any case.
-    let oldestNeeded = Math.max(this.#heldFrom, keyspace.revisionHolding(this.#heldBytesMax));
+    let oldestNeeded = Math.max(this.#heldFrom, keyspace.lastRevisionToFree(this.#heldBytesMax));
     for (const cursor of this.#cursors)
       oldestNeeded = Math.min(oldestNeeded, cursor.oldestRevision);
     // In production, this rule returns the lower of the two revisions.
-    const floor = rules.compactionSparesMarkers(keyspace.compacted, oldestNeeded);
-    this.hasWork = keyspace.work(steps, floor);
+    const keepFrom = rules.compactionSparesMarkers(keyspace.compacted, oldestNeeded);
+    this.hasWork = keyspace.freeCompacted(steps, keepFrom);
     return this.hasWork;
   }
 
   get #heldBytesMax(): number {
     const { quota } = this.#state;
-    const free = quota === Infinity ? 0 : quota - estimateMemory(this.#state);
-    return Math.max(free, Math.min(HELD_BYTES_MAX, quota * HELD_QUOTA_FRACTION_MAX));
+    const freeBytes = quota === Infinity ? 0 : quota - estimateMemory(this.#state);
+    return Math.max(freeBytes, Math.min(HELD_RESERVE_BYTES, quota * HELD_RESERVE_QUOTA_FRACTION));
   }
 }

@@ -10,7 +10,7 @@ export {
   tableLines,
   restoredLine,
   type BackupTables,
-  type RestoredHead,
+  type RestorePlan,
 } from './snapshot/backup.js';
 export { Auth, LOGIN_ENDED, ROOT, type User } from './auth/auth.js';
 export type { Login, LoginTable } from './auth/login-table.js';
@@ -26,7 +26,7 @@ export {
   CommandMalformed,
   decodeCommand,
   formatRaisedBy,
-  RAISE_FORMAT,
+  RAISE_FORMAT_PREFIX,
   compaction,
   encodeCommand,
 } from './commands/command-text.js';

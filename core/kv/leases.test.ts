@@ -159,7 +159,10 @@ describe('leases', () => {
     const [hash, { store }] = [driver.store.hash(), driver];
     const command = { kind: 'expire-lease', lease, granted: 1 } as const;
     let slices = 1;
-    for (let applied = store.begin(store.appliedIndex + 1, '', command, 50); applied === null;) {
+    for (
+      let applied = store.beginApply(store.appliedIndex + 1, '', command, 50);
+      applied === null;
+    ) {
       expect(store.hash()).toBe(hash);
       slices++;
       applied = store.continueApply();
@@ -201,7 +204,7 @@ describe('leases in files', () => {
     expect(lines).toContain('{"lease":-1,"ttl":30,"granted":3}');
     const check = new BackupCheck();
     for (const line of lines) check.add(line);
-    const head = check.restored();
+    const head = check.toPlan();
     const kept = lines.map((line) => restoredLine(line, head)).filter((line) => line !== null);
     const fromBackup = storeFrom([head.line, ...kept, ...tableLines(head)], 1);
     for (const store of [storeFrom(lines, driver.store.appliedIndex), fromBackup]) {
@@ -257,7 +260,7 @@ describe('leases in files', () => {
     for (const lines of [backup, driver.lines()]) {
       const check = new BackupCheck();
       for (const line of lines) check.add(line);
-      const head = check.restored();
+      const head = check.toPlan();
       const kept = lines.map((line) => restoredLine(line, head)).filter((line) => line !== null);
       const restored = new Driver(storeFrom([head.line, ...kept, ...tableLines(head)], 1));
       expect(restored.pairs()).toEqual(lines === backup ? ['b=1'] : ['a=1', 'b=1']);

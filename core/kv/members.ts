@@ -5,7 +5,6 @@
 import { readList, Malformed } from './text/json-readers.js';
 import * as text from './text/json-fields.js';
 
-/** What the cluster records about a member. A removed member is forgotten. */
 export interface Member {
   /** The id of its data directory, which changes if the disk is wiped. It is empty until the node first connects. */
   readonly storeId: string;

@@ -65,7 +65,7 @@ describe('the store, compared with a dumb one', () => {
           const applied = store.apply(dumb.index, encodeCommand(command));
           expect(plain(applied)).toEqual(expected);
           seen.add(expected.kind === 'refused' ? expected.code : expected.kind);
-          if (choices.flag()) store.work(choices.below(3));
+          if (choices.flag()) store.freeCompacted(choices.below(3));
           expect(store.revision).toBe(dumb.revision);
           expect(store.compactedRevision).toBe(dumb.compacted);
           expect(store.formatLevel).toBe(dumb.formatLevel);
@@ -144,7 +144,7 @@ describe('the store, compared with a dumb one', () => {
               : { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0, operation };
           const expected = dumb.apply(command);
           expect(plain(store.apply(dumb.index, encodeCommand(command)))).toEqual(expected);
-          store.work(first);
+          store.freeCompacted(first);
         }
         for (let revision = dumb.compacted; revision <= dumb.revision; revision++) {
           const query = { ...everything, revision };

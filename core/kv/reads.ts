@@ -8,7 +8,7 @@
  * 3. Its ranges exceed the size or the work that `AnswerReader` allows: the result omits the pairs that do not fit.
  *
  * In cases 2 and 3, the result has the flag `pairsOmitted`. The client or the proxy then fetches the omitted pairs with
- * separate ranges. A range outside a transaction has no limit here: the node uses a `RangeCursor` if `Store.isLong`.
+ * separate ranges. A range outside a transaction has no limit here: the node reads a long one with a `RangeCursor`.
  */
 import type { Operation, OperationResult, Refused, Range } from './types.js';
 import type { State } from './state.js';
@@ -28,46 +28,47 @@ import { buildOutline } from './sessions/outline.js';
 import { NEWEST, type Keyspace } from './data/keyspace.js';
 import { passesFilters, countCandidates, estimateValueSortWork } from './ranges/range-selection.js';
 
-/** `at` is the revision to read: `NEWEST`, or the last complete revision while a log entry is partly applied. */
+/** `asOf`, the revision to read, is `NEWEST`, or the last complete revision while a log entry is partly applied. */
 export function executeRead(
   operation: Operation,
   state: State,
-  at: number,
+  asOf: number,
 ): OperationResult | Refused {
   const { keyspace } = state;
   if (operation.kind === 'range' && operation.end === null && operation.revision === NEWEST) {
-    if (operation.key !== '') return readKey(operation, keyspace, at);
+    // An empty key continues to the validation, which refuses it.
+    if (operation.key !== '') return readKey(operation, keyspace, asOf);
   }
-  const problem = validateOperation(operation);
-  if (problem !== null) return problem;
+  const invalid = validateOperation(operation);
+  if (invalid !== null) return invalid;
   if (!isReadOnly(operation)) return writeSentAsRead(operation.kind);
   const comparedKeys = countComparedKeys(operation, keyspace);
   if (comparedKeys > TXN_READ_KEYS_MAX) return comparesTooManyKeys(comparedKeys, TXN_READ_KEYS_MAX);
 
   // An unlimited work budget keeps the generators below from pausing.
   keyspace.counter.beginSlice(Infinity);
-  const branches = finish(chooseBranches(operation, keyspace, at));
+  const branches = finish(chooseBranches(operation, keyspace, asOf));
   const steps = listSteps(operation, branches);
   const refusal = checkSteps(steps, state);
   if (refusal !== null) return refusal;
   if (
     operation.kind === 'txn' &&
-    !visitsAtMost(TXN_READ_KEYS_MAX - comparedKeys, steps, keyspace, at)
+    !visitsAtMost(TXN_READ_KEYS_MAX - comparedKeys, steps, keyspace, asOf)
   ) {
     // Limit 2. An outline is a result without pairs. It can't be null, because `branches` come from this operation.
     return buildOutline(operation, { revision: keyspace.revision, branches }) as OperationResult;
   }
   // Limit 3. The node can send the response to a single range in parts, so only transactions are limited.
   const bytesMax = operation.kind === 'range' ? Infinity : READ_BYTES_MAX;
-  const execution = new Execution(state, at, bytesMax);
+  const execution = new Execution(state, asOf, bytesMax);
   const result = finish(perform(operation, branches[Symbol.iterator](), execution));
   return execution.hasOmittedPairs ? { ...result, pairsOmitted: true } : result;
 }
 
 /** This is a fast path for the most frequent read: one key at the newest revision. */
-function readKey(range: Range, keyspace: Keyspace, at: number): OperationResult {
+function readKey(range: Range, keyspace: Keyspace, asOf: number): OperationResult {
   const { revision } = keyspace;
-  const pair = keyspace.getAsOf(range.key, at);
+  const pair = keyspace.getAsOf(range.key, asOf);
   keyspace.counter.total++;
   if (pair === undefined) return rangeResult(range, [], 0, revision);
   if (passesFilters(pair, range)) return rangeResult(range, [pair], 1, revision);
@@ -89,32 +90,32 @@ function visitsAtMost(
   keysMax: number,
   steps: readonly SimpleOperation[],
   keyspace: Keyspace,
-  at: number,
+  asOf: number,
 ): boolean {
   let keysLeft = keysMax;
   for (const step of steps) {
     if (step.kind === 'range' && keysLeft >= 0)
-      keysLeft -= countVisitedKeys(step, keyspace, at, keysLeft);
+      keysLeft -= countVisitedKeys(step, keyspace, asOf, keysLeft);
   }
   return keysLeft >= 0;
 }
 
 /**
  * Estimates the work of a range, in visited keys. In a sort by value, a large value counts as several keys. Measuring
- * the values is work too, so it is skipped if the number of keys alone exceeds `max`.
+ * the values is work too, so it is skipped if the number of keys alone exceeds `keysMax`.
  */
 export function countVisitedKeys(
   range: Range,
   keyspace: Keyspace,
-  at: number,
-  max: number,
+  asOf: number,
+  keysMax: number,
 ): number {
   if (range.end === null) return 1;
-  const revision = range.revision || at;
+  const revision = range.revision || asOf;
   // A read of the newest state can stop at its `limit`. A read of a given revision visits all keys, also deleted ones.
   const keys =
     revision === NEWEST
       ? Math.min(countCandidates(range), keyspace.count(range))
       : keyspace.countWithDeleted(range);
-  return keys > max ? keys : keys + estimateValueSortWork(keyspace, range, revision);
+  return keys > keysMax ? keys : keys + estimateValueSortWork(keyspace, range, revision);
 }

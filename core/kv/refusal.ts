@@ -1,7 +1,7 @@
 /**
- * The refusals of the store. A refusal is an error result that changes nothing. Its code selects the gRPC status
- * (core/api/errors.ts), and its message says what to do next. All replicas must refuse in the same way, so a message
- * depends only on the command and the state.
+ * Each function here builds one refusal of the store: an error result that changes nothing. Its code selects the gRPC
+ * status (core/api/errors.ts), and its message says what to do next. All replicas must refuse in the same way, so a
+ * message depends only on the command and the state.
  */
 import type { ByteString, KeyRange, LeaseId, RefusalCode, Refused } from './types.js';
 import { quoteKey, quoteText } from './text/descriptions.js';
@@ -22,7 +22,7 @@ export function revisionInFuture(revision: number, current: number): Refused {
   return refused('revision-in-future', message);
 }
 
-export function noLease(lease: LeaseId): Refused {
+export function leaseNotFound(lease: LeaseId): Refused {
   const message = `lease ${lease} does not exist, it has expired or was revoked; grant another one.`;
   return refused('lease-not-found', message);
 }
@@ -31,6 +31,7 @@ export function leaseExists(lease: LeaseId): Refused {
   return refused('lease-exists', `lease ${lease} exists already; use it, or choose another id.`);
 }
 
+/** Refuses a put with `ignoreValue` or `ignoreLease` whose key does not exist. */
 export function noKeyToKeep(key: ByteString): Refused {
   const message =
     `key ${quoteKey(key)} does not exist, so it has no value or lease to keep; ` +
@@ -60,7 +61,7 @@ export function noSpace(quota: number): Refused {
   return refused('no-space', message);
 }
 
-export function noSpaceForObjects(bytesMax: number): Refused {
+export function heapQuotaExceeded(bytesMax: number): Refused {
   const message = `leases, users and roles have reached their share of ${bytesMax} bytes of memory; remove some, or let several keys share a lease.`;
   return refused('no-space', message);
 }
@@ -72,6 +73,7 @@ export function answerForgotten(sequence: number, lowest: number): Refused {
   return refused('answer-forgotten', message);
 }
 
+/** Answers a forbidden write that may be a retry, without revealing the result of an earlier attempt. */
 export function answerWithheld(sequence: number): Refused {
   const message =
     'the user has no right to do this, so this request changed nothing; ' +
@@ -115,7 +117,7 @@ export function comparesTooManyKeys(keys: number, max: number): Refused {
   return refused('response-too-large', message);
 }
 
-export function comparesTooOften(passesMax: number): Refused {
+export function comparesTooExpensive(passesMax: number): Refused {
   const message = `the transaction's compares would read more than ${passesMax} times the data of the cluster; compare each range once.`;
   return refused('too-many-operations', message);
 }
@@ -140,11 +142,11 @@ export function authDisabled(): Refused {
 }
 
 export function mayNotRead(user: string, range: KeyRange): Refused {
-  return denied(user, `read ${describeRange(range)}`);
+  return permissionDenied(user, `read ${describeRange(range)}`);
 }
 
 export function mayNotWrite(user: string, range: KeyRange): Refused {
-  return denied(user, `write ${describeRange(range)}`);
+  return permissionDenied(user, `write ${describeRange(range)}`);
 }
 
 const describeRange = ({ key, end }: KeyRange): string =>
@@ -153,10 +155,10 @@ const describeRange = ({ key, end }: KeyRange): string =>
     : `all keys of this range, which begins with ${quoteKey(key)}`;
 
 export function needsRoot(user: string): Refused {
-  return denied(user, 'do this, which needs the role root');
+  return permissionDenied(user, 'do this, which needs the role root');
 }
 
-function denied(user: string, what: string): Refused {
+function permissionDenied(user: string, what: string): Refused {
   const message = `user ${quoteText(user)} may not ${what}; ask an administrator for a role that permits it.`;
   return refused('permission-denied', message);
 }
@@ -179,7 +181,7 @@ export function noRootRole(): Refused {
   return refused('no-root-role', 'the user root does not have the role root; grant it.');
 }
 
-export function rootIsNeeded(): Refused {
+export function rootCannotBeRemoved(): Refused {
   const message =
     'the user root and its role are needed while authentication is enabled; disable it first.';
   return refused('invalid-auth-change', message);
@@ -193,7 +195,7 @@ export function userExists(user: string): Refused {
   return refused('user-exists', `user ${quoteText(user)} exists already; choose another name.`);
 }
 
-export function noUser(user: string): Refused {
+export function userNotFound(user: string): Refused {
   return refused('user-not-found', `user ${quoteText(user)} does not exist; add it first.`);
 }
 
@@ -201,7 +203,7 @@ export function roleExists(role: string): Refused {
   return refused('role-exists', `role ${quoteText(role)} exists already; choose another name.`);
 }
 
-export function noRole(role: string): Refused {
+export function roleNotFound(role: string): Refused {
   return refused('role-not-found', `role ${quoteText(role)} does not exist; add it first.`);
 }
 

@@ -39,7 +39,9 @@ function inSlices(store: Store, operation: Operation, units: number, between?: (
     before = store.workDone;
     return applied;
   };
-  let applied = measured(store.begin(store.appliedIndex + 1, encodeCommand(command), null, units));
+  let applied = measured(
+    store.beginApply(store.appliedIndex + 1, encodeCommand(command), null, units),
+  );
   while (applied === null) applied = measured(store.continueApply());
   return { applied, slices };
 }
@@ -65,7 +67,7 @@ describe('an entry that takes several slices', () => {
           const index = around.appliedIndex + 1;
           const text = encodeCommand(command);
           const expected = whole.apply(index, text);
-          let applied = sliced.begin(index, text, null, 1);
+          let applied = sliced.beginApply(index, text, null, 1);
           while (applied === null) {
             paused++;
             expect(sliced.appliedIndex).toBe(index - 1);
@@ -75,7 +77,7 @@ describe('an entry that takes several slices', () => {
             applied = sliced.continueApply();
           }
           expect(applied).toEqual(expected);
-          if (choices.flag()) expect(sliced.work(2)).toBe(whole.work(2));
+          if (choices.flag()) expect(sliced.freeCompacted(2)).toBe(whole.freeCompacted(2));
         }
         expect([...sliced.lines()]).toEqual([...whole.lines()]);
         expect(sliced.sizes.historyBytes).toEqual(whole.sizes.historyBytes);

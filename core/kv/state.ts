@@ -7,7 +7,7 @@ import { Auth } from './auth/auth.js';
 import { type Epochs, NO_EPOCHS } from './epoch.js';
 import { Keyspace } from './data/keyspace.js';
 import { MEMORY_OF_LEASE, LeaseTable } from './lease-table.js';
-import { noSpace, noSpaceForObjects } from './refusal.js';
+import { noSpace, heapQuotaExceeded } from './refusal.js';
 import type { StateRules } from './rules.js';
 import { SessionTable, type MemoryUsage } from './sessions/session-table.js';
 import type { Refused } from './types.js';
@@ -23,18 +23,16 @@ export interface State {
   readonly members: Map<number, Member>;
   /** The highest node id in any membership change, or 0 if there was none. A new member gets a higher id. */
   highestMember: number;
-  /** The highest format level that the log up to here, and a snapshot of this state, may use. */
+  /** The version of the data format (`format-level.ts`). The log so far and snapshots use no newer features. */
   formatLevel: number;
   /** Writes that add data are refused while the state takes at least this much memory, in bytes. */
   quota: number;
   auth: Auth;
   /** The active alarms, the oldest first. A change replaces the list, because an open snapshot may read it. */
   alarms: readonly Alarm[];
+  /** The random ids of the recent leaderships, which distinguish this cluster from a restored copy. */
   epochs: Epochs;
-  /**
-   * The lowest revision that a client may compact. Only compactions by clients raise it, so that a client gets no error
-   * because the cluster has compacted by itself.
-   */
+  /** The lowest revision that a client may compact. Automatic compactions do not raise it, so they fail no client. */
   nextCompact: number;
 }
 
@@ -46,7 +44,7 @@ export function createEmptyContents(counter?: WorkCounter): StateContents {
   const keyspace = new Keyspace(counter);
   return {
     keyspace,
-    leases: new LeaseTable(keyspace.all),
+    leases: new LeaseTable(keyspace.allItems),
     sessions: new SessionTable(),
     auth: new Auth(),
     members: new Map(),
@@ -67,7 +65,7 @@ export function getMemoryUsage(state: State): MemoryUsage {
   return { memory: estimateMemory(state), quota: state.quota };
 }
 
-/** Returns a refusal if the state is at its quota, or null. `copiedBytes` are stored values that the write will copy. */
+/** Returns a refusal if the state is at its quota, or null. `copiedBytes`, which the write will add, count as used. */
 export function checkQuota(state: State, copiedBytes = 0): Refused | null {
   return state.rules.hasSpace(estimateMemory(state) + copiedBytes, state.quota)
     ? null
@@ -78,12 +76,12 @@ export function checkQuota(state: State, copiedBytes = 0): Refused | null {
  * Leases, users and roles live in the JavaScript heap, which is much smaller than the memory of a large host. So they
  * may use only half of the quota, within these limits.
  */
-const OBJECT_BYTES_MIN = 64 * 1024 * 1024;
-const OBJECT_BYTES_MAX = 1024 * 1024 * 1024;
+const HEAP_QUOTA_BYTES_MIN = 64 * 1024 * 1024;
+const HEAP_QUOTA_BYTES_MAX = 1024 * 1024 * 1024;
 
 /** Returns why a write that adds a lease, a user or a role is refused, or null. */
-export function checkObjectQuota(state: State): Refused | null {
-  const bytesMax = Math.min(OBJECT_BYTES_MAX, Math.max(OBJECT_BYTES_MIN, state.quota / 2));
+export function checkHeapQuota(state: State): Refused | null {
+  const bytesMax = Math.min(HEAP_QUOTA_BYTES_MAX, Math.max(HEAP_QUOTA_BYTES_MIN, state.quota / 2));
   const bytes = state.leases.size * MEMORY_OF_LEASE + state.auth.memory;
-  return checkQuota(state) ?? (bytes < bytesMax ? null : noSpaceForObjects(bytesMax));
+  return checkQuota(state) ?? (bytes < bytesMax ? null : heapQuotaExceeded(bytesMax));
 }

@@ -2,8 +2,9 @@
  * `Store` is the state machine that Raft replicates. Each node has one. It applies the committed entries in order,
  * answers reads, and starts snapshots. Code outside core/kv reaches the state only through it.
  *
- * A large entry is applied in several slices of work (`work.ts`), so that the node can send heartbeats in between. The
- * store never skips an entry that it cannot read, because another node may have applied it.
+ * A large entry is applied in several slices of work (`work.ts`), so that the node can send heartbeats in between. Work
+ * is counted in units of about a microsecond. The store never skips an entry that it cannot read, because another node
+ * may have applied it.
  */
 import type { Auth } from './auth/auth.js';
 import { SnapshotCursor } from './snapshot/snapshot-cursor.js';
@@ -44,7 +45,6 @@ import type { NodeContext } from './operations/definition.js';
 import type { LeasePosition } from './lease-table.js';
 import { hashLines } from './snapshot/state-hash.js';
 
-/** An entry that is partly applied. */
 interface EntryInProgress {
   readonly index: number;
   /** The work of one slice. */
@@ -52,17 +52,17 @@ interface EntryInProgress {
   readonly steps: Steps<Applied>;
 }
 
-const LINES_AT_ONCE = 1024;
+const LINES_PER_BATCH = 1024;
 
 export class Store {
   readonly history: History;
   readonly #state: State;
   #appliedIndex: number;
   #entryInProgress: EntryInProgress | null = null;
-  /** Whether the newest entry is a duplicate of an earlier write, and therefore changes nothing. */
-  isRepeat = false;
+  /** Whether the last entry given to `beginApply` retries an earlier write, and therefore changes nothing. */
+  isDuplicate = false;
 
-  /** Creates an empty store, whose work `counter` counts. Only `Store.restored` passes the other arguments. */
+  /** Creates an empty store. Only `Store.restored` passes `contents` and `appliedIndex`. */
   constructor(
     rules: StateRules = productionRules,
     counter?: WorkCounter,
@@ -84,7 +84,7 @@ export class Store {
     const sessions = rules.restoresSessions() ? restored.sessions : new SessionTable();
     return new Store(
       rules,
-      restorer.work,
+      restorer.counter,
       { ...restored, sessions },
       rules.appliedBySnapshot(appliedIndex),
     );
@@ -132,7 +132,7 @@ export class Store {
     return outcome?.kind === 'refused' ? outcome : null;
   }
 
-  /** Returns the refusal if the user may not read this, or null. `user` is as in `checkPermission`. */
+  /** Returns the refusal if the user may not read this, or null. See `checkPermission` for `user`. */
   authorizeRead(operation: Guarded, user: string | undefined): Refused | null {
     return checkPermission(operation, user, this.#state);
   }
@@ -166,9 +166,9 @@ export class Store {
     return this.#state.keyspace.counter.total;
   }
 
-  /** Applies the entry `index` like `begin`, but without a pause. */
+  /** Applies the entry `index` like `beginApply`, but without a pause. */
   apply(index: number, text: string, decoded: Command | null = null): Applied {
-    let applied = this.begin(index, text, decoded, Infinity);
+    let applied = this.beginApply(index, text, decoded, Infinity);
     while (applied === null) applied = this.continueApply();
     return applied;
   }
@@ -178,12 +178,12 @@ export class Store {
    * null if the entry is not finished. Then `continueApply` continues, and reads do not see its changes yet. If
    * `decoded` is given, `text` is not parsed. Throws `CommandMalformed`, and then changes nothing.
    */
-  begin(index: number, text: string, decoded: Command | null, units: number): Applied | null {
-    this.#checkNext(index);
+  beginApply(index: number, text: string, decoded: Command | null, units: number): Applied | null {
+    this.#assertIsNext(index);
     const command = decoded ?? decodeCommand(text);
-    this.isRepeat =
+    this.isDuplicate =
       command.kind === 'write' && findStoredAnswer(this.#state, command) !== undefined;
-    // Bookkeeping commands and single puts are short, so they are applied at once, without a generator.
+    // Single puts and bookkeeping (sessions, members, logins) are short, so they need no slices.
     if (command.kind !== 'write' && command.kind !== 'expire-lease') {
       this.#appliedIndex = index;
       return applyBookkeeping(this.#state, command, index);
@@ -209,6 +209,7 @@ export class Store {
     if (step.done !== true) return null;
     this.#entryInProgress = null;
     this.#appliedIndex = entry.index;
+    // A compaction only marks old versions. `freeCompacted` removes them later.
     if (step.value.kind === 'compact') this.history.hasWork = true;
     return step.value;
   }
@@ -220,7 +221,7 @@ export class Store {
 
   /** Skips the entry `index`, which contains no command. */
   skip(index: number): void {
-    this.#checkNext(index);
+    this.#assertIsNext(index);
     this.#appliedIndex = index;
   }
 
@@ -234,7 +235,7 @@ export class Store {
     state.quota = computeQuota(state.members);
   }
 
-  #checkNext(index: number): void {
+  #assertIsNext(index: number): void {
     if (index === this.#appliedIndex + 1 && this.#entryInProgress === null) return;
     throw new Error(`entry ${index} cannot be applied now, after entry ${this.#appliedIndex}.`);
   }
@@ -245,7 +246,7 @@ export class Store {
    * (core/api/omitted-pairs.ts).
    */
   read(operation: Operation): OperationResult | Refused {
-    return executeRead(operation, this.#state, this.#readsAt);
+    return executeRead(operation, this.#state, this.#readRevision);
   }
 
   /** Returns the encoded response to a query (`operations/`), or null if the caller must try again later. */
@@ -261,7 +262,7 @@ export class Store {
   }
 
   /** While an entry is partly applied, reads use the last complete revision, so that they see none of its changes. */
-  get #readsAt(): number {
+  get #readRevision(): number {
     return this.#entryInProgress === null ? NEWEST : this.#state.keyspace.revision;
   }
 
@@ -269,17 +270,18 @@ export class Store {
   isLong(operation: Operation, keysMax = LONG_RANGE_KEYS): operation is Range {
     return (
       operation.kind === 'range' &&
-      countVisitedKeys(operation, this.#state.keyspace, this.#readsAt, keysMax) > keysMax
+      countVisitedKeys(operation, this.#state.keyspace, this.#readRevision, keysMax) > keysMax
     );
   }
 
   /**
    * Starts to read the present state of a range in slices, while writes continue. Close the cursor to stop early. A
-   * range with `progress` continues from there. If that revision is compacted, it starts again at the present state.
+   * range with `progress` resumes a response that another node has partly sent.
    */
   beginRange(requested: Range): RangeCursor | Refused {
     const { progress, ...fromStart } = requested;
-    const revision = requested.revision || (progress?.revision ?? this.#readsAt);
+    // Revision 0 asks for the newest state. A resumed range keeps the revision at which it began.
+    const revision = requested.revision || (progress?.revision ?? this.#readRevision);
     const range = { ...requested, revision };
     const refused = validateOperation(range) ?? checkSteps([range], this.#state);
     if (refused !== null) {
@@ -300,7 +302,7 @@ export class Store {
 
   /** Returns up to `max` sessions that were opened after the entry `after`, in that order. */
   sessions(after = 0, max = Infinity): SessionView[] {
-    return this.#state.sessions.following(after, max).map(copySession);
+    return this.#state.sessions.listAfter(after, max).map(copySession);
   }
 
   countSessions(owner: string): number {
@@ -323,7 +325,7 @@ export class Store {
 
   /** Returns up to `max` leases after the given one, in the order in which they were granted. */
   leases(after?: LeasePosition, max = Infinity): LeaseView[] {
-    return this.#state.leases.following(after, max, this.#state.keyspace.counter).map(copyLease);
+    return this.#state.leases.listAfter(after, max, this.#state.keyspace.counter).map(copyLease);
   }
 
   memberOf(node: number): Member | undefined {
@@ -334,8 +336,8 @@ export class Store {
    * Removes compacted versions from memory, in at most `steps` steps of about a microsecond each. This changes no
    * answer. Returns true if more can be removed now. While an entry is in progress, it does nothing.
    */
-  work(steps: number): boolean {
-    return this.#entryInProgress === null && this.history.work(steps);
+  freeCompacted(steps: number): boolean {
+    return this.#entryInProgress === null && this.history.freeCompacted(steps);
   }
 
   /** Starts to read the present state in slices, while writes continue. Close the cursor when you stop early. */
@@ -358,7 +360,7 @@ export class Store {
   /** Returns the lines of a snapshot of the present state. Apply nothing before you have taken the last line. */
   *lines(): Iterable<string> {
     const cursor = this.beginSnapshot();
-    const next = (): string[] | null => cursor.next(LINES_AT_ONCE);
+    const next = (): string[] | null => cursor.next(LINES_PER_BATCH);
     for (let lines = next(); lines !== null; lines = next()) yield* lines;
   }
 }

@@ -17,8 +17,9 @@ export interface KeyRange {
   readonly end: ByteString | null;
 }
 
-/** A signed 64-bit integer, as in etcd. The id 0 stands for no lease. */
+/** A signed 64-bit integer, as in etcd. */
 export type LeaseId = Int64;
+export const NO_LEASE = 0;
 
 /** A key with its value: etcd's KeyValue. */
 export interface Pair {
@@ -34,7 +35,7 @@ export type Put = {
   readonly kind: 'put';
   readonly key: ByteString;
   readonly value: ByteString;
-  /** With 0, the put detaches the key from its lease. */
+  /** With `NO_LEASE`, the put detaches the key from its lease. */
   readonly lease: LeaseId;
   readonly prevKv: boolean;
   /** The key keeps the value, or the lease, that it has. The put is refused if there is no such key. */
@@ -58,7 +59,7 @@ export type Range = KeyRange & {
   readonly sortOrder?: 'ascend' | 'descend';
   /** If this is absent, the pairs are sorted by key. */
   readonly sortTarget?: 'version' | 'create' | 'mod' | 'value';
-  /** Pairs outside these bounds are left out, but `count` has them. A bound is never 0. */
+  /** Pairs outside these bounds are left out, but `count` includes them. An unset bound is absent, not 0. */
   readonly minModRevision?: number;
   readonly maxModRevision?: number;
   readonly minCreateRevision?: number;
@@ -74,9 +75,8 @@ export type Range = KeyRange & {
 export interface RangeProgress {
   /** The revision of the store when the range began. */
   readonly revision: number;
-  /** The key to continue with. With an order or filters: the key of the last pair that was sent, if there is one. */
+  /** The key to continue with. For a sorted or filtered range, it is the last key that was sent, if any. */
   readonly nextKey: ByteString;
-  /** The number of messages that were sent. */
   readonly messages: number;
   /** The number of pairs that were sent. */
   readonly sent: number;
@@ -147,7 +147,10 @@ export interface LogIn {
   readonly user: string;
   /** The digest of the token. */
   readonly digest: string;
-  /** The revision of the users when the password was checked. The login is refused if the password is newer. */
+  /**
+   * The auth revision, which counts changes of users and roles, when the password was checked. The login is refused if
+   * the password is newer.
+   */
   readonly checkedAt: number;
 }
 
@@ -159,10 +162,7 @@ export interface LeaseView {
   readonly granted: number;
 }
 
-/**
- * `pairsOmitted` is set if the result omits pairs that the operation has read, because they are too large, or because it
- * answers a retry (`sessions/outline.ts`).
- */
+/** A result omits its pairs if they are too large, or if it answers a retry (`sessions/outline.ts`). */
 type MayOmitPairs = { readonly pairsOmitted?: true };
 
 export type PutResult = MayOmitPairs & {
@@ -210,7 +210,6 @@ export interface SessionView {
   readonly owner?: string | undefined;
 }
 
-/** A request for the changes of a range of keys. */
 export type Watch = KeyRange & {
   readonly kind: 'watch';
   /** The position of the first change to send, or null to start with the next change. */
@@ -219,6 +218,7 @@ export type Watch = KeyRange & {
   readonly isResumed: boolean;
   /** The node serves the watch only if this revision is part of its history. */
   readonly seen?: SeenRevision | undefined;
+  /** Whether to send puts, and whether to send deletions. */
   readonly puts: boolean;
   readonly deletes: boolean;
   /** Send the pairs before the changes as well. */
@@ -228,7 +228,7 @@ export type Watch = KeyRange & {
 /** One message of a watch. */
 export interface WatchResult {
   readonly kind: 'watch';
-  /** All changes up to this revision were sent, or all but some of this revision (`isPartial`). */
+  /** All changes up to this revision were sent. With `isPartial`, some changes of this revision still follow. */
   readonly revision: number;
   readonly changes: readonly Change[];
   /** The next message has more changes of `revision`. */
@@ -263,13 +263,12 @@ export interface HistoryChange extends Change {
 }
 
 export interface ChangesRead {
-  /** The changes in the order of the history. */
   readonly changes: readonly HistoryChange[];
   /** The position at which the next read continues. After the last change, it is the start of the next revision. */
   readonly next: HistoryPosition;
 }
 
-/** A revision that a client has seen, and the epoch that made it (`epoch.ts`). The epoch is 0 if it is unknown. */
+/** A revision that a client has seen, and the id of the leadership that made it (`epoch.ts`), or 0 if unknown. */
 export interface SeenRevision {
   readonly seenRevision: number;
   readonly seenEpoch: number;

@@ -13,29 +13,29 @@ export const DEPTH_MAX = 192;
 
 /** Checks an operation before it is written to the log. Returns why it is refused, or null. */
 export function validateOperation(operation: Operation): Refused | null {
-  return checkNested(operation, 1) ?? checkDuplicateKeys(operation);
+  return checkKeysAndDepth(operation, 1) ?? checkDuplicateKeys(operation);
 }
 
-/** Returns true if the operation never changes the state. */
 export function isReadOnly(operation: Operation): boolean {
   if (operation.kind !== 'txn') return operation.kind === 'range';
   return operation.success.every(isReadOnly) && operation.failure.every(isReadOnly);
 }
 
-function checkNested(operation: Operation, depth: number): Refused | null {
-  if (operation.kind !== 'txn') return operation.key === '' ? emptyKey(operation.kind) : null;
+function checkKeysAndDepth(operation: Operation, depth: number): Refused | null {
+  if (operation.kind !== 'txn')
+    return operation.key === '' ? emptyKeyRefusal(operation.kind) : null;
   if (depth > DEPTH_MAX) {
     return refused('invalid', `transactions are nested more than ${DEPTH_MAX} deep; flatten them.`);
   }
-  if (operation.compares.some(({ key }) => key === '')) return emptyKey('compare');
+  if (operation.compares.some(({ key }) => key === '')) return emptyKeyRefusal('compare');
   for (const step of [...operation.success, ...operation.failure]) {
-    const problem = checkNested(step, depth + 1);
+    const problem = checkKeysAndDepth(step, depth + 1);
     if (problem !== null) return problem;
   }
   return null;
 }
 
-function emptyKey(what: string): Refused {
+function emptyKeyRefusal(what: string): Refused {
   return refused('invalid', `the ${what} has an empty key; name one of at least one byte.`);
 }
 
@@ -49,13 +49,16 @@ interface Writes {
   readonly deletes: readonly { readonly first: number; readonly end: number }[];
 }
 
-/** A transaction may put a key only once, and may not also delete it. Only one of its two lists is executed. */
+/** The position of a key that a branch changes twice. */
+type DuplicatePosition = number;
+
+/** A branch may put a key only once, and may not also delete it. The two branches are checked separately. */
 function checkDuplicateKeys(operation: Operation): Refused | null {
   if (operation.kind !== 'txn') return null;
   const keys = collectPutKeys(operation, []).sort();
   for (const branch of [operation.success, operation.failure]) {
     const writes = collectWrites(branch, keys);
-    if (typeof writes === 'number') return changedTwice(keys[writes] as ByteString);
+    if (typeof writes === 'number') return duplicateKeyRefusal(keys[writes] as ByteString);
   }
   return null;
 }
@@ -68,26 +71,28 @@ function collectPutKeys(operation: Operation, keys: ByteString[]): ByteString[] 
 }
 
 /**
- * Returns the writes of a branch. If the branch changes a key twice, it returns the position of that key in `keys`.
- * Like etcd's `checkIntervals`, it misses a delete without an end, and a delete in a later nested transaction.
- * `checkDuplicateChanges` finds those cases at execution.
+ * Like etcd's `checkIntervals`, this misses a put's conflict with an unbounded delete, or with a delete in a later
+ * nested transaction. `checkDuplicateChanges` finds those cases at execution.
  */
-function collectWrites(branch: readonly Operation[], keys: readonly ByteString[]): Writes | number {
+function collectWrites(
+  branch: readonly Operation[],
+  keys: readonly ByteString[],
+): Writes | DuplicatePosition {
   let puts: number[] = [];
   let deletes = branch
     .filter((step) => step.kind === 'delete')
-    .filter(hasEnd)
+    .filter(isBounded)
     .map((range) => findRange(range, keys))
     .filter(({ first, end }) => first < end);
-  /** Adds keys to `puts`. Returns one of them that is already put or deleted, if there is one. */
+  /** Adds positions to `puts`. Returns a position whose key is already put or deleted, if there is one. */
   const addPuts = (added: readonly number[]): number | undefined => {
     if (added.length === 0) return undefined;
     for (const { first, end } of deletes) {
-      const key = added[upperBound(added, first - 1)];
-      if (key !== undefined && key < end) return key;
+      const position = added[upperBound(added, first - 1)]; // The lowest one that is at least `first`.
+      if (position !== undefined && position < end) return position;
     }
     puts = merge(puts, added);
-    return puts.find((key, at) => key === puts[at + 1]);
+    return puts.find((position, at) => position === puts[at + 1]);
   };
   for (const step of branch) {
     if (step.kind !== 'txn') continue;
@@ -97,7 +102,7 @@ function collectWrites(branch: readonly Operation[], keys: readonly ByteString[]
     if (typeof failure === 'number') return failure;
     // Both branches may put the same key, because only one of them runs. The filter counts such a key once.
     const duplicate = addPuts(
-      merge(success.puts, failure.puts).filter((key, at, all) => key !== all[at + 1]),
+      merge(success.puts, failure.puts).filter((position, at, all) => position !== all[at + 1]),
     );
     if (duplicate !== undefined) return duplicate;
     deletes = deletes.concat(success.deletes, failure.deletes);
@@ -127,7 +132,8 @@ function findKey(key: ByteString, sorted: readonly ByteString[]): number {
   return binarySearch(0, sorted.length, (at) => (sorted[at] as ByteString) >= key);
 }
 
-const hasEnd = ({ end }: KeyRange): boolean => end !== '\0';
+/** In etcd's API, the end '\0' means that the range has no upper bound. */
+const isBounded = ({ end }: KeyRange): boolean => end !== '\0';
 
 /**
  * Refuses the steps of the chosen branches if they would change a key twice. `exists` says whether a key exists before
@@ -148,20 +154,19 @@ export function checkDuplicateChanges(
     const { first, end } = findRange(deletion, uncheckedKeys);
     for (const key of uncheckedKeys.splice(first, end - first)) {
       // A delete before the put is allowed if the key does not exist, because that delete does not change the key.
-      if ((stepByKey.get(key) as number) < at || exists(key)) return changedTwice(key);
+      if ((stepByKey.get(key) as number) < at || exists(key)) return duplicateKeyRefusal(key);
     }
   }
   return null;
 }
 
-function changedTwice(key: ByteString): Refused {
+function duplicateKeyRefusal(key: ByteString): Refused {
   const message =
     `key ${quoteKey(key)} is put twice, or put and deleted, in one transaction; ` +
     'keep one change for each key.';
   return refused('duplicate-key', message);
 }
 
-/** Returns whether any branch has a put. */
 export function addsData(operation: Operation): boolean {
   if (operation.kind !== 'txn') return operation.kind === 'put';
   return operation.success.some(addsData) || operation.failure.some(addsData);

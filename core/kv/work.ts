@@ -12,7 +12,6 @@ export const BYTES_OF_UNIT = 256;
  */
 export const KEYS_DELETED_PER_UNIT = 4;
 
-/** Converts a number of bytes to units of work. */
 export function unitsOf(bytes: number): number {
   return Math.ceil(bytes / BYTES_OF_UNIT);
 }

@@ -1,5 +1,5 @@
 /** Every kind of line that a node writes is documented: for users, for developers, and in the data directory itself. */
-import { BOOKKEEPING } from '../../core/kv/commands/command-text.js';
+import { BOOKKEEPING_CODECS } from '../../core/kv/commands/command-text.js';
 import { WRITES } from '../../core/kv/operations/table.js';
 import { repositoryFiles, textOf } from './tree.js';
 
@@ -34,7 +34,7 @@ const lineKinds = (): string[] => [
 /** The member after the term of each entry. */
 const entryKinds = (): string[] => [
   ...namesIn(['core/storage/log/entry-line.ts'], /^const \w+ = '"([\w-]+)":/gm),
-  ...Object.values(BOOKKEEPING).map(({ name }) => name),
+  ...Object.values(BOOKKEEPING_CODECS).map(({ name }) => name),
 ];
 
 const WRITE_KINDS = WRITES.map(({ kind }) => kind);

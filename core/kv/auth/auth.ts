@@ -1,15 +1,15 @@
 /**
- * Users, roles and permissions, as in etcd. A user has roles, and a role permits to read or write ranges of keys. The user
- * `root` has the role `root`, which permits everything. Nothing is checked until authentication is enabled.
+ * Users, roles and permissions, as in etcd. A user has roles, and a role permits reading or writing ranges of keys. The
+ * user `root` has the role `root`, which permits everything. Nothing is checked until authentication is enabled.
  *
- * The state has no password and no token: only the bcrypt hash of each password (`verifier.ts`), and the digest of each token
- * (`login-table.ts`).
+ * The state has no password and no token: only the bcrypt hash of each password (`verifier.ts`), and the digest of each
+ * token (`login-table.ts`).
  */
 import { LoginTable, type Login } from './login-table.js';
 import * as refusal from '../refusal.js';
 import { binarySearch } from '../../collections/binary-search.js';
 import type { AuthChange, ByteString, KeyRange, LogIn, Permission, Refused } from '../types.js';
-import { BCRYPT_COST, parseCost, LOCKED } from './verifier.js';
+import { BCRYPT_COST, parseCost, LOCKED, NO_PASSWORD } from './verifier.js';
 import { exclusiveEnd } from '../data/key-range.js';
 
 /** The name of the user and of the role that may do everything. */
@@ -19,7 +19,7 @@ export const ROOT = 'root';
 export const LOGIN_ENDED = '';
 
 export interface User {
-  /** The bcrypt hash of the password. `LOCKED` matches no password. If it is empty, the user can never get a password. */
+  /** The bcrypt hash of the password, or `LOCKED` or `NO_PASSWORD`, which match no password. */
   readonly verifier: string;
   /** The revision of the tables at which the password was set, or 0 if it came from etcd's snapshot. */
   readonly passwordRevision: number;
@@ -59,7 +59,7 @@ export class Auth {
   readonly tables: AuthTables;
   readonly logins: LoginTable;
   readonly #memoryOfTables: number;
-  readonly #rights = new Map<string, UserRights>();
+  readonly #rightsCache = new Map<string, UserRights>();
   #highestCost: number | undefined;
 
   constructor(tables: AuthTables = EMPTY_TABLES, logins = new LoginTable()) {
@@ -97,7 +97,7 @@ export class Auth {
 
   /** Returns the user whose token has this digest, or undefined if there is no such login. */
   userOf(digest: string): string | undefined {
-    return this.logins.withDigest(digest)?.user;
+    return this.logins.findByDigest(digest)?.user;
   }
 
   isRoot(user: string): boolean {
@@ -115,16 +115,16 @@ export class Auth {
   }
 
   /** Returns the parts of the keyspace that the user may not read, or may not write, in order. */
-  forbidden(user: string, access: 'read' | 'write'): readonly KeyRange[] {
+  forbiddenRanges(user: string, access: 'read' | 'write'): readonly KeyRange[] {
     const rights = this.#getRights(user);
     return rights.isRoot ? [] : rights[access];
   }
 
   /**
    * Lists the users and roles that this user may see, sorted by name. `all` is true if the lists are complete: for root,
-   * and while authentication is disabled. Only then does `secrets` add the password hashes, which a backup needs.
+   * and while authentication is disabled. Only then does `includeHashes` add the password hashes, which a backup needs.
    */
-  viewFor(user: string | undefined, secrets = false) {
+  viewFor(user: string | undefined, includeHashes = false) {
     const { enabled, revision, users, roles } = this.tables;
     const all = !enabled || (user !== undefined && this.isRoot(user));
     const caller = user === undefined ? undefined : users.get(user);
@@ -138,8 +138,8 @@ export class Auth {
         .map(([name, { roles: granted, verifier }]) => ({
           name,
           roles: granted,
-          hasPassword: verifier !== '' && verifier !== LOCKED,
-          verifier: secrets && all ? verifier : '',
+          hasPassword: verifier !== NO_PASSWORD && verifier !== LOCKED,
+          verifier: includeHashes && all ? verifier : '',
         }))
         .sort(byName),
       roles: [...roles]
@@ -149,7 +149,6 @@ export class Auth {
     };
   }
 
-  /** Returns the state after the change, or why it is refused. */
   withChange(change: AuthChange): Auth | Refused {
     const tables = this.#changeTables(change);
     // Only a refusal has a `kind`.
@@ -163,6 +162,7 @@ export class Auth {
   logIn({ user, digest, checkedAt }: LogIn, index: number): Refused | null {
     if (!this.enabled) return refusal.authDisabled();
     const existing = this.tables.users.get(user);
+    // The leader verified the password at the revision `checkedAt`. It may have changed since then.
     if (existing === undefined || existing.passwordRevision > checkedAt)
       return refusal.loginFailed();
     this.logins.add({ index, digest, user });
@@ -172,7 +172,7 @@ export class Auth {
   #loginsAfter({ change, user }: AuthChange): LoginTable {
     if (change === 'disable') return new LoginTable();
     const endsLogins = change === 'remove-user' || change === 'set-password';
-    return endsLogins ? this.logins.without(user) : this.logins;
+    return endsLogins ? this.logins.withoutUser(user) : this.logins;
   }
 
   /** Returns the present tables if there is nothing to change. */
@@ -185,7 +185,7 @@ export class Auth {
     switch (change.change) {
       case 'enable':
         if (!users.has(ROOT)) return refusal.noRootUser();
-        if (!isRoot(users.get(ROOT))) return refusal.noRootRole();
+        if (!hasRootRole(users.get(ROOT))) return refusal.noRootRole();
         return enabled ? tables : { ...tables, enabled: true };
       case 'disable':
         return enabled ? { ...tables, enabled: false } : tables;
@@ -200,23 +200,23 @@ export class Auth {
         return this.#changeRole(change);
       default: // The other changes need an existing user.
     }
-    if (existing === undefined) return refusal.noUser(user);
+    if (existing === undefined) return refusal.userNotFound(user);
     const { roles } = existing;
     switch (change.change) {
       case 'remove-user':
-        if (enabled && user === ROOT) return refusal.rootIsNeeded();
+        if (enabled && user === ROOT) return refusal.rootCannotBeRemoved();
         return { ...tables, users: without(users, user) };
       case 'set-password':
         // As in etcd, a user who was added without a password never gets one.
-        if (existing.verifier === '')
+        if (existing.verifier === NO_PASSWORD)
           return this.#withUser(user, { ...existing, passwordRevision });
         return this.#withUser(user, { verifier: verifier || LOCKED, passwordRevision, roles });
       case 'grant-role':
-        if (role !== ROOT && !tables.roles.has(role)) return refusal.noRole(role);
+        if (role !== ROOT && !tables.roles.has(role)) return refusal.roleNotFound(role);
         if (roles.includes(role)) return tables;
         return this.#withUser(user, { ...existing, roles: [...roles, role].sort() });
       case 'revoke-role':
-        if (enabled && user === ROOT && role === ROOT) return refusal.rootIsNeeded();
+        if (enabled && user === ROOT && role === ROOT) return refusal.rootCannotBeRemoved();
         if (!roles.includes(role)) return refusal.roleNotGranted(user, role);
         return this.#withUser(user, { ...existing, roles: roles.filter((each) => each !== role) });
     }
@@ -229,24 +229,24 @@ export class Auth {
       if (role === '') return refusal.emptyName('role');
       return existing === undefined ? this.#withRole(role, []) : refusal.roleExists(role);
     }
-    if (change === 'remove-role' && enabled && role === ROOT) return refusal.rootIsNeeded();
+    if (change === 'remove-role' && enabled && role === ROOT) return refusal.rootCannotBeRemoved();
     if (change === 'grant-permission' && !isNonEmptyRange(permission))
       return refusal.badPermission();
-    if (existing === undefined) return refusal.noRole(role);
+    if (existing === undefined) return refusal.roleNotFound(role);
     if (change === 'remove-role') {
-      const others = [...users].map(([name, user]): [string, User] => {
+      const updatedUsers = [...users].map(([name, user]): [string, User] => {
         return [name, { ...user, roles: user.roles.filter((each) => each !== role) }];
       });
-      return { ...this.tables, users: new Map(others), roles: without(roles, role) };
+      return { ...this.tables, users: new Map(updatedUsers), roles: without(roles, role) };
     }
     if (permission === null) return refusal.badPermission();
-    const same = existing.find((each) => isSameRange(each, permission));
+    const sameRange = existing.find((each) => isSameRange(each, permission));
     if (change === 'grant-permission') {
-      const replaced = existing.map((each) => (each === same ? permission : each));
-      return this.#withRole(role, same ? replaced : [...existing, permission].sort(byKey));
+      const replaced = existing.map((each) => (each === sameRange ? permission : each));
+      return this.#withRole(role, sameRange ? replaced : [...existing, permission].sort(byKey));
     }
-    if (same === undefined) return refusal.permissionNotGranted(role, permission.key);
-    const others = existing.filter((each) => each !== same);
+    if (sameRange === undefined) return refusal.permissionNotGranted(role, permission.key);
+    const others = existing.filter((each) => each !== sameRange);
     return this.#withRole(role, others);
   }
 
@@ -259,36 +259,36 @@ export class Auth {
   }
 
   #getRights(name: string): UserRights {
-    const existing = this.#rights.get(name);
-    if (existing !== undefined) return existing;
+    const cached = this.#rightsCache.get(name);
+    if (cached !== undefined) return cached;
     const { users, roles } = this.tables;
     const user = users.get(name);
     const permissions = (user?.roles ?? []).flatMap((role) => roles.get(role) ?? []).sort(byKey);
     const rights = {
-      isRoot: isRoot(user),
+      isRoot: hasRootRole(user),
       read: findGaps(permissions.filter(({ access }) => access !== 'write')),
       write: findGaps(permissions.filter(({ access }) => access !== 'read')),
     };
-    this.#rights.set(name, rights);
+    this.#rightsCache.set(name, rights);
     return rights;
   }
 }
 
-function isRoot(user: User | undefined): boolean {
+function hasRootRole(user: User | undefined): boolean {
   return user?.roles.includes(ROOT) === true;
 }
 
 /** Returns the gaps: the ranges of keys that no permission covers. The permissions must be sorted by key. */
 function findGaps(permissions: readonly Permission[]): KeyRange[] {
   const gaps: KeyRange[] = [];
-  let coveredUpTo: ByteString = '\0';
+  let coveredUpTo: ByteString = '\0'; // The smallest key.
   for (const permission of permissions) {
     if (permission.key > coveredUpTo) gaps.push({ key: coveredUpTo, end: permission.key });
     const upTo = exclusiveEnd(permission);
     if (upTo === null) return gaps;
     if (upTo > coveredUpTo) coveredUpTo = upTo;
   }
-  return [...gaps, { key: coveredUpTo, end: '\0' }];
+  return [...gaps, { key: coveredUpTo, end: '\0' }]; // As an end, '\0' means unbounded.
 }
 
 /** Returns the gap that contains the key, or else the next gap. */
@@ -301,8 +301,8 @@ export function findNextGap(gaps: readonly KeyRange[], key: ByteString): KeyRang
 }
 
 /**
- * Returns whether no key of the range is in a gap. As in etcd, an empty range counts as its first key. No permission
- * has the empty key.
+ * Returns whether no key of the range is in a gap. As in etcd, an empty range counts as its first key. The empty key is
+ * always forbidden.
  */
 function avoidsGaps(gaps: readonly KeyRange[], range: KeyRange): boolean {
   if (range.key === '') return false;

@@ -6,10 +6,10 @@ test('a user who fills the table ends only logins of their own, the oldest first
   const table = new LoginTable([login(1, 'ada')]);
   for (let index = 2; index <= LOGINS_MAX; index++) table.add(login(index, 'eve'));
   const { memory } = table;
-  expect(table.withDigest('d2')).toBeDefined();
+  expect(table.findByDigest('d2')).toBeDefined();
   table.add(login(LOGINS_MAX + 1, 'eve'));
   table.add(login(LOGINS_MAX + 2, 'bob'));
-  expect(table.following(0, 2)).toEqual([login(1, 'ada'), login(4, 'eve')]);
+  expect(table.listAfter(0, 2)).toEqual([login(1, 'ada'), login(4, 'eve')]);
   expect([table.all().length, table.memory]).toEqual([LOGINS_MAX, memory]);
 });
 
@@ -21,7 +21,7 @@ test('a table that was restored ends the same login as the one that was saved', 
   table.add(login(LOGINS_MAX + 1, 'ada'));
   for (const each of [table, new LoginTable(table.all())]) {
     each.add(login(LOGINS_MAX + 2, 'eve'));
-    expect(each.following(0, 1)).toEqual([login(3, 'ada')]);
+    expect(each.listAfter(0, 1)).toEqual([login(3, 'ada')]);
   }
 });
 
@@ -30,6 +30,6 @@ test('a login that has ended takes no memory', () => {
   table.end(5);
   expect(table.all()).toHaveLength(2);
   table.end(7);
-  expect([table.withDigest('d7'), table.withIndex(7)]).toEqual([undefined, undefined]);
-  expect(table.without('ada').memory).toBe(0);
+  expect([table.findByDigest('d7'), table.findByIndex(7)]).toEqual([undefined, undefined]);
+  expect(table.withoutUser('ada').memory).toBe(0);
 });

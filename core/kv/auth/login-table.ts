@@ -1,13 +1,12 @@
 /**
- * The logins of users, as part of `Auth`. They are replicated, so that every node accepts a token. The table has only
- * the digest of each token, so a stolen data file is not enough to use a login.
+ * A login is a token that a user got for a correct password. Logins are replicated, so that every node accepts a token.
+ * The table has only the digest of each token, so a stolen data file is not enough to use a login.
  */
 import { binarySearch } from '../../collections/binary-search.js';
 
 export interface Login {
   /** The index of the log entry that began it. It is also its id. */
   readonly index: number;
-  /** The digest of its token. */
   readonly digest: string;
   readonly user: string;
 }
@@ -35,22 +34,21 @@ export class LoginTable {
     return this.#memory;
   }
 
-  /** Returns a copy of all logins, the oldest first. */
   all(): readonly Login[] {
     return this.#all.slice();
   }
 
-  withDigest(digest: string): Login | undefined {
+  findByDigest(digest: string): Login | undefined {
     return this.#byDigest.get(digest);
   }
 
-  withIndex(index: number): Login | undefined {
+  findByIndex(index: number): Login | undefined {
     const login = this.#all[this.#countUpTo(index) - 1];
     return login?.index === index ? login : undefined;
   }
 
   /** Returns up to `max` logins that began after the entry `index`, in that order. */
-  following(index: number, max: number): readonly Login[] {
+  listAfter(index: number, max: number): readonly Login[] {
     const first = this.#countUpTo(index);
     return this.#all.slice(first, first + max);
   }
@@ -70,9 +68,8 @@ export class LoginTable {
     this.#memory += estimateLoginMemory(login);
   }
 
-  /** Does nothing if there is no such login. */
   end(index: number): void {
-    const login = this.withIndex(index);
+    const login = this.findByIndex(index);
     if (login === undefined) return;
     this.#all.splice(this.#countUpTo(index) - 1, 1);
     this.#byDigest.delete(login.digest);
@@ -82,23 +79,23 @@ export class LoginTable {
     this.#memory -= estimateLoginMemory(login);
   }
 
-  /** Returns a table without the logins of this user. */
-  without(user: string): LoginTable {
+  withoutUser(user: string): LoginTable {
     if (!this.#byUser.has(user)) return this;
     return new LoginTable(this.#all.filter((login) => login.user !== user));
   }
 
-  /** In a tie between users, the older login is chosen. The order of `#byUser` differs between replicas. */
+  /** A tie between users goes to the older login, because the order of `#byUser` may differ between replicas. */
   #chooseLoginToEvict(): Login | undefined {
-    let found: Login | undefined;
+    let victim: Login | undefined;
     let countMax = 0;
     for (const userLogins of this.#byUser.values()) {
       if (userLogins.size < countMax) continue;
       const [oldest] = userLogins;
-      if (userLogins.size > countMax || (oldest?.index ?? 0) < (found?.index ?? 0)) found = oldest;
+      if (userLogins.size > countMax || (oldest?.index ?? 0) < (victim?.index ?? 0))
+        victim = oldest;
       countMax = userLogins.size;
     }
-    return found;
+    return victim;
   }
 
   #countUpTo(index: number): number {

@@ -33,15 +33,15 @@ export class Rights {
 
   /** A user may attach keys to a lease, renew it or revoke it only with the right to write all its keys. */
   writeLease(lease: LeaseId): Refused | null {
-    return this.#mayUseKeys(lease, 'write') ? null : refusal.mayNotUseLease(lease);
+    return this.#mayAccessKeysOf(lease, 'write') ? null : refusal.mayNotUseLease(lease);
   }
 
   readLease(lease: LeaseId): Refused | null {
-    return this.#mayUseKeys(lease, 'read') ? null : refusal.mayNotSeeLease();
+    return this.#mayAccessKeysOf(lease, 'read') ? null : refusal.mayNotSeeLease();
   }
 
   /** Always refuses, because this user does not have the role root. */
-  root(): Refused {
+  requireRoot(): Refused {
     return refusal.needsRoot(this.user);
   }
 
@@ -50,12 +50,12 @@ export class Rights {
   }
 
   /** Returns whether the user may read or write all keys of a lease. It visits at most one key for each permission. */
-  #mayUseKeys(lease: LeaseId, access: 'read' | 'write'): boolean {
+  #mayAccessKeysOf(lease: LeaseId, access: 'read' | 'write'): boolean {
     const { auth, leases, keyspace } = this.#state;
     const cacheKey = `${access} ${lease}`;
     if (this.#permittedLeases?.has(cacheKey) === true) return true;
     // A gap is a range of forbidden keys. The loop jumps from gap to gap, and looks for a key of the lease in each.
-    const gaps = auth.forbidden(this.user, access);
+    const gaps = auth.forbiddenRanges(this.user, access);
     for (let key = leases.nextKeyOf(lease, ''); key !== undefined;) {
       keyspace.counter.total++;
       const gap = findNextGap(gaps, key);

@@ -11,8 +11,10 @@ export const BCRYPT_COST_MAX = 14;
 /** bcrypt ignores the rest of a longer password. */
 export const PASSWORD_BYTES_MAX = 72;
 
-/** This verifier matches no password until a new one is set. A user with the empty verifier can never get one. */
+/** This verifier matches no password until a new one is set. */
 export const LOCKED = '!';
+/** The verifier of a user who was added without a password, and can never get one. */
+export const NO_PASSWORD = '';
 
 const VERIFIER = /^\$2[aby]\$(\d\d)\$[./A-Za-z0-9]{53}$/;
 

@@ -1,6 +1,7 @@
 /**
  * Applies the commands that are not writes of clients. The leader proposes them to keep track of sessions, logins,
- * expired leases, members, epochs and the format level. `Store` calls these functions for committed entries.
+ * expired leases, members, epochs (periods of one leader) and the version of the data format. `Store` calls these
+ * functions for committed entries.
  */
 import type { Command, Write, Applied } from './command.js';
 import { type State, getMemoryUsage } from '../state.js';
@@ -14,7 +15,7 @@ type LeaseExpiry = Extract<Command, { kind: 'expire-lease' }>;
 
 const DONE = { kind: 'done' } as const;
 
-/** Applies the command of the log entry `index`. None of these commands needs more than one slice of work. */
+/** Applies the command of the log entry `index`. These commands are short, so they never pause. */
 export function applyBookkeeping(
   state: State,
   command: Exclude<Command, Write | LeaseExpiry>,
@@ -36,6 +37,7 @@ export function applyBookkeeping(
       return DONE;
     case 'expire-session': {
       const session = sessions.get(command.session);
+      // A write after the leader proposed the expiry keeps the session open.
       if (session && rules.expiresOnlyIdleSessions(session.lastActivity, command.lastActivity)) {
         sessions.end(command.session);
       }
@@ -49,6 +51,7 @@ export function applyBookkeeping(
     case 'member':
       return recordMember(state, command.node, command);
     case 'begin-epoch':
+      // A restored cluster jumps above all revisions that clients of the old cluster may have seen.
       if (epochs.source === 'restored') {
         keyspace.skipTo(revisionAfterRestore(keyspace.revision, command.clockUs));
       }
@@ -60,9 +63,10 @@ export function applyBookkeeping(
   }
 }
 
-/** Ends a lease and deletes its keys. This runs in slices, because a lease may have any number of keys. */
+/** Ends a lease and deletes its keys. This may pause, because a lease may have any number of keys. */
 export function* expireLease(state: State, { lease, granted }: LeaseExpiry): Steps<Applied> {
   const found = state.leases.get(lease);
+  // The same id may have been granted again since the leader proposed the expiry.
   if (found !== undefined && state.rules.expiresOnlySameGrant(found.granted, granted)) {
     yield* endLease(state, lease);
   }

@@ -13,8 +13,9 @@ import type { Command } from './command.js';
  * size, and the rest is for the names of the fields. An entry must fit into one message between nodes.
  */
 export const COMMAND_BYTES_MAX = 3 * REQUEST_BYTES_CEILING;
+const REASON_LENGTH_MAX = 120;
 
-/** Why a command must not enter the log. `unreadable` is a bug of ours. The message quotes no key, value or name. */
+/** Why a command must not enter the log. `unreadable` means a codec bug. The message quotes no key, value or name. */
 export interface CommandProblem {
   readonly code: 'too-large' | 'unreadable';
   readonly message: string;
@@ -26,12 +27,12 @@ export function checkedText(command: Command): string | CommandProblem {
     const text = encodeCommand(command);
     return checkSize(text) ?? checkRoundTrip(command, text) ?? text;
   } catch (error) {
-    return unreadable(command, String(error).slice(0, 120));
+    return codecBug(command, String(error).slice(0, REASON_LENGTH_MAX));
   }
 }
 
 function checkSize(text: string): CommandProblem | null {
-  // A character has at most three bytes.
+  // A UTF-16 code unit takes at most three bytes of UTF-8, so a short text needs no encoding.
   if (3 * text.length <= COMMAND_BYTES_MAX) return null;
   const bytes = fromText(text).length;
   if (bytes <= COMMAND_BYTES_MAX) return null;
@@ -41,13 +42,13 @@ function checkSize(text: string): CommandProblem | null {
 
 function checkRoundTrip(command: Command, text: string): CommandProblem | null {
   if (text.includes('\n') || !text.isWellFormed()) {
-    return unreadable(command, 'it is not one line of UTF-8');
+    return codecBug(command, 'it is not one line of UTF-8');
   }
   const path = findDifference(command, decodeCommand(text));
-  return path === null ? null : unreadable(command, `command${path} differs`);
+  return path === null ? null : codecBug(command, `command${path} differs`);
 }
 
-function unreadable(command: Command, reason: string): CommandProblem {
+function codecBug(command: Command, reason: string): CommandProblem {
   const { kind } = command.kind === 'write' ? command.operation : command;
   return {
     code: 'unreadable',
@@ -59,21 +60,21 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /**
  * Returns the path to the first difference, such as `.operation.key`, or null if there is none. The empty path means
- * `a` and `b` themselves. It visits all fields, so it finds a new one that the codec forgets. Missing equals undefined.
+ * `a` and `b` themselves. A missing field equals an undefined one.
  */
 function findDifference(a: unknown, b: unknown): string | null {
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) {
     return a === b ? null : '';
   }
-  let fields = 0;
+  let fieldCountDifference = 0;
   for (const name in a) {
     const value = (a as Fields)[name];
     const otherValue = (b as Fields)[name];
     const path = value === otherValue ? null : findDifference(value, otherValue);
     if (path !== null) return `.${name}${path}`;
-    if (value !== undefined) fields++;
+    if (value !== undefined) fieldCountDifference++;
   }
   // If the counts differ, `b` has an extra field. Counting is faster than looking each name up.
-  for (const name in b) if ((b as Fields)[name] !== undefined) fields--;
-  return fields === 0 ? null : '';
+  for (const name in b) if ((b as Fields)[name] !== undefined) fieldCountDifference--;
+  return fieldCountDifference === 0 ? null : '';
 }

@@ -23,7 +23,7 @@ import { WRITES } from '../operations/table.js';
 import { COUNT, parseCount, createPairParser, POSITIVE, TEXT } from '../text/fast-parser.js';
 import type { Put } from '../types.js';
 
-function defineText<Kind extends Command['kind']>(
+function defineCodec<Kind extends Command['kind']>(
   kind: Kind,
   codecs: fields.FieldCodecs<Omit<Extract<Command, { kind: Kind }>, 'kind'>>,
   name: string = kind,
@@ -33,53 +33,53 @@ function defineText<Kind extends Command['kind']>(
 
 const { optional, positive, requiredCount, requiredInt64, requiredString } = fields;
 
-/** The texts of the commands that are not writes. Each write has its text in its definition (`../operations/`). */
-export const BOOKKEEPING = {
-  'open-session': defineText('open-session', {
+/** The codecs of the commands that are not writes. Each write has its codec in its definition (`../operations/`). */
+export const BOOKKEEPING_CODECS = {
+  'open-session': defineCodec('open-session', {
     session: optional('session', requiredCount),
     owner: optional('owner', requiredString),
   }),
-  member: defineText('member', { node: positive('node'), ...MEMBER_FIELDS }),
-  'raise-format': defineText('raise-format', { level: requiredCount('level') }, 'format'),
-  'begin-epoch': defineText('begin-epoch', {
+  member: defineCodec('member', { node: positive('node'), ...MEMBER_FIELDS }),
+  'raise-format': defineCodec('raise-format', { level: requiredCount('level') }, 'format'),
+  'begin-epoch': defineCodec('begin-epoch', {
     id: requiredCount('id'),
     clockUs: requiredCount('clock'),
   }),
-  'close-session': defineText('close-session', { session: requiredCount('session') }),
-  'expire-lease': defineText('expire-lease', {
+  'close-session': defineCodec('close-session', { session: requiredCount('session') }),
+  'expire-lease': defineCodec('expire-lease', {
     lease: requiredInt64('lease'),
     granted: requiredCount('granted'),
   }),
-  login: defineText('login', {
+  login: defineCodec('login', {
     user: requiredString('user'),
     digest: requiredString('digest'),
     checkedAt: requiredCount('checked'),
   }),
-  'expire-login': defineText('expire-login', { login: requiredCount('login') }),
-  'expire-session': defineText('expire-session', {
+  'expire-login': defineCodec('expire-login', { login: requiredCount('login') }),
+  'expire-session': defineCodec('expire-session', {
     session: requiredCount('session'),
     lastActivity: requiredCount('last'),
   }),
 };
 
 export function encodeCommand(command: Command): string {
-  if (command.kind !== 'write') return BOOKKEEPING[command.kind].text.write(command);
+  if (command.kind !== 'write') return BOOKKEEPING_CODECS[command.kind].text.write(command);
   const operation = writeDefinition(command.operation).text.write(command.operation);
   const user = command.user === undefined ? '' : `,"user":${JSON.stringify(command.user)}`;
   if (command.session === NO_SESSION) return operation + user;
+  // These fields deduplicate retries. `low` acknowledges earlier answers, and `sum` is the checksum of the request.
   const { session, sequence, lowestAwaited } = command;
   const sum = command.sum === undefined ? '' : `,"sum":${command.sum}`;
   return `${operation},"session":${session},"seq":${sequence},"low":${lowestAwaited}${sum}${user}`;
 }
 
-/** Creates the command of an automatic compaction. It needs a `user` only while authentication is enabled. */
+/** Creates the command of an automatic compaction, without a session. It needs a `user` if authentication is on. */
 export function compaction(revision: number, user?: string): Command {
   const operation = { kind: 'compact', revision, auto: true } as const;
   const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0, operation } as const;
   return user === undefined ? write : { ...write, user };
 }
 
-/** The text is not a valid command. The message says why. */
 export class CommandMalformed extends Error {
   override readonly name = 'CommandMalformed';
 }
@@ -106,7 +106,7 @@ const parsePut = createPairParser(
     `(?:,"session":${POSITIVE},"seq":${POSITIVE},"low":${COUNT}(?:,"sum":${COUNT})?)?(?:,"user":${TEXT})?`,
 );
 
-/** This is a fast path for a put with a plain key and value. Returns null for any other text. */
+/** This is a fast path for a put with an ASCII key and no JSON escapes. Returns null for any other text. */
 function decodePlainPut(text: string): Command | null {
   const put = parsePut(text);
   if (put === null) return null;
@@ -137,7 +137,7 @@ function decodeByKind(json: JsonObject): Command {
   for (const { kind, text } of WRITES) {
     if (json[kind] !== undefined) return decodeWrite(json, text.read(json, 0));
   }
-  for (const { name, text } of Object.values(BOOKKEEPING)) {
+  for (const { name, text } of Object.values(BOOKKEEPING_CODECS)) {
     if (json[name] !== undefined) return text.read(json, 0);
   }
   throw new Malformed('has an unknown kind');
@@ -151,7 +151,7 @@ function decodeWrite(json: JsonObject, operation: WriteOperation): Command {
 }
 
 function decodeSessionFields(json: JsonObject, operation: WriteOperation): Write {
-  const session = readOptionalCount(json, 'session', 0);
+  const session = readOptionalCount(json, 'session', NO_SESSION);
   if (session === NO_SESSION)
     return { kind: 'write', session, sequence: 0, lowestAwaited: 0, operation };
   const sequence = readCount(json, 'seq');
@@ -161,12 +161,11 @@ function decodeSessionFields(json: JsonObject, operation: WriteOperation): Write
   return json['sum'] === undefined ? write : { ...write, sum: readCount(json, 'sum') };
 }
 
-/** How the text of the command `raise-format` begins. */
-export const RAISE_FORMAT = '"format":';
+export const RAISE_FORMAT_PREFIX = '"format":';
 
 /** Returns the level that the command raises the format to, or `INITIAL_FORMAT` for any other text. */
 export function formatRaisedBy(text: string): number {
-  if (!text.startsWith(RAISE_FORMAT)) return INITIAL_FORMAT;
+  if (!text.startsWith(RAISE_FORMAT_PREFIX)) return INITIAL_FORMAT;
   try {
     const command = decodeCommand(text);
     return command.kind === 'raise-format' ? command.level : INITIAL_FORMAT;

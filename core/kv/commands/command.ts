@@ -20,7 +20,6 @@ export type Command =
       readonly operation: WriteOperation;
       /** The checksum of the request, by default 0. A retry gets the stored answer only if its checksum is the same. */
       readonly sum?: number | undefined;
-      /** The user who sent the write, if one was logged in. */
       readonly user?: string;
     }
   /** Without `session`, the id is derived from the index of this entry. Only `owner` may use the session. */

@@ -1,7 +1,8 @@
 /**
- * An index of all changes of keys that are still in memory, ordered by revision and sub-revision. It is not the Raft
+ * A list of all changes of keys that are still in memory, ordered by revision and sub-revision. It is not the Raft
  * log. `Keyspace` uses it to serve watches, to compute the size of the history, and to find the versions that a
- * compaction frees. An entry only refers to the item of its key (`item.ts`), which has the versions.
+ * compaction frees. An entry only refers to an item: a key with all its versions (`item.ts`). The sub-revision, `sub`,
+ * orders the operations of one transaction.
  */
 import { Column } from './column.js';
 import { isTombstone, type Item, type Items } from './item.js';
@@ -16,7 +17,7 @@ import { unitsOf, type WorkCounter } from '../work.js';
 /** The approximate size of an entry in this log, and of a version without key and value, in bytes. */
 export const BYTES_OF_ENTRY = 32;
 export const BYTES_OF_VERSION = 104;
-/** `#sorted` caches a sub-revision only if it has at least this many keys. */
+/** `#sortCache` caches a sub-revision only if it has at least this many keys. */
 const CACHED_KEYS_MIN = 256;
 /** Marks an entry whose keys are in `#trees`. No item has the handle 0. */
 const IN_TREES = 0;
@@ -26,31 +27,30 @@ export type ChangedKeys = Handle | KeyIndex;
 
 export class ChangeLog {
   readonly #items: Items;
-  /** The item that changed, or `IN_TREES`. The four columns are parallel arrays, with one position for each entry. */
+  /** The item that changed, or `IN_TREES`. The four columns are parallel arrays, with one element for each entry. */
   readonly #changed = new Column();
-  /** The trees of large deletions, by the position of their entry. */
+  /** The trees of large deletions, by the index of their entry. */
   readonly #trees = new Map<number, KeyIndex>();
   readonly #revisions = new Column();
   readonly #subs = new Column();
   /** The prefix sums of the sizes of the entries. The size of an entry is the number of bytes that its removal frees. */
   readonly #byteSums = new Column();
-  /** The position of the oldest entry that is still in memory. */
-  #first = 0;
+  #oldestIndex = 0;
   #totalBytes = 0;
   /** The prefix sum at the compacted revision. Compacted entries stay in memory until `removeOldest`. */
   #compactedBytes = 0;
-  /** The prefix sum before `#first`. */
+  /** The prefix sum before `#oldestIndex`. */
   #removedBytes = 0;
-  /** The keys of the last sub-revision with several entries that was read. A watch reads a large one in many parts. */
-  #sorted: { revision: number; sub: number; items: KeyIndex } | null = null;
+  /** The last large result of `#sort`. A watch reads a large sub-revision in many calls, which share one sort. */
+  #sortCache: { revision: number; sub: number; items: KeyIndex } | null = null;
 
   constructor(items: Items) {
     this.#items = items;
   }
 
-  /** Adds a put. `superseded` is the number of bytes of the pair before it, or 0 if the key did not exist. */
-  addPut(item: Handle, revision: number, sub: number, superseded: number): void {
-    this.#add(item, revision, sub, superseded === 0 ? 0 : BYTES_OF_VERSION + superseded, 1);
+  /** Adds a put. `previousBytes` is the number of bytes of the pair before it, or 0 if the key did not exist. */
+  addPut(item: Handle, revision: number, sub: number, previousBytes: number): void {
+    this.#add(item, revision, sub, previousBytes === 0 ? 0 : BYTES_OF_VERSION + previousBytes, 1);
   }
 
   /** Adds the deletion of one or many keys. `bytes` is the size of their keys and values. */
@@ -89,44 +89,43 @@ export class ChangeLog {
     return bytesToFree <= this.#compactedBytes ? 0 : this.#revisionFreeing(bytesToFree);
   }
 
-  /** Returns the lowest revision after which the changes up to `last` fit into `bytes`, or 0 if all of them fit. */
-  revisionHolding(bytes: number, last: number): number {
+  /** Returns the revision up to which changes must be freed so that the rest up to `last` fits, or 0 if all fit. */
+  lastRevisionToFree(bytes: number, last: number): number {
     const bytesToFree = this.#bytesUpTo(last) - bytes;
     return bytesToFree <= this.#removedBytes ? 0 : this.#revisionFreeing(bytesToFree);
   }
 
+  /** Returns the revision at which the prefix sum reaches `bytes`, or 0 if the log is empty. */
   #revisionFreeing(bytes: number): number {
-    const isEnough = (at: number): boolean => this.#byteSums.get(at) >= bytes;
+    const isEnough = (index: number): boolean => this.#byteSums.get(index) >= bytes;
     const { length } = this.#byteSums;
-    return this.#first < length
-      ? this.#revisions.get(binarySearch(this.#first, length - 1, isEnough))
+    return this.#oldestIndex < length
+      ? this.#revisions.get(binarySearch(this.#oldestIndex, length - 1, isEnough))
       : 0;
   }
 
   #bytesUpTo(revision: number): number {
-    const position = this.#findAfter(revision);
-    return position > this.#first ? this.#byteSums.get(position - 1) : this.#removedBytes;
+    const index = this.#findAfter(revision);
+    return index > this.#oldestIndex ? this.#byteSums.get(index - 1) : this.#removedBytes;
   }
 
-  /** Returns the oldest change, if it is not newer than `revision`. */
-  oldest(revision: number): ChangedKeys | undefined {
-    return this.oldestRevision <= revision ? this.#changedAt(this.#first) : undefined;
+  oldestUpTo(revision: number): ChangedKeys | undefined {
+    return this.oldestRevision <= revision ? this.#changedAt(this.#oldestIndex) : undefined;
   }
 
   /** The revision of the oldest change, or Infinity if there is none. */
   get oldestRevision(): number {
-    return this.#revisionAt(this.#first);
+    return this.#revisionAt(this.#oldestIndex);
   }
 
   removeOldest(): void {
-    if (this.#sorted?.revision === this.oldestRevision) this.#sorted = null;
-    this.#trees.delete(this.#first);
-    this.#removedBytes = this.#byteSums.get(this.#first++);
+    if (this.#sortCache?.revision === this.oldestRevision) this.#sortCache = null;
+    this.#trees.delete(this.#oldestIndex);
+    this.#removedBytes = this.#byteSums.get(this.#oldestIndex++);
     for (const column of [this.#changed, this.#revisions, this.#subs, this.#byteSums])
-      column.dropBefore(this.#first);
+      column.dropBefore(this.#oldestIndex);
   }
 
-  /** Returns the number of entries after this revision. */
   countAfter(revision: number): number {
     return this.#revisions.length - this.#findAfter(revision);
   }
@@ -135,17 +134,18 @@ export class ChangeLog {
   growthAfter(revision: number, from: ByteString, to: ByteString | null): number {
     const items = this.#items;
     let growth = 0;
-    for (let at = this.#findAfter(revision); at < this.#revisions.length; at++) {
-      const changed = this.#changedAt(at);
+    for (let index = this.#findAfter(revision); index < this.#revisions.length; index++) {
+      const changed = this.#changedAt(index);
       if (changed instanceof KeyIndex) growth -= changed.count(from, to);
       else if (
         items.compare(changed, from) >= 0 &&
         (to === null || items.compare(changed, to) < 0)
       ) {
-        const [item, changedAt] = [items.get(changed), this.#revisions.get(at)];
+        const [item, changeRevision] = [items.get(changed), this.#revisions.get(index)];
+        // This adds 1 for a creation, -1 for a deletion, and 0 for an update.
         growth +=
-          Number(item.asOf(changedAt) !== undefined) -
-          Number(item.asOf(changedAt - 1) !== undefined);
+          Number(item.asOf(changeRevision) !== undefined) -
+          Number(item.asOf(changeRevision - 1) !== undefined);
       }
     }
     return growth;
@@ -158,18 +158,19 @@ export class ChangeLog {
   read(position: HistoryPosition, newest: number, work: WorkCounter, units: number): ChangesRead {
     const changes: HistoryChange[] = [];
     const workEnd = work.total + units;
-    for (let at = this.#findFrom(position.revision, position.sub); ;) {
-      const revision = this.#revisionAt(at);
+    for (let index = this.#findFrom(position.revision, position.sub); ;) {
+      const revision = this.#revisionAt(index);
       if (revision > newest) break;
-      const sub = this.#subs.get(at);
+      const sub = this.#subs.get(index);
       const startsRevision = revision !== changes.at(-1)?.pair.modRevision;
       if (startsRevision && work.total >= workEnd && changes.length > 0)
         return { changes, next: startOf(revision) };
-      // The entries [at, after) form one sub-revision. Most have a single entry, which needs no search.
-      const isAlone = this.#revisionAt(at + 1) !== revision || this.#subs.get(at + 1) !== sub;
-      const after = isAlone ? at + 1 : this.#findFrom(revision, sub + 1);
+      // The entries [index, end) form one sub-revision. Most have a single entry, which needs no search.
+      const isSingleEntry =
+        this.#revisionAt(index + 1) !== revision || this.#subs.get(index + 1) !== sub;
+      const end = isSingleEntry ? index + 1 : this.#findFrom(revision, sub + 1);
       const from = revision === position.revision && sub === position.sub ? position.key : '';
-      for (const item of this.#listItems(at, after, from)) {
+      for (const item of this.#listItems(index, end, from)) {
         if (work.total >= workEnd && changes.length > 0) {
           return { changes, next: { revision, sub, key: item.key } };
         }
@@ -179,14 +180,14 @@ export class ChangeLog {
           1 + unitsOf(dataBytesOf(pair) + (previous === null ? 0 : dataBytesOf(previous)));
         changes.push(change);
       }
-      at = after;
+      index = end;
     }
     return { changes, next: startOf(Math.max(position.revision, newest + 1)) };
   }
 
-  /** Returns the keys of the entries [at, after), which are one sub-revision, in order from `key` on. */
-  *#listItems(at: number, after: number, key: string): Generator<Item> {
-    const changed = after === at + 1 ? this.#changedAt(at) : this.#sort(at, after);
+  /** Returns the keys of the entries [index, end), which are one sub-revision, in order from `key` on. */
+  *#listItems(index: number, end: number, key: string): Generator<Item> {
+    const changed = end === index + 1 ? this.#changedAt(index) : this.#sort(index, end);
     if (!(changed instanceof KeyIndex)) {
       if (this.#items.compare(changed, key) >= 0) yield this.#items.get(changed);
       return;
@@ -199,32 +200,33 @@ export class ChangeLog {
   }
 
   /** Sorts the entries of one sub-revision by key. None is a tree, because a tree has a sub-revision of its own. */
-  #sort(first: number, after: number): KeyIndex {
+  #sort(first: number, end: number): KeyIndex {
     const [revision, sub] = [this.#revisions.get(first), this.#subs.get(first)];
-    if (this.#sorted?.revision === revision && this.#sorted.sub === sub) return this.#sorted.items;
+    if (this.#sortCache?.revision === revision && this.#sortCache.sub === sub)
+      return this.#sortCache.items;
     const items = new KeyIndex(this.#items);
-    for (let at = first; at < after; at++) {
-      const id = this.#changed.get(at);
+    for (let index = first; index < end; index++) {
+      const id = this.#changed.get(index);
       items.set(this.#items.keyOf(id), id);
     }
-    if (items.size >= CACHED_KEYS_MIN) this.#sorted = { revision, sub, items };
+    if (items.size >= CACHED_KEYS_MIN) this.#sortCache = { revision, sub, items };
     return items;
   }
 
-  #changedAt(at: number): ChangedKeys {
-    return this.#changed.get(at) || (this.#trees.get(at) as KeyIndex);
+  #changedAt(index: number): ChangedKeys {
+    return this.#changed.get(index) || (this.#trees.get(index) as KeyIndex); // `IN_TREES` is falsy.
   }
 
-  /** Returns Infinity for a position after the last change. */
-  #revisionAt(at: number): number {
-    return at < this.#revisions.length ? this.#revisions.get(at) : Infinity;
+  /** Returns Infinity for an index after the last change. */
+  #revisionAt(index: number): number {
+    return index < this.#revisions.length ? this.#revisions.get(index) : Infinity;
   }
 
-  /** Returns the position of the first change that is not before this revision and sub-revision. */
+  /** Returns the index of the first change that is not before this revision and sub-revision. */
   #findFrom(revision: number, sub: number): number {
-    return binarySearch(this.#first, this.#revisions.length, (at) => {
-      const other = this.#revisions.get(at);
-      return other === revision ? this.#subs.get(at) >= sub : other > revision;
+    return binarySearch(this.#oldestIndex, this.#revisions.length, (index) => {
+      const other = this.#revisions.get(index);
+      return other === revision ? this.#subs.get(index) >= sub : other > revision;
     });
   }
 
@@ -234,7 +236,11 @@ export class ChangeLog {
 }
 
 function readChange(item: Item, revision: number, sub: number): HistoryChange {
-  const at = item.findVersion(revision);
-  const before = at > 0 ? item.versionAt(at - 1) : null;
-  return { pair: item.versionAt(at), previous: before && isTombstone(before) ? null : before, sub };
+  const index = item.findVersion(revision);
+  const before = index > 0 ? item.versionAt(index - 1) : null;
+  return {
+    pair: item.versionAt(index),
+    previous: before && isTombstone(before) ? null : before,
+    sub,
+  };
 }

@@ -5,12 +5,12 @@
 
 const CHUNK_BITS = 13;
 const CHUNK_LENGTH = 2 ** CHUNK_BITS;
-const FIRST_LENGTH = 8;
+const INITIAL_CHUNK_LENGTH = 8;
 
 /** The list grows and shrinks by chunks, so no step copies all of it. */
 export class Column {
   /** The first chunk starts short and doubles, because most stores of the simulator are tiny. */
-  readonly #chunks = [new Float64Array(FIRST_LENGTH)];
+  readonly #chunks = [new Float64Array(INITIAL_CHUNK_LENGTH)];
   /** The position of the first number in the first chunk. */
   #base = 0;
   #length = 0;

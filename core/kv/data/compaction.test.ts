@@ -9,9 +9,9 @@ import { sized } from '../../../testing/jest/size.js';
 /** All versions that are in memory, visible or not. */
 function versionsIn(keyspace: Keyspace): Pair[] {
   const versions: Pair[] = [];
-  const items = keyspace.items('', null);
+  const items = keyspace.iterate('', null);
   for (let item = items.next(); item !== null; item = items.next()) {
-    for (let at = 0; at < item.count; at++) versions.push(item.versionAt(at));
+    for (let at = 0; at < item.versionCount; at++) versions.push(item.versionAt(at));
   }
   return versions;
 }
@@ -43,7 +43,7 @@ describe('compaction', () => {
           const all = versionsIn(keyspace);
           const compacted = 1 + (upTo % keyspace.revision);
           keyspace.compact(compacted);
-          while (keyspace.work(steps, compacted));
+          while (keyspace.freeCompacted(steps, compacted));
           const visible = all.filter((version) => {
             if (version.modRevision >= compacted) return true;
             const next = all.find(
@@ -64,13 +64,13 @@ describe('compaction', () => {
       keyspace.put('a', '', 0, revision);
       keyspace.completeRevision(revision);
     }
-    expect(keyspace.work(5, Infinity)).toBe(false);
+    expect(keyspace.freeCompacted(5, Infinity)).toBe(false);
     keyspace.compact(11);
-    expect(keyspace.work(4, 11)).toBe(true);
+    expect(keyspace.freeCompacted(4, 11)).toBe(true);
     expect(versionsIn(keyspace)).toHaveLength(7);
-    expect(keyspace.work(4, 8)).toBe(false);
+    expect(keyspace.freeCompacted(4, 8)).toBe(false);
     expect(versionsIn(keyspace)).toHaveLength(5);
-    expect(keyspace.work(3, 11)).toBe(false);
+    expect(keyspace.freeCompacted(3, 11)).toBe(false);
     expect(versionsIn(keyspace)).toHaveLength(2);
   });
 
@@ -88,7 +88,7 @@ describe('compaction', () => {
     driver.do(put('b', '1'));
     const one = driver.store.sizes.historyBytes;
     expect(one).toBeGreaterThan(0);
-    while (driver.store.work(7));
+    while (driver.store.freeCompacted(7));
     expect(driver.store.sizes.historyBytes).toBe(one);
   });
 
@@ -104,10 +104,10 @@ describe('compaction', () => {
         keyspace.completeRevision(revision);
       }
       if (i % 100 === 99) keyspace.compact(keyspace.revision);
-      keyspace.work(2, Infinity);
+      keyspace.freeCompacted(2, Infinity);
     }
     keyspace.compact(keyspace.revision);
-    while (keyspace.work(1000, Infinity));
+    while (keyspace.freeCompacted(1000, Infinity));
     // The change of the compacted revision stays.
     expect(versionsIn(keyspace).length).toBeLessThanOrEqual(keyspace.size + 2);
     expect(keyspace.size).toBeLessThanOrEqual(7);
@@ -207,7 +207,7 @@ test.each([
       });
     }
     store.apply(store.appliedIndex + 1, '', compaction(store.revision));
-    while (store.work(100));
+    while (store.freeCompacted(100));
     return 'changes' in store.history.heldChangesFrom({ revision: 2, sub: 0, key: '' }, 1);
   };
   expect([20, 20, 20].map(isHeldAfter)).toEqual(expected);

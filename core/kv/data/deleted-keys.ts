@@ -26,16 +26,16 @@ export class DeletedKeys {
     return this.#single.size + this.#trees.size === 0;
   }
 
-  isLargeDeletion(keys: number): boolean {
-    return keys > KEYS_PER_TREE * this.#trees.size;
+  isLargeDeletion(keyCount: number): boolean {
+    return keyCount > KEYS_PER_TREE * this.#trees.size;
   }
 
   add(key: ByteString, id: Handle): void {
     this.#single.set(key, id);
   }
 
-  addTree(items: KeyIndex): void {
-    this.#trees.add(items);
+  addTree(tree: KeyIndex): void {
+    this.#trees.add(tree);
   }
 
   /** Removes a key that exists again, or whose history has been compacted. */
@@ -43,9 +43,8 @@ export class DeletedKeys {
     this.#single.delete(key);
   }
 
-  /** Removes the tree of a deletion that has been compacted. */
-  deleteTree(items: KeyIndex): void {
-    this.#trees.delete(items);
+  deleteTree(tree: KeyIndex): void {
+    this.#trees.delete(tree);
   }
 
   get(key: ByteString): Handle | undefined {

@@ -11,28 +11,27 @@ const TREES_PER_UNIT = 8;
 
 /** A key that is in several trees has the same item in each, and is returned once. */
 export class ItemIterator {
-  readonly #walks: readonly KeyIterator[];
+  readonly #iterators: readonly KeyIterator[];
   readonly #items: Items;
-  readonly #work: WorkCounter;
+  readonly #counter: WorkCounter;
 
-  constructor(walks: readonly KeyIterator[], items: Items, work: WorkCounter) {
-    this.#walks = walks.filter(({ id }) => id !== undefined);
+  constructor(iterators: readonly KeyIterator[], items: Items, counter: WorkCounter) {
+    this.#iterators = iterators.filter(({ id }) => id !== undefined);
     this.#items = items;
-    this.#work = work;
-    work.total += Math.floor(walks.length / TREES_PER_UNIT);
+    this.#counter = counter;
+    counter.total += Math.floor(iterators.length / TREES_PER_UNIT);
   }
 
-  /** Returns the item with the next key, or null at the end. */
   next(): Item | null {
-    let first: Item | null = null;
-    for (const { id } of this.#walks) {
+    let smallest: Item | null = null;
+    for (const { id } of this.#iterators) {
       if (id === undefined) continue;
       const item = this.#items.get(id);
-      if (first === null || item.newest.compareKey(first.newest) < 0) first = item;
+      if (smallest === null || item.newest.compareKey(smallest.newest) < 0) smallest = item;
     }
-    if (first === null) return null;
-    this.#work.total += Math.ceil(this.#walks.length / TREES_PER_UNIT);
-    for (const walk of this.#walks) if (walk.id === first.id) walk.advance();
-    return first;
+    if (smallest === null) return null;
+    this.#counter.total += Math.ceil(this.#iterators.length / TREES_PER_UNIT);
+    for (const iterator of this.#iterators) if (iterator.id === smallest.id) iterator.advance();
+    return smallest;
   }
 }

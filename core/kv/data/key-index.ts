@@ -28,8 +28,8 @@ interface Leaf {
 
 interface Branch {
   readonly kind: 'branch';
-  /** The separators, ascending. Child i has the keys below `keys[i]`. `isAtOrAfter` handles truncated separators. */
-  readonly keys: string[];
+  /** The separators, ascending. Child i has the keys below separator i. `isAtOrAfter` handles truncated ones. */
+  readonly separators: string[];
   /** There is one more child than there are separators. */
   readonly children: Node[];
   /** The number of entries in all leaves below this node. */
@@ -46,70 +46,68 @@ interface Split {
 
 /** Walks through items in the order of their keys. Do not use it after the index has changed. */
 export class KeyIterator {
-  readonly #keys: KeysOfItems;
+  readonly #items: KeysOfItems;
   readonly #to: string | null;
   #leaf: Leaf | null = null;
-  #at = 0;
-  /** Where the walk ends in this leaf. */
-  #end = 0;
+  #index = 0;
+  #endInLeaf = 0;
 
-  constructor(keys: KeysOfItems, leaf: Leaf, at: number, to: string | null) {
-    this.#keys = keys;
+  constructor(items: KeysOfItems, leaf: Leaf, at: number, to: string | null) {
+    this.#items = items;
     this.#to = to;
     this.#enter(leaf);
-    this.#at = at;
+    this.#index = at;
     this.#skipFinishedLeaves();
   }
 
-  /** The current item, or undefined at the end. */
   get id(): Handle | undefined {
-    return this.#leaf?.ids[this.#at];
+    return this.#leaf?.ids[this.#index];
   }
 
-  /** The current key, or undefined at the end. */
   get key(): string | undefined {
     const { id } = this;
-    return id === undefined ? undefined : this.#keys.keyOf(id);
+    return id === undefined ? undefined : this.#items.keyOf(id);
   }
 
   advance(): void {
-    this.#at++;
+    this.#index++;
     this.#skipFinishedLeaves();
   }
 
   /** Returns up to `limit` items of the current leaf, and advances past them. The result is empty at the end. */
   take(limit: number): readonly Handle[] {
     if (this.#leaf === null) return [];
-    const taken = this.#leaf.ids.slice(this.#at, Math.min(this.#end, this.#at + limit));
-    this.#at += taken.length;
+    const taken = this.#leaf.ids.slice(this.#index, Math.min(this.#endInLeaf, this.#index + limit));
+    this.#index += taken.length;
     this.#skipFinishedLeaves();
     return taken;
   }
 
   #skipFinishedLeaves(): void {
-    while (this.#leaf !== null && this.#at >= this.#end) {
-      this.#enter(this.#end < this.#leaf.ids.length ? null : this.#leaf.next);
+    while (this.#leaf !== null && this.#index >= this.#endInLeaf) {
+      // If the range ends inside this leaf, the iteration is over.
+      this.#enter(this.#endInLeaf < this.#leaf.ids.length ? null : this.#leaf.next);
     }
   }
 
   #enter(leaf: Leaf | null): void {
     this.#leaf = leaf;
-    this.#at = 0;
+    this.#index = 0;
     if (leaf === null) return;
     const last = leaf.ids.at(-1);
     const to = this.#to;
-    const endsHere = to !== null && last !== undefined && this.#keys.compare(last, to) >= 0;
-    this.#end = endsHere ? lowerBound(this.#keys, leaf, to) : leaf.ids.length;
+    const endsHere = to !== null && last !== undefined && this.#items.compare(last, to) >= 0;
+    this.#endInLeaf = endsHere ? lowerBound(this.#items, leaf, to) : leaf.ids.length;
   }
 }
 
 export class KeyIndex {
-  readonly #keys: KeysOfItems;
+  readonly #items: KeysOfItems;
   #root: Node = { kind: 'leaf', ids: [], next: null };
   #size = 0;
 
-  constructor(keys: KeysOfItems) {
-    this.#keys = keys;
+  constructor(items: KeysOfItems) {
+    this.#items = items;
   }
 
   get size(): number {
@@ -118,7 +116,7 @@ export class KeyIndex {
 
   get(key: string): Handle | undefined {
     const leaf = this.#findLeaf(key);
-    return leaf.ids[findInLeaf(this.#keys, leaf, key)];
+    return leaf.ids[findInLeaf(this.#items, leaf, key)];
   }
 
   /** Adds or replaces an entry. `key` must be the key of the item. */
@@ -156,35 +154,35 @@ export class KeyIndex {
 
   /** Removes all entries in [from, to) and returns them as an index. Takes O(log size) time. */
   cut(from: string, to: string | null): KeyIndex {
-    const taken = new KeyIndex(this.#keys);
+    const taken = new KeyIndex(this.#items);
     if (to !== null && to <= from) return taken;
-    const root = splitAt(this.#keys, this.#root, from);
+    const root = splitAt(this.#items, this.#root, from);
     if (to !== null) {
-      const split = join(this.#root, splitAt(this.#keys, root, to), toSeparator(to));
+      const split = join(this.#root, splitAt(this.#items, root, to), toSeparator(to));
       if (split !== null) this.#root = createParent(this.#root, split);
     }
     taken.#setRoot(root);
-    this.#setRoot(this.#root);
+    this.#setRoot(this.#root); // The split has changed the size, and may have left a root with one child.
     return taken;
   }
 
   #setRoot(root: Node): void {
-    this.#root = withoutSingleChildren(root);
+    this.#root = collapseRoot(root);
     this.#size = countEntries(root);
   }
 
   /** Removes `count` entries of one leaf, from `key` on. Returns true if `key` existed. */
   #remove(key: string, count: number): boolean {
-    const removed = remove(this.#keys, this.#root, key, count);
+    const removed = remove(this.#items, this.#root, key, count);
     if (removed) this.#size -= count;
-    this.#root = withoutSingleChildren(this.#root);
+    this.#root = collapseRoot(this.#root);
     return removed;
   }
 
   /** Walks through the keys from `from` up to but not including `to`. If `to` is null, up to the last key. */
   walk(from: string, to: string | null): KeyIterator {
     const leaf = this.#findLeaf(from);
-    return new KeyIterator(this.#keys, leaf, lowerBound(this.#keys, leaf, from), to);
+    return new KeyIterator(this.#items, leaf, lowerBound(this.#items, leaf, from), to);
   }
 
   /** Returns the number of keys in [from, to). Takes O(log size) time. */
@@ -198,11 +196,11 @@ export class KeyIndex {
     let rank = 0;
     let node = this.#root;
     while (node.kind === 'branch') {
-      const at = findChild(this.#keys, node, key);
+      const at = findChild(this.#items, node, key);
       for (let left = 0; left < at; left++) rank += countEntries(node.children[left] as Node);
       node = node.children[at] as Node;
     }
-    return rank + lowerBound(this.#keys, node, key);
+    return rank + lowerBound(this.#items, node, key);
   }
 
   /** The number of nodes in the tree, which shows how full they are. */
@@ -212,34 +210,34 @@ export class KeyIndex {
 
   #findLeaf(key: string): Leaf {
     let node = this.#root;
-    while (node.kind === 'branch') node = node.children[findChild(this.#keys, node, key)] as Node;
+    while (node.kind === 'branch') node = node.children[findChild(this.#items, node, key)] as Node;
     return node;
   }
 
   #insert(node: Node, key: string, id: Handle): Split | null {
     if (node.kind === 'leaf') return this.#insertInLeaf(node, key, id);
-    const at = findChild(this.#keys, node, key);
-    const before = this.#size;
+    const at = findChild(this.#items, node, key);
+    const sizeBefore = this.#size;
     const split = this.#insert(node.children[at] as Node, key, id);
-    node.size += this.#size - before;
+    node.size += this.#size - sizeBefore;
     if (split === null) return null;
-    node.keys.splice(at, 0, split.separator);
+    node.separators.splice(at, 0, split.separator);
     node.children.splice(at + 1, 0, split.right);
     return node.children.length > FAN_OUT ? splitBranch(node) : null;
   }
 
   #insertInLeaf(leaf: Leaf, key: string, id: Handle): Split | null {
     const { ids } = leaf;
-    const at = lowerBound(this.#keys, leaf, key);
+    const at = lowerBound(this.#items, leaf, key);
     const found = ids[at];
-    if (found !== undefined && this.#keys.compare(found, key) === 0) {
+    if (found !== undefined && this.#items.compare(found, key) === 0) {
       ids[at] = id;
       return null;
     }
     this.#size++;
     ids.splice(at, 0, id);
     if (ids.length <= FAN_OUT) return null;
-    // If keys arrive in ascending order, the full leaf stays full, and only the newest keys go into the next one.
+    // If keys arrive in ascending order, the full leaf stays full, and only the new key goes into the next one.
     const appended = leaf.next === null && at + 1 === ids.length;
     const right: Leaf = {
       kind: 'leaf',
@@ -247,7 +245,7 @@ export class KeyIndex {
       next: leaf.next,
     };
     leaf.next = right;
-    return { separator: toSeparator(this.#keys.keyOf(right.ids[0] as Handle)), right };
+    return { separator: toSeparator(this.#items.keyOf(right.ids[0] as Handle)), right };
   }
 }
 
@@ -255,43 +253,43 @@ function createParent(left: Node, { separator, right }: Split): Branch {
   return createBranch([separator], [left, right]);
 }
 
-function createBranch(keys: string[], children: Node[]): Branch {
-  return { kind: 'branch', keys, children, size: sum(children) };
+function createBranch(separators: string[], children: Node[]): Branch {
+  return { kind: 'branch', separators, children, size: sumEntries(children) };
 }
 
-function sum(nodes: readonly Node[]): number {
+function sumEntries(nodes: readonly Node[]): number {
   return nodes.reduce((total, node) => total + countEntries(node), 0);
 }
 
-function withoutSingleChildren(root: Node): Node {
+function collapseRoot(root: Node): Node {
   let node = root;
   while (node.kind === 'branch' && node.children.length === 1) node = node.children[0] as Node;
   return node;
 }
 
 /** Removes the keys from `key` on and returns them as a tree of the same height. */
-function splitAt(keys: KeysOfItems, node: Node, key: string): Node {
+function splitAt(items: KeysOfItems, node: Node, key: string): Node {
   if (node.kind === 'leaf') {
-    const at = lowerBound(keys, node, key);
+    const at = lowerBound(items, node, key);
     const { next } = node;
     node.next = null;
     return { kind: 'leaf', ids: node.ids.splice(at), next };
   }
-  const at = findChild(keys, node, key);
-  const half = splitAt(keys, node.children[at] as Node, key);
-  const right = createBranch(node.keys.splice(at), [half, ...node.children.splice(at + 1)]);
-  node.size = sum(node.children);
+  const at = findChild(items, node, key);
+  const half = splitAt(items, node.children[at] as Node, key);
+  const right = createBranch(node.separators.splice(at), [half, ...node.children.splice(at + 1)]);
+  node.size = sumEntries(node.children);
   return right;
 }
 
 /**
  * Adds a tree of the same height to the end of `left`. All keys of `left` are below `separator`, all others are not.
- * Returns what does not fit.
+ * Returns the part that does not fit into `left`, or null.
  */
 function join(left: Node, right: Node, separator: string): Split | null {
   if (left.kind === 'leaf' && right.kind === 'leaf') {
     left.next = right;
-    return merge(left, right, separator) ? null : { separator, right };
+    return tryMerge(left, right, separator) ? null : { separator, right };
   }
   if (left.kind === 'leaf' || right.kind === 'leaf') throw new Error('the heights differ.');
   // Join the two children that touch. If they merge, `right` loses its first child and its first separator.
@@ -299,21 +297,21 @@ function join(left: Node, right: Node, separator: string): Split | null {
   let newSeparator = childSplit?.separator;
   if (childSplit === null) {
     right.children.shift();
-    newSeparator = right.keys.shift();
+    newSeparator = right.separators.shift();
   }
-  left.size = sum(left.children);
-  right.size = sum(right.children);
-  if (newSeparator === undefined || merge(left, right, newSeparator)) return null;
+  left.size = sumEntries(left.children);
+  right.size = sumEntries(right.children);
+  if (newSeparator === undefined || tryMerge(left, right, newSeparator)) return null;
   return { separator: newSeparator, right };
 }
 
 /** Returns the number of keys below `key`. */
-function lowerBound(keys: KeysOfItems, { ids }: Leaf, key: string): number {
+function lowerBound(items: KeysOfItems, { ids }: Leaf, key: string): number {
   let low = 0;
   let high = ids.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    const order = keys.compare(ids[middle] as Handle, key);
+    const order = items.compare(ids[middle] as Handle, key);
     if (order === 0) return middle;
     if (order < 0) low = middle + 1;
     else high = middle;
@@ -322,23 +320,22 @@ function lowerBound(keys: KeysOfItems, { ids }: Leaf, key: string): number {
 }
 
 /** Returns the position of the key, or the length of the leaf if it is not there. */
-function findInLeaf(keys: KeysOfItems, leaf: Leaf, key: string): number {
-  const at = lowerBound(keys, leaf, key);
+function findInLeaf(items: KeysOfItems, leaf: Leaf, key: string): number {
+  const at = lowerBound(items, leaf, key);
   const id = leaf.ids[at];
-  return id !== undefined && keys.compare(id, key) === 0 ? at : leaf.ids.length;
+  return id !== undefined && items.compare(id, key) === 0 ? at : leaf.ids.length;
 }
 
 function toSeparator(key: string): string {
   return key.length <= SEPARATOR_BYTES_MAX ? key : flatten(key.slice(0, SEPARATOR_BYTES_MAX));
 }
 
-/** Returns the position of the child that has this key, or would get it. */
-function findChild(keys: KeysOfItems, branch: Branch, key: string): number {
+function findChild(items: KeysOfItems, branch: Branch, key: string): number {
   let low = 0;
-  let high = branch.keys.length;
+  let high = branch.separators.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (isAtOrAfter(keys, branch, middle, key)) low = middle + 1;
+    if (isAtOrAfter(items, branch, middle, key)) low = middle + 1;
     else high = middle;
   }
   return low;
@@ -348,38 +345,38 @@ function findChild(keys: KeysOfItems, branch: Branch, key: string): number {
  * Returns whether the key belongs after the separator `at`. Keys that begin with a truncated separator can be on either
  * side. Such a key is compared with the first full key on the right side.
  */
-function isAtOrAfter(keys: KeysOfItems, branch: Branch, at: number, key: string): boolean {
-  const separator = branch.keys[at] as string;
+function isAtOrAfter(items: KeysOfItems, branch: Branch, at: number, key: string): boolean {
+  const separator = branch.separators[at] as string;
   if (separator.length < SEPARATOR_BYTES_MAX || !key.startsWith(separator)) return separator <= key;
   let node = branch.children[at + 1] as Node;
   while (node.kind === 'branch') node = node.children[0] as Node;
-  const { id } = new KeyIterator(keys, node, 0, null);
-  return id !== undefined && keys.compare(id, key) <= 0;
+  const { id } = new KeyIterator(items, node, 0, null);
+  return id !== undefined && items.compare(id, key) <= 0;
 }
 
 function splitBranch(branch: Branch): Split {
   const at = branch.children.length >>> 1;
   const children = branch.children.splice(at);
-  const keys = branch.keys.splice(at);
+  const separators = branch.separators.splice(at);
   // The separator between the halves moves up to the parent, in front of the right half.
-  const separator = branch.keys.pop() as string;
-  const right = createBranch(keys, children);
+  const separator = branch.separators.pop() as string;
+  const right = createBranch(separators, children);
   branch.size -= right.size;
   return { separator, right };
 }
 
 /** Removes `count` entries from `key` on, all of them in one leaf. Does nothing if `key` does not exist. */
-function remove(keys: KeysOfItems, node: Node, key: string, count: number): boolean {
+function remove(items: KeysOfItems, node: Node, key: string, count: number): boolean {
   if (node.kind === 'leaf') {
-    const at = findInLeaf(keys, node, key);
+    const at = findInLeaf(items, node, key);
     return node.ids.splice(at, count).length > 0;
   }
-  const at = findChild(keys, node, key);
+  const at = findChild(items, node, key);
   const child = node.children[at] as Node;
-  if (!remove(keys, child, key, count)) return false;
+  if (!remove(items, child, key, count)) return false;
   node.size -= count;
   if (countSlots(child) < MERGE_BELOW) {
-    if (!mergeAt(node, at - 1)) mergeAt(node, at);
+    if (!tryMergeChildren(node, at - 1)) tryMergeChildren(node, at);
   }
   return true;
 }
@@ -398,24 +395,23 @@ function countEntries(node: Node): number {
 }
 
 /** Merges the children `at` and `at + 1`, if both exist and fit into one node. */
-function mergeAt(parent: Branch, at: number): boolean {
+function tryMergeChildren(parent: Branch, at: number): boolean {
   const left = parent.children[at];
   const right = parent.children[at + 1];
   if (left === undefined || right === undefined) return false;
-  if (!merge(left, right, parent.keys[at] as string)) return false;
-  parent.keys.splice(at, 1);
+  if (!tryMerge(left, right, parent.separators[at] as string)) return false;
+  parent.separators.splice(at, 1);
   parent.children.splice(at + 1, 1);
   return true;
 }
 
-/** Adds the entries of the next node to `left`, if they fit. */
-function merge(left: Node, right: Node, separator: string): boolean {
+function tryMerge(left: Node, right: Node, separator: string): boolean {
   if (countSlots(left) + countSlots(right) > FAN_OUT) return false;
   if (left.kind === 'leaf' && right.kind === 'leaf') {
     left.ids.push(...right.ids);
     left.next = right.next;
   } else if (left.kind === 'branch' && right.kind === 'branch') {
-    left.keys.push(separator, ...right.keys);
+    left.separators.push(separator, ...right.separators);
     left.children.push(...right.children);
     left.size += right.size;
   }

@@ -15,7 +15,6 @@ export function inRange(key: ByteString, range: KeyRange): boolean {
   return key >= range.key && (range.end === '\0' || key < range.end);
 }
 
-/** Returns the `end` of a range, from etcd's `range_end`. */
 export const parseRangeEnd = (rangeEnd: ByteString): KeyRange['end'] =>
   rangeEnd === '' ? null : rangeEnd;
 

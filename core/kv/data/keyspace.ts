@@ -45,11 +45,9 @@ interface RangeQuery {
   readonly keysOnly: boolean;
 }
 
-/** The numbers that `Keyspace.restored` needs besides the keys. */
 export interface KeyspaceState {
   readonly revision: number;
   readonly compacted: number;
-  /** The size of the current keys and values. */
   readonly bytes: number;
 }
 
@@ -61,32 +59,30 @@ const CHANGES_COUNTED_PER_UNIT = 4;
 
 export class Keyspace {
   /** The current and the deleted keys. */
-  readonly all: Items;
-  /** The current keys. */
+  readonly allItems: Items;
   #live: KeyIndex;
   #deleted: DeletedKeys;
   readonly #changes: ChangeLog;
   #revision = 1;
-  /** The number of keys at `#revision`. */
   #size = 0;
-  /** The size of the current keys and values, in bytes. */
   #bytes = 0;
   #compacted = 0;
   #oldestHeld = 0;
   readonly counter: WorkCounter;
 
-  constructor(counter = new WorkCounter(), all = new Items()) {
+  constructor(counter = new WorkCounter(), allItems = new Items()) {
     this.counter = counter;
-    this.all = all;
-    this.#live = new KeyIndex(all);
-    this.#deleted = new DeletedKeys(new KeyIndex(all));
-    this.#changes = new ChangeLog(all);
+    this.allItems = allItems;
+    this.#live = new KeyIndex(allItems);
+    this.#deleted = new DeletedKeys(new KeyIndex(allItems));
+    this.#changes = new ChangeLog(allItems);
   }
 
   get revision(): number {
     return this.#revision;
   }
 
+  /** The oldest revision that clients can read, or 0 before the first compaction. */
   get compacted(): number {
     return this.#compacted;
   }
@@ -124,9 +120,9 @@ export class Keyspace {
     return this.#changes.bytesBetween(this.#compacted, this.#compacted);
   }
 
-  /** Returns up to which revision compacted changes must be freed so that the rest fits into `bytes`, or 0 if all fit. */
-  revisionHolding(bytes: number): number {
-    return this.#changes.revisionHolding(bytes, this.#compacted - 1);
+  /** Returns the revision up to which compacted changes must be freed to fit into `bytes`, or 0 if all fit. */
+  lastRevisionToFree(bytes: number): number {
+    return this.#changes.lastRevisionToFree(bytes, this.#compacted - 1);
   }
 
   /** Returns the lowest revision whose compaction leaves at most `bytes` of history, or 0 if none is needed. */
@@ -136,7 +132,7 @@ export class Keyspace {
 
   get(key: ByteString): StoredPair | undefined {
     const id = this.#live.get(key);
-    return id === undefined ? undefined : this.all.get(id).newest;
+    return id === undefined ? undefined : this.allItems.get(id).newest;
   }
 
   getAsOf(key: ByteString, revision: number): StoredPair | undefined {
@@ -146,7 +142,7 @@ export class Keyspace {
   /** Returns the item of a current or a deleted key. */
   find(key: ByteString): Item | undefined {
     const id = this.#live.get(key) ?? (this.#deleted.isEmpty ? undefined : this.#deleted.get(key));
-    return id === undefined ? undefined : this.all.get(id);
+    return id === undefined ? undefined : this.allItems.get(id);
   }
 
   /** Sets a key as part of `revision`, which `completeRevision` makes visible. Returns the previous pair. */
@@ -160,10 +156,10 @@ export class Keyspace {
     this.counter.total += 1 + unitsOf(value.length) + Math.floor(key.length / BYTES_OF_UNIT);
     const item = this.find(key);
     const previous = item?.put(key, value, lease, revision, sub);
-    const { id } = item ?? this.all.add(firstPair(key, value, lease, revision), sub);
-    const replaced = previous === undefined ? 0 : dataBytesOf(previous);
-    this.#bytes += key.length + value.length - replaced;
-    this.#changes.addPut(id, revision, sub, replaced);
+    const { id } = item ?? this.allItems.add(firstPair(key, value, lease, revision), sub);
+    const replacedBytes = previous === undefined ? 0 : dataBytesOf(previous);
+    this.#bytes += key.length + value.length - replacedBytes;
+    this.#changes.addPut(id, revision, sub, replacedBytes);
     if (previous === undefined) {
       if (item !== undefined) this.#deleted.delete(key);
       this.#live.set(key, id);
@@ -171,47 +167,46 @@ export class Keyspace {
     return previous;
   }
 
-  /** Deletes the keys of the range as part of `revision`. Returns how many. */
+  /** Deletes the keys of the range as part of `revision`. Returns the number of deleted keys. */
   *remove(range: KeyRange, revision: number, sub = 0): Steps<number> {
     const [from, to] = [range.key, exclusiveEnd(range)];
     if (this.counter.left <= 0) yield;
-    const keys = this.#live.count(from, to);
-    if (keys > 1 && this.#deleted.isLargeDeletion(keys)) {
+    const keyCount = this.#live.count(from, to);
+    if (keyCount > 1 && this.#deleted.isLargeDeletion(keyCount)) {
       yield* this.#removeTree(this.#live.cut(from, to), revision, sub);
-      return keys;
+      return keyCount;
     }
-    for (let left = keys; left > 0;) {
+    for (let left = keyCount; left > 0;) {
       if (this.counter.left <= 0) yield;
       const ids = this.#live.take(from, to, this.#deletionsLeftInSlice);
       for (const id of ids) {
-        this.#deleted.add(this.all.keyOf(id), id);
+        this.#deleted.add(this.allItems.keyOf(id), id);
         this.#changes.addDeletion(id, revision, sub, this.#markDeleted(id, revision, sub));
       }
       left -= ids.length;
     }
-    return keys;
+    return keyCount;
   }
 
-  /** Deletes the keys of a tree that was cut out. Until all are marked, reads of earlier revisions still find them. */
-  *#removeTree(items: KeyIndex, revision: number, sub: number): Steps<void> {
-    this.#deleted.addTree(items);
-    const before = this.#bytes;
-    const walk = items.walk('', null);
+  /** Deletes a tree that was cut out of `#live`. It enters `#deleted` first, so reads during a pause find its keys. */
+  *#removeTree(tree: KeyIndex, revision: number, sub: number): Steps<void> {
+    this.#deleted.addTree(tree);
+    const bytesBefore = this.#bytes;
+    const walk = tree.walk('', null);
     while (walk.id !== undefined) {
       if (this.counter.left <= 0) yield;
       for (const id of walk.take(this.#deletionsLeftInSlice)) this.#markDeleted(id, revision, sub);
     }
-    this.#changes.addDeletion(items, revision, sub, before - this.#bytes);
+    this.#changes.addDeletion(tree, revision, sub, bytesBefore - this.#bytes);
   }
 
-  /** How many keys may be deleted in the rest of the slice, at least one. */
   get #deletionsLeftInSlice(): number {
     return Math.max(1, Math.ceil(this.counter.left * KEYS_DELETED_PER_UNIT));
   }
 
-  /** Returns the size of the key and its value. */
+  /** Marks the item as deleted, and returns the size of its key and value. */
   #markDeleted(id: Handle, revision: number, sub: number): number {
-    const item = this.all.get(id);
+    const item = this.allItems.get(id);
     const { bytes } = item;
     item.delete(revision, sub);
     this.#bytes -= bytes;
@@ -226,13 +221,13 @@ export class Keyspace {
   }
 
   /** Finds the pairs of a range. Nothing may change before it is finished. */
-  *pairs(range: KeyRange, query: RangeQuery): Steps<PairsFound> {
+  *findPairs(range: KeyRange, query: RangeQuery): Steps<PairsFound> {
     const { at, limit, bytesMax, keysOnly } = query;
     if (range.end === null) return this.#findPair(range.key, query);
     let pairs: Pair[] = [];
     let count = 0;
     let bytes = 0;
-    const items = this.items(range.key, exclusiveEnd(range), at === NEWEST);
+    const items = this.iterate(range.key, exclusiveEnd(range), at === NEWEST);
     for (let item = items.next(); item !== null; item = items.next()) {
       if (this.counter.left <= 0) yield;
       const pair = visibleVersion(item, at);
@@ -284,9 +279,9 @@ export class Keyspace {
   }
 
   /** Returns current and deleted keys in order, or only current ones. Do not use the result after a change. */
-  items(from: ByteString, to: ByteString | null, isLiveOnly = false): ItemIterator {
+  iterate(from: ByteString, to: ByteString | null, isLiveOnly = false): ItemIterator {
     const deleted = isLiveOnly ? [] : this.#deleted.walks(from, to);
-    return new ItemIterator([this.#live.walk(from, to), ...deleted], this.all, this.counter);
+    return new ItemIterator([this.#live.walk(from, to), ...deleted], this.allItems, this.counter);
   }
 
   /** Compacts the history up to `revision`, which must be after `compacted`. */
@@ -305,17 +300,17 @@ export class Keyspace {
   }
 
   /**
-   * Removes compacted versions from memory, in at most `steps` short steps, but none that a read or a watch
-   * from revision `floor` on needs. Then it makes their space usable again. Returns true if there is more to do.
+   * Removes compacted versions from memory, in at most `steps` short steps, but none that a read or a watch from
+   * revision `keepFrom` on needs. Then it defragments the memory. Returns true if there is more to do.
    */
-  work(steps: number, floor: number): boolean {
-    const lastToFree = Math.min(this.#compacted, floor) - 1;
+  freeCompacted(steps: number, keepFrom: number): boolean {
+    const lastToFree = Math.min(this.#compacted, keepFrom) - 1;
     this.#oldestHeld = Math.max(this.#oldestHeld, lastToFree);
     for (let left = steps; ; left--) {
-      const changed = this.#changes.oldest(lastToFree);
+      const changed = this.#changes.oldestUpTo(lastToFree);
       if (changed === undefined) {
-        this.counter.total += this.all.slabs.work(left);
-        return this.all.slabs.hasWork;
+        this.counter.total += this.allItems.slabs.defragment(left);
+        return this.allItems.slabs.isFragmented;
       }
       if (left === 0) return true;
       this.counter.total++;
@@ -333,39 +328,39 @@ export class Keyspace {
 
   /**
    * Frees the versions that the change at `revision` replaced, or the whole key if that change finally deleted it.
-   * `isSingle` is false for a key of a large deletion, whose whole tree the caller removes from `#deleted`.
+   * `isSingleDeletion` is false for a key of a large deletion, whose whole tree the caller removes from `#deleted`.
    */
-  #freeVersions(id: Handle, revision: number, isSingle: boolean): void {
-    const item = this.all.get(id);
+  #freeVersions(id: Handle, revision: number, isSingleDeletion: boolean): void {
+    const item = this.allItems.get(id);
     if (item.deletedAt !== revision) {
-      item.forgetBefore(revision);
+      item.freeVersionsBefore(revision);
       return;
     }
-    if (isSingle) this.#deleted.delete(item.key);
+    if (isSingleDeletion) this.#deleted.delete(item.key);
     item.free();
   }
 
-  /** Returns the changes from `position` on. They must not have been removed by `work`. */
+  /** Returns the changes from `position` on. They must not have been removed by `freeCompacted`. */
   changesFrom(position: HistoryPosition, units: number): ChangesRead {
     return this.#changes.read(position, this.#revision, this.counter, units);
   }
 
   /** Restores a keyspace from its current and deleted keys, each with its versions from `compacted` on. */
   static *restored(
-    all: Items,
+    allItems: Items,
     live: KeyIndex,
     deleted: KeyIndex,
     { revision, compacted, bytes }: KeyspaceState,
     counter: WorkCounter,
   ): Steps<Keyspace> {
-    const keyspace = new Keyspace(counter, all);
+    const keyspace = new Keyspace(counter, allItems);
     keyspace.#revision = revision;
     keyspace.#compacted = keyspace.#oldestHeld = compacted;
     keyspace.#live = live;
     keyspace.#size = live.size;
     keyspace.#bytes = bytes;
     keyspace.#deleted = new DeletedKeys(deleted);
-    yield* restoreChanges(keyspace.#changes, compacted, keyspace.items('', null), counter);
+    yield* restoreChanges(keyspace.#changes, compacted, keyspace.iterate('', null), counter);
     keyspace.#changes.compact(compacted);
     return keyspace;
   }

@@ -29,7 +29,7 @@ test('blocks keep their bytes while others are freed, swapped and moved; so do v
           expect(expected.has(handle) || viewOf(slabs, handle).some(Boolean)).toBe(false);
           expected.set(handle, Buffer.alloc(size, 1 + at));
           views.push([viewOf(slabs, handle).fill(1 + at), Buffer.alloc(size, 1 + at)]);
-        } else if (action === 'work') slabs.work(size);
+        } else if (action === 'work') slabs.defragment(size);
         else if (one === undefined || other === undefined) continue;
         else if (action === 'free') {
           slabs.free(one);
@@ -50,7 +50,7 @@ test('blocks keep their bytes while others are freed, swapped and moved; so do v
 
 test('after overwrites and deletes of mixed sizes, the slabs are at most a quarter larger than their blocks', () => {
   const keyspace = new Keyspace();
-  const { slabs } = keyspace.all;
+  const { slabs } = keyspace.allItems;
   for (let n = 1; n <= 60_000; n++) {
     const [key, revision] = [`k${(n * n) % 9_973}`, keyspace.revision + 1];
     if (n % 5 === 0) finish(keyspace.remove({ key, end: null }, revision));
@@ -60,7 +60,7 @@ test('after overwrites and deletes of mixed sizes, the slabs are at most a quart
     keyspace.compact(revision);
     for (let hasMore = true; hasMore;) {
       const before = keyspace.counter.total;
-      hasMore = keyspace.work(100, Infinity);
+      hasMore = keyspace.freeCompacted(100, Infinity);
       // The last block may exceed the limit.
       expect(keyspace.counter.total - before).toBeLessThan(100 + 20);
     }
@@ -70,7 +70,7 @@ test('after overwrites and deletes of mixed sizes, the slabs are at most a quart
   }
   finish(keyspace.remove({ key: '\0', end: '\0' }, keyspace.revision + 1));
   keyspace.skipTo(keyspace.revision + 2);
-  while (keyspace.work(1_000, Infinity));
+  while (keyspace.freeCompacted(1_000, Infinity));
   expect(slabs.usedBytes).toBe(0);
 });
 
@@ -80,7 +80,7 @@ test('a pair that was read stays the same when its key is removed and its space 
   const result = driver.do(remove('a', null, true));
   for (let n = 0; n < 500; n++) driver.do(put('b', String(n)));
   driver.compact(driver.store.revision);
-  while (driver.store.work(1_000));
+  while (driver.store.freeCompacted(1_000));
   for (let n = 0; n < 500; n++) driver.do(put(`c${n}`, 'other'));
   expect(result).toMatchObject({ previous: [{ key: 'a', value: 'first' }] });
 });

@@ -1,7 +1,8 @@
 /**
- * Memory outside the JavaScript heap, for millions of blocks of any size. Blocks are appended to large slabs. When a fifth of a slab
- * is free, `work` moves its other blocks away, and the slab is dropped. So a block is known by a handle, which stays the same.
- * Source: Rumble, Kejriwal and Ousterhout, "Log-structured Memory for DRAM-based Storage" (FAST 2014).
+ * Memory outside the JavaScript heap, for millions of blocks of any size. Blocks are appended to large slabs. When a
+ * fifth of a slab is free, `defragment` moves its other blocks away, and the slab is dropped. Because blocks move,
+ * callers refer to them by stable handles. Source: Rumble, Kejriwal and Ousterhout, "Log-structured Memory for
+ * DRAM-based Storage" (FAST 2014).
  *
  * The space of a block is never given to another one. So a view of its bytes stays valid after it is moved or freed.
  */
@@ -14,9 +15,12 @@ export type Handle = number;
 const NO_HANDLE: Handle = 0;
 const SLAB_BYTES_MIN = 1024;
 const SLAB_BYTES_MAX = 1024 * 1024;
-/** A new slab has this fraction of all bytes in use. A block above this fraction of a new slab gets its own slab. */
+/**
+ * The size of a new slab, relative to all bytes in use. Also the largest block that starts a new shared slab, relative
+ * to that slab. A larger block gets a slab of its own.
+ */
 const SLAB_FRACTION = 1 / 16;
-/** A slab that is less full than this is emptied. So the slabs take at most 1.25 times as much as their blocks. */
+/** A slab that is less full than this is emptied. So the slabs take at most 1.25 times the memory of their blocks. */
 const USED_FRACTION_MIN = 0.8;
 /** The header before each block has two 32-bit numbers: the handle (0 if the block is free), and the length. */
 const HEADER_BYTES = 8;
@@ -24,7 +28,7 @@ const LENGTH_OFFSET = 4;
 
 class Slab {
   readonly bytes: Uint8Array;
-  readonly numbers: DataView;
+  readonly view: DataView;
   /** Blocks were appended up to here. */
   end = 0;
   usedBytes = 0;
@@ -36,20 +40,19 @@ class Slab {
     length: number,
   ) {
     this.bytes = new Uint8Array(length);
-    this.numbers = new DataView(this.bytes.buffer);
+    this.view = new DataView(this.bytes.buffer);
   }
 }
 
 export class Slabs {
   /** The slabs by id. A dropped slab leaves null. */
   readonly #slabs: (Slab | null)[] = [];
-  readonly #freeIds: number[] = [];
+  readonly #freeSlabIds: number[] = [];
   /** For each handle: its slab id times SLAB_BYTES_MAX, plus its offset. For a free handle: the next free handle. */
   readonly #addresses = new Column();
   #firstFreeHandle = NO_HANDLE;
-  /** New blocks go here. */
   #current: Slab | null = null;
-  /** The slabs with too much free space, which `work` empties. */
+  /** The slabs with too much free space, which `defragment` empties. */
   readonly #sparse = new Set<Slab>();
   #usedBytes = 0;
   #bytes = 0;
@@ -58,7 +61,6 @@ export class Slabs {
     this.#addresses.push(0); // Reserves the position of `NO_HANDLE`.
   }
 
-  /** The size of all slabs. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -86,14 +88,13 @@ export class Slabs {
     this.#firstFreeHandle = handle;
   }
 
-  /** Each of the two blocks gets the handle of the other. */
   swap(a: Handle, b: Handle): void {
     const [slab, start] = [this.slabOf(a), this.startOf(a)];
     this.#assign(a, this.slabOf(b), this.startOf(b));
     this.#assign(b, slab, start);
   }
 
-  /** Returns where the block is now. `work` may move it. */
+  /** Returns the slab that has the block now. `defragment` may move it. */
   slabOf(handle: Handle): Slab {
     return this.#slabs[Math.floor(this.#addresses.get(handle) / SLAB_BYTES_MAX)] as Slab;
   }
@@ -106,22 +107,21 @@ export class Slabs {
     return lengthAt(this.slabOf(handle), this.startOf(handle));
   }
 
-  /** Whether `work` has something to do. */
-  get hasWork(): boolean {
+  get isFragmented(): boolean {
     return this.#sparse.size > 0;
   }
 
   /** Moves blocks out of sparse slabs, until about `units` of work are done. Returns the work, in units. */
-  work(units: number): number {
-    let done = 0;
+  defragment(units: number): number {
+    let unitsDone = 0;
     for (const slab of this.#sparse) {
       while (slab.usedBytes > 0) {
-        if (done >= units) return done;
+        if (unitsDone >= units) return unitsDone;
         const start = slab.emptiedUpTo + HEADER_BYTES;
         const length = lengthAt(slab, start);
-        const handle = slab.numbers.getUint32(slab.emptiedUpTo, true);
+        const handle = slab.view.getUint32(slab.emptiedUpTo, true);
         slab.emptiedUpTo = start + length;
-        done += handle === NO_HANDLE ? 1 : unitsOf(length);
+        unitsDone += handle === NO_HANDLE ? 1 : unitsOf(length);
         if (handle === NO_HANDLE) continue;
         this.#append(handle, length);
         this.slabOf(handle).bytes.set(
@@ -131,13 +131,13 @@ export class Slabs {
         this.#release(slab, start);
       }
     }
-    return done;
+    return unitsDone;
   }
 
   #append(handle: Handle, length: number): void {
     const bytes = HEADER_BYTES + length;
-    const slab = this.#slabFor(bytes);
-    slab.numbers.setUint32(slab.end + LENGTH_OFFSET, length, true);
+    const slab = this.#findOrCreateSlab(bytes);
+    slab.view.setUint32(slab.end + LENGTH_OFFSET, length, true);
     this.#assign(handle, slab, slab.end + HEADER_BYTES);
     slab.end += bytes;
     slab.usedBytes += bytes;
@@ -145,11 +145,11 @@ export class Slabs {
   }
 
   #assign(handle: Handle, slab: Slab, start: number): void {
-    slab.numbers.setUint32(start - HEADER_BYTES, handle, true);
+    slab.view.setUint32(start - HEADER_BYTES, handle, true);
     this.#addresses.set(handle, slab.id * SLAB_BYTES_MAX + start);
   }
 
-  #slabFor(bytes: number): Slab {
+  #findOrCreateSlab(bytes: number): Slab {
     const current = this.#current;
     if (current !== null && current.end + bytes < current.bytes.length) return current;
     const length = Math.min(
@@ -163,7 +163,7 @@ export class Slabs {
   }
 
   #newSlab(length: number): Slab {
-    const slab = new Slab(this.#freeIds.pop() ?? this.#slabs.length, length);
+    const slab = new Slab(this.#freeSlabIds.pop() ?? this.#slabs.length, length);
     this.#slabs[slab.id] = slab;
     this.#bytes += length;
     return slab;
@@ -171,24 +171,23 @@ export class Slabs {
 
   #release(slab: Slab, start: number): void {
     const bytes = HEADER_BYTES + lengthAt(slab, start);
-    slab.numbers.setUint32(start - HEADER_BYTES, NO_HANDLE, true);
+    slab.view.setUint32(start - HEADER_BYTES, NO_HANDLE, true);
     slab.usedBytes -= bytes;
     this.#usedBytes -= bytes;
     if (slab !== this.#current) this.#reclaimIfSparse(slab);
   }
 
-  /** Drops the slab if it is empty, and queues it for `work` if it is sparse. */
+  /** Drops the slab if it is empty, and queues it for `defragment` if it is sparse. */
   #reclaimIfSparse(slab: Slab): void {
     if (slab.usedBytes === 0) {
       this.#sparse.delete(slab);
       this.#slabs[slab.id] = null;
-      this.#freeIds.push(slab.id);
+      this.#freeSlabIds.push(slab.id);
       this.#bytes -= slab.bytes.length;
     } else if (slab.usedBytes < slab.bytes.length * USED_FRACTION_MIN) this.#sparse.add(slab);
   }
 }
 
-/** Returns the length of the block that begins at `start`. */
-export function lengthAt({ numbers }: Slab, start: number): number {
-  return numbers.getUint32(start - HEADER_BYTES + LENGTH_OFFSET, true);
+export function lengthAt({ view }: Slab, start: number): number {
+  return view.getUint32(start - HEADER_BYTES + LENGTH_OFFSET, true);
 }

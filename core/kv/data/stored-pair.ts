@@ -11,10 +11,10 @@ import type { ByteString, LeaseId, Pair } from '../types.js';
 /** The protobuf tags of the fields of KeyValue. */
 const Tag = { key: 0x0a, create: 0x10, mod: 0x18, version: 0x20, value: 0x2a } as const;
 
-/** The approximate size of the numbers of a pair, in bytes. */
-export const BYTES_OF_NUMBERS = 40;
+/** The approximate size of the revisions, the version and the lease of a pair, in bytes. */
+export const PAIR_METADATA_BYTES = 40;
 /** Up to this length, a loop compares faster than a native function. */
-const SHORT_BYTES = 128;
+const LOOP_COMPARE_BYTES_MAX = 128;
 
 /**
  * Decodes key and value only when they are used. They are getters, so copy a pair with `plainPair` and not with a
@@ -31,20 +31,20 @@ export class StoredPair implements Pair {
   readonly #end: number;
   readonly #keyStart: number;
   /** The read offset of the constructor. Afterwards it is the start of the value. */
-  #at: number;
+  #offset: number;
 
   /** `writePair` has written the bytes [start, end). */
   constructor(bytes: Uint8Array, start: number, end: number) {
     this.#bytes = bytes;
-    this.#start = this.#at = start;
+    this.#start = this.#offset = start;
     this.#end = end;
-    this.keyLength = this.#readNumber(Tag.key);
-    this.#keyStart = this.#at;
-    this.#at += this.keyLength;
-    this.createRevision = this.#readNumber(Tag.create);
-    this.modRevision = this.#readNumber(Tag.mod);
-    this.version = this.#readNumber(Tag.version);
-    this.valueLength = this.#readNumber(Tag.value);
+    this.keyLength = this.#readVarintField(Tag.key);
+    this.#keyStart = this.#offset;
+    this.#offset += this.keyLength;
+    this.createRevision = this.#readVarintField(Tag.create);
+    this.modRevision = this.#readVarintField(Tag.mod);
+    this.version = this.#readVarintField(Tag.version);
+    this.valueLength = this.#readVarintField(Tag.value);
   }
 
   get key(): ByteString {
@@ -52,18 +52,18 @@ export class StoredPair implements Pair {
   }
 
   get value(): ByteString {
-    return copies.read(this.#bytes, this.#at, this.#at + this.valueLength);
+    return copies.read(this.#bytes, this.#offset, this.#offset + this.valueLength);
   }
 
   get lease(): LeaseId {
-    const rest = this.#at + this.valueLength;
+    const leaseStart = this.#offset + this.valueLength;
     // The lease is the last field. It is absent for a key without a lease, whose lease id is 0.
-    return rest === this.#end
+    return leaseStart === this.#end
       ? 0
-      : decodeViews(KeyValue, this.#bytes.subarray(rest, this.#end)).lease;
+      : decodeViews(KeyValue, this.#bytes.subarray(leaseStart, this.#end)).lease;
   }
 
-  /** The message KeyValue. Like the next two, it is a view that must not be changed. */
+  /** The message KeyValue. Like `keyBytes` and `valueBytes`, it is a view that must not be changed. */
   get encoded(): Uint8Array {
     return this.#bytes.subarray(this.#start, this.#end);
   }
@@ -73,14 +73,14 @@ export class StoredPair implements Pair {
   }
 
   get valueBytes(): Uint8Array {
-    return this.#bytes.subarray(this.#at, this.#at + this.valueLength);
+    return this.#bytes.subarray(this.#offset, this.#offset + this.valueLength);
   }
 
   /** Returns a negative number if this key is before the other, 0 if they are equal, and otherwise a positive one. */
   compareKey(other: StoredPair): number {
-    const common = Math.min(this.keyLength, other.keyLength);
-    if (common > SHORT_BYTES) return copies.compare(this.keyBytes, other.keyBytes);
-    for (let at = 0; at < common; at++) {
+    const commonLength = Math.min(this.keyLength, other.keyLength);
+    if (commonLength > LOOP_COMPARE_BYTES_MAX) return copies.compare(this.keyBytes, other.keyBytes);
+    for (let at = 0; at < commonLength; at++) {
       const difference =
         (this.#bytes[this.#keyStart + at] as number) -
         (other.#bytes[other.#keyStart + at] as number);
@@ -94,16 +94,16 @@ export class StoredPair implements Pair {
   }
 
   /** Reads the varint with this tag. Returns 0 if the field is missing, as protobuf defines. */
-  #readNumber(tag: number): number {
+  #readVarintField(tag: number): number {
     const bytes = this.#bytes;
-    if (this.#at === this.#end || bytes[this.#at] !== tag) return 0;
+    if (this.#offset === this.#end || bytes[this.#offset] !== tag) return 0;
     let value = 0;
     for (let scale = 1; ; scale *= 0x80) {
-      const byte = bytes[++this.#at] as number;
+      const byte = bytes[++this.#offset] as number;
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) break;
     }
-    this.#at++;
+    this.#offset++;
     return value;
   }
 }
@@ -116,12 +116,13 @@ export function compareKeyAt(bytes: Uint8Array, start: number, key: ByteString):
     byte = bytes[keyStart++] as number;
     length |= (byte & 0x7f) << shift;
   }
-  const common = Math.min(length, key.length);
-  if (common > SHORT_BYTES) {
-    const own = copies.read(bytes, keyStart, keyStart + Math.min(length, common + 1));
-    return own < key ? -1 : Number(own !== key);
+  const commonLength = Math.min(length, key.length);
+  if (commonLength > LOOP_COMPARE_BYTES_MAX) {
+    // One byte beyond the common length is enough to show that the stored key is longer.
+    const storedKey = copies.read(bytes, keyStart, keyStart + Math.min(length, commonLength + 1));
+    return storedKey < key ? -1 : Number(storedKey !== key);
   }
-  for (let at = 0; at < common; at++) {
+  for (let at = 0; at < commonLength; at++) {
     const difference = (bytes[keyStart + at] as number) - key.charCodeAt(at);
     if (difference !== 0) return difference;
   }
@@ -142,7 +143,7 @@ export function encodedBytesOf({
   return lengths + numbers + (lease === 0 ? 0 : encode(KeyValue, { lease }).length);
 }
 
-/** Writes the same bytes as `encode(KeyValue, pair)`, without a copy between. The key must not be empty. */
+/** Writes the same bytes as `encode(KeyValue, pair)`, without a temporary buffer. The key must not be empty. */
 export function writePair(bytes: Uint8Array, start: number, pair: Pair): void {
   const { key, value, lease } = pair;
   let at = writeField(bytes, start, Tag.key, key.length);
@@ -193,5 +194,5 @@ export function dataBytesOf(pair: Pair): number {
 
 /** Returns the approximate size of the pair in a response, in bytes. */
 export function bytesOfPair(pair: Pair): number {
-  return dataBytesOf(pair) + BYTES_OF_NUMBERS;
+  return dataBytesOf(pair) + PAIR_METADATA_BYTES;
 }

@@ -13,7 +13,7 @@ function applySome(node: Driver, numbers: readonly number[]): void {
   const { revision, compactedRevision: compacted, appliedIndex } = node.store;
   const around = { revision, compacted, appliedIndex, leases: node.store.leases() };
   node.apply(someCommand(new Choices(numbers), { ...around, sessions: [], sequence: 1 }));
-  while (node.store.work(100));
+  while (node.store.freeCompacted(100));
 }
 
 /** All that a client can read. */
@@ -102,7 +102,7 @@ test('a snapshot ends before the versions that it holds back use up the memory',
     for (let n = 0; n < times; n++) {
       node.do(put('a', 'x'.repeat(MIB / 10)));
       node.compact(node.store.revision);
-      while (node.store.work(100));
+      while (node.store.freeCompacted(100));
     }
   };
   overwrite(8);
@@ -119,7 +119,7 @@ test('a snapshot of a nearly full state survives many writes, but gives way to a
     for (let n = 0; n < keys; n++) {
       node.do(put(`key-${n}`, 'x'.repeat(10_000)));
       node.compact(node.store.revision);
-      while (node.store.work(100));
+      while (node.store.freeCompacted(100));
     }
   };
   write(97);
@@ -129,10 +129,10 @@ test('a snapshot of a nearly full state survives many writes, but gives way to a
   write(97);
   const cursor = cursorOf(node.store);
   write(20);
-  node.store.history.makeRoomForState();
+  node.store.history.makeRoomForSnapshot();
   write(50);
   expect(cursor.isOpen).toBe(true);
-  node.store.history.makeRoomForState();
+  node.store.history.makeRoomForSnapshot();
   expect([cursor.isOpen, node.store.history.hasWork]).toEqual([false, true]);
 });
 

@@ -33,23 +33,23 @@ import { mergeRuns } from './merge.js';
 import * as schema from './schema.js';
 import { concatenate } from '../../collections/concatenate.js';
 
-/** The limits for one slice, which takes about 2 ms. */
-const UNITS_AT_ONCE = 2_000;
-const BYTES_AT_ONCE = 256 * 1024;
+/** The limits for one part of the download. A unit of work takes about a microsecond (`work.ts`). */
+const UNITS_PER_PART = 2_000;
+const BYTES_PER_PART = 256 * 1024;
 /** How many keys or leases are sorted at once. Each sorted list is a run of a merge sort (`merge.ts`). */
 const RUN_LENGTH = 1_024;
-/** How much of the history is read at once, in units. */
-const HISTORY_UNITS = 256;
+const UNITS_PER_HISTORY_READ = 256;
+const UNITS_PER_ENTRY = 2;
 
-/** This many downloads may always run. More may run if together they index at most `INDEXED_KEYS_MAX` keys. */
-const CURSORS_MIN = 2;
+/** Further downloads may start only if all downloads together index at most `INDEXED_KEYS_MAX` keys. */
+const DOWNLOADS_GUARANTEED = 2;
 const INDEXED_KEYS_MAX = 4_000_000;
 /**
- * A download pins compacted versions in memory. It ends when they and the state exceed the quota by this factor. A host
- * reserves memory for a second state, which the node needs only while it receives a snapshot from the leader.
+ * A download keeps compacted versions in memory. It is aborted when these versions plus the state exceed the quota
+ * times this factor. The factor is lower while the node builds a second state from a snapshot of the leader.
  */
 const MEMORY_FACTOR = { alone: 1.75, besideSecondState: 1.25 };
-const NO_MEMORY =
+const OUT_OF_MEMORY_MESSAGE =
   'the writes during this snapshot leave no memory for it; read it faster, or raise MAX_DATA_BYTES.';
 
 /** The state at the start of the download. */
@@ -78,22 +78,21 @@ export class DatabaseCursor {
   readonly #captured: CapturedState;
   readonly #onClose: (cursor: DatabaseCursor) => void;
   readonly #steps: Generator<Uint8Array | undefined, void>;
-  #parts = 0;
-  #remaining = 0;
+  #partCount = 0;
+  #remainingBytes = 0;
   #isOpen = true;
 
-  /** Starts a download, or refuses it for lack of memory. `others` is the number of running downloads. */
   static open(
     state: State,
-    others: number,
+    running: number,
     onClose: (cursor: DatabaseCursor) => void,
   ): DatabaseCursor | Refused {
     const keys = state.keyspace.size + state.leases.size;
-    if (others < CURSORS_MIN || (others + 1) * keys <= INDEXED_KEYS_MAX)
+    if (running < DOWNLOADS_GUARANTEED || (running + 1) * keys <= INDEXED_KEYS_MAX)
       return new DatabaseCursor(state, onClose);
     return refused(
       'snapshot-memory',
-      `this node sends ${others} snapshots already; wait until one is complete.`,
+      `this node sends ${running} snapshots already; wait until one is complete.`,
     );
   }
 
@@ -112,9 +111,8 @@ export class DatabaseCursor {
     return this.#captured.compacted;
   }
 
-  /** How many parts were returned. */
   get parts(): number {
-    return this.#parts;
+    return this.#partCount;
   }
 
   get isOpen(): boolean {
@@ -122,13 +120,13 @@ export class DatabaseCursor {
   }
 
   /** Returns the next part, or a refusal after `closeIfOutOfMemory`. After the last part, `isOpen` is false. */
-  next(unitsMax = UNITS_AT_ONCE): DatabasePart | Refused {
-    if (!this.#isOpen) return refused('snapshot-memory', NO_MEMORY);
+  next(unitsMax = UNITS_PER_PART): DatabasePart | Refused {
+    if (!this.#isOpen) return refused('snapshot-memory', OUT_OF_MEMORY_MESSAGE);
     const { counter } = this.#keyspace;
     const unitsEnd = counter.total + unitsMax;
     const chunks: Uint8Array[] = [];
     let size = 0;
-    while (counter.total < unitsEnd && size < BYTES_AT_ONCE) {
+    while (counter.total < unitsEnd && size < BYTES_PER_PART) {
       const { done, value } = this.#steps.next();
       if (done === true) {
         this.close();
@@ -138,22 +136,22 @@ export class DatabaseCursor {
       chunks.push(value);
       size += value.length;
     }
-    this.#parts++;
-    this.#remaining -= size;
+    this.#partCount++;
+    this.#remainingBytes -= size;
     counter.total += unitsOf(size);
     const { revision } = this.#captured;
     const bytes = concatenate(chunks);
-    return { kind: 'database-part', revision, bytes, remaining: this.#remaining };
+    return { kind: 'database-part', revision, bytes, remaining: this.#remainingBytes };
   }
 
   /** Checks the memory of the pinned versions. Call it after each compaction, because the client may stop reading. */
   closeIfOutOfMemory(situation: keyof typeof MEMORY_FACTOR): void {
     const { quota } = this.#liveState;
-    const room =
+    const freeBytes =
       quota * MEMORY_FACTOR[situation] - Math.min(quota, estimateMemory(this.#liveState));
-    // `revisionHolding` is the last revision that must be freed to fit into `room`, or 0 if everything fits.
-    // Closing this cursor helps only if it pins that revision.
-    if (this.#keyspace.revisionHolding(room) >= Math.max(1, this.oldestRevision)) this.close();
+    // Close only if this cursor pins a revision that must be freed. The result 0 means that everything fits.
+    if (this.#keyspace.lastRevisionToFree(freeBytes) >= Math.max(1, this.oldestRevision))
+      this.close();
   }
 
   close(): void {
@@ -179,27 +177,27 @@ export class DatabaseCursor {
       return { name: toBytes(name), entries: () => this.#countWork(contents[name]?.() ?? []) };
     });
     const layout = yield* computeLayout(buckets);
-    this.#remaining = layout.pages * PAGE_BYTES;
-    for (const node of writePages(buckets, layout)) {
-      for (let at = 0; at < node.length; at += BYTES_AT_ONCE) {
-        yield node.subarray(at, at + BYTES_AT_ONCE);
+    this.#remainingBytes = layout.pages * PAGE_BYTES;
+    for (const pages of writePages(buckets, layout)) {
+      for (let at = 0; at < pages.length; at += BYTES_PER_PART) {
+        yield pages.subarray(at, at + BYTES_PER_PART);
       }
     }
   }
 
   *#countWork(entries: Iterable<NewEntry>): Generator<NewEntry, void> {
     for (const entry of entries) {
-      this.#keyspace.counter.total += 2;
+      this.#keyspace.counter.total += UNITS_PER_ENTRY;
       yield entry;
     }
   }
 
-  /** Lists the keys with a surviving version from before the compacted revision, in runs sorted by its revision. */
+  /** Lists the keys whose version at the compacted revision is older than that, in runs sorted by revision. */
   *#sortKeyRuns(): Steps<Handle[][]> {
     const { compacted } = this.#captured;
     const runs: Handle[][] = [];
     for (let from: ByteString | null = ''; from !== null;) {
-      const items = this.#keyspace.items(from, null);
+      const items = this.#keyspace.iterate(from, null);
       const run: { item: Handle; revision: number }[] = [];
       let item = items.next();
       for (let visited = 0; item !== null && visited < RUN_LENGTH; visited++, item = items.next()) {
@@ -221,7 +219,7 @@ export class DatabaseCursor {
       const run: LeaseView[] = [];
       for (; lease !== undefined && run.length < RUN_LENGTH; lease = leases.next().value)
         run.push(lease);
-      this.#keyspace.counter.total += 2 * run.length;
+      this.#keyspace.counter.total += UNITS_PER_ENTRY * run.length;
       runs.push(run.sort((a, b) => (isLeaseBefore(a, b) ? -1 : 1)));
       yield;
     }
@@ -231,14 +229,15 @@ export class DatabaseCursor {
   /** Returns all versions and deletions, by revision. */
   *#listVersions(keyRuns: readonly Handle[][]): Generator<Pair, void> {
     const { compacted, revision } = this.#captured;
-    const { all } = this.#keyspace;
+    const { allItems } = this.#keyspace;
+    // First come the versions that survived the compaction, and then the changes of the history.
     const runs = keyRuns.map(function* (run) {
-      for (const item of run) yield all.get(item).asOf(compacted) as Pair;
+      for (const item of run) yield allItems.get(item).asOf(compacted) as Pair;
     });
     yield* mergeRuns(runs, (a, b) => a.modRevision < b.modRevision);
     let position = startOf(compacted);
     while (position.revision <= revision) {
-      const { changes, next } = this.#keyspace.changesFrom(position, HISTORY_UNITS);
+      const { changes, next } = this.#keyspace.changesFrom(position, UNITS_PER_HISTORY_READ);
       for (const { pair } of changes) if (pair.modRevision <= revision) yield pair;
       position = next;
     }
@@ -276,7 +275,7 @@ function* leaseEntries(runs: readonly LeaseView[][]): Generator<NewEntry> {
 }
 
 function metaEntries(compacted: number): NewEntry[] {
-  const version = entryOf(toBytes(schema.STORAGE_VERSION), toBytes(schema.WRITTEN_VERSION));
+  const version = entryOf(toBytes(schema.STORAGE_VERSION), toBytes(schema.EXPORTED_VERSION));
   if (compacted <= 0) return [version];
   const value = schema.encodeRevision({ revision: compacted, sub: 0, isDeletion: false });
   return [

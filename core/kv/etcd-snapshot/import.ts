@@ -9,8 +9,8 @@ import { movedHead, restoredHead, tableLines } from '../snapshot/backup.js';
 import { BYTES_OF_ENTRY, BYTES_OF_VERSION } from '../data/change-log.js';
 import { MEMORY_OF_KEY } from '../data/keyspace.js';
 import { MEMORY_OF_ATTACHMENT, MEMORY_OF_LEASE } from '../lease-table.js';
-import { encodeChangedKey, encodeOldVersion } from '../snapshot/state-lines.js';
-import type { LeaseId } from '../types.js';
+import { encodeCurrentKey, encodeOldVersion } from '../snapshot/state-lines.js';
+import { NO_LEASE, type LeaseId } from '../types.js';
 import { StoredTables } from './stored-tables.js';
 import { toPair, StoredVersions, type StoredVersion } from './stored-versions.js';
 import { fromBytes } from '../text/conversions.js';
@@ -27,7 +27,7 @@ class ImportCounts {
   pairBytesMax = 0;
   /** Keys whose lease is not in the file. etcd never deletes them either. They are restored without a lease. */
   keysWithoutLease = 0;
-  /** Changes that a later one of the same key and revision has replaced. No read could see them, only a watch. */
+  /** Changes that were overwritten within their own revision. Only a watch could see them. */
   replacedChanges = 0;
 }
 
@@ -47,26 +47,26 @@ export class EtcdImport {
    */
   constructor(file: FileBytes, runLength?: number) {
     const tables = new StoredTables();
-    const names = new Set<string>();
+    const foundBuckets = new Set<string>();
     this.#versions = new StoredVersions(file);
     for (const [bytes, entries] of new DatabaseReader(file).buckets()) {
       const name = fromBytes(bytes);
-      if (REQUIRED_BUCKETS.includes(name)) names.add(name);
-      if (name === 'key') this.#versions.index(entries, runLength);
+      if (REQUIRED_BUCKETS.includes(name)) foundBuckets.add(name);
+      if (name === 'key') this.#versions.addEntries(entries, runLength);
       else for (const entry of entries) tables.add(name, entry);
     }
-    const missing = REQUIRED_BUCKETS.find((name) => !names.has(name));
+    const missing = REQUIRED_BUCKETS.find((name) => !foundBuckets.has(name));
     if (missing !== undefined) throw new DatabaseDamaged(`it has no bucket "${missing}" of etcd`);
     this.compacted = tables.compacted;
     // A compaction may have removed all changes of the last revision.
-    this.revision = Math.max(this.#versions.revision, this.compacted);
+    this.revision = Math.max(this.#versions.lastRevision, this.compacted);
     this.auth = tables.auth;
     this.alarms = [...tables.alarms];
     this.leases = tables.leases;
     this.counts = this.#countAndDropProxyLeases(tables.leases);
   }
 
-  /** The number of omitted versions of keys with which a Relevo proxy deduplicated writes in that etcd. */
+  /** A Relevo proxy in front of etcd stores deduplication records as keys. This many versions of them are skipped. */
   get proxyRecords(): number {
     return this.#versions.proxyRecords;
   }
@@ -80,13 +80,14 @@ export class EtcdImport {
     yield keepsRevisions
       ? movedHead({ revision, compacted, keys: counts.keys }, this)
       : restoredHead(revision, counts.keys, this);
+    // The order within a revision matters only to watches, so only the kept history needs it.
     const subRevision = (version: StoredVersion): number =>
       keepsRevisions && version.revision >= compacted ? version.sub : 0;
     for (const [version, status] of this.#classifyVersions()) {
       if (status !== 'current') continue;
       const pair = toPair(version);
-      const hasValidLease = pair.lease === 0 || this.leases.has(pair.lease);
-      yield encodeChangedKey(hasValidLease ? pair : { ...pair, lease: 0 }, subRevision(version));
+      const isValid = pair.lease === NO_LEASE || this.leases.has(pair.lease);
+      yield encodeCurrentKey(isValid ? pair : { ...pair, lease: NO_LEASE }, subRevision(version));
     }
     if (keepsRevisions && counts.oldVersions > 0) {
       for (const [version, status] of this.#classifyVersions()) {
@@ -96,7 +97,7 @@ export class EtcdImport {
     yield* tableLines(this);
   }
 
-  /** Computes the statistics, and removes from `leases` those that only a proxy has used. */
+  /** Computes the statistics, and removes from `leases` the proxies' own leases that no imported key uses. */
   #countAndDropProxyLeases(leases: Map<LeaseId, number>): ImportCounts {
     const counts = new ImportCounts();
     const proxyLeases = new Set([...leases.keys()].filter(isReservedLease));
@@ -115,24 +116,23 @@ export class EtcdImport {
       counts.memory += MEMORY_OF_KEY + bytes;
       proxyLeases.delete(fields.lease);
       if (leases.has(fields.lease)) counts.memory += MEMORY_OF_ATTACHMENT;
-      else if (fields.lease !== 0) counts.keysWithoutLease++;
+      else if (fields.lease !== NO_LEASE) counts.keysWithoutLease++;
     }
     for (const lease of proxyLeases) leases.delete(lease);
     counts.memory += leases.size * MEMORY_OF_LEASE + this.auth.memory;
     return counts;
   }
 
-  /** Yields each version with its status, ordered by key and revision. */
   *#classifyVersions(): Generator<[StoredVersion, VersionStatus], void> {
     const versions = this.#versions.byKey()[Symbol.iterator]();
-    let kept: StoredVersion | null = null;
+    let lastOldVersion: StoredVersion | null = null;
     for (let step = versions.next(); step.done !== true;) {
       const version = step.value;
       step = versions.next();
       const next = step.done !== true && step.value.key === version.key ? step.value : null;
-      const status = classifyVersion(version, kept, next, this.compacted);
-      if (next === null) kept = null;
-      else if (status === 'old') kept = version;
+      const status = classifyVersion(version, lastOldVersion, next, this.compacted);
+      if (next === null) lastOldVersion = null;
+      else if (status === 'old') lastOldVersion = version;
       yield [version, status];
     }
   }
@@ -143,10 +143,10 @@ const REQUIRED_BUCKETS = ['auth', 'authRoles', 'authUsers', 'key', 'lease', 'met
 /** The import keeps `current` and `old` versions. Another change of the same revision hides a `replaced` one. */
 type VersionStatus = 'current' | 'old' | 'compacted' | 'replaced';
 
-/** `kept` is the last earlier version of this key that is `old`. `next` is the following version of this key. */
+/** `lastOldVersion` and `next` are an earlier and the following version of the same key, or null. */
 function classifyVersion(
   { revision, isDeletion }: StoredVersion,
-  kept: StoredVersion | null,
+  lastOldVersion: StoredVersion | null,
   next: StoredVersion | null,
   compacted: number,
 ): VersionStatus {
@@ -155,5 +155,5 @@ function classifyVersion(
   if (!isDeletion) return next === null ? 'current' : 'old';
   if (revision < compacted) return 'compacted';
   // A watch that begins at the compacted revision gets its deletions. A later deletion needs a kept put before it.
-  return revision === compacted || kept?.isDeletion === false ? 'old' : 'replaced';
+  return revision === compacted || lastOldVersion?.isDeletion === false ? 'old' : 'replaced';
 }

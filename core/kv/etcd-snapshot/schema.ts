@@ -28,6 +28,7 @@ export const BUCKETS = [
 ] as const;
 export type BucketName = (typeof BUCKETS)[number];
 
+/** The keys in the buckets `auth` and `meta`. */
 export const AUTH_ENABLED = 'authEnabled';
 export const AUTH_REVISION = 'authRevision';
 export const FINISHED_COMPACTION = 'finishedCompactRev';
@@ -35,13 +36,10 @@ export const FINISHED_COMPACTION = 'finishedCompactRev';
 export const SCHEDULED_COMPACTION = 'scheduledCompactRev';
 export const STORAGE_VERSION = 'storageVersion';
 
-/**
- * The schema version in exported files. etcd 3.7 has the same schema, but 3.6 would refuse that number. 3.4 and 3.5
- * ignore it.
- */
-export const WRITTEN_VERSION = '3.6.0';
-/** Files of 3.4 and 3.5 name no version. */
-export const READ_VERSIONS = /^(3\.[4-7]\.\d+)?$/;
+/** etcd 3.6 and 3.7 have the same schema, but 3.6 refuses a file marked 3.7. Older releases ignore the version. */
+export const EXPORTED_VERSION = '3.6.0';
+/** The versions that can be imported. The empty text matches, because 3.4 and 3.5 store no version. */
+export const SUPPORTED_VERSIONS = /^(3\.[4-7]\.\d+)?$/;
 
 export const CHECKSUM_BYTES = 32;
 const SECTOR_BYTES = 512;
@@ -50,7 +48,7 @@ const SECTOR_BYTES = 512;
 export const hasChecksum = (fileBytes: number): boolean =>
   fileBytes % SECTOR_BYTES === CHECKSUM_BYTES;
 
-/** The key of a version: the revision, `_`, its sub-revision, and `t` for a deletion. */
+/** The key of a version: the revision, `_`, the position of the change in it, and `t` for a deletion. */
 export interface RevisionKey {
   readonly revision: number;
   readonly sub: number;
@@ -59,25 +57,26 @@ export interface RevisionKey {
 
 export const INTEGER_BYTES = 8;
 const SUB_OFFSET = INTEGER_BYTES + 1;
-const REVISION_BYTES = SUB_OFFSET + INTEGER_BYTES;
+const REVISION_KEY_BYTES = SUB_OFFSET + INTEGER_BYTES;
 const SEPARATOR = '_'.charCodeAt(0);
-const DELETION = 't'.charCodeAt(0);
+const TOMBSTONE_MARK = 't'.charCodeAt(0);
 
 export function encodeRevision({ revision, sub, isDeletion }: RevisionKey): Uint8Array {
-  const bytes = new Uint8Array(REVISION_BYTES + Number(isDeletion));
-  writeInteger(bytes, 0, revision);
+  const bytes = new Uint8Array(REVISION_KEY_BYTES + Number(isDeletion));
+  writeUint64(bytes, 0, revision);
   bytes[INTEGER_BYTES] = SEPARATOR;
-  writeInteger(bytes, SUB_OFFSET, sub);
-  if (isDeletion) bytes[REVISION_BYTES] = DELETION;
+  writeUint64(bytes, SUB_OFFSET, sub);
+  if (isDeletion) bytes[REVISION_KEY_BYTES] = TOMBSTONE_MARK;
   return bytes;
 }
 
 /** Returns null if the bytes have another form. Numbers above 2^53 are rounded. */
 export function decodeRevision(bytes: Uint8Array): RevisionKey | null {
-  const isDeletion = bytes.length === REVISION_BYTES + 1 && bytes[REVISION_BYTES] === DELETION;
-  if ((bytes.length !== REVISION_BYTES && !isDeletion) || bytes[INTEGER_BYTES] !== SEPARATOR)
+  const isDeletion =
+    bytes.length === REVISION_KEY_BYTES + 1 && bytes[REVISION_KEY_BYTES] === TOMBSTONE_MARK;
+  if ((bytes.length !== REVISION_KEY_BYTES && !isDeletion) || bytes[INTEGER_BYTES] !== SEPARATOR)
     return null;
-  return { revision: readInteger(bytes, 0), sub: readInteger(bytes, SUB_OFFSET), isDeletion };
+  return { revision: readUint64(bytes, 0), sub: readUint64(bytes, SUB_OFFSET), isDeletion };
 }
 
 /** Encodes a 64-bit integer in two's complement. */
@@ -87,14 +86,14 @@ export function encodeInteger(value: number | bigint): Uint8Array {
   return bytes;
 }
 
-export function readInteger(bytes: Uint8Array, at: number): number {
+export function readUint64(bytes: Uint8Array, offset: number): number {
   let value = 0;
-  for (let i = 0; i < INTEGER_BYTES; i++) value = value * 256 + (bytes[at + i] as number);
+  for (let i = 0; i < INTEGER_BYTES; i++) value = value * 256 + (bytes[offset + i] as number);
   return value;
 }
 
-function writeInteger(bytes: Uint8Array, at: number, value: number): void {
+function writeUint64(bytes: Uint8Array, offset: number, value: number): void {
   for (let i = INTEGER_BYTES - 1, rest = value; rest > 0; i--, rest = Math.floor(rest / 256)) {
-    bytes[at + i] = rest % 256;
+    bytes[offset + i] = rest % 256;
   }
 }

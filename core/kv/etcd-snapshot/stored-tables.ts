@@ -14,11 +14,11 @@ import { Auth, type User } from '../auth/auth.js';
 import { toText, fromBytes } from '../text/conversions.js';
 import { ACCESSES, type LeaseId, type Permission } from '../types.js';
 import * as schema from './schema.js';
-import { damaged, readRevision, decodeValue } from './stored-versions.js';
+import { damagedEntryError, readRevision, decodeValue } from './stored-versions.js';
 import { parseRangeEnd } from '../data/key-range.js';
 import { quoteKey } from '../text/descriptions.js';
 
-/** Above this, later changes could make the revision of the users too large for an exact number. */
+/** The auth revision counts changes of users and roles. This limit leaves it room to grow as a safe integer. */
 const AUTH_REVISION_MAX = 2 ** 52;
 
 export class StoredTables {
@@ -33,7 +33,7 @@ export class StoredTables {
   #isAuthEnabled = false;
   #authRevision = 1;
 
-  /** Adds an entry of one of these buckets, and ignores those of other buckets. Throws `DatabaseDamaged`. */
+  /** Adds an entry, or ignores it if the import does not need its bucket. Throws `DatabaseDamaged`. */
   add(bucket: string, entry: StoredEntry): void {
     if (bucket === 'alarm') this.#addAlarm(entry);
     else if (bucket === 'auth') this.#addAuthSetting(entry);
@@ -45,9 +45,9 @@ export class StoredTables {
 
   get auth(): Auth {
     const [enabled, users, roles] = [this.#isAuthEnabled, this.#users, this.#roles];
-    // A snapshot omits the users if their revision is 1, so tables that are in use need at least revision 2.
-    const isUsed = enabled || users.size + roles.size > 0;
-    const revision = Math.max(this.#authRevision, isUsed ? 2 : 1);
+    // Relevo's snapshots treat revision 1 as "never changed" and omit the tables. So real data needs at least 2.
+    const hasAuthData = enabled || users.size + roles.size > 0;
+    const revision = Math.max(this.#authRevision, hasAuthData ? 2 : 1);
     return new Auth({ enabled, revision, users, roles });
   }
 
@@ -61,13 +61,14 @@ export class StoredTables {
   #addAuthSetting(entry: StoredEntry): void {
     const [name, value] = [fromBytes(entry.key), entry.value];
     if (name === schema.AUTH_ENABLED) {
-      if (value.length !== 1 || (value[0] as number) > 1) throw damaged(entry, 'is not 0 or 1');
+      if (value.length !== 1 || (value[0] as number) > 1)
+        throw damagedEntryError(entry, 'is not 0 or 1');
       this.#isAuthEnabled = value[0] === 1;
     } else if (name === schema.AUTH_REVISION) {
       // A value of the wrong size becomes Infinity, so that the next check rejects it.
       this.#authRevision =
-        value.length === schema.INTEGER_BYTES ? schema.readInteger(value, 0) : Infinity;
-      if (this.#authRevision > AUTH_REVISION_MAX) throw damaged(entry, 'has no revision');
+        value.length === schema.INTEGER_BYTES ? schema.readUint64(value, 0) : Infinity;
+      if (this.#authRevision > AUTH_REVISION_MAX) throw damagedEntryError(entry, 'has no revision');
     }
   }
 
@@ -75,7 +76,8 @@ export class StoredTables {
     const { permissions } = decodeValue(StoredRole, entry);
     const converted = permissions.map(({ key, rangeEnd, permType }): Permission => {
       const access = ACCESSES[permType];
-      if (access === undefined) throw damaged(entry, `has a permission of type ${permType}`);
+      if (access === undefined)
+        throw damagedEntryError(entry, `has a permission of type ${permType}`);
       return { key: fromBytes(key), end: parseRangeEnd(fromBytes(rangeEnd)), access };
     });
     this.#roles.set(decodeName(entry.key, entry), converted);
@@ -85,16 +87,16 @@ export class StoredTables {
     const { password, roles, options } = decodeValue(StoredUser, entry);
     this.#users.set(decodeName(entry.key, entry), {
       verifier: options?.noPassword === true ? '' : fromBytes(password),
-      passwordRevision: 0,
+      passwordRevision: 0, // etcd does not record when a password was set.
       roles: roles.map((role) => decodeName(role, entry)),
     });
   }
 
-  /** A lease gets its full time again, as after an election. */
+  /** A lease restarts with its full TTL, as after an election. Relevo needs a TTL of at least one second. */
   #addLease(entry: StoredEntry): void {
     const { ID, TTL } = decodeValue(StoredLease, entry);
-    const isOwnKey = fromBytes(schema.encodeInteger(ID)) === fromBytes(entry.key);
-    if (ID === 0 || !isOwnKey) throw damaged(entry, 'is not the lease of its id');
+    const keyMatchesId = fromBytes(schema.encodeInteger(ID)) === fromBytes(entry.key);
+    if (ID === 0 || !keyMatchesId) throw damagedEntryError(entry, 'is not the lease of its id');
     this.leases.set(ID, Math.max(1, TTL));
   }
 
@@ -104,7 +106,7 @@ export class StoredTables {
       this.compacted = Math.max(this.compacted, readRevision(entry.value, entry).revision);
     } else if (name === schema.STORAGE_VERSION) {
       const version = fromBytes(entry.value);
-      if (schema.READ_VERSIONS.test(version)) return;
+      if (schema.SUPPORTED_VERSIONS.test(version)) return;
       throw new DatabaseDamaged(
         `it was written by etcd ${quoteKey(version)}; Relevo reads 3.4 to 3.7`,
       );
@@ -114,6 +116,6 @@ export class StoredTables {
 
 function decodeName(bytes: Uint8Array, entry: StoredEntry): string {
   const name = toText(fromBytes(bytes));
-  if (name === null) throw damaged(entry, 'names a user or a role that is not UTF-8');
+  if (name === null) throw damagedEntryError(entry, 'names a user or a role that is not UTF-8');
   return name;
 }

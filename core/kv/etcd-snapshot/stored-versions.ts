@@ -18,7 +18,6 @@ import { tombstone } from '../data/item.js';
 const RUN_LENGTH = 32_768;
 const RUN_BYTES = 8 * 1024 * 1024;
 
-/** A put or a deletion. */
 export interface StoredVersion extends RevisionKey {
   readonly key: ByteString;
   readonly fields: KeyValue<Uint8Array>;
@@ -28,7 +27,7 @@ export interface StoredVersion extends RevisionKey {
 interface Run {
   readonly offsets: Float64Array;
   readonly sizes: Uint32Array;
-  /** The size of each entry's bbolt key, which is its revision. */
+  /** An entry begins with its encoded revision, which is its key in bbolt. The message KeyValue follows. */
   readonly keySizes: Uint8Array;
 }
 
@@ -40,9 +39,8 @@ interface Location {
 }
 
 export class StoredVersions {
-  /** The last revision with an entry. */
-  revision = 1;
-  /** The number of omitted versions of keys with which a Relevo proxy deduplicated writes in this etcd. */
+  lastRevision = 1;
+  /** A Relevo proxy in front of etcd stores deduplication records as keys. This many versions of them are skipped. */
   proxyRecords = 0;
   readonly #file: FileBytes;
   readonly #runs: Run[] = [];
@@ -52,12 +50,12 @@ export class StoredVersions {
   }
 
   /** Checks and indexes the entries of the bucket `key`. Throws `DatabaseDamaged`. */
-  index(entries: Iterable<StoredEntry>, runLength = RUN_LENGTH): void {
-    let [locations, bytes]: [Location[], number] = [[], 0];
+  addEntries(entries: Iterable<StoredEntry>, runLength = RUN_LENGTH): void {
+    let [locations, keyBytes]: [Location[], number] = [[], 0];
     for (const entry of entries) {
       const { key, revision } = decodeVersion(entry);
-      this.revision = Math.max(this.revision, revision);
-      // `etcdutl snapshot restore --bump-revision` and our own files mark a revision with the empty key.
+      this.lastRevision = Math.max(this.lastRevision, revision);
+      // `etcdutl snapshot restore --bump-revision` and our own files use the empty key only to raise the revision.
       if (key === '') continue;
       if (key.startsWith(RECORDS_PREFIX)) {
         this.proxyRecords++;
@@ -65,10 +63,10 @@ export class StoredVersions {
       }
       const keySize = entry.key.length;
       locations.push({ key, offset: entry.offset, size: keySize + entry.value.length, keySize });
-      bytes += key.length;
-      if (locations.length < runLength && bytes < RUN_BYTES) continue;
+      keyBytes += key.length;
+      if (locations.length < runLength && keyBytes < RUN_BYTES) continue;
       this.#runs.push(sortRun(locations));
-      [locations, bytes] = [[], 0];
+      [locations, keyBytes] = [[], 0];
     }
     this.#runs.push(sortRun(locations));
   }
@@ -107,7 +105,7 @@ function decodeVersion(entry: StoredEntry): StoredVersion {
   const isValidChange = fields.key.length > 0 && (isDeletion || isValidPut);
   const onlyMarksRevision = entry.value.length === 0;
   if (!isValidChange && !onlyMarksRevision)
-    throw damaged(entry, `is not a version of revision ${revision}`);
+    throw damagedEntryError(entry, `is not a version of revision ${revision}`);
   return { key: fromBytes(fields.key), revision, sub, isDeletion, fields };
 }
 
@@ -121,27 +119,28 @@ export function toPair({ key, revision, isDeletion, fields }: StoredVersion): Pa
 /** Decodes the revision in `bytes`, which are the key or the value of the entry. Throws `DatabaseDamaged`. */
 export function readRevision(bytes: Uint8Array, entry: StoredEntry): RevisionKey {
   const found = decodeRevision(bytes);
-  if (found === null || !Number.isSafeInteger(found.sub)) throw damaged(entry, 'has no revision');
+  if (found === null || !Number.isSafeInteger(found.sub))
+    throw damagedEntryError(entry, 'has no revision');
   if (found.revision <= RESTORED_REVISION_MAX) return found;
-  throw damaged(
+  throw damagedEntryError(
     entry,
     `has a revision above ${RESTORED_REVISION_MAX}, from which a cluster can't continue`,
   );
 }
 
 /** Limits the fields of a decoded message, because each costs memory. A valid value has far fewer. */
-const PARTS_MAX = 1_000_000;
+const DECODED_FIELDS_MAX = 1_000_000;
 
 /** Decodes the value of an entry as a protobuf message. Throws `DatabaseDamaged`. */
 export function decodeValue<Views>(type: MessageType<unknown, Views>, entry: StoredEntry): Views {
-  if (entry.isBucket) throw damaged(entry, 'is a bucket');
+  if (entry.isBucket) throw damagedEntryError(entry, 'is a bucket');
   try {
-    return decodeViews(type, entry.value, PARTS_MAX);
+    return decodeViews(type, entry.value, DECODED_FIELDS_MAX);
   } catch (error) {
     if (!(error instanceof MalformedMessage)) throw error;
-    throw damaged(entry, `can't be decoded: ${error.message}`);
+    throw damagedEntryError(entry, `can't be decoded: ${error.message}`);
   }
 }
 
-export const damaged = ({ offset }: StoredEntry, problem: string): DatabaseDamaged =>
+export const damagedEntryError = ({ offset }: StoredEntry, problem: string): DatabaseDamaged =>
   new DatabaseDamaged(`the entry at byte ${offset} ${problem}`);

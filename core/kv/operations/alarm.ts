@@ -34,7 +34,7 @@ export const alarm: WriteDefinition<AlarmChange, AlarmResult, 'ChangeAlarm'> = {
     },
   },
 
-  authorize: (_, rights) => rights.root(),
+  authorize: (_, rights) => rights.requireRoot(),
   isAudited: () => true,
   action: ({ activates }) => (activates ? 'activate alarm' : 'deactivate alarm'),
   subject: ({ type, member }) => `${alarmName(type)} of member ${member}`,
@@ -45,19 +45,20 @@ export const alarm: WriteDefinition<AlarmChange, AlarmResult, 'ChangeAlarm'> = {
 
   *execute({ activates, member, type }, state) {
     const { revision } = state.keyspace;
-    const others = state.alarms.filter((each) => each.member !== member || each.type !== type);
-    const wasActive = others.length < state.alarms.length;
+    const otherAlarms = state.alarms.filter((each) => each.member !== member || each.type !== type);
+    const wasActive = otherAlarms.length < state.alarms.length;
     if (!activates) {
-      state.alarms = others;
+      state.alarms = otherAlarms;
       return { kind: 'alarm', revision, isListed: wasActive };
     }
     if (type === AlarmType.NONE) return { kind: 'alarm', revision, isListed: false };
-    if (others.length >= ALARMS_MAX) {
+    if (otherAlarms.length >= ALARMS_MAX) {
       return refused('invalid', `${ALARMS_MAX} alarms are active; run: etcdctl alarm disarm`);
     }
-    if (!wasActive) state.alarms = [...others, { member, type }];
+    if (!wasActive) state.alarms = [...otherAlarms, { member, type }];
     return { kind: 'alarm', revision, isListed: true };
   },
+  // For a retry, the session can store only numbers. So `isListed` becomes 1 or 0.
   remember: ({ revision, isListed }) => ({ revision, value: Number(isListed) }),
   recall: (_, { revision, value }) => ({ kind: 'alarm', revision, isListed: value === 1 }),
   respond: ({ revision, isListed }, change) => ({
@@ -66,7 +67,6 @@ export const alarm: WriteDefinition<AlarmChange, AlarmResult, 'ChangeAlarm'> = {
   }),
 };
 
-/** Converts an alarm to etcd's message AlarmMember. */
 export function alarmMessage({ member, type }: Alarm) {
   return { memberID: int64Of(BigInt(member)), alarm: type };
 }

@@ -5,12 +5,12 @@
  */
 import type { Permission as PermissionRequest } from '../../../proto/generated/messages.js';
 import { Auth } from '../auth/auth.js';
-import { PERMISSION_TEXT } from '../snapshot/auth-lines.js';
+import { PERMISSION_CODEC } from '../snapshot/auth-lines.js';
 import { describeForAudit, describeKeys } from '../text/descriptions.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import * as text from '../text/json-fields.js';
 import { refused } from '../refusal.js';
-import { checkObjectQuota } from '../state.js';
+import { checkHeapQuota } from '../state.js';
 import { ACCESSES, AUTH_CHANGES, type AuthChange, type Refused } from '../types.js';
 import { unitsOf } from '../work.js';
 import type { WriteDefinition } from './definition.js';
@@ -45,12 +45,13 @@ export const authChange: WriteDefinition<AuthChange, AuthResult, AuthMethod> = {
         ? refused('permission-not-given', 'the request has no permission; give one.')
         : createPermissionChange('grant-permission', name, perm),
     RoleRevokePermission: ({ role, key, rangeEnd }) => {
+      // A revoke matches only the range of keys, so any type of access will do.
       const permType = ACCESSES.indexOf('read-write');
       return createPermissionChange('revoke-permission', role, { permType, key, rangeEnd });
     },
   },
 
-  authorize: (_, rights) => rights.root(),
+  authorize: (_, rights) => rights.requireRoot(),
   isAudited: () => true,
   action: ({ change }) => change,
   subject({ user, role, permission }, refusal) {
@@ -63,17 +64,17 @@ export const authChange: WriteDefinition<AuthChange, AuthResult, AuthMethod> = {
     user: text.string('user'),
     role: text.string('role'),
     verifier: text.string('verifier'),
-    permission: text.objectOrNull('permission', PERMISSION_TEXT),
+    permission: text.objectOrNull('permission', PERMISSION_CODEC),
   }),
   describe,
 
   *execute(change, state) {
     const addsData = change.change.startsWith('add') || change.change.startsWith('grant');
-    const changed = (addsData ? checkObjectQuota(state) : null) ?? state.auth.withChange(change);
-    if (!(changed instanceof Auth)) return changed;
-    state.auth = changed;
-    // A change copies a table, and measures all of them.
-    state.keyspace.counter.total += unitsOf(changed.memory);
+    const result = (addsData ? checkHeapQuota(state) : null) ?? state.auth.withChange(change);
+    if (!(result instanceof Auth)) return result;
+    state.auth = result;
+    // The work grows with the size of the tables, because a change copies one and recomputes their memory.
+    state.keyspace.counter.total += unitsOf(result.memory);
     return { kind: 'auth', revision: state.keyspace.revision };
   },
   remember: ({ revision }) => ({ revision }),

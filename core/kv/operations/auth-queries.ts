@@ -1,16 +1,17 @@
 /**
  * The queries that read users and roles: those of etcd's Auth service, and Relevo's `DescribeAuth` and `CheckRights`. A
- * node answers them from its state, without a log entry. `definition.ts` explains the parts of a query.
+ * node answers them from its state, without a log entry. `authorize` returns null to permit a query, and
+ * `rights.requireRoot()` to reserve it for root. `definition.ts` explains the parts of a query.
  */
 import { isPurpose, PURPOSES, type Purpose } from '../../api/purposes.js';
 import { ROOT } from '../auth/auth.js';
-import { noRole, noUser, refused } from '../refusal.js';
+import { roleNotFound, userNotFound, refused } from '../refusal.js';
 import { ACCESSES, type Permission } from '../types.js';
 import type { QueryDefinition } from './definition.js';
 import { quoteText } from '../text/descriptions.js';
 
 /** What etcd shows for the role root, whatever was granted to it. */
-const EVERYTHING: Permission = { key: '', end: '\0', access: 'read-write' };
+const ROOT_PERMISSION: Permission = { key: '', end: '\0', access: 'read-write' };
 
 export const authStatus: QueryDefinition<{ readonly kind: 'auth-status' }, 'AuthStatus'> = {
   kind: 'auth-status',
@@ -30,18 +31,18 @@ export const getUser: QueryDefinition<
 > = {
   kind: 'get-user',
   parse: { UserGet: ({ name }) => ({ kind: 'get-user', name }) },
-  authorize: ({ name }, rights) => (name === rights.user ? null : rights.root()),
+  authorize: ({ name }, rights) => (name === rights.user ? null : rights.requireRoot()),
   subject: ({ name }) => `user ${quoteText(name)}`,
   answer({ name }, { header, state }) {
     const user = state.auth.tables.users.get(name);
-    return user === undefined ? noUser(name) : { header, roles: user.roles };
+    return user === undefined ? userNotFound(name) : { header, roles: user.roles };
   },
 };
 
 export const listUsers: QueryDefinition<{ readonly kind: 'list-users' }, 'UserList'> = {
   kind: 'list-users',
   parse: { UserList: () => ({ kind: 'list-users' }) },
-  authorize: (_, rights) => rights.root(),
+  authorize: (_, rights) => rights.requireRoot(),
   answer: (_, { header, state }) => ({ header, users: [...state.auth.tables.users.keys()].sort() }),
 };
 
@@ -51,12 +52,12 @@ export const getRole: QueryDefinition<
 > = {
   kind: 'get-role',
   parse: { RoleGet: ({ role }) => ({ kind: 'get-role', name: role }) },
-  authorize: ({ name }, rights) => (rights.hasRole(name) ? null : rights.root()),
+  authorize: ({ name }, rights) => (rights.hasRole(name) ? null : rights.requireRoot()),
   subject: ({ name }) => `role ${quoteText(name)}`,
   answer({ name }, { header, state }) {
     const permissions = state.auth.tables.roles.get(name);
-    if (permissions === undefined) return noRole(name);
-    const perm = (name === ROOT ? [EVERYTHING] : permissions).map(permissionMessage);
+    if (permissions === undefined) return roleNotFound(name);
+    const perm = (name === ROOT ? [ROOT_PERMISSION] : permissions).map(permissionMessage);
     return { header, perm };
   },
 };
@@ -64,7 +65,7 @@ export const getRole: QueryDefinition<
 export const listRoles: QueryDefinition<{ readonly kind: 'list-roles' }, 'RoleList'> = {
   kind: 'list-roles',
   parse: { RoleList: () => ({ kind: 'list-roles' }) },
-  authorize: (_, rights) => rights.root(),
+  authorize: (_, rights) => rights.requireRoot(),
   answer: (_, { header, state }) => ({ header, roles: [...state.auth.tables.roles.keys()].sort() }),
 };
 
@@ -81,6 +82,7 @@ export const describeAuth: QueryDefinition<
   answer({ secrets }, context) {
     const { header, state, user } = context;
     const { enabled, revision, all, users, roles } = state.auth.viewFor(user, secrets);
+    // `all` means that the caller may see every user. Only then does the response contain password hashes.
     if (secrets && all) context.audit();
     const described = roles.map(({ name, permissions }) => {
       return { name, permissions: permissions.map(permissionMessage) };
@@ -89,7 +91,7 @@ export const describeAuth: QueryDefinition<
   },
 };
 
-/** Only checks the caller's rights, for an action that happens outside the store. */
+/** Only checks the caller's rights, for an action outside the store. `purpose` names that action. */
 export const checkRights: QueryDefinition<
   { readonly kind: 'check-rights'; readonly purpose: Purpose },
   'CheckRights'
@@ -101,12 +103,11 @@ export const checkRights: QueryDefinition<
         ? { kind: 'check-rights', purpose }
         : refused('invalid', `the purpose ${quoteText(purpose)} is not known.`),
   },
-  authorize: ({ purpose }, rights) => (PURPOSES[purpose] === 'root' ? rights.root() : null),
+  authorize: ({ purpose }, rights) => (PURPOSES[purpose] === 'root' ? rights.requireRoot() : null),
   action: ({ purpose }) => purpose,
   answer: (_, { header }) => ({ header }),
 };
 
-/** Converts a permission to etcd's message Permission. */
 export function permissionMessage({ key, end, access }: Permission) {
   return { permType: ACCESSES.indexOf(access), key, rangeEnd: end ?? '' };
 }

@@ -26,7 +26,7 @@ export const compact: WriteDefinition<Compact, CompactResult, 'Compact'> = {
   formatLevel: FIRST_RELEASE_FORMAT,
   parse: { Compact: ({ revision }) => ({ kind: 'compact', revision }) },
 
-  authorize: (_, rights) => rights.root(),
+  authorize: (_, rights) => rights.requireRoot(),
   isAudited: () => true,
   subject: ({ revision }) => `revision ${revision}`,
 

@@ -32,27 +32,27 @@ export function parseCompare(request: CompareRequest): Compare | Refused {
 
 type ValueCompare = Extract<Compare, { target: 'value' }>;
 
-const COMMON = { key: text.bytes('key'), end: text.bytesOrNull('end') };
+const RANGE_FIELDS = { key: text.bytes('key'), end: text.bytesOrNull('end') };
 const RESULT = text.choice('result', RESULTS);
 const VALUE_COMPARE = text.record<ValueCompare>({
-  ...COMMON,
+  ...RANGE_FIELDS,
   target: text.choice('target', ['value']),
   result: RESULT,
   value: text.bytes('value'),
 });
 const NUMBER_COMPARE = text.record<Exclude<Compare, ValueCompare>>({
-  ...COMMON,
+  ...RANGE_FIELDS,
   target: text.choice('target', ['version', 'create', 'mod', 'lease']),
   result: RESULT,
   // Unlike other fields, this one is also written if it is 0, so that people can read the condition.
   number: text.requiredInt64('number'),
 });
 
-export const COMPARE_TEXT: text.FieldCodec<Compare> = {
+export const COMPARE_CODEC: text.FieldCodec<Compare> = {
   write: (compare) =>
     compare.target === 'value' ? VALUE_COMPARE.write(compare) : NUMBER_COMPARE.write(compare),
-  read: (members, depth) =>
-    (members['target'] === 'value' ? VALUE_COMPARE : NUMBER_COMPARE).read(members, depth),
+  read: (json, depth) =>
+    (json['target'] === 'value' ? VALUE_COMPARE : NUMBER_COMPARE).read(json, depth),
 };
 
 const OPERATORS = { equal: '=', 'not-equal': '!=', greater: '>', less: '<' } as const;

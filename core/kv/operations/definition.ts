@@ -22,7 +22,6 @@ export type Response<Method extends NodeMethodName> = NewResponse<Method> & {
   readonly header: { readonly revision: number };
 };
 
-/** A request that a node understands. */
 export interface RequestDefinition<Operation extends HasKind, Method extends NodeMethodName> {
   readonly kind: Operation['kind'];
   /**
@@ -37,7 +36,7 @@ export interface RequestDefinition<Operation extends HasKind, Method extends Nod
   };
 }
 
-/** A request that the rights of its user apply to. */
+/** A request that needs a permission check. */
 export interface GuardedDefinition<
   Operation extends HasKind,
   Method extends NodeMethodName,
@@ -53,7 +52,6 @@ export interface GuardedDefinition<
 export interface WriteResult extends HasKind {
   /** The revision of the store after the write. */
   readonly revision: number;
-  /** The result omits pairs that the write has read. */
   readonly pairsOmitted?: true;
 }
 
@@ -79,21 +77,20 @@ export interface WriteDefinition<
    * with one call of `transact` (`execution.ts`), which checks the quota and makes one revision.
    */
   execute(operation: Operation, state: State, entry: Entry): Steps<Result | Refused>;
-  /** What the session keeps of the result, in case the write is sent again. */
+  /** Reduces the result to the few numbers that the session stores for a retry. */
   remember(result: Result): ResultSummary;
   /**
    * Rebuilds the result for a retry. It has no access to the state, so its work depends only on the size of the
-   * request. The result omits all pairs (`../sessions/outline.ts`). Returns null if `remembered` belongs to another
+   * request. The result omits all pairs (`../sessions/outline.ts`). Returns null if `summary` belongs to another
    * operation.
    */
-  recall(operation: Operation, remembered: Required<ResultSummary>): Result | null;
-  /** Returns the highest number of `counts` and `branches` that `remember` may return. The default is 0. */
+  recall(operation: Operation, summary: Required<ResultSummary>): Result | null;
+  /** Returns an upper bound for the total length of the lists that `remember` returns. The default is 0. */
   detailsMax?(operation: Operation): number;
-  /** Converts the result to the response message. */
   respond(result: Result, operation: Operation): Response<Method>;
 }
 
-/** A definition as the code that serves all operations sees it. */
+/** A definition without the type of its response, for the code that dispatches all operations. */
 export type AnyWriteDefinition<Operation extends HasKind, Result extends WriteResult> = Omit<
   WriteDefinition<Operation, Result, never>,
   'respond'
@@ -106,7 +103,6 @@ export type AnyQueryDefinition<Query extends HasKind> = Omit<
   answer(query: Query, context: QueryContext): object | null;
 };
 
-/** The log entry of a write. */
 export interface Entry {
   readonly index: number;
   /** The session of the write, or 0 if it has none. */
@@ -121,7 +117,7 @@ export interface QueryDefinition<
 > extends GuardedDefinition<Query, Method> {
   /** The query needs no login. */
   readonly isPublic?: true;
-  /** Returns the response. After null, the node calls it again a moment later. */
+  /** Returns the response, or null to make the node retry the query a moment later. */
   answer(query: Query, context: QueryContext): Response<Method> | Refused | null;
 }
 
@@ -129,18 +125,16 @@ export interface QueryDefinition<
 export interface NodeContext {
   /** The caller. It is undefined without a login, and while authentication is disabled. */
   readonly user: string | undefined;
-  /** The deadlines are null unless the route of the method is `leaderRead`. */
+  /** This is null unless the method is one that only the leader answers. */
   readonly deadlines: LeaseDeadlines | null;
   /** Lists the members. Only Raft knows which of them vote. */
   readonly members?: (() => MemberDescription[]) | undefined;
-  /** Writes this query to the audit log. */
   audit(): void;
 }
 
 /** `Store.answer` adds the state, which a query must not change. */
 export interface QueryContext extends NodeContext {
   readonly state: State;
-  /** The header for the response. */
   readonly header: { readonly revision: number };
   readonly appliedIndex: number;
   /** Whether the next entry is partly applied. */

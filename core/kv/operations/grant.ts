@@ -6,7 +6,7 @@ import { deriveId } from '../epoch.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import * as text from '../text/json-fields.js';
 import * as refusal from '../refusal.js';
-import { checkObjectQuota } from '../state.js';
+import { checkHeapQuota } from '../state.js';
 import type { LeaseId } from '../types.js';
 import type { WriteDefinition } from './definition.js';
 
@@ -45,7 +45,7 @@ export const grant: WriteDefinition<Grant, GrantResult, 'LeaseGrant'> = {
   *execute({ lease: wanted, ttl }, state, { index }) {
     const { leases, keyspace, epochs } = state;
     if (leases.get(wanted) !== undefined) return refusal.leaseExists(wanted);
-    const problem = checkObjectQuota(state);
+    const problem = checkHeapQuota(state);
     if (problem !== null) return problem;
     const lease = wanted === 0 ? leases.findUnusedId(deriveId(epochs, index)) : wanted;
     leases.add({ lease, ttl, granted: index });

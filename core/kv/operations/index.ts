@@ -25,6 +25,7 @@ import { watch } from './watch.js';
 const DEFINITIONS = [...WRITES, ...QUERIES, ...OTHERS];
 type Definition = (typeof DEFINITIONS)[number];
 
+/** These two types extract the method names, and the parsed operation, from a definition. */
 type MethodsOf<Each> = Each extends { parse: infer Parsers } ? keyof Parsers : never;
 type OperationOf<Each> = Each extends { parse: Record<string, (...input: never) => infer Parsed> }
   ? Exclude<Parsed, Refused>
@@ -34,7 +35,7 @@ export type WriteOperation = OperationOf<(typeof WRITES)[number]>;
 export type WriteResult = Parameters<(typeof WRITES)[number]['remember']>[0];
 export type Query = OperationOf<(typeof QUERIES)[number]>;
 export type AnyOperation = OperationOf<Definition>;
-/** An operation that the rights of its user apply to. */
+/** An operation that needs a permission check. */
 export type Guarded = WriteOperation | Query | Watch | SaveSnapshot;
 
 type Parser = (request: unknown, limits: RequestLimits) => AnyOperation | Refused;
@@ -57,13 +58,13 @@ const GUARDED_BY_KIND = indexByKind<GuardedDefinition<Guarded, never>>([
   saveSnapshot,
 ]);
 
-/** The methods of one operation have the same route, and responses with the same fields. */
+/** An operation may have several gRPC methods. The first is enough here: they share route and response fields. */
 const METHOD_BY_KIND = new Map<string, Method>(
   DEFINITIONS.map(({ kind, parse }) => [kind, METHODS[Object.keys(parse)[0] as NodeMethodName]]),
 );
 
 /** Limits the fields of a decoded request, because each costs memory. It is enough for a transaction of 25,000 puts. */
-const PARTS_MAX = 262_144;
+const DECODED_FIELDS_MAX = 262_144;
 
 /** Returns the operation that a request asks for, or why it is refused. Never throws, whatever the bytes. */
 export function parseRequest(
@@ -80,7 +81,7 @@ export function parseRequest(
   }
   let request: unknown;
   try {
-    request = decode(method.request, payload, PARTS_MAX);
+    request = decode(method.request, payload, DECODED_FIELDS_MAX);
   } catch (error) {
     if (!(error instanceof MalformedMessage)) throw error;
     return refused(
@@ -99,8 +100,8 @@ function checkSize(
   bytes: number,
   { requestBytesMax }: RequestLimits,
 ): Refused | null {
-  const counted = countedBytesOfWrite(bytes);
-  if (counted <= requestBytesMax) return null;
+  const bytesAsWrite = countedBytesOfWrite(bytes);
+  if (bytesAsWrite <= requestBytesMax) return null;
   const onlyReads =
     operation.kind === 'range' || operation.kind === 'txn'
       ? isReadOnly(operation)
@@ -109,7 +110,7 @@ function checkSize(
   const advice = 'Split it, or raise the limit on all nodes and proxies.';
   return refused(
     'too-large',
-    `the request has ${counted} bytes, the limit is MAX_REQUEST_BYTES ${requestBytesMax}. ${advice}`,
+    `the request has ${bytesAsWrite} bytes, the limit is MAX_REQUEST_BYTES ${requestBytesMax}. ${advice}`,
   );
 }
 
@@ -122,14 +123,13 @@ export const isQuery = (operation: AnyOperation): operation is Query =>
 export function writeDefinition({
   kind,
 }: WriteOperation): AnyWriteDefinition<WriteOperation, WriteResult> {
-  return WRITES_BY_KIND.get(kind) ?? unknownKind(kind);
+  return WRITES_BY_KIND.get(kind) ?? throwUnknownKind(kind);
 }
 
 export function guardedDefinition({ kind }: Guarded): GuardedDefinition<Guarded, never> {
-  return GUARDED_BY_KIND.get(kind) ?? unknownKind(kind);
+  return GUARDED_BY_KIND.get(kind) ?? throwUnknownKind(kind);
 }
 
-/** Returns whether only the leader may answer the query. */
 export const needsLeader = ({ kind }: Query): boolean =>
   METHOD_BY_KIND.get(kind)?.route === 'leaderRead';
 
@@ -147,14 +147,13 @@ export function checkPermission(
   return guardedDefinition(operation).authorize(operation, new Rights(user, state));
 }
 
-/** Returns the encoded response to an operation that was executed or read. */
 export function encodeResponse(operation: WriteOperation, result: WriteResult): Uint8Array {
   return encode(responseType(operation), writeDefinition(operation).respond(result, operation));
 }
 
 /** Returns the encoded response to a query, or null if the caller must try again later. */
 export function answerQuery(query: Query, context: QueryContext): Uint8Array | Refused | null {
-  const definition = QUERIES_BY_KIND.get(query.kind) ?? unknownKind(query.kind);
+  const definition = QUERIES_BY_KIND.get(query.kind) ?? throwUnknownKind(query.kind);
   const response = definition.answer(query, context);
   // Only a refusal has a `kind`.
   if (response === null || 'kind' in response) return response as Refused | null;
@@ -162,9 +161,9 @@ export function answerQuery(query: Query, context: QueryContext): Uint8Array | R
 }
 
 function responseType({ kind }: AnyOperation): MessageType {
-  return METHOD_BY_KIND.get(kind)?.response ?? unknownKind(kind);
+  return METHOD_BY_KIND.get(kind)?.response ?? throwUnknownKind(kind);
 }
 
-function unknownKind(kind: string): never {
+function throwUnknownKind(kind: string): never {
   throw new Error(`the table of operations has no ${kind}.`);
 }

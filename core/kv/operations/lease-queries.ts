@@ -10,9 +10,8 @@ import type { QueryContext, QueryDefinition } from './definition.js';
 import type { State } from '../state.js';
 import { unitsOf } from '../work.js';
 
-/** The most leases in one response. */
-const LEASES_AT_ONCE = 1_000;
-/** The work for one list of a lease's keys: 4,096 short keys, or 1 MiB. */
+const LEASES_PER_PAGE = 1_000;
+/** One response lists this much of a lease's keys, in units of work: 4,096 short keys, or 1 MiB. */
 const LEASE_KEYS_UNITS_MAX = 4_096;
 const MISSING_LEASE_TTL = -1;
 
@@ -44,9 +43,9 @@ export const renewLeases: QueryDefinition<
         : { kind: 'renew-leases', leases: leases.map(({ ID }) => ID) },
   },
   authorize({ leases }, rights) {
-    let problem: Refused | null = null;
-    for (const lease of leases) problem ??= rights.writeLease(lease);
-    return problem;
+    let refusal: Refused | null = null;
+    for (const lease of leases) refusal ??= rights.writeLease(lease);
+    return refusal;
   },
   subject: ({ leases }) => `${leases.length} leases`,
   answer({ leases }, context) {
@@ -54,12 +53,13 @@ export const renewLeases: QueryDefinition<
       const TTL = renew(ID, context);
       return TTL === null ? [] : { ID, TTL };
     });
+    // If the expiry of any lease is pending, the node retries the whole batch. Renewing twice is harmless.
     if (renewed.length < leases.length) return null;
     return { header: context.header, leases: renewed };
   },
 };
 
-/** Returns the new time to live in seconds, or 0 for a missing lease. Returns null while its expiry is in the log. */
+/** Returns the new time to live in seconds, or 0 for a missing lease. Returns null while its expiry is pending. */
 function renew(id: LeaseId, { state, deadlines }: QueryContext): number | null {
   const lease = state.leases.get(id);
   if (lease === undefined) return 0;
@@ -100,10 +100,10 @@ export const listLeases: QueryDefinition<
   // `answer` checks that the user may read the keys of all leases.
   authorize: () => null,
   answer({ after }, { header, state, user }) {
-    const forbidden = user === undefined ? [] : state.auth.forbidden(user, 'read');
+    const forbidden = user === undefined ? [] : state.auth.forbiddenRanges(user, 'read');
     if (forbidden.some((range) => state.leases.hasKeysIn(range))) return mayNotSeeLease();
-    const found = state.leases.following(after, LEASES_AT_ONCE + 1, state.keyspace.counter);
-    const leases = found.slice(0, LEASES_AT_ONCE);
+    const found = state.leases.listAfter(after, LEASES_PER_PAGE + 1, state.keyspace.counter);
+    const leases = found.slice(0, LEASES_PER_PAGE);
     return { header, leases, more: found.length > leases.length };
   },
 };
@@ -120,7 +120,7 @@ export const listLeaseKeys: QueryDefinition<
     isApplying ? null : { header, ...listKeys(state, lease, after) },
 };
 
-/** Lists the keys of a lease that follow the key `after`, as many as one event may read. */
+/** Lists the keys of a lease that follow the key `after`, up to the limit of one response. */
 function listKeys({ keyspace: { counter }, leases }: State, lease: LeaseId, after: ByteString) {
   const unitsEnd = ++counter.total + LEASE_KEYS_UNITS_MAX;
   const keys: ByteString[] = [];

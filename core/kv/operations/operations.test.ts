@@ -7,7 +7,7 @@ import { ALL_METHODS, METHODS, type Method, type MethodName } from '../../api/me
 import { mayOmitPairs } from '../../api/omitted-pairs.js';
 import { encode, splitFields, type MessageType } from '../../protobuf/index.js';
 import { anyMessage } from '../../protobuf/testing/arbitraries.js';
-import { memoryOfAnswer, memoryOfDetails } from '../sessions/stored-answer.js';
+import { memoryOfAnswer, memoryOfAnswerWith } from '../sessions/stored-answer.js';
 import { checkedText } from '../commands/checked-command.js';
 import { plainPair } from '../data/stored-pair.js';
 import type { Applied, Write } from '../commands/command.js';
@@ -257,7 +257,7 @@ describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', (row) =>
     for (const operation of writes) {
       const [whole, { store }] = [usual(), usual()];
       const expected = responseOf(operation, run(whole, operation, root));
-      let applied = store.begin(
+      let applied = store.beginApply(
         store.appliedIndex + 1,
         '',
         { ...NO_SESSION, operation, ...root },
@@ -278,7 +278,7 @@ describe.each(CASES.filter(({ writes }) => writes.length > 0))('$name', (row) =>
       const first = run(driver, operation, id);
       if (first.kind === 'refused') continue;
       const definition = writeDefinition(operation);
-      const reserved = memoryOfDetails(definition.detailsMax?.(operation) ?? 0);
+      const reserved = memoryOfAnswerWith(definition.detailsMax?.(operation) ?? 0);
       expect(memoryOfAnswer(definition.remember(first as never))).toBeLessThanOrEqual(reserved);
       for (const key of KEYS) run(driver, put(key, '41'), root);
       const restored = new Driver(storeFrom(driver.lines(), driver.store.appliedIndex));

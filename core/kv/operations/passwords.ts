@@ -29,7 +29,7 @@ export interface NewPassword {
   readonly password: string | null;
 }
 
-/** No valid name and password are longer than this together. */
+/** The limit for name plus password. A longer login cannot be valid, so it fails without a bcrypt check. */
 const LOGIN_BYTES_MAX = 4_096;
 
 export const login: RequestDefinition<LoginRequest, 'Authenticate'> = {
@@ -52,7 +52,7 @@ export const newPassword: RequestDefinition<NewPassword, 'UserAdd' | 'UserChange
         ? parseHash('add-user', name, hashedPassword)
         : parsePassword('add-user', name, password);
     },
-    // If both are empty, the user can't log in with any password afterwards, as in etcd.
+    // If password and hash are empty, the user can't log in with any password afterwards, as in etcd.
     UserChangePassword: ({ name, password, hashedPassword }) =>
       password === ''
         ? parseHash('set-password', name, hashedPassword)
@@ -61,11 +61,11 @@ export const newPassword: RequestDefinition<NewPassword, 'UserAdd' | 'UserChange
 };
 
 function parsePassword(
-  name: AuthChange['change'],
+  kind: AuthChange['change'],
   user: string,
   password: string,
 ): NewPassword | Refused {
-  const change = createAuthChange(name, { user });
+  const change = createAuthChange(kind, { user });
   if (change.kind === 'refused') return change;
   if (fromText(password).length <= PASSWORD_BYTES_MAX)
     return { kind: 'new-password', change, password };
@@ -73,13 +73,13 @@ function parsePassword(
   return refused('password-too-long', message);
 }
 
-/** `hash` is a bcrypt hash in base64, or empty for a user without a password. */
-function parseHash(name: AuthChange['change'], user: string, hash: string): NewPassword | Refused {
+/** An empty `hash` means no password. Any other is a bcrypt hash in base64. Decoded, it is called the verifier. */
+function parseHash(kind: AuthChange['change'], user: string, hash: string): NewPassword | Refused {
   const verifier = fromBase64(hash) ?? '';
   if (hash !== '' && parseCost(verifier) === null) {
     const message = `the hashed password is not a bcrypt hash with a cost from ${BCRYPT_COST_MIN} to ${BCRYPT_COST_MAX} in base64; send one, or the password itself.`;
     return refused('invalid', message);
   }
-  const change = createAuthChange(name, { user, verifier });
+  const change = createAuthChange(kind, { user, verifier });
   return change.kind === 'refused' ? change : { kind: 'new-password', change, password: null };
 }

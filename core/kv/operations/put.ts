@@ -13,7 +13,7 @@ import { buildOutline } from '../sessions/outline.js';
 import { refused } from '../refusal.js';
 import { checkQuota, type State } from '../state.js';
 import { encodable } from '../data/stored-pair.js';
-import type { Put, PutResult, Refused } from '../types.js';
+import { NO_LEASE, type Put, type PutResult, type Refused } from '../types.js';
 import { validateOperation } from '../validation.js';
 import type { WriteDefinition } from './definition.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
@@ -24,10 +24,11 @@ export const put: WriteDefinition<Put, PutResult, 'Put'> = {
   parse: { Put: parsePut },
 
   authorize({ key, lease, prevKv }, rights) {
-    const keys = { key, end: null };
-    const problem = rights.write(keys) ?? (prevKv ? rights.read(keys) : null);
-    if (problem !== null || lease === 0) return problem;
-    // A revoke needs the right to write all keys of the lease. So a key that a stranger attaches could block the owner.
+    const range = { key, end: null };
+    const problem = rights.write(range) ?? (prevKv ? rights.read(range) : null);
+    if (problem !== null || lease === NO_LEASE) return problem;
+    // Revoking a lease needs write access to all its keys. Without this check, any user could attach a key to a lease,
+    // and so prevent its owner from revoking it.
     return rights.writeLease(lease);
   },
   isAudited: () => false,
@@ -45,7 +46,7 @@ export const put: WriteDefinition<Put, PutResult, 'Put'> = {
     const valueText = ignoreValue ? '(same value)' : `= ${describeValue(value)}`;
     const description = `put ${describeKeys({ key, end: null })} ${valueText}`;
     if (ignoreLease) return `${description} (same lease)`;
-    return lease === 0 ? description : `${description} (lease ${lease})`;
+    return lease === NO_LEASE ? description : `${description} (lease ${lease})`;
   },
 
   execute: transact,
@@ -67,7 +68,7 @@ function parsePut(request: PutRequest): Put | Refused {
   if (ignoreValue && value !== '') {
     return refused('value-provided', 'the put has a value, and keeps the old one; choose one.');
   }
-  if (ignoreLease && lease !== 0) {
+  if (ignoreLease && lease !== NO_LEASE) {
     return refused('lease-provided', 'the put has a lease, and keeps the old one; choose one.');
   }
   return { ...parsed, ...(ignoreValue && { ignoreValue }), ...(ignoreLease && { ignoreLease }) };
@@ -75,6 +76,7 @@ function parsePut(request: PutRequest): Put | Refused {
 
 /** Does the same as `put.execute`, without the cost of a generator. A single put is the most frequent write. */
 export function executeSinglePut(operation: Put, state: State): PutResult | Refused {
+  // An empty key is the only structural error of a put, so other puts skip `validateOperation`.
   const problem = operation.key === '' ? validateOperation(operation) : checkPut(operation, state);
   const refusal = problem ?? checkQuota(state);
   if (refusal !== null) return refusal;

@@ -10,7 +10,7 @@ import * as text from '../text/json-fields.js';
 import { buildOutline } from '../sessions/outline.js';
 import { refused } from '../refusal.js';
 import { encodable, plainPair } from '../data/stored-pair.js';
-import type { Range, RangeResult, Refused } from '../types.js';
+import { NO_LEASE, type Range, type RangeResult, type Refused } from '../types.js';
 import type { WriteDefinition } from './definition.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import { parseRangeEnd } from '../data/key-range.js';
@@ -19,7 +19,7 @@ import { parseRangeEnd } from '../data/key-range.js';
 const ORDERS = ['ascend', 'descend'] as const;
 const TARGETS = ['version', 'create', 'mod', 'value'] as const;
 
-const NOT_LOGGED = { write: () => '', read: () => undefined };
+const OMITTED_FIELD = { write: () => '', read: () => undefined };
 
 export const range: WriteDefinition<Range, RangeResult, 'Range' | 'HeldRange'> = {
   kind: 'range',
@@ -45,9 +45,9 @@ export const range: WriteDefinition<Range, RangeResult, 'Range' | 'HeldRange'> =
     minCreateRevision: text.optional('min-create', text.integer),
     maxCreateRevision: text.optional('max-create', text.integer),
     // A range in the log never has these properties.
-    isHeld: NOT_LOGGED,
-    progress: NOT_LOGGED,
-    seen: NOT_LOGGED,
+    isHeld: OMITTED_FIELD,
+    progress: OMITTED_FIELD,
+    seen: OMITTED_FIELD,
   }),
   describe: (keys) => `get ${describeKeys(keys)}`,
 
@@ -56,9 +56,11 @@ export const range: WriteDefinition<Range, RangeResult, 'Range' | 'HeldRange'> =
   // A retry gets an outline: the result without its pairs, which the session does not store.
   recall: buildOutline,
   respond({ revision, pairs, more, count }, { keysOnly, sortTarget }) {
-    // Since 3.7, etcd reads the leases only together with the values.
+    // etcd 3.7 omits the leases from a keys-only response, unless it has read the values to sort by them.
     const hasLeases = !keysOnly || sortTarget === 'value';
-    const kvs = pairs.map(hasLeases ? encodable : (pair) => ({ ...plainPair(pair), lease: 0 }));
+    const kvs = pairs.map(
+      hasLeases ? encodable : (pair) => ({ ...plainPair(pair), lease: NO_LEASE }),
+    );
     return { header: { revision }, kvs, more, count };
   },
 };
@@ -74,12 +76,13 @@ function parseRange(request: RangeRequest): Range | Refused {
   const problem = checkKey(key);
   if (problem !== null) return problem;
   const end = parseRangeEnd(request.rangeEnd);
+  // As in etcd, negative numbers count as 0: no limit, and the newest revision.
   const limit = Math.max(0, request.limit);
   const revision = Math.max(0, request.revision);
   const parsed: Range = { kind: 'range', key, end, limit, revision, keysOnly, countOnly };
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
-  const bound = minModRevision || maxModRevision || minCreateRevision || maxCreateRevision;
-  if (sortOrder === 0 && sortTarget === 0 && bound === 0) return parsed;
+  const anyFilter = minModRevision || maxModRevision || minCreateRevision || maxCreateRevision;
+  if (sortOrder === 0 && sortTarget === 0 && anyFilter === 0) return parsed;
   const [order, target] = [ORDERS[sortOrder - 1], TARGETS[sortTarget - 1]];
   if ((sortOrder !== 0 && order === undefined) || (sortTarget !== 0 && target === undefined)) {
     const message = `sort order ${sortOrder} with target ${sortTarget} is not known; see RangeRequest.`;

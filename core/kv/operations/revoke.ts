@@ -5,7 +5,7 @@
 import { endLease } from '../execution.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import * as text from '../text/json-fields.js';
-import { noLease } from '../refusal.js';
+import { leaseNotFound } from '../refusal.js';
 import type { LeaseId } from '../types.js';
 import type { WriteDefinition } from './definition.js';
 
@@ -32,7 +32,7 @@ export const revoke: WriteDefinition<Revoke, RevokeResult, 'LeaseRevoke'> = {
   describe: ({ lease }) => `revoke lease ${lease}`,
 
   *execute({ lease }, state) {
-    if (state.leases.get(lease) === undefined) return noLease(lease);
+    if (state.leases.get(lease) === undefined) return leaseNotFound(lease);
     return { kind: 'revoke', revision: yield* endLease(state, lease) };
   },
   remember: ({ revision }) => ({ revision }),

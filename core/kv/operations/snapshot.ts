@@ -12,5 +12,5 @@ export const saveSnapshot: GuardedDefinition<SaveSnapshot, 'Snapshot'> = {
   kind: 'save-snapshot',
   parse: { Snapshot: () => ({ kind: 'save-snapshot' }) },
   // The file has all keys, and the hashes of all passwords.
-  authorize: (_, rights) => rights.root(),
+  authorize: (_, rights) => rights.requireRoot(),
 };

@@ -13,25 +13,22 @@ import { buildOutline } from '../sessions/outline.js';
 import { refused } from '../refusal.js';
 import type { KeyRange, Operation, OperationResult, Refused, Txn, TxnResult } from '../types.js';
 import { DEPTH_MAX, validateOperation } from '../validation.js';
-import { COMPARE_TEXT, describeCompare, parseCompare } from './compare.js';
+import { COMPARE_CODEC, describeCompare, parseCompare } from './compare.js';
 import type { AnyWriteDefinition, Response, WriteDefinition } from './definition.js';
 import { deleteRange } from './delete.js';
 import { put } from './put.js';
 import { range } from './range.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 
-/**
- * The audit log lists this many ranges of a refused transaction. It lists all ranges of an executed one, so that no
- * change is hidden.
- */
-const REFUSED_RANGES_MAX = 10;
+/** This limits only refused transactions. For an executed one, the audit log lists all ranges. */
+const AUDITED_RANGES_MAX = 10;
 
-const STEP_TEXT: text.FieldCodec<Operation> = {
+const STEP_CODEC: text.FieldCodec<Operation> = {
   write: (step) => stepDefinition(step).text.write(step),
-  read(members, depth) {
-    const definition = Object.values(STEPS).find(({ kind }) => members[kind] !== undefined);
+  read(json, depth) {
+    const definition = Object.values(STEP_DEFINITIONS).find(({ kind }) => json[kind] !== undefined);
     if (definition === undefined) throw new Malformed('has a step that is unknown');
-    if (definition.kind !== 'txn' || depth < DEPTH_MAX) return definition.text.read(members, depth);
+    if (definition.kind !== 'txn' || depth < DEPTH_MAX) return definition.text.read(json, depth);
     throw new Malformed(`nests transactions more than ${DEPTH_MAX} deep`);
   },
 };
@@ -58,7 +55,7 @@ export const txn: WriteDefinition<Txn, TxnResult, 'Txn'> = {
     [...success, ...failure].some((step) => stepDefinition(step).isAudited(step)),
   subject(operation, refusal) {
     const all = listChangedRanges(operation);
-    const listed = refusal === null ? all : all.slice(0, REFUSED_RANGES_MAX);
+    const listed = refusal === null ? all : all.slice(0, AUDITED_RANGES_MAX);
     const keys = listed.map((each) => describeForAudit(each, refusal)).join(', ');
     const rest = all.length > listed.length ? `, and ${all.length - listed.length} more` : '';
     // The message names the key for which the right is missing.
@@ -66,9 +63,9 @@ export const txn: WriteDefinition<Txn, TxnResult, 'Txn'> = {
   },
 
   text: text.operation<Txn>('txn', {
-    compares: text.list('if', COMPARE_TEXT),
-    success: text.list('then', STEP_TEXT),
-    failure: text.list('else', STEP_TEXT),
+    compares: text.list('if', COMPARE_CODEC),
+    success: text.list('then', STEP_CODEC),
+    failure: text.list('else', STEP_CODEC),
   }),
   describe({ compares, success, failure }) {
     if (compares.length === 0) return describeBranch(success);
@@ -77,11 +74,12 @@ export const txn: WriteDefinition<Txn, TxnResult, 'Txn'> = {
   },
 
   execute: transact,
+  // For a retry, the session stores only details: the count of each delete, and the branch of each transaction.
   remember(result) {
     const counts: number[] = [];
     const branches: boolean[] = [];
     collectDetails(result, counts, branches);
-    // Copies have no spare capacity, so they take the memory that is counted for them.
+    // `push` leaves spare capacity in an array. `slice` drops it, so that the memory estimate is correct.
     return { revision: result.revision, counts: counts.slice(), branches: branches.slice() };
   },
   detailsMax: ({ success, failure }) => 1 + Math.max(countDetails(success), countDetails(failure)),
@@ -93,11 +91,10 @@ export const txn: WriteDefinition<Txn, TxnResult, 'Txn'> = {
   },
 };
 
-/** The operations that a transaction may contain. */
-const STEPS = { put, range, delete: deleteRange, txn };
+const STEP_DEFINITIONS = { put, range, delete: deleteRange, txn };
 
 function stepDefinition({ kind }: Operation): AnyWriteDefinition<Operation, OperationResult> {
-  return STEPS[kind];
+  return STEP_DEFINITIONS[kind];
 }
 
 /** `operationsMax` limits the longest of the three lists. As in etcd, nested transactions get the rest of the limit. */
@@ -124,7 +121,6 @@ function parseTxn(
 
 const isRefused = (parsed: object): parsed is Refused => 'code' in parsed;
 
-/** Returns the parsed list, or its first refusal. */
 function parseAll<Request, Parsed extends object>(
   requests: readonly Request[],
   parse: (request: Request) => Parsed | Refused,
@@ -148,6 +144,7 @@ function parseStep(
   if (requestRange) {
     const parsed = range.parse.Range(requestRange, limits);
     const { revision } = requestRange;
+    // Parsing turns a negative revision into 0. Within a transaction, etcd may refuse it as compacted, so keep it.
     return parsed.kind === 'range' && revision < 0
       ? { ...parsed, negativeRevision: revision }
       : parsed;
@@ -175,7 +172,7 @@ function respondToStep(result: OperationResult, step: Operation): StepResponse {
   }
 }
 
-/** Collects the details that a retry needs: the count of each delete, and the branch of each transaction, outer first. */
+/** An outer transaction comes before its inner ones, as `buildOutline` expects. */
 function collectDetails(result: OperationResult, counts: number[], branches: boolean[]): void {
   if (result.kind === 'delete') counts.push(result.deleted);
   if (result.kind !== 'txn') return;
@@ -189,7 +186,6 @@ function countDetails(branch: readonly Operation[]): number {
   return details;
 }
 
-/** Returns the keys that the operation may write or delete. */
 function listChangedRanges(operation: Operation): KeyRange[] {
   switch (operation.kind) {
     case 'txn':

@@ -36,7 +36,6 @@ export const watch: GuardedDefinition<Watch, 'Watch'> = {
   subject: describeForAudit,
 };
 
-/** Converts one batch of changes to etcd's WatchResponse. */
 export function watchResponse({
   revision,
   changes,

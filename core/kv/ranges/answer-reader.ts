@@ -6,7 +6,7 @@
 import { NEWEST, type Keyspace } from '../data/keyspace.js';
 import { omittedRange } from '../sessions/outline.js';
 import { needsSelection, select, selectedPair, applyKeysOnly } from './range-selection.js';
-import { BYTES_OF_NUMBERS, bytesOfPair } from '../data/stored-pair.js';
+import { PAIR_METADATA_BYTES, bytesOfPair } from '../data/stored-pair.js';
 import type { KeyRange, Pair, Range, RangeResult } from '../types.js';
 import { unitsOf, type Steps } from '../work.js';
 
@@ -20,6 +20,7 @@ export const TXN_READ_KEYS_MAX = 10_000;
 /** What the reader omits may differ between replicas, so its results must never become part of the state. */
 export class AnswerReader {
   readonly #keyspace: Keyspace;
+  /** This becomes negative when a pair does not fit. */
   #bytesLeft: number;
   #unitsLeft = READ_UNITS_MAX;
   #hasOmittedRange = false;
@@ -29,16 +30,15 @@ export class AnswerReader {
     this.#bytesLeft = bytesMax;
   }
 
-  /** True if the data was larger than the limit, and part of it was left out. */
   get hasOmittedPairs(): boolean {
     return this.#bytesLeft < 0 || this.#hasOmittedRange;
   }
 
-  /** Reads a range at the revision `at`, which may be `NEWEST`. `revision` is only for the header of the result. */
-  *range(range: Range, at: number, revision: number): Steps<RangeResult> {
+  /** `asOf`, the revision to read, may be `NEWEST`. `revision` is only for the header of the result. */
+  *range(range: Range, asOf: number, revision: number): Steps<RangeResult> {
     const keyspace = this.#keyspace;
     // `#bytesLeft` is Infinity for a range outside a transaction. Such a range is never omitted.
-    const hasKeyLimit = at !== NEWEST && range.end !== null && this.#bytesLeft !== Infinity;
+    const hasKeyLimit = asOf !== NEWEST && range.end !== null && this.#bytesLeft !== Infinity;
     if (
       this.#unitsLeft <= 0 ||
       (hasKeyLimit && keyspace.countWithDeleted(range) > TXN_READ_KEYS_MAX)
@@ -47,34 +47,35 @@ export class AnswerReader {
       this.#hasOmittedRange = true;
       return omittedRange(revision);
     }
-    const before = keyspace.counter.total;
-    const result = yield* this.#read(range, at, revision);
-    this.#unitsLeft -= keyspace.counter.total - before;
+    const unitsBefore = keyspace.counter.total;
+    const result = yield* this.#read(range, asOf, revision);
+    this.#unitsLeft -= keyspace.counter.total - unitsBefore;
     return result;
   }
 
-  *#read(range: Range, at: number, revision: number): Steps<RangeResult> {
-    if (needsSelection(range)) return yield* this.#readSelection(range, at, revision);
+  *#read(range: Range, asOf: number, revision: number): Steps<RangeResult> {
+    if (needsSelection(range)) return yield* this.#readSelection(range, asOf, revision);
     const { limit, countOnly, keysOnly } = range;
-    if (countOnly && at === NEWEST)
+    if (countOnly && asOf === NEWEST)
       return rangeResult(range, [], this.#keyspace.count(range), revision);
     const bytesMax = countOnly ? 0 : Math.max(0, this.#bytesLeft);
-    const found = yield* this.#keyspace.pairs(range, { at, limit, bytesMax, keysOnly });
+    const found = yield* this.#keyspace.findPairs(range, { at: asOf, limit, bytesMax, keysOnly });
     if (!countOnly) this.#bytesLeft -= found.bytes;
     return rangeResult(range, found.pairs, found.count, revision);
   }
 
-  *#readSelection(range: Range, at: number, revision: number): Steps<RangeResult> {
+  /** Reads a range with a sort order or filters. */
+  *#readSelection(range: Range, asOf: number, revision: number): Steps<RangeResult> {
     const { counter } = this.#keyspace;
-    // An answer with this number of pairs is too large, even if they are empty.
-    const tooMany = Math.floor(Math.max(0, this.#bytesLeft) / BYTES_OF_NUMBERS) + 1;
-    const size = range.limit === 0 ? tooMany : Math.min(range.limit, tooMany);
-    const query = { at, after: undefined, size };
+    // This many pairs exceed the size limit even if they are empty, so selecting more is useless.
+    const overflowCount = Math.floor(Math.max(0, this.#bytesLeft) / PAIR_METADATA_BYTES) + 1;
+    const size = range.limit === 0 ? overflowCount : Math.min(range.limit, overflowCount);
+    const query = { at: asOf, after: undefined, size };
     const { items, more, count } = yield* select(this.#keyspace, range, query);
     const pairs: Pair[] = [];
     for (const item of items) {
       if (counter.left <= 0) yield;
-      const pair = applyKeysOnly(selectedPair(this.#keyspace, item, at), range);
+      const pair = applyKeysOnly(selectedPair(this.#keyspace, item, asOf), range);
       counter.total += unitsOf(bytesOfPair(pair));
       this.#bytesLeft -= bytesOfPair(pair);
       if (this.hasOmittedPairs) return { kind: 'range', revision, pairs: [], more: true, count };
@@ -87,7 +88,7 @@ export class AnswerReader {
   *previousPairs(range: KeyRange): Steps<readonly Pair[]> {
     const bytesMax = Math.max(0, this.#bytesLeft);
     const query = { at: NEWEST, limit: 0, bytesMax, keysOnly: false };
-    const { pairs, bytes } = yield* this.#keyspace.pairs(range, query);
+    const { pairs, bytes } = yield* this.#keyspace.findPairs(range, query);
     this.#bytesLeft -= bytes;
     return pairs;
   }

@@ -1,7 +1,7 @@
 /**
  * A bounded max-heap, with which `range-selection.ts` finds and sorts the first n items of a range. Its root is the
- * last of the kept items. Heapsort fits here because it can pause after any item and needs no second list. The general
- * heap in core/collections does not: it needs an object for each item.
+ * last of the kept items. Heapsort fits here because it can pause after any item and needs no second list. An item is
+ * the numeric handle of a key, so this heap needs no objects, unlike the one in core/collections.
  */
 import type { Handle } from '../data/slabs.js';
 import type { Steps, WorkCounter } from '../work.js';
@@ -14,13 +14,13 @@ export class ItemHeap {
   readonly #items: Handle[] = [];
   readonly #ranks: number[] = [];
   readonly #sizeMax: number;
-  readonly #order: IsBefore;
-  readonly #work: WorkCounter;
+  readonly #compare: IsBefore;
+  readonly #counter: WorkCounter;
 
-  constructor(sizeMax: number, order: IsBefore, work: WorkCounter) {
+  constructor(sizeMax: number, compare: IsBefore, counter: WorkCounter) {
     this.#sizeMax = sizeMax;
-    this.#order = order;
-    this.#work = work;
+    this.#compare = compare;
+    this.#counter = counter;
   }
 
   /** Adds an item. If the heap is full, the item that sorts last is dropped. */
@@ -30,19 +30,22 @@ export class ItemHeap {
     else if (size > 0 && this.#isBefore(item, rank, 0)) this.#replaceRoot(size, item, rank);
   }
 
-  /** Sorts the kept items in slices, and returns them. Add nothing afterwards. */
-  *sorted(): Steps<readonly Handle[]> {
+  /** Sorts the kept items in place, and yields whenever the work budget is used up. Add nothing afterwards. */
+  *sort(): Steps<readonly Handle[]> {
     for (let size = this.#items.length - 1; size > 0; size--) {
-      if (this.#work.left <= 0) yield;
+      if (this.#counter.left <= 0) yield;
       const item = this.#items[size] as Handle;
       const rank = this.#ranks[size] as number;
-      this.#move(0, size);
+      this.#copy(0, size);
       this.#replaceRoot(size, item, rank);
     }
     return this.#items;
   }
 
-  /** Moves the hole at the root down to a leaf, and sifts the item up. This takes half the comparisons of a sift-down. */
+  /**
+   * Bottom-up heapsort: moves the free position (the hole) from the root down to a leaf, and then sifts the item up.
+   * This takes half the comparisons of a sift-down.
+   */
   #replaceRoot(size: number, item: Handle, rank: number): void {
     let hole = 0;
     for (let left = 1; left < size; left = 2 * hole + 1) {
@@ -50,7 +53,7 @@ export class ItemHeap {
         left + 1 < size &&
         this.#isBefore(this.#items[left] as Handle, this.#ranks[left] as number, left + 1);
       const child = takesRight ? left + 1 : left;
-      this.#move(child, hole);
+      this.#copy(child, hole);
       hole = child;
     }
     this.#siftUp(hole, item, rank);
@@ -62,20 +65,19 @@ export class ItemHeap {
     while (hole > 0) {
       const parent = (hole - 1) >> 1;
       if (this.#isBefore(item, rank, parent)) break;
-      this.#move(parent, hole);
+      this.#copy(parent, hole);
       hole = parent;
     }
     this.#items[hole] = item;
     this.#ranks[hole] = rank;
   }
 
-  #move(from: number, to: number): void {
+  #copy(from: number, to: number): void {
     this.#items[to] = this.#items[from] as Handle;
     this.#ranks[to] = this.#ranks[from] as number;
   }
 
-  /** Returns whether the item comes before the one at the position `at`. */
   #isBefore(item: Handle, rank: number, at: number): boolean {
-    return this.#order(item, rank, this.#items[at] as Handle, this.#ranks[at] as number);
+    return this.#compare(item, rank, this.#items[at] as Handle, this.#ranks[at] as number);
   }
 }

@@ -29,7 +29,7 @@ function change(store: Store, numbers: readonly number[]): void {
   const others = { sessions, leases: store.leases(), sequence: appliedIndex + 1 };
   const around = { revision, compacted, appliedIndex, ...others };
   store.apply(appliedIndex + 1, encodeCommand(someCommand(choices, around)));
-  store.work(choices.below(4));
+  store.freeCompacted(choices.below(4));
 }
 
 /** The parts as one answer: all pairs, and what the last part says. */
@@ -121,14 +121,14 @@ describe('RangeCursor', () => {
     driver.do(remove('k000001'));
     driver.do(put('k000002', 'new'));
     driver.compact(driver.store.revision);
-    expect(driver.store.work(1000)).toBe(false);
+    expect(driver.store.freeCompacted(1000)).toBe(false);
     expect(cursor.next().pairs.map(({ key, value }) => key + value)).toEqual([
       'k000000v',
       'k000001v',
       'k000002v',
     ]);
     expect(cursor.isOpen).toBe(false);
-    expect(driver.store.work(1)).toBe(true);
+    expect(driver.store.freeCompacted(1)).toBe(true);
   });
 
   test('long is what walks over many keys, and nothing that the tree can count', () => {

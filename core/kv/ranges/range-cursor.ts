@@ -1,6 +1,6 @@
 /**
- * Reads a long range at one revision, in slices, while writes continue. `Store.beginRange` opens the cursor, and the
- * node sends each slice as one part of the response. The versions of that revision stay in memory until the cursor is
+ * Reads a long range at one revision, in parts, while writes continue. `Store.beginRange` opens the cursor, and the
+ * node sends each part as one message of the response. The versions of that revision stay in memory until the cursor is
  * closed. It closes itself at the end of the range.
  */
 import { NEWEST, type Keyspace } from '../data/keyspace.js';
@@ -16,39 +16,37 @@ import type { ByteString, Pair, Range, RangeProgress, RangeResult } from '../typ
 import type { Steps } from '../work.js';
 import { exclusiveEnd } from '../data/key-range.js';
 
-/** The limits for one slice of about 2 ms: the keys that it visits, and the approximate bytes of its pairs. */
-const KEYS_AT_ONCE = 1_000;
-const BYTES_AT_ONCE = 256 * 1024;
-/** A slice that only filters and sorts (`SelectingScan`) encodes nothing. So it visits this many times as many keys. */
+/** The limits for one part, which takes about 2 ms: the keys that it visits, and the approximate bytes of its pairs. */
+const KEYS_PER_PART = 1_000;
+const BYTES_PER_PART = 256 * 1024;
+/** A step that only filters and sorts (`SelectingScan`) encodes nothing. So it visits this many times as many keys. */
 export const SELECTING_FACTOR = 10;
 /** The most pairs that one pass through a range selects. They take 16 bytes each, so 2 MiB in all. */
-const SELECTED_AT_ONCE = 128 * 1024;
+const PAIRS_PER_PASS = 128 * 1024;
 
-/** A range with fewer keys than this is read without slices. */
-export const LONG_RANGE_KEYS = KEYS_AT_ONCE;
+/** A range with at most this many keys is read in one piece. */
+export const LONG_RANGE_KEYS = KEYS_PER_PART;
 
 /** One part of the answer. Only the last one has `more`, and a `count` that is sure to be complete. */
-interface Slice extends Pick<RangeResult, 'pairs' | 'more' | 'count'> {
+interface Part extends Pick<RangeResult, 'pairs' | 'more' | 'count'> {
   readonly isLast: boolean;
 }
 
-/** How far the pairs of a range are read. */
 type ScanPosition = Omit<RangeProgress, 'revision' | 'messages'>;
 
 /** Finds the pairs of an answer, part by part. */
 interface Scan {
   readonly position: ScanPosition;
-  next(keysAtOnce: number, selectedAtOnce: number): Slice;
+  next(keysPerPart: number, pairsPerPass: number): Part;
 }
 
 export class RangeCursor {
   /** Versions that are visible from this revision on stay in memory while the cursor is open. */
   readonly oldestRevision: number;
-  /** The revision of the store when the read began. */
-  readonly #revision: number;
+  readonly #headerRevision: number;
   readonly #scan: Scan;
   readonly #onClose: (cursor: RangeCursor) => void;
-  #parts: number;
+  #partCount: number;
   #isOpen = true;
 
   /**
@@ -63,28 +61,28 @@ export class RangeCursor {
     onClose: (cursor: RangeCursor) => void,
   ) {
     const { progress } = range;
-    const at = asOf === NEWEST ? keyspace.revision : asOf;
-    this.oldestRevision = at;
-    this.#revision = progress?.revision ?? keyspace.revision;
-    this.#parts = progress?.messages ?? 0;
+    const revision = asOf === NEWEST ? keyspace.revision : asOf;
+    this.oldestRevision = revision;
+    this.#headerRevision = progress?.revision ?? keyspace.revision;
+    this.#partCount = progress?.messages ?? 0;
     this.#onClose = onClose;
     const mayCount = progress === undefined && !isApplying;
-    // Without a count from the index, each page of a list would have to visit all later keys.
-    const count = mayCount ? keyspace.countAsOf(range, at, KEYS_AT_ONCE) : null;
+    // The response reports the total count. If the index gives it cheaply, the scan can stop at the limit.
+    const count = mayCount ? keyspace.countAsOf(range, revision, KEYS_PER_PART) : null;
     const position = progress ?? { nextKey: range.key, sent: 0, counted: 0, count };
     this.#scan = needsSelection(range)
-      ? new SelectingScan(keyspace, range, at, position)
-      : new KeyOrderScan(keyspace, range, at, position);
+      ? new SelectingScan(keyspace, range, revision, position)
+      : new KeyOrderScan(keyspace, range, revision, position);
   }
 
   /** The position from which another node can continue after a failover. */
   get progress(): RangeProgress {
-    return { revision: this.#revision, messages: this.#parts, ...this.#scan.position };
+    return { revision: this.#headerRevision, messages: this.#partCount, ...this.#scan.position };
   }
 
   /** The number of parts that all nodes together have returned. It is 0 again if the read had to restart. */
   get parts(): number {
-    return this.#parts;
+    return this.#partCount;
   }
 
   get isOpen(): boolean {
@@ -95,11 +93,11 @@ export class RangeCursor {
    * Returns the next part, which may have no pairs. After the last part, `isOpen` is false. Only the last part has a
    * valid `count`, or sets `more`: the parts are joined as protobuf messages, where a later false can't replace a true.
    */
-  next(keysAtOnce = KEYS_AT_ONCE, selectedAtOnce = SELECTED_AT_ONCE): RangeResult {
-    const { pairs, more, count, isLast } = this.#scan.next(keysAtOnce, selectedAtOnce);
-    this.#parts++;
+  next(keysPerPart = KEYS_PER_PART, pairsPerPass = PAIRS_PER_PASS): RangeResult {
+    const { pairs, more, count, isLast } = this.#scan.next(keysPerPart, pairsPerPass);
+    this.#partCount++;
     if (isLast) this.close();
-    return { kind: 'range', revision: this.#revision, pairs, more, count };
+    return { kind: 'range', revision: this.#headerRevision, pairs, more, count };
   }
 
   close(): void {
@@ -113,51 +111,51 @@ export class RangeCursor {
 class KeyOrderScan implements Scan {
   readonly #keyspace: Keyspace;
   readonly #range: Range;
-  readonly #at: number;
+  readonly #asOf: number;
   /** The count of the whole range, if it was known at the start. */
-  readonly #count: number | null;
+  readonly #total: number | null;
   #nextKey: ByteString;
   #sent: number;
   #counted: number;
 
-  constructor(keyspace: Keyspace, range: Range, at: number, position: ScanPosition) {
+  constructor(keyspace: Keyspace, range: Range, asOf: number, position: ScanPosition) {
     this.#keyspace = keyspace;
     this.#range = range;
-    this.#at = at;
-    this.#count = position.count;
+    this.#asOf = asOf;
+    this.#total = position.count;
     this.#nextKey = position.nextKey;
     this.#sent = position.sent;
     this.#counted = position.counted;
   }
 
   get position(): ScanPosition {
-    return { nextKey: this.#nextKey, sent: this.#sent, counted: this.#counted, count: this.#count };
+    return { nextKey: this.#nextKey, sent: this.#sent, counted: this.#counted, count: this.#total };
   }
 
-  next(keysAtOnce: number): Slice {
+  next(keysPerPart: number): Part {
     const range = this.#range;
     const pairs: Pair[] = [];
-    const items = this.#keyspace.items(this.#nextKey, exclusiveEnd(range));
+    const items = this.#keyspace.iterate(this.#nextKey, exclusiveEnd(range));
     let visited = 0;
     let bytes = 0;
     for (let item = items.next(); item !== null; item = items.next()) {
-      if (visited++ === keysAtOnce || bytes >= BYTES_AT_ONCE) {
+      if (visited++ === keysPerPart || bytes >= BYTES_PER_PART) {
         this.#nextKey = item.key;
-        return { pairs, more: false, count: this.#count ?? this.#counted, isLast: false };
+        return { pairs, more: false, count: this.#total ?? this.#counted, isLast: false };
       }
-      const pair = item.asOf(this.#at);
+      const pair = item.asOf(this.#asOf);
       if (pair === undefined) continue;
       this.#counted++;
       if (range.countOnly || (range.limit !== 0 && this.#sent >= range.limit)) {
         // No more pairs are wanted. The scan continues only if it must still count the keys.
-        if (this.#count !== null) break;
+        if (this.#total !== null) break;
         continue;
       }
       this.#sent++;
       bytes += bytesOfPair(pair);
       pairs.push(applyKeysOnly(pair, range));
     }
-    const count = this.#count ?? this.#counted;
+    const count = this.#total ?? this.#counted;
     return { pairs, more: !range.countOnly && count > this.#sent, count, isLast: true };
   }
 }
@@ -170,51 +168,53 @@ class KeyOrderScan implements Scan {
 class SelectingScan implements Scan {
   readonly #keyspace: Keyspace;
   readonly #range: Range;
-  readonly #at: number;
+  readonly #asOf: number;
   #sent: number;
-  /** The last pair that was returned, with its value. */
-  #last: StoredPair | undefined;
+  #lastSent: StoredPair | undefined;
   #pass: Steps<Selection> | null = null;
   #selection: Selection | null = null;
   /** How many items of the selection were returned. */
   #taken = 0;
 
-  constructor(keyspace: Keyspace, range: Range, at: number, { nextKey, sent }: ScanPosition) {
+  constructor(keyspace: Keyspace, range: Range, asOf: number, { nextKey, sent }: ScanPosition) {
     this.#keyspace = keyspace;
     this.#range = range;
-    this.#at = at;
+    this.#asOf = asOf;
     this.#sent = sent;
-    this.#last = sent === 0 ? undefined : keyspace.getAsOf(nextKey, at);
+    this.#lastSent = sent === 0 ? undefined : keyspace.getAsOf(nextKey, asOf);
   }
 
   /** Here `nextKey` is the key of the last pair that was sent. A node that resumes looks up its value by that key. */
   get position(): ScanPosition {
-    const nextKey = this.#last?.key ?? this.#range.key;
+    const nextKey = this.#lastSent?.key ?? this.#range.key;
     return { nextKey, sent: this.#sent, counted: this.#sent, count: null };
   }
 
-  next(keysAtOnce: number, selectedAtOnce: number): Slice {
-    const selection = (this.#selection ??= this.#continuePass(keysAtOnce, selectedAtOnce));
+  next(keysPerPart: number, pairsPerPass: number): Part {
+    const selection = (this.#selection ??= this.#continuePass(keysPerPart, pairsPerPass));
     if (selection === null) return { pairs: [], more: false, count: 0, isLast: false };
     const { items, more, count } = selection;
-    const pairs = this.#take(selection, keysAtOnce);
+    const pairs = this.#take(selection, keysPerPart);
     const isUsedUp = this.#taken === items.length;
     if (isUsedUp) this.#selection = null;
     const isLast = isUsedUp && (!more || this.#pairsLeft === 0);
     return { pairs, more: isLast && more, count, isLast };
   }
 
-  /** How many more pairs the limit allows. */
   get #pairsLeft(): number {
     const { limit } = this.#range;
     return limit === 0 ? Infinity : Math.max(0, limit - this.#sent);
   }
 
-  /** Does one slice of a pass. Returns null if the pass is not finished. */
-  #continuePass(keysAtOnce: number, selectedAtOnce: number): Selection | null {
-    const size = Math.min(this.#pairsLeft, selectedAtOnce);
-    this.#pass ??= select(this.#keyspace, this.#range, { at: this.#at, after: this.#last, size });
-    this.#keyspace.counter.beginSlice(keysAtOnce * SELECTING_FACTOR);
+  /** Does one step of a pass. Returns null if the pass is not finished. */
+  #continuePass(keysPerPart: number, pairsPerPass: number): Selection | null {
+    const size = Math.min(this.#pairsLeft, pairsPerPass);
+    this.#pass ??= select(this.#keyspace, this.#range, {
+      at: this.#asOf,
+      after: this.#lastSent,
+      size,
+    });
+    this.#keyspace.counter.beginSlice(keysPerPart * SELECTING_FACTOR);
     const step = this.#pass.next();
     if (step.done !== true) return null;
     this.#pass = null;
@@ -222,15 +222,15 @@ class SelectingScan implements Scan {
     return step.value;
   }
 
-  #take({ items }: Selection, keysAtOnce: number): Pair[] {
+  #take({ items }: Selection, keysPerPart: number): Pair[] {
     const pairs: Pair[] = [];
     let bytes = 0;
-    for (const item of items.slice(this.#taken, this.#taken + keysAtOnce)) {
-      this.#last = selectedPair(this.#keyspace, item, this.#at);
-      const pair = applyKeysOnly(this.#last, this.#range);
+    for (const item of items.slice(this.#taken, this.#taken + keysPerPart)) {
+      this.#lastSent = selectedPair(this.#keyspace, item, this.#asOf);
+      const pair = applyKeysOnly(this.#lastSent, this.#range);
       pairs.push(pair);
       bytes += bytesOfPair(pair);
-      if (bytes >= BYTES_AT_ONCE) break;
+      if (bytes >= BYTES_PER_PART) break;
     }
     this.#keyspace.counter.total += pairs.length;
     this.#taken += pairs.length;

@@ -6,16 +6,16 @@ import type { ByteString, KeyRange } from '../types.js';
 import { asPrefix, inRange } from '../data/key-range.js';
 
 export class RangeMap<Value> {
-  readonly #keys = new Map<ByteString, Set<Value>>();
+  readonly #singleKeys = new Map<ByteString, Set<Value>>();
   readonly #prefixes = new Map<ByteString, Set<Value>>();
   /** The number of prefixes of each length. A lookup tries only these lengths. */
   readonly #lengths = new Map<number, number>();
-  readonly #others = new Map<Value, KeyRange>();
+  readonly #otherRanges = new Map<Value, KeyRange>();
 
   add(range: KeyRange, value: Value): void {
     const prefix = asPrefix(range);
-    if (range.end === null) addTo(this.#keys, range.key, value);
-    else if (prefix === null) this.#others.set(value, range);
+    if (range.end === null) addTo(this.#singleKeys, range.key, value);
+    else if (prefix === null) this.#otherRanges.set(value, range);
     else if (addTo(this.#prefixes, prefix, value)) {
       this.#lengths.set(prefix.length, (this.#lengths.get(prefix.length) ?? 0) + 1);
     }
@@ -24,8 +24,8 @@ export class RangeMap<Value> {
   /** `range` must be the one that the value was added with. */
   delete(range: KeyRange, value: Value): void {
     const prefix = asPrefix(range);
-    if (range.end === null) deleteFrom(this.#keys, range.key, value);
-    else if (prefix === null) this.#others.delete(value);
+    if (range.end === null) deleteFrom(this.#singleKeys, range.key, value);
+    else if (prefix === null) this.#otherRanges.delete(value);
     else if (deleteFrom(this.#prefixes, prefix, value)) {
       const left = (this.#lengths.get(prefix.length) ?? 0) - 1;
       if (left > 0) this.#lengths.set(prefix.length, left);
@@ -35,13 +35,13 @@ export class RangeMap<Value> {
 
   /** Returns the values whose range contains the key, in no particular order. */
   containing(key: ByteString): Value[] {
-    const found = [...(this.#keys.get(key) ?? [])];
+    const found = [...(this.#singleKeys.get(key) ?? [])];
     for (const length of this.#lengths.keys()) {
       if (length > key.length) continue;
       const values = this.#prefixes.get(key.slice(0, length));
       if (values !== undefined) found.push(...values);
     }
-    for (const [value, range] of this.#others) if (inRange(key, range)) found.push(value);
+    for (const [value, range] of this.#otherRanges) if (inRange(key, range)) found.push(value);
     return found;
   }
 }
@@ -54,7 +54,7 @@ function addTo<Value>(map: Map<ByteString, Set<Value>>, key: ByteString, value: 
   return values === undefined;
 }
 
-/** Returns true if nothing is left at the key. */
+/** Returns true if this removed the last value of the key. */
 function deleteFrom<Value>(
   map: Map<ByteString, Set<Value>>,
   key: ByteString,

@@ -117,7 +117,7 @@ describe('compared with the simple model', () => {
         expect(store.read(txn([], [query]))).toEqual(model.read(txn([], [query])));
         const command = writeOf(txn([], [query, own, query]), 1);
         const expected = model.apply(command);
-        let applied = store.begin(model.index, '', command, 1 + choices.below(9));
+        let applied = store.beginApply(model.index, '', command, 1 + choices.below(9));
         while (applied === null) applied = store.continueApply();
         expect(applied).toEqual(expected);
       }),
@@ -147,7 +147,7 @@ describe('compared with the simple model', () => {
           const action = choices.below(12);
           if (action === 11) {
             driver.apply(compaction(driver.store.revision));
-            driver.store.work(1_000);
+            driver.store.freeCompacted(1_000);
           } else if (action > 7 && driver.store.compactedRevision === 0) {
             seen.moves++;
             driver.store = storeFrom(driver.lines(), driver.store.appliedIndex);
@@ -199,7 +199,7 @@ describe('bounds', () => {
     const own = filled(3_000);
     const command = writeOf(txn([], [all({ sortOrder: 'descend' })]));
     let before = own.workDone;
-    let applied = own.begin(own.appliedIndex + 1, '', command, 100);
+    let applied = own.beginApply(own.appliedIndex + 1, '', command, 100);
     for (; applied === null; applied = own.continueApply()) {
       expect(own.workDone - before).toBeLessThan(110);
       before = own.workDone;

@@ -17,7 +17,7 @@ const NUMBERS_COMPARED_PER_UNIT = 16;
 const PAIRS_COMPARED_PER_UNIT = 4;
 const BYTES_COMPARED_PER_UNIT = 2048;
 
-/** Returns false if the answer is simply the first pairs of the range, or has no pairs. */
+/** Returns whether the pairs must be filtered, or sorted in another way than by ascending key. */
 export function needsSelection(range: Range): boolean {
   if (range.countOnly) return false;
   return range.sortTarget !== undefined || range.sortOrder === 'descend' || hasFilters(range);
@@ -42,21 +42,21 @@ export function countCandidates(range: Range): number {
   if (range.countOnly) return 0;
   if (range.limit === 0) return Infinity;
   if (!needsSelection(range)) return range.limit;
-  // etcd has this quirk: with a target but no order, it sorts only the first pairs by key, and one more.
+  // With a sort target but no sort order, etcd sorts only the first `limit + 1` keys. Relevo does the same.
   return range.sortOrder === undefined && !hasFilters(range) ? range.limit + 1 : Infinity;
 }
 
 /** Estimates the units of work for comparing each value once. Returns 0 unless the range is sorted by value. */
-export function estimateValueSortWork(keyspace: Keyspace, range: Range, at: number): number {
+export function estimateValueSortWork(keyspace: Keyspace, range: Range, asOf: number): number {
   if (range.sortTarget !== 'value') return 0;
-  const walk = keyspace.items(range.key, exclusiveEnd(range), at === NEWEST);
+  const iterator = keyspace.iterate(range.key, exclusiveEnd(range), asOf === NEWEST);
   let bytes = 0;
-  let left = countCandidates(range);
-  for (let item = walk.next(); item !== null && left > 0; item = walk.next()) {
-    const pair = visibleVersion(item, at);
+  let candidatesLeft = countCandidates(range);
+  for (let item = iterator.next(); item !== null && candidatesLeft > 0; item = iterator.next()) {
+    const pair = visibleVersion(item, asOf);
     if (pair === undefined) continue;
     bytes += pair.valueLength;
-    left--;
+    candidatesLeft--;
   }
   return Math.floor(bytes / BYTES_COMPARED_PER_UNIT);
 }
@@ -80,19 +80,19 @@ export interface Selection {
 }
 
 /**
- * Finds the next items of the response, in one pass through the range. An item is a key with all its versions. Unless
- * `at` is `NEWEST`, the keyspace may change during a pause, as long as the versions at that revision stay.
+ * Finds the next items of the response, in one pass through the range. An item is a key with all its versions. With a
+ * fixed revision, the keyspace may change during a pause, as long as the versions at that revision stay.
  */
 export function* select(keyspace: Keyspace, range: Range, query: SelectionQuery): Steps<Selection> {
-  const { at, after, size } = query;
+  const { at: asOf, after, size } = query;
   const { counter } = keyspace;
-  const heap = new ItemHeap(size, createComparator(keyspace, range, at), counter);
+  const heap = new ItemHeap(size, createComparator(keyspace, range, asOf), counter);
   const candidates = countCandidates(range);
   let count = 0;
   let matches = 0;
-  let walk = keyspace.items(range.key, exclusiveEnd(range), at === NEWEST);
-  for (let item = walk.next(); item !== null; item = walk.next()) {
-    const pair = visibleVersion(item, at);
+  let iterator = keyspace.iterate(range.key, exclusiveEnd(range), asOf === NEWEST);
+  for (let item = iterator.next(); item !== null; item = iterator.next()) {
+    const pair = visibleVersion(item, asOf);
     if (pair !== undefined && count++ < candidates && passesFilters(pair, range)) {
       if (after === undefined || isBefore(range, after, pair, counter)) {
         matches++;
@@ -100,30 +100,35 @@ export function* select(keyspace: Keyspace, range: Range, query: SelectionQuery)
       }
     }
     // The remaining keys would only be counted, and the index already has the count for the newest state.
-    if (at === NEWEST && count >= candidates) break;
+    if (asOf === NEWEST && count >= candidates) break;
     if (counter.left > 0) continue;
     // A write during the pause invalidates the iterator, so a new one starts after this key.
-    const next = `${item.key}\0`;
+    const resumeKey = `${item.key}\0`;
     yield;
-    walk = keyspace.items(next, exclusiveEnd(range), at === NEWEST);
+    iterator = keyspace.iterate(resumeKey, exclusiveEnd(range), asOf === NEWEST);
   }
-  const items = yield* heap.sorted();
-  return { items, more: matches > size, count: at === NEWEST ? keyspace.count(range) : count };
+  const items = yield* heap.sort();
+  return { items, more: matches > size, count: asOf === NEWEST ? keyspace.count(range) : count };
 }
 
-/** Returns the numeric sort key of a pair. `count` is its position in key order. Values have no such key: all get 0. */
-function computeRank({ sortTarget }: Range, pair: Pair, count: number): number {
-  if (sortTarget === undefined) return count;
+/** Returns the number to sort by. In a sort by value, all ranks are 0, so the comparator reads the values. */
+function computeRank({ sortTarget }: Range, pair: Pair, position: number): number {
+  if (sortTarget === undefined) return position;
   return sortTarget === 'value' ? 0 : pair[TARGET_FIELDS[sortTarget]];
 }
 
 /** Creates the comparison for the heap. It reads the pairs only if their ranks are equal. */
-function createComparator(keyspace: Keyspace, range: Range, at: number): IsBefore {
+function createComparator(keyspace: Keyspace, range: Range, asOf: number): IsBefore {
   const { counter } = keyspace;
   const isDescending = range.sortOrder === 'descend';
   return (a, rankA, b, rankB) => {
     if (rankA === rankB) {
-      return isBefore(range, selectedPair(keyspace, a, at), selectedPair(keyspace, b, at), counter);
+      return isBefore(
+        range,
+        selectedPair(keyspace, a, asOf),
+        selectedPair(keyspace, b, asOf),
+        counter,
+      );
     }
     counter.total += 1 / NUMBERS_COMPARED_PER_UNIT;
     return isDescending ? rankA > rankB : rankA < rankB;
@@ -134,13 +139,13 @@ function isBefore(
   { sortTarget, sortOrder }: Range,
   a: StoredPair,
   b: StoredPair,
-  work: WorkCounter,
+  counter: WorkCounter,
 ): boolean {
-  work.total += 1 / PAIRS_COMPARED_PER_UNIT;
-  work.total += Math.floor(Math.min(a.keyLength, b.keyLength) / BYTES_COMPARED_PER_UNIT);
+  counter.total += 1 / PAIRS_COMPARED_PER_UNIT;
+  counter.total += Math.floor(Math.min(a.keyLength, b.keyLength) / BYTES_COMPARED_PER_UNIT);
   let order: number;
   if (sortTarget === 'value') {
-    work.total += Math.min(a.valueLength, b.valueLength) / BYTES_COMPARED_PER_UNIT;
+    counter.total += Math.min(a.valueLength, b.valueLength) / BYTES_COMPARED_PER_UNIT;
     order = copies.compare(a.valueBytes, b.valueBytes);
   } else if (sortTarget === undefined) order = a.compareKey(b);
   else order = a[TARGET_FIELDS[sortTarget]] - b[TARGET_FIELDS[sortTarget]];
@@ -148,14 +153,12 @@ function isBefore(
   return sortOrder === 'descend' ? order > 0 : order < 0;
 }
 
-/** Returns the pair of a selected item at the revision of the query. */
-export function selectedPair(keyspace: Keyspace, item: Handle, at: number): StoredPair {
-  const pair = visibleVersion(keyspace.all.get(item), at);
+export function selectedPair(keyspace: Keyspace, item: Handle, asOf: number): StoredPair {
+  const pair = visibleVersion(keyspace.allItems.get(item), asOf);
   if (pair === undefined) throw new Error('a selected pair was removed before it was read.');
   return pair;
 }
 
-/** Removes the value if the range asks only for keys. */
 export function applyKeysOnly(pair: Pair, { keysOnly }: Range): Pair {
   return keysOnly ? plainPair(pair, '') : pair;
 }

@@ -4,7 +4,7 @@
  * stored answer, or a refusal that says that its outcome is unknown. `Store` passes every write through this file.
  */
 import { checkAlarms } from '../alarms.js';
-import { memoryOfDetails, packAnswer, unpackAnswer, type Answer } from './stored-answer.js';
+import { memoryOfAnswerWith, packAnswer, unpackAnswer, type Answer } from './stored-answer.js';
 import { NO_SESSION, type Write } from '../commands/command.js';
 import { checkPermission, writeDefinition, type WriteResult } from '../operations/index.js';
 import { executeSinglePut } from '../operations/put.js';
@@ -18,30 +18,30 @@ type Outcome = WriteResult | Refused;
 
 /** Applies the write of the log entry `index`, in slices. Reads see its changes only after the last slice. */
 export function* applyWrite(state: State, write: Write, index: number): Steps<Outcome> {
-  const { session: id, sequence, lowestAwaited, operation, user, sum = 0 } = write;
+  const { session: sessionId, sequence, lowestAwaited, operation, user, sum = 0 } = write;
   const { sessions } = state;
   const refused = checkPermission(operation, user, state);
   if (refused !== null) return answerForbiddenWrite(state, write, refused);
   const definition = writeDefinition(operation);
-  const entry = { session: id, index, user };
+  const entry = { session: sessionId, index, user };
   const alarmRefusal = checkAlarms(state.alarms, operation);
-  if (id === NO_SESSION)
+  if (sessionId === NO_SESSION)
     return alarmRefusal ?? (yield* definition.execute(operation, state, entry));
-  const session = sessions.get(id);
+  const session = sessions.get(sessionId);
   if (session === undefined) return refusal.sessionEnded();
-  const lowest = Math.max(session.lowestAwaited, lowestAwaited);
-  const details = definition.detailsMax?.(operation) ?? 0;
-  const sequenceCheck = checkSequence(state, session, sequence, lowest, details);
+  const lowestUnacknowledged = Math.max(session.lowestAwaited, lowestAwaited);
+  const detailCount = definition.detailsMax?.(operation) ?? 0;
+  const sequenceCheck = checkSequence(state, session, sequence, lowestUnacknowledged, detailCount);
   let outcome: Outcome;
   let answer: Answer | null = null;
   if (sequenceCheck === null) {
     outcome = alarmRefusal ?? (yield* definition.execute(operation, state, entry));
     answer = outcome.kind === 'refused' ? outcome.code : packAnswer(definition.remember(outcome));
   } else outcome = sequenceCheck === 'answered' ? answerDuplicate(state, write) : sequenceCheck;
-  // An open snapshot must copy the session before it changes. That snapshot may have begun while `execute` paused.
-  sessions.getForUpdate(id);
+  // This call lets open snapshots copy the session before it changes. One may have begun while `execute` paused.
+  sessions.getForUpdate(sessionId);
   sessions.recordActivity(session, index, lowestAwaited);
-  if (answer !== null) sessions.remember(session, sequence, { sum, answer });
+  if (answer !== null) sessions.storeAnswer(session, sequence, { sum, answer });
   return outcome;
 }
 
@@ -61,7 +61,7 @@ export function applyPut(state: State, write: Write, put: Put, index: number): O
   if (sequenceCheck !== null) return sequenceCheck;
   const outcome = checkAlarms(state.alarms, put) ?? executeSinglePut(put, state);
   const answer = outcome.kind === 'refused' ? outcome.code : outcome.revision;
-  sessions.remember(session, sequence, { sum, answer });
+  sessions.storeAnswer(session, sequence, { sum, answer });
   return outcome;
 }
 
@@ -85,28 +85,28 @@ export function answerForbiddenWrite(state: State, write: Write, refused: Refuse
 }
 
 /**
- * Returns null if the write may be executed, 'answered' for a duplicate, or a refusal. The client has acknowledged all
- * answers below `lowest`. `details` gives the size of the new answer: its number of delete counts and branches.
+ * Returns null if the write may be executed, 'answered' for a duplicate, or a refusal. `detailCount` is the number of
+ * delete counts and compare results that the new answer may store.
  */
 function checkSequence(
   state: State,
   session: Session,
   sequence: number,
-  lowest: number,
-  details: number,
+  lowestUnacknowledged: number,
+  detailCount: number,
 ): Refused | 'answered' | null {
   const { rules, sessions } = state;
-  if (rules.refusesConfirmedWrites(sequence, lowest)) {
-    return refusal.answerForgotten(sequence, lowest);
+  if (rules.refusesConfirmedWrites(sequence, lowestUnacknowledged)) {
+    return refusal.answerForgotten(sequence, lowestUnacknowledged);
   }
   if (rules.recognisesDuplicates(session.answers, sequence)) return 'answered';
-  const bytes = memoryOfDetails(details);
+  const bytes = memoryOfAnswerWith(detailCount);
   if (sessions.isFarFromLimits(session, bytes)) return null;
-  if (sessions.hasRoom(session, lowest, bytes, getMemoryUsage(state))) return null;
+  if (sessions.hasRoom(session, lowestUnacknowledged, bytes, getMemoryUsage(state))) return null;
   return refusal.sessionFull(session.answers.size);
 }
 
-/** Returns the answer that the session has for this number and checksum. */
+/** Returns the answer that the session has for this sequence number, if the checksum of the request matches. */
 export function findStoredAnswer(
   { sessions }: State,
   { session, sequence, sum = 0 }: Write,
@@ -115,6 +115,7 @@ export function findStoredAnswer(
   return stored?.sum === sum ? stored.answer : undefined;
 }
 
+/** Rebuilds the first outcome of a write. Returns a refusal if no stored answer matches the write. */
 function answerDuplicate(state: State, write: Write): Outcome {
   const { sequence, operation } = write;
   const answer = findStoredAnswer(state, write);

@@ -105,7 +105,7 @@ test('also if a compaction follows at once, as long as the node holds the change
   store.history.holdChanges(store.revision);
   driver.do(put('a', 'later'));
   driver.compact(store.revision);
-  while (store.work(100));
+  while (store.freeCompacted(100));
 
   expect(completed(driver, request, withoutEncodedPairs('Txn', whole))).toEqual(whole);
 
@@ -113,7 +113,7 @@ test('also if a compaction follows at once, as long as the node holds the change
   const kindFor = (method: Method) => store.read(parseRequest(method, past, LIMITS) as Range).kind;
   expect([METHODS.HeldRange, METHODS.Range].map(kindFor)).toEqual(['range', 'refused']);
   store.history.holdChanges(Infinity);
-  while (store.work(100));
+  while (store.freeCompacted(100));
   expect(kindFor(METHODS.HeldRange)).toBe('refused');
 });
 

@@ -9,33 +9,33 @@ import type { Operation, OperationResult, RangeResult } from '../types.js';
 export type ResultOf<Given extends Operation> = Extract<OperationResult, Pick<Given, 'kind'>>;
 
 /**
- * Builds the outline from a summary, without reading the state. It has the flag `pairsOmitted` if the full result may have
- * pairs. Returns null if the summary has another number of deletes or transactions than the operation.
+ * Builds the outline without reading the state. In the summary, `counts` has the number of keys of each delete, and
+ * `branches` the outcome of each transaction. Returns null if their lengths do not fit the operation.
  */
 export function buildOutline<Given extends Operation>(
   operation: Given,
   { revision, counts = [], branches = [] }: ResultSummary,
 ): ResultOf<Given> | null {
-  const progress = { deletes: 0, txns: 0, hasChanged: false, omitsPairs: false };
+  const seen = { deletes: 0, txns: 0, hasChanged: false, omitsPairs: false };
   // As in etcd, the steps before the first change report the previous revision. They are corrected at the end.
   const beforeFirstChange: { revision: number }[] = [];
   const buildStep = (step: Operation): OperationResult => {
     switch (step.kind) {
       case 'put':
-        progress.hasChanged = true;
-        progress.omitsPairs ||= step.prevKv;
+        seen.hasChanged = true;
+        seen.omitsPairs ||= step.prevKv;
         return { kind: 'put', revision, previous: null };
       case 'delete': {
-        const deleted = counts[progress.deletes++] ?? 0;
-        progress.hasChanged ||= deleted > 0;
-        progress.omitsPairs ||= deleted > 0 && step.prevKv;
+        const deleted = counts[seen.deletes++] ?? 0;
+        seen.hasChanged ||= deleted > 0;
+        seen.omitsPairs ||= deleted > 0 && step.prevKv;
         return { kind: 'delete', revision, deleted, previous: [] };
       }
       case 'range':
-        progress.omitsPairs = true;
+        seen.omitsPairs = true;
         return omittedRange(revision);
       case 'txn': {
-        const succeeded = branches[progress.txns++] === true;
+        const succeeded = branches[seen.txns++] === true;
         const results = (succeeded ? step.success : step.failure).map(visit);
         return { kind: 'txn', revision, succeeded, results };
       }
@@ -43,13 +43,13 @@ export function buildOutline<Given extends Operation>(
   };
   const visit = (step: Operation): OperationResult => {
     const result = buildStep(step);
-    if (!progress.hasChanged) beforeFirstChange.push(result);
+    if (!seen.hasChanged) beforeFirstChange.push(result);
     return result;
   };
   const result = visit(operation);
-  if (progress.deletes !== counts.length || progress.txns !== branches.length) return null;
-  if (progress.hasChanged) for (const each of beforeFirstChange) each.revision = revision - 1;
-  return (progress.omitsPairs ? { ...result, pairsOmitted: true } : result) as ResultOf<Given>;
+  if (seen.deletes !== counts.length || seen.txns !== branches.length) return null;
+  if (seen.hasChanged) for (const each of beforeFirstChange) each.revision = revision - 1;
+  return (seen.omitsPairs ? { ...result, pairsOmitted: true } : result) as ResultOf<Given>;
 }
 
 /** Returns the outline of a range. `more` shows that its pairs are missing. */
@@ -57,7 +57,6 @@ export function omittedRange(revision: number): RangeResult {
   return { kind: 'range', revision, pairs: [], more: true, count: 0 };
 }
 
-/** Reduces a complete result to its outline. */
 export function withoutPairs(result: OperationResult): OperationResult {
   switch (result.kind) {
     case 'put':

@@ -7,13 +7,13 @@ import { upperBound } from '../../collections/binary-search.js';
 import { memoryOfAnswer, type StoredAnswer } from './stored-answer.js';
 import type { SessionView } from '../types.js';
 
-/** The maximum number of unacknowledged answers per session, so that one blocked request cannot fill the memory. */
+/** The maximum number of outstanding (unacknowledged) answers per session. */
 export const OUTSTANDING_MAX = 4096;
 const MIB = 1024 * 1024;
 /** How much memory the answers of one session may take. This also limits its line in a snapshot. */
 const SESSION_BYTES_MAX = 4 * MIB;
-/** What a session may always keep, also at the quota: enough for a transaction of 128 deletes, which frees space. */
-const SESSION_BYTES_MIN = 2 * 1024;
+/** Available even at the quota. It fits the answer to a transaction of 128 deletes, which frees space. */
+const GUARANTEED_BYTES = 2 * 1024;
 
 /** The memory budget of all sessions is this fraction of the store's quota, within these limits in bytes. */
 const BUDGET_FRACTION = 1 / 16;
@@ -69,25 +69,25 @@ function measureOutstanding(
 
 const MEMORY_OF_SESSION = 400;
 
-/** Ended sessions are removed from the list of ids when there are more of them than open ones plus this number. */
-const ENDED_MAX = 1_024;
+/** Ended sessions stay in `#order` until they outnumber the open ones by this many. */
+const ENDED_SESSIONS_SLACK = 1_024;
 
 export class SessionTable {
   /** The sessions by `opened`, the index of the entry that opened them. */
   readonly #sessions = new Map<number, Session>();
   /** Maps the id of a session to its `opened`, if the two differ. */
-  readonly #openedAt = new Map<number, number>();
+  readonly #openedById = new Map<number, number>();
   /** The `opened` of each session, ascending, with some ended ones. Views share it: only append to it or replace it. */
   #order: number[] = [];
   readonly #views = new Set<SessionsView>();
-  /** How much memory the stored answers of all sessions take, in bytes. */
   #answerBytes = 0;
   /** The number of sessions of each owner, and how much memory the names of their owners take, in bytes. */
   readonly #countByOwner = new Map<string, number>();
   #ownerBytes = 0;
 
   get(id: number): Session | undefined {
-    const session = this.#sessions.get(this.#openedAt.get(id) ?? id);
+    const session = this.#sessions.get(this.#openedById.get(id) ?? id);
+    // The id is a secret. A session with a different id must not be reachable through its log index.
     return session?.session === id ? session : undefined;
   }
 
@@ -99,9 +99,9 @@ export class SessionTable {
     return session;
   }
 
-  /** Opens a session in entry `index`, and returns its id: the wanted one if it is free, otherwise the index. */
-  open(index: number, wanted = index, owner?: string): number {
-    const session = this.get(wanted) === undefined ? wanted : index;
+  /** Opens a session in entry `index`, and returns its id: `requestedId` if it is free, otherwise the index. */
+  open(index: number, requestedId = index, owner?: string): number {
+    const session = this.get(requestedId) === undefined ? requestedId : index;
     this.add({ session, opened: index, lastActivity: index, lowestAwaited: 1, answers: [], owner });
     return session;
   }
@@ -117,21 +117,21 @@ export class SessionTable {
       bytes: 0,
       owner,
     };
-    this.#countOwner(owner, 1);
+    this.#updateOwnerCount(owner, 1);
     this.#sessions.set(opened, added);
-    if (session !== opened) this.#openedAt.set(session, opened);
+    if (session !== opened) this.#openedById.set(session, opened);
     this.#order.push(opened);
-    for (const [sequence, answer] of answers) this.remember(added, sequence, answer);
+    for (const [sequence, answer] of answers) this.storeAnswer(added, sequence, answer);
   }
 
   end(id: number): void {
     const session = this.getForUpdate(id);
     if (session === undefined) return;
     this.#sessions.delete(session.opened);
-    this.#openedAt.delete(id);
+    this.#openedById.delete(id);
     this.#answerBytes -= session.bytes;
-    this.#countOwner(session.owner, -1);
-    if (this.#order.length < 2 * this.#sessions.size + ENDED_MAX) return;
+    this.#updateOwnerCount(session.owner, -1);
+    if (this.#order.length < 2 * this.#sessions.size + ENDED_SESSIONS_SLACK) return;
     this.#order = this.#order.filter((each) => this.#sessions.has(each));
   }
 
@@ -139,7 +139,7 @@ export class SessionTable {
     return this.#countByOwner.get(owner) ?? 0;
   }
 
-  #countOwner(owner: string | undefined, change: number): void {
+  #updateOwnerCount(owner: string | undefined, change: number): void {
     if (owner === undefined) return;
     const count = this.countOf(owner) + change;
     if (count > 0) this.#countByOwner.set(owner, count);
@@ -148,7 +148,7 @@ export class SessionTable {
   }
 
   /** Stores the answer to a write. The session must come from `getForUpdate`. */
-  remember(session: Session, sequence: number, stored: StoredAnswer): void {
+  storeAnswer(session: Session, sequence: number, stored: StoredAnswer): void {
     const bytes = memoryOfAnswer(stored.answer);
     session.answers.set(sequence, stored);
     session.bytes += bytes;
@@ -166,13 +166,15 @@ export class SessionTable {
     session.lowestAwaited = lowest;
     // Take the shorter loop, because a client may skip any number of sequence numbers.
     if (lowest - from <= answers.size) {
-      for (let sequence = from; sequence < lowest; sequence++) this.#forget(session, sequence);
+      for (let sequence = from; sequence < lowest; sequence++)
+        this.#removeAnswer(session, sequence);
       return;
     }
-    for (const sequence of answers.keys()) if (sequence < lowest) this.#forget(session, sequence);
+    for (const sequence of answers.keys())
+      if (sequence < lowest) this.#removeAnswer(session, sequence);
   }
 
-  #forget(session: Session, sequence: number): void {
+  #removeAnswer(session: Session, sequence: number): void {
     const stored = session.answers.get(sequence);
     if (stored === undefined) return;
     const bytes = memoryOfAnswer(stored.answer);
@@ -191,13 +193,13 @@ export class SessionTable {
     // A proxy's session always has room for a small answer below the quota. Otherwise one user could block all users of
     // that proxy. `OUTSTANDING_MAX` limits these answers to 8 MiB.
     const isGuaranteed =
-      session.owner === PROXY_OWNER && bytes <= SESSION_BYTES_MIN && usage.memory < usage.quota;
-    const room = isGuaranteed ? Infinity : this.#allowance(session, bytes, usage) - bytes;
-    if (session.answers.size < OUTSTANDING_MAX && session.bytes <= room) return true;
+      session.owner === PROXY_OWNER && bytes <= GUARANTEED_BYTES && usage.memory < usage.quota;
+    const bytesMax = isGuaranteed ? Infinity : this.#allowance(session, bytes, usage) - bytes;
+    if (session.answers.size < OUTSTANDING_MAX && session.bytes <= bytesMax) return true;
     // The session is full, unless this write acknowledges enough answers.
     if (lowest <= session.lowestAwaited) return false;
     const outstanding = measureOutstanding(session, lowest);
-    return outstanding.count < OUTSTANDING_MAX && outstanding.bytes <= room;
+    return outstanding.count < OUTSTANDING_MAX && outstanding.bytes <= bytesMax;
   }
 
   /** Returns how much memory the answers of a session may take, if it adds one of `bytes`. */
@@ -206,7 +208,7 @@ export class SessionTable {
     if (this.memory + bytes <= budget) return SESSION_BYTES_MAX;
     const sessionCount = owner === PROXY_OWNER ? this.countOf(owner) : this.#sessions.size;
     const share = memory < quota ? budget / sessionCount : 0;
-    return Math.max(SESSION_BYTES_MIN, Math.min(SESSION_BYTES_MAX, share));
+    return Math.max(GUARANTEED_BYTES, Math.min(SESSION_BYTES_MAX, share));
   }
 
   /** A client needs a session to free space. So at the quota, sessions are still opened until their budget is used. */
@@ -215,7 +217,7 @@ export class SessionTable {
   }
 
   /** Returns up to `max` sessions that were opened after the entry `after`. */
-  following(after: number, max: number): Session[] {
+  listAfter(after: number, max: number): Session[] {
     const found: Session[] = [];
     for (let at = upperBound(this.#order, after); at < this.#order.length; at++) {
       if (found.length === max) break;
@@ -249,13 +251,12 @@ export class SessionTable {
  * it is copied first, once. So neither the creation of a view nor a later change takes long.
  */
 export class SessionsView {
-  /** The number of sessions at that moment. */
   readonly size: number;
   readonly #sessions: ReadonlyMap<number, Session>;
   readonly #order: readonly number[];
   readonly #length: number;
   readonly #onClose: () => void;
-  #at = 0;
+  #position = 0;
   /** Copies of sessions that changed or ended before they were read. */
   readonly #copies = new Map<number, Session>();
 
@@ -271,10 +272,9 @@ export class SessionsView {
     this.size = sessions.size;
   }
 
-  /** Returns the next session, or undefined after the last one. */
   next(): Session | undefined {
-    while (this.#at < this.#length) {
-      const opened = this.#order[this.#at++] as number;
+    while (this.#position < this.#length) {
+      const opened = this.#order[this.#position++] as number;
       const session = this.#copies.get(opened) ?? this.#sessions.get(opened);
       if (session === undefined) continue;
       this.#copies.delete(opened);
@@ -287,14 +287,15 @@ export class SessionsView {
   /** Copies a session that is about to change, if the view has not read it yet. */
   copyIfUnread(session: Session): void {
     const { opened } = session;
-    const isUnread = this.#at < this.#length && opened >= (this.#order[this.#at] as number);
+    const isUnread =
+      this.#position < this.#length && opened >= (this.#order[this.#position] as number);
     const isNewer = opened > (this.#order[this.#length - 1] as number);
     if (!isUnread || isNewer || this.#copies.has(opened)) return;
     this.#copies.set(opened, { ...session, answers: new Map(session.answers) });
   }
 
   close(): void {
-    this.#at = this.#length;
+    this.#position = this.#length;
     this.#copies.clear();
     this.#onClose();
   }

@@ -26,7 +26,6 @@ export interface StoredAnswer {
   readonly answer: Answer;
 }
 
-/** Converts a result to its smallest form. */
 export function packAnswer(summary: ResultSummary): Answer {
   const { revision, value, counts, branches } = summary;
   return (value ?? counts ?? branches) === undefined ? revision : summary;
@@ -41,15 +40,15 @@ export function unpackAnswer(answer: number | ResultSummary): Required<ResultSum
 
 /** The approximate bytes of an answer, of its two lists, and of a detail: one element of `counts` or `branches`. */
 const MEMORY_OF_ANSWER = 100;
-const MEMORY_OF_DETAILS = 150;
+const MEMORY_OF_LISTS = 150;
 const MEMORY_OF_DETAIL = 8;
 
 /** Approximately how much memory an answer with this many counts and branches takes, in bytes. */
-export function memoryOfDetails(details: number): number {
-  return MEMORY_OF_ANSWER + (details === 0 ? 0 : MEMORY_OF_DETAILS + details * MEMORY_OF_DETAIL);
+export function memoryOfAnswerWith(details: number): number {
+  return MEMORY_OF_ANSWER + (details === 0 ? 0 : MEMORY_OF_LISTS + details * MEMORY_OF_DETAIL);
 }
 
 export function memoryOfAnswer(answer: Answer): number {
   if (typeof answer !== 'object') return MEMORY_OF_ANSWER;
-  return memoryOfDetails((answer.counts?.length ?? 0) + (answer.branches?.length ?? 0));
+  return memoryOfAnswerWith((answer.counts?.length ?? 0) + (answer.branches?.length ?? 0));
 }

@@ -3,7 +3,7 @@
  * (`state-lines.ts`). They contain password hashes and token digests, but no password and no token.
  */
 import { Auth, type AuthContents, type User } from '../auth/auth.js';
-import * as text from '../text/json-fields.js';
+import * as fields from '../text/json-fields.js';
 import { ACCESSES, type Permission } from '../types.js';
 import {
   asObject,
@@ -17,16 +17,16 @@ import {
 } from '../text/json-readers.js';
 import { LoginTable, type Login } from '../auth/login-table.js';
 
-export const PERMISSION_TEXT = text.record<Permission>({
-  key: text.bytes('key'),
-  end: text.bytesOrNull('end'),
-  access: text.choice('access', ACCESSES),
+export const PERMISSION_CODEC = fields.record<Permission>({
+  key: fields.bytes('key'),
+  end: fields.bytesOrNull('end'),
+  access: fields.choice('access', ACCESSES),
 });
 
 const encodePermission = (permission: Permission): string =>
-  `{${PERMISSION_TEXT.write(permission)}}`;
+  `{${PERMISSION_CODEC.write(permission)}}`;
 
-/** The settings come first, then the users, the roles and the logins. */
+/** The settings (`auth`) come first, then the users, the roles and the logins. */
 export type AuthLine =
   | { readonly kind: 'auth'; readonly enabled: boolean; readonly revision: number }
   | { readonly kind: 'user'; readonly name: string; readonly user: User }
@@ -39,19 +39,20 @@ const INITIAL_REVISION = 1;
 /** A user with more roles, or a role with more permissions, has several lines. So no line grows without a bound. */
 const ITEMS_PER_LINE = 16;
 
-/** A permission with longer keys makes its role take one line for each permission. */
-const SHORT_KEYS_BYTES_MAX = 64 * 1024;
+/** If the keys of any permission exceed this size, its role gets one line for each permission. */
+const SHORT_PERMISSION_BYTES_MAX = 64 * 1024;
 
 type RoleOrPermission = string | Permission;
 
-const isLong = (item: RoleOrPermission): boolean =>
-  typeof item !== 'string' && item.key.length + (item.end?.length ?? 0) > SHORT_KEYS_BYTES_MAX;
+const isLongPermission = (item: RoleOrPermission): boolean =>
+  typeof item !== 'string' &&
+  item.key.length + (item.end?.length ?? 0) > SHORT_PERMISSION_BYTES_MAX;
 
 const itemsPerLine = (list: readonly RoleOrPermission[]): number =>
-  list.some(isLong) ? 1 : ITEMS_PER_LINE;
+  list.some(isLongPermission) ? 1 : ITEMS_PER_LINE;
 
 const countLines = (list: readonly RoleOrPermission[]): number =>
-  Math.ceil(list.length / itemsPerLine(list)) || 1;
+  Math.ceil(list.length / itemsPerLine(list)) || 1; // An empty list still needs a line for the name.
 
 function* splitIntoLines<Each extends RoleOrPermission>(
   list: readonly Each[],
@@ -66,10 +67,10 @@ export function* authLines({ tables, logins }: AuthContents): Iterable<string> {
   if (revision === INITIAL_REVISION) return;
   yield `{"auth":{"enabled":${enabled},"revision":${revision}}}`;
   for (const [name, user] of users) {
-    const since = user.passwordRevision === 0 ? '' : `,"since":${user.passwordRevision}`;
-    const password = `"verifier":${JSON.stringify(user.verifier)}${since}`;
+    const sinceField = user.passwordRevision === 0 ? '' : `,"since":${user.passwordRevision}`;
+    const passwordFields = `"verifier":${JSON.stringify(user.verifier)}${sinceField}`;
     for (const part of splitIntoLines(user.roles)) {
-      yield `{"user":${JSON.stringify(name)},${password},"roles":${JSON.stringify(part)}}`;
+      yield `{"user":${JSON.stringify(name)},${passwordFields},"roles":${JSON.stringify(part)}}`;
     }
   }
   for (const [name, permissions] of roles) {
@@ -101,6 +102,7 @@ export function decodeAuthLine(json: JsonObject): AuthLine | null {
     return { kind: 'auth', enabled: readFlag(settings, 'enabled'), revision };
   }
   if (user !== undefined) {
+    // `readString` checks a field of an object, so each name is wrapped in one.
     const roles = readList(json, 'roles').map((name) => readString({ name }, 'name'));
     const passwordRevision = readOptionalCount(json, 'since', 0);
     const verifier = readString(json, 'verifier');
@@ -112,7 +114,7 @@ export function decodeAuthLine(json: JsonObject): AuthLine | null {
   }
   if (role !== undefined) {
     const permissions = readList(json, 'permissions').map((each) =>
-      PERMISSION_TEXT.read(asObject(each, 'a permission'), 0),
+      PERMISSION_CODEC.read(asObject(each, 'a permission'), 0),
     );
     return { kind: 'role', name: readString(json, 'role'), permissions };
   }
@@ -121,9 +123,9 @@ export function decodeAuthLine(json: JsonObject): AuthLine | null {
   return { kind: 'login', login: { index, digest, user: readString(json, 'of') } };
 }
 
-/** Rebuilds `Auth` from the parsed lines. */
+/** Rebuilds `Auth` from the parsed lines. It joins the lines of the same user or role. */
 export class AuthReader {
-  lines = 0;
+  lineCount = 0;
   #settings = { enabled: false, revision: INITIAL_REVISION };
   readonly #users = new Map<string, User & { readonly roles: string[] }>();
   readonly #roles = new Map<string, Permission[]>();
@@ -131,8 +133,8 @@ export class AuthReader {
 
   /** Throws `Malformed` if the settings are not the first line, or a login is not newer than the one before. */
   add(line: AuthLine): void {
-    if ((this.lines === 0) !== (line.kind === 'auth')) throw new Malformed('is out of order');
-    this.lines += 1;
+    if ((this.lineCount === 0) !== (line.kind === 'auth')) throw new Malformed('is out of order');
+    this.lineCount += 1;
     switch (line.kind) {
       case 'auth':
         this.#settings = { enabled: line.enabled, revision: line.revision };

@@ -19,7 +19,7 @@ const backupLines = (revision: number, pairs: readonly Pair[]): string[] => [
 function restoredState(lines: readonly string[]) {
   const check = new BackupCheck();
   for (const line of lines) check.add(line);
-  const head = check.restored();
+  const head = check.toPlan();
   const kept = lines.map((line) => restoredLine(line, head)).filter((line) => line !== null);
   return { ...head, lines: [head.line, ...kept, ...tableLines(head)] };
 }

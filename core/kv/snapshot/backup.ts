@@ -19,9 +19,8 @@ import {
   type StateHead,
   type StateLine,
 } from './state-lines.js';
-import type { ByteString, LeaseId } from '../types.js';
+import { NO_LEASE, type ByteString, type LeaseId } from '../types.js';
 
-/** What a backup has besides the keys. */
 export interface BackupTables {
   /** The time to live of each lease, in seconds. */
   readonly leases: ReadonlyMap<LeaseId, number>;
@@ -31,7 +30,7 @@ export interface BackupTables {
 
 const NO_TABLES: BackupTables = { leases: new Map(), auth: new Auth() };
 
-/** Returns the head of a backup. A running cluster is read after this, so `keys` is null and `tables` is omitted. */
+/** Returns the head of a backup. A backup of a running cluster has no counts yet, so it passes only `keys` = null. */
 export function backupHead(revision: number, keys: number | null, tables = NO_TABLES): string {
   return encodeHead(createHead(revision, keys, tables));
 }
@@ -82,15 +81,14 @@ export function tableLines({ leases, auth }: BackupTables): string[] {
 }
 
 /** What a restore needs to know before it writes the new state. */
-export interface RestoredHead extends BackupTables {
+export interface RestorePlan extends BackupTables {
   /** The first line of the new state. */
   readonly line: string;
   readonly keys: number;
   /** The highest node id of the old cluster. It is 0 unless the file is a node's snapshot. */
   readonly highestMember: number;
-  /** The revision of the backup. */
   readonly revision: number;
-  /** At most how many bytes the new state takes, as the quota counts them. */
+  /** An upper bound for the memory of the new state, in bytes, as the quota counts it. */
   readonly memory: number;
   /** The largest key with its value, in bytes. */
   readonly pairBytesMax: number;
@@ -99,14 +97,14 @@ export interface RestoredHead extends BackupTables {
 /**
  * Checks the lines of a backup or of a snapshot, without storing them, and computes the head of the new state.
  *
- * The new cluster gets the current keys. Older versions, sessions and members of the old cluster are left out.
- * Its users and roles are kept. Its leases are kept, with their full time to live. A key whose lease is missing is left
- * out: the lease ended, and the key was deleted with it, while the backup was taken.
+ * The new cluster gets the current keys. Older versions, sessions and members of the old cluster are left out. Its
+ * users and roles are kept. Its leases are kept, with their full time to live. A key whose lease is missing is left
+ * out, because that lease ended during the backup.
  */
 export class BackupCheck {
   #lineCount = 0;
-  /** The problem of the first invalid line, or null. Later lines are ignored, and `restored` throws. */
-  #fault: string | null = null;
+  /** The problem of the first invalid line, or null. Later lines are ignored, and `toPlan` throws. */
+  #problem: string | null = null;
   #head: StateHead | null = null;
   #keyCount = 0;
   #memoryOfKeys = 0;
@@ -118,19 +116,19 @@ export class BackupCheck {
   #isPastKeys = false;
 
   add(line: string): void {
-    if (this.#fault !== null) return;
+    if (this.#problem !== null) return;
     this.#lineCount += 1;
     try {
       this.#readLine(line);
     } catch (error) {
       if (!(error instanceof Malformed)) throw error;
-      this.#fault = error.message;
+      this.#problem = error.message;
     }
   }
 
-  /** Returns the head of the new state. Call it after the last line. Throws SnapshotMalformed. */
-  restored(): RestoredHead {
-    if (this.#fault !== null) throw new SnapshotMalformed(this.#lineCount, this.#fault);
+  /** Call this after the last line. Throws SnapshotMalformed. */
+  toPlan(): RestorePlan {
+    if (this.#problem !== null) throw new SnapshotMalformed(this.#lineCount, this.#problem);
     const head = this.#head;
     if (head === null) throw new SnapshotMalformed(1, 'is missing: the head comes first');
     if (head.keys !== null && this.#keyCount !== head.keys) {
@@ -172,7 +170,7 @@ export class BackupCheck {
     }
     if (this.#head === null) throw new Malformed('comes before the head');
     if (line.kind === 'lease') this.#leases.set(line.lease.lease, line.lease.ttl);
-    if (isAboutAuth(line)) this.#auth.add(line);
+    if (isAuthLine(line)) this.#auth.add(line);
     if (line.kind !== 'key') {
       this.#isPastKeys = true;
       return;
@@ -185,21 +183,19 @@ export class BackupCheck {
     this.#keyCount += 1;
     const bytes = key.length + value.length;
     this.#pairBytesMax = Math.max(this.#pairBytesMax, bytes);
-    this.#memoryOfKeys += MEMORY_OF_KEY + bytes + (lease === 0 ? 0 : MEMORY_OF_ATTACHMENT);
-    if (lease !== 0) this.#keyCountByLease.set(lease, (this.#keyCountByLease.get(lease) ?? 0) + 1);
+    this.#memoryOfKeys += MEMORY_OF_KEY + bytes + (lease === NO_LEASE ? 0 : MEMORY_OF_ATTACHMENT);
+    if (lease !== NO_LEASE)
+      this.#keyCountByLease.set(lease, (this.#keyCountByLease.get(lease) ?? 0) + 1);
   }
 }
 
-const isAboutAuth = (line: StateLine): line is AuthLine =>
+const isAuthLine = (line: StateLine): line is AuthLine =>
   line.kind === 'auth' || line.kind === 'user' || line.kind === 'role' || line.kind === 'login';
 
 /** Returns the line of a key for the new cluster, or null to omit the line. `BackupCheck` must have accepted it. */
-export function restoredLine(
-  text: string,
-  { leases }: Pick<RestoredHead, 'leases'>,
-): string | null {
+export function restoredLine(text: string, { leases }: Pick<RestorePlan, 'leases'>): string | null {
   const line = parseStateLine(text);
   if (line.kind !== 'key') return null;
   const { lease } = line.pair;
-  return lease === 0 || leases.has(lease) ? keyLine(line.pair) : null;
+  return lease === NO_LEASE || leases.has(lease) ? keyLine(line.pair) : null;
 }

@@ -9,7 +9,7 @@ import { isTombstone, type Item } from '../data/item.js';
 import { Malformed } from '../text/json-readers.js';
 import type { Keyspace } from '../data/keyspace.js';
 import {
-  encodeChangedKey,
+  encodeCurrentKey,
   encodeHead,
   encodeLease,
   encodeMemberLine,
@@ -26,7 +26,7 @@ import type { Member } from '../members.js';
 import type { SessionsView } from '../sessions/session-table.js';
 import type { State } from '../state.js';
 
-/** How many keys without a line a slice may skip, for each line that was requested. */
+/** Many keys produce no line. To stay short, a slice visits at most this many keys per requested line. */
 const VISITED_KEYS_PER_LINE = 8;
 
 /** The lines of one slice. It is full at `linesMax` lines, or after the line that reaches `charsMax` characters. */
@@ -40,7 +40,7 @@ interface Slice {
 const isFull = ({ lines, linesMax, chars, charsMax }: Slice): boolean =>
   lines.length >= linesMax || chars >= charsMax;
 
-function add(slice: Slice, line: string): void {
+function addLine(slice: Slice, line: string): void {
   slice.lines.push(line);
   slice.chars += line.length;
 }
@@ -66,13 +66,12 @@ export class SnapshotCursor {
   readonly #keyspace: Keyspace;
   readonly #head: StateHead;
   readonly #sessions: SessionsView;
-  readonly #tables: Iterator<string>;
+  readonly #tableLines: Iterator<string>;
   readonly #onClose: (cursor: SnapshotCursor) => void;
   #section: Section = 'head';
-  /** The next slice of a section with keys begins at this key, with its versions after the revision `#resumeRevision`. */
+  /** The next slice resumes at this key. `#resumeRevision` is its last written version, or 0 if there is none. */
   #resumeKey: ByteString = '';
   #resumeRevision = 0;
-  /** How many lines the earlier slices had. */
   #lineCount = 0;
 
   constructor(state: State, onClose: (cursor: SnapshotCursor) => void) {
@@ -90,7 +89,7 @@ export class SnapshotCursor {
       members: members.size,
     };
     this.#sessions = sessions.view();
-    this.#tables = tableLines(this.#sessions, leases.view(), auth, [...members]);
+    this.#tableLines = tableLines(this.#sessions, leases.view(), auth, [...members]);
     this.#onClose = onClose;
   }
 
@@ -107,7 +106,7 @@ export class SnapshotCursor {
   next(linesMax: number, charsMax = Infinity): string[] | null {
     const slice: Slice = { lines: [], linesMax, charsMax, chars: 0 };
     while (slice.lines.length === 0 && this.#section !== 'end') {
-      if (!this.#fill(slice)) break;
+      if (!this.#fillFromSection(slice)) break;
     }
     this.#lineCount += slice.lines.length;
     this.#keyspace.counter.total += unitsOf(slice.chars);
@@ -125,23 +124,24 @@ export class SnapshotCursor {
   }
 
   /** Adds lines of the current section. Returns true at the end of the section. */
-  #fill(slice: Slice): boolean {
+  #fillFromSection(slice: Slice): boolean {
     switch (this.#section) {
       case 'head':
         this.#addChecked(slice, encodeHead(this.#head));
-        return this.#enter('keys');
+        return this.#startSection('keys');
       case 'keys':
-        return this.#addKeyLines(slice) && this.#enter('old');
+        return this.#addKeyLines(slice) && this.#startSection('old');
       case 'old':
-        return this.#addKeyLines(slice) && this.#enter('tables');
+        return this.#addKeyLines(slice) && this.#startSection('tables');
       case 'tables':
-        return this.#addTables(slice) && this.#enter('end');
+        return this.#addTables(slice) && this.#startSection('end');
       case 'end':
         return true;
     }
   }
 
-  #enter(section: Section): true {
+  /** Returns true, the result of `#fillFromSection` for a finished section. */
+  #startSection(section: Section): true {
     this.#section = section;
     this.#resumeKey = '';
     this.#resumeRevision = 0;
@@ -150,16 +150,16 @@ export class SnapshotCursor {
 
   #addTables(slice: Slice): boolean {
     while (!isFull(slice)) {
-      const line = this.#tables.next();
+      const line = this.#tableLines.next();
       if (line.done === true) return true;
       this.#addChecked(slice, line.value);
     }
     return false;
   }
 
-  /** Adds a line, and verifies that it can be parsed. The many lines of keys skip this: their commands were verified. */
+  /** Adds a line and checks that it parses. Lines of keys skip this for speed: their data was checked as commands. */
   #addChecked(slice: Slice, line: string): void {
-    add(slice, line);
+    addLine(slice, line);
     try {
       parseStateLine(line);
     } catch (error) {
@@ -170,7 +170,7 @@ export class SnapshotCursor {
 
   /** Continues to walk through the keys. Returns true after the last key. */
   #addKeyLines(slice: Slice): boolean {
-    const items = this.#keyspace.items(this.#resumeKey, null);
+    const items = this.#keyspace.iterate(this.#resumeKey, null);
     let visited = 0;
     for (let item = items.next(); item !== null; item = items.next()) {
       const { key } = item;
@@ -181,7 +181,8 @@ export class SnapshotCursor {
       if (isFull(slice) || visited++ === slice.linesMax * VISITED_KEYS_PER_LINE) return false;
       if (this.#section === 'keys') {
         const pair = item.asOf(this.#head.revision);
-        if (pair !== undefined) add(slice, encodeChangedKey(pair, this.#subRevision(item, pair)));
+        if (pair !== undefined)
+          addLine(slice, encodeCurrentKey(pair, this.#subRevision(item, pair)));
       } else if (!this.#addOldVersions(item, slice)) return false;
     }
     return true;
@@ -195,7 +196,7 @@ export class SnapshotCursor {
       // The section `keys` already has the current version.
       if (position === last && !isTombstone(version)) break;
       if (isFull(slice)) return false;
-      add(slice, encodeOldVersion(version, this.#subRevision(item, version)));
+      addLine(slice, encodeOldVersion(version, this.#subRevision(item, version)));
       this.#resumeRevision = version.modRevision;
     }
     return true;
@@ -205,12 +206,12 @@ export class SnapshotCursor {
     if (this.#resumeRevision > 0) return item.findVersion(this.#resumeRevision) + 1;
     const base = item.findVersion(this.#head.compacted);
     if (base < 0) return 0; // The key was created after the compaction.
-    // A watch that begins at the compacted revision gets its deletions.
+    // Skip a deletion before the compacted revision. Keep one at that revision, because a watch may start there.
     const version = item.versionAt(base);
     return isTombstone(version) && version.modRevision < this.#head.compacted ? base + 1 : base;
   }
 
-  /** No watch sees changes before the compacted revision, so their order is left out. */
+  /** Returns the order of a change within its revision. Only watches need it, so it is 0 for compacted changes. */
   #subRevision(item: Item, { modRevision }: Pair): number {
     return modRevision < this.#head.compacted ? 0 : item.subAt(item.findVersion(modRevision));
   }

@@ -12,7 +12,7 @@ import { isGrantedBefore, LeaseTable, BEFORE_ALL_LEASES } from '../lease-table.j
 import { KeyIndex } from '../data/key-index.js';
 import { SessionTable } from '../sessions/session-table.js';
 import { nextCompactAfter, parseStateLine, type StateHead } from './state-lines.js';
-import type { ByteString, Pair } from '../types.js';
+import { NO_LEASE, type ByteString, type Pair } from '../types.js';
 import { unitsOf, WorkCounter, type Steps } from '../work.js';
 import type { Member } from '../members.js';
 import type { StateContents } from '../state.js';
@@ -31,23 +31,23 @@ export class SnapshotMalformed extends Error {
 }
 
 /**
- * Restores a state from its lines, which arrive one by one while a file is read or received. Only the end of the file
- * shows whether the file is complete. So an invalid line is reported by `end`, and not earlier.
+ * Call `add` for each line, then `finish` until it returns true, and then `end`. Only `end` throws for an invalid line,
+ * because the caller must first find out whether the file is complete.
  */
 export class SnapshotRestorer {
   /** Counts the work of the restoration, and later the work on the restored state. */
-  readonly work: WorkCounter;
+  readonly counter: WorkCounter;
   readonly #sliceUnits: number;
   #builder = new StateBuilder();
   #lineCount = 0;
-  /** The problem of the last line that was read, or null. All lines after it are ignored. */
-  #fault: string | null = null;
-  #steps: Steps<StateContents> | null = null;
+  /** The problem of the first invalid line, or null. Later lines are ignored. */
+  #problem: string | null = null;
+  #buildSteps: Steps<StateContents> | null = null;
   #restored: StateContents | null = null;
 
   /** `sliceUnits` is the amount of work that one call of `finish` does (see `work.ts`). */
-  constructor(work = new WorkCounter(), sliceUnits: number = Infinity) {
-    this.work = work;
+  constructor(counter = new WorkCounter(), sliceUnits: number = Infinity) {
+    this.counter = counter;
     this.#sliceUnits = sliceUnits;
   }
 
@@ -55,7 +55,7 @@ export class SnapshotRestorer {
   begin(): void {
     this.#builder = new StateBuilder();
     this.#lineCount = 0;
-    this.#fault = this.#steps = this.#restored = null;
+    this.#problem = this.#buildSteps = this.#restored = null;
   }
 
   get isEmpty(): boolean {
@@ -69,31 +69,31 @@ export class SnapshotRestorer {
 
   /** The first problem that was found in the lines, or null. */
   get fault(): string | null {
-    return this.#fault === null ? null : `line ${this.#lineCount} of its state ${this.#fault}`;
+    return this.#problem === null ? null : `line ${this.#lineCount} of its state ${this.#problem}`;
   }
 
   add(line: string): void {
-    if (this.#fault !== null) return;
+    if (this.#problem !== null) return;
     this.#lineCount += 1;
-    this.work.total += 1 + unitsOf(line.length);
+    this.counter.total += 1 + unitsOf(line.length);
     try {
       this.#builder.add(line);
     } catch (error) {
-      this.#fault = describeMalformed(error);
+      this.#problem = messageOrRethrow(error);
     }
   }
 
-  /** Does a slice of the remaining work after the last line, before `end`. Returns true if nothing remains. */
+  /** Builds a part of the indexes. Returns true when they are complete, or if the lines are invalid. */
   finish(): boolean {
-    if (this.#fault !== null || this.#restored !== null) return true;
-    this.#steps ??= this.#builder.build(this.work);
-    this.work.beginSlice(this.#sliceUnits);
+    if (this.#problem !== null || this.#restored !== null) return true;
+    this.#buildSteps ??= this.#builder.build(this.counter);
+    this.counter.beginSlice(this.#sliceUnits);
     try {
-      const step = this.#steps.next();
+      const step = this.#buildSteps.next();
       if (step.done === true) this.#restored = step.value;
       return step.done === true;
     } catch (error) {
-      this.#fault = describeMalformed(error);
+      this.#problem = messageOrRethrow(error);
       this.#lineCount += 1; // Something is missing, so the error names the line after the last one.
       return true;
     }
@@ -103,7 +103,7 @@ export class SnapshotRestorer {
   end(): StateContents {
     while (!this.finish());
     const restored = this.#restored;
-    if (restored === null) throw new SnapshotMalformed(this.#lineCount, this.#fault ?? '');
+    if (restored === null) throw new SnapshotMalformed(this.#lineCount, this.#problem ?? '');
     this.begin();
     return restored;
   }
@@ -115,7 +115,7 @@ class StateBuilder {
   head: StateHead | null = null;
   private lastKey: ByteString = '';
   private lastOldVersion: Pair | null = null;
-  private lastSession = 0;
+  private lastSessionOpened = 0;
   private lastLease = BEFORE_ALL_LEASES;
   private lastMember = 0;
   /** The size of the current keys and values. */
@@ -145,11 +145,11 @@ class StateBuilder {
         this.#addOldVersion(line.version, checkSubRevision(line.sub), head);
         return;
       case 'session': {
-        const { sessions, lastSession } = this;
-        checkOrder(lastSession, line.session.opened);
+        const { sessions, lastSessionOpened } = this;
+        checkOrder(lastSessionOpened, line.session.opened);
         if (sessions.get(line.session.session) !== undefined)
           throw new Malformed('is a second line of a session');
-        this.lastSession = line.session.opened;
+        this.lastSessionOpened = line.session.opened;
         sessions.add(line.session);
         return;
       }
@@ -176,23 +176,22 @@ class StateBuilder {
     }
   }
 
-  /** Checks the counts, and builds the indexes in slices. */
-  *build(work: WorkCounter): Steps<StateContents> {
+  *build(counter: WorkCounter): Steps<StateContents> {
     const head = this.#requireHead();
     this.#checkLastOldVersion();
     const { items, live, deleted, leases, sessions, members, auth, bytes } = this;
     expectCount('keys', live.size, head.keys);
     expectCount('sessions', sessions.size, head.sessions);
     expectCount('leases', leases.size, head.leases);
-    expectCount('lines about users and roles', auth.lines, head.auth);
+    expectCount('lines about users and roles', auth.lineCount, head.auth);
     expectCount('members', members.size, head.members);
-    for (const lease of leases.withKeys()) {
-      if (work.left <= 0) yield;
-      work.total++;
+    for (const lease of leases.idsWithKeys()) {
+      if (counter.left <= 0) yield;
+      counter.total++;
       if (leases.get(lease) === undefined)
         throw new Malformed(`is missing: the line of lease ${lease}`);
     }
-    const keyspace = yield* Keyspace.restored(items, live, deleted, { ...head, bytes }, work);
+    const keyspace = yield* Keyspace.restored(items, live, deleted, { ...head, bytes }, counter);
     return {
       keyspace,
       leases,
@@ -218,7 +217,7 @@ class StateBuilder {
     if (pair.modRevision > head.revision) throw new Malformed('is newer than the state');
     if (this.lastOldVersion !== null) throw new Malformed('is a key after older versions');
     const { id } = this.items.add(pair, checkSubRevision(sub));
-    if (pair.lease !== 0) this.leases.move(pair.key, id, 0, pair.lease);
+    if (pair.lease !== NO_LEASE) this.leases.moveKey(pair.key, id, NO_LEASE, pair.lease);
     this.live.append(pair.key, id);
     this.bytes += pair.key.length + pair.value.length;
     this.lastKey = pair.key;
@@ -241,9 +240,9 @@ class StateBuilder {
     if (!isSameKey) this.#checkLastOldVersion();
     this.lastOldVersion = version;
     const id = this.live.get(version.key);
-    const live = id === undefined ? id : this.items.get(id);
-    if (live === undefined) this.#addToDeletedKey(version, sub);
-    else if (version.modRevision < live.changedAt) live.addOldVersion(version, sub);
+    const currentItem = id === undefined ? id : this.items.get(id);
+    if (currentItem === undefined) this.#addToDeletedKey(version, sub);
+    else if (version.modRevision < currentItem.changedAt) currentItem.addOldVersion(version, sub);
     else throw new Malformed('follows a version newer than its key');
   }
 
@@ -263,12 +262,12 @@ class StateBuilder {
   }
 }
 
-/** Returns the message of a `Malformed`, and throws any other error again. */
-function describeMalformed(error: unknown): string {
+function messageOrRethrow(error: unknown): string {
   if (error instanceof Malformed) return error.message;
   throw error;
 }
 
+/** The sub-revision orders the changes within one revision. The store has 32 bits for it. */
 function checkSubRevision(sub: number): number {
   if (sub < 2 ** 32) return sub;
   throw new Malformed('has a "sub" above 2^32 - 1');

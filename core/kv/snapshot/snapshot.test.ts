@@ -66,7 +66,7 @@ function interleaved(rules: StateRules, script: readonly (readonly number[])[], 
   texts.slice(marker).forEach((text, at) => {
     const extra = extras[marker + at] ?? 0;
     store.apply(marker + at + 1, text);
-    if (extra % 2 === 0) store.work(extra % 5);
+    if (extra % 2 === 0) store.freeCompacted(extra % 5);
     if (extra % 3 === 0) lines.push(...(cursor.next(1 + (extra % 4)) ?? []));
   });
   lines.push(...rest(cursor, 3));
@@ -87,7 +87,7 @@ describe('snapshots', () => {
         const other = new Store();
         replay(other, texts);
         expect(other.hash()).toBe(store.hash());
-        while (other.work(1));
+        while (other.freeCompacted(1));
         expect([...other.lines()]).toEqual([...store.lines()]);
         expect(other.sizes.historyBytes).toEqual(store.sizes.historyBytes);
       }),
@@ -110,8 +110,8 @@ describe('snapshots', () => {
         expect(restored.history.changesFrom(oldest, Infinity)).toEqual(
           original.history.changesFrom(oldest, Infinity),
         );
-        while (restored.work(1));
-        while (original.work(1));
+        while (restored.freeCompacted(1));
+        while (original.freeCompacted(1));
         expect(restored.hash()).toBe(original.hash());
       }),
       { numRuns: sized(135) },
@@ -201,7 +201,7 @@ describe('snapshots', () => {
     driver.compact(3);
     cursor.close();
     expect(cursor.next(10)).toBeNull();
-    expect(driver.store.work(10)).toBe(false);
+    expect(driver.store.freeCompacted(10)).toBe(false);
     expect(driver.pairs()).toEqual(['a=2']);
   });
 });
@@ -262,7 +262,7 @@ describe('a state that does not fit together', () => {
           try {
             const store = storeFrom(changed, 4);
             store.apply(5, encodeCommand(compaction(store.revision)));
-            while (store.work(10));
+            while (store.freeCompacted(10));
             store.apply(6, '"delete":{"key":"\\u0000","end":"\\u0000"}');
             expect(store.keyCount).toBe(0);
           } catch (error) {

@@ -31,14 +31,14 @@ import {
 import { COUNT, parseCount, createPairParser, POSITIVE } from '../text/fast-parser.js';
 import type { Answer, StoredAnswer } from '../sessions/stored-answer.js';
 import { OUTSTANDING_MAX, type Session, type SessionState } from '../sessions/session-table.js';
-import type { Pair, RefusalCode, LeaseView } from '../types.js';
+import { NO_LEASE, type Pair, type RefusalCode, type LeaseView } from '../types.js';
 import { INITIAL_FORMAT } from '../format-level.js';
 
 /** The first line. Its text omits `leases` and all later fields while they have their initial value. */
 export interface StateHead {
   readonly revision: number;
   readonly compacted: number;
-  /** `State.nextCompact`. The text omits it if it is `nextCompactAfter(compacted)`. */
+  /** The lowest revision that a client may compact. The text omits it if it is `nextCompactAfter(compacted)`. */
   readonly nextCompact?: number | undefined;
   /** The number of keys. It is null in a backup, whose head is written before the keys are counted. */
   readonly keys: number | null;
@@ -62,11 +62,11 @@ export type StateLine =
   | AuthLine
   | { readonly kind: 'member'; readonly node: number; readonly member: Member };
 
-/** Returns the value that `State.nextCompact` has if a client made the last compaction. */
+/** Returns the `nextCompact` after a compaction by a client. Before any compaction, both numbers are 0. */
 export const nextCompactAfter = (compacted: number): number =>
   compacted === 0 ? 0 : compacted + 1;
 
-const HEAD_TEXT = fields.record<StateHead>({
+const HEAD_CODEC = fields.record<StateHead>({
   revision: fields.requiredCount('revision'),
   compacted: fields.requiredCount('compacted'),
   nextCompact: fields.optional('nextCompact', fields.requiredCount),
@@ -84,23 +84,22 @@ const HEAD_TEXT = fields.record<StateHead>({
   alarms: fields.list('alarms', fields.record(ALARM_FIELDS)),
 });
 
-const MEMBER_TEXT = fields.record(MEMBER_FIELDS);
+const MEMBER_CODEC = fields.record(MEMBER_FIELDS);
 
 export function encodeHead(head: StateHead): string {
-  const isUsual = head.nextCompact === nextCompactAfter(head.compacted);
-  return `{"state":{${HEAD_TEXT.write(isUsual ? { ...head, nextCompact: undefined } : head)}}}`;
+  const isImplied = head.nextCompact === nextCompactAfter(head.compacted);
+  return `{"state":{${HEAD_CODEC.write(isImplied ? { ...head, nextCompact: undefined } : head)}}}`;
 }
 
 export function keyLine(pair: Pair): string {
-  return encodeChangedKey(pair, 0);
+  return encodeCurrentKey(pair, 0);
 }
 
-/** Returns the line of a current key whose last change, with the sub-revision `sub`, is part of the history. */
-export function encodeChangedKey(pair: Pair, sub: number): string {
+/** `sub`, the sub-revision, orders the changes within one revision. The line omits it if it is 0. */
+export function encodeCurrentKey(pair: Pair, sub: number): string {
   return `{${encodePair(pair)}${encodeSub(sub)}}`;
 }
 
-/** Returns the line of an old version or of a deletion. */
 export function encodeOldVersion(version: Pair, sub: number): string {
   if (!isTombstone(version)) return `{"old":{${encodePair(version)}${encodeSub(sub)}}}`;
   return `{"old":{${fields.encodeBytesField('key', version.key)},"mod":${version.modRevision},"deleted":true${encodeSub(sub)}}}`;
@@ -111,14 +110,13 @@ const encodeSub = (sub: number): string => (sub === 0 ? '' : `,"sub":${sub}`);
 function encodePair(pair: Pair): string {
   const { createRevision, modRevision, version, lease } = pair;
   const bytes = `${fields.encodeBytesField('key', pair.key)},${fields.encodeBytesField('value', pair.value)}`;
-  const leaseText = lease === 0 ? '' : `,"lease":${encodeInt64(lease)}`;
+  const leaseText = lease === NO_LEASE ? '' : `,"lease":${encodeInt64(lease)}`;
   return `${bytes},"create":${createRevision},"mod":${modRevision},"version":${version}${leaseText}`;
 }
 
 /**
- * Returns the line of a session. Each answer is a list of the sequence number, the checksum of the request, and the
- * `Answer`: [12,7,40] has a revision, [13,7,"duplicate-key"] a refusal, and [14,7,41,[3],[true]] also counts and
- * branches.
+ * A stored answer is a list: the sequence number, the checksum of the request, and then a revision ([12,7,40]), a
+ * refusal ([13,7,"duplicate-key"]), or a revision with delete counts and compare results ([14,7,41,[3],[true]]).
  */
 export function encodeSession(session: Session): string {
   const answers = [...session.answers].sort(([a], [b]) => a - b).map(encodeAnswer);
@@ -143,24 +141,24 @@ export function encodeLease({ lease, ttl, granted }: LeaseView): string {
 }
 
 export function encodeMemberLine(node: number, member: Member): string {
-  return `{"member":${node},${MEMBER_TEXT.write(member)}}`;
+  return `{"member":${node},${MEMBER_CODEC.write(member)}}`;
 }
 
 const OLD_PREFIX = '{"old":';
 
-/** Parses any line of a snapshot. Throws `Malformed`. */
 export function parseStateLine(text: string): StateLine {
-  const key = parsePlainKeyLine(text);
-  if (key !== null) return key;
+  const current = parsePlainKeyLine(text);
+  if (current !== null) return current;
   const isOld = text.startsWith(OLD_PREFIX) && text.endsWith('}');
   const old = isOld ? parsePlainKeyLine(text.slice(OLD_PREFIX.length, -1)) : null;
-  return old === null ? parseAnyLine(text) : { kind: 'old', version: old.pair, sub: old.sub };
+  return old === null ? parseJsonLine(text) : { kind: 'old', version: old.pair, sub: old.sub };
 }
 
 /** Does the same as `parseStateLine`, without the fast path. */
-export function parseAnyLine(text: string): StateLine {
+export function parseJsonLine(text: string): StateLine {
   const json = parseObject(text);
   const { state, old } = json;
+  // `key64` is a key in base64. Keys are tested first, because their lines may also have a field `lease`.
   if (json['key'] !== undefined || json['key64'] !== undefined) {
     return { kind: 'key', pair: decodePair(json), sub: readOptionalCount(json, 'sub', 0) };
   }
@@ -177,7 +175,7 @@ export function parseAnyLine(text: string): StateLine {
   if (json['session'] !== undefined) return { kind: 'session', session: decodeSession(json) };
   const auth = decodeAuthLine(json);
   if (auth !== null) return auth;
-  const member = MEMBER_TEXT.read(json, 0);
+  const member = MEMBER_CODEC.read(json, 0);
   return { kind: 'member', node: readCount(json, 'member'), member };
 }
 
@@ -203,7 +201,7 @@ function parsePlainKeyLine(text: string): Extract<StateLine, { kind: 'key' }> | 
 }
 
 function decodeHead(json: JsonObject): StateHead {
-  const head = HEAD_TEXT.read(json, 0);
+  const head = HEAD_CODEC.read(json, 0);
   if (head.revision < 1) throw new Malformed('has "revision" 0; revisions begin at 1');
   if (head.compacted > head.revision) throw new Malformed('has "compacted" after "revision"');
   return head;
@@ -216,7 +214,7 @@ function decodePair(json: JsonObject): Pair {
     createRevision: readCount(json, 'create'),
     modRevision: readCount(json, 'mod'),
     version: readCount(json, 'version'),
-    lease: json['lease'] === undefined ? 0 : asInt64(json['lease'], 'lease'),
+    lease: json['lease'] === undefined ? NO_LEASE : asInt64(json['lease'], 'lease'),
   };
   if (pair.version === 0) throw new Malformed('has "version" 0; versions begin at 1');
   return pair;
@@ -247,7 +245,8 @@ function decodeLease(json: JsonObject): LeaseView {
     ttl: readCount(json, 'ttl'),
     granted: readCount(json, 'granted'),
   };
-  if (lease.lease === 0 || lease.ttl === 0) throw new Malformed('has a lease with id or "ttl" 0');
+  if (lease.lease === NO_LEASE || lease.ttl === 0)
+    throw new Malformed('has a lease with id or "ttl" 0');
   return lease;
 }
 
@@ -260,9 +259,9 @@ function decodeStoredAnswer(value: unknown): readonly [number, StoredAnswer] {
   ];
 }
 
-function decodeAnswer([first, counts, branches]: readonly unknown[]): Answer {
-  if (typeof first === 'string') return decodeRefusalCode(first);
-  const revision = asCount(first, 'revision');
+function decodeAnswer([revisionOrCode, counts, branches]: readonly unknown[]): Answer {
+  if (typeof revisionOrCode === 'string') return decodeRefusalCode(revisionOrCode);
+  const revision = asCount(revisionOrCode, 'revision');
   if (counts === undefined) return revision;
   if (!Array.isArray(counts) && branches === undefined) {
     // A single number in place of the two lists is the `value`, such as the id of a granted lease.

@@ -3,7 +3,7 @@
  * There are only a few keys and small numbers, so that the commands affect each other.
  */
 import { compaction } from '../commands/command-text.js';
-import type { Command } from '../commands/command.js';
+import { NO_SESSION, type Command } from '../commands/command.js';
 import type { WriteOperation } from '../operations/index.js';
 import type {
   ByteString,
@@ -18,7 +18,7 @@ import type {
 
 export class Choices {
   readonly #numbers: readonly number[];
-  #at = 0;
+  #position = 0;
 
   constructor(numbers: readonly number[]) {
     this.#numbers = numbers;
@@ -26,7 +26,7 @@ export class Choices {
 
   /** A number from 0 to `count` - 1. Returns 0 when no numbers are left. */
   below(count: number): number {
-    return (this.#numbers[this.#at++] ?? 0) % count;
+    return (this.#numbers[this.#position++] ?? 0) % count;
   }
 
   one<T>(...options: readonly [T, ...T[]]): T {
@@ -42,7 +42,6 @@ export class Choices {
   }
 }
 
-/** The values that the commands may refer to. */
 export interface CommandContext {
   readonly revision: number;
   readonly compacted: number;
@@ -53,70 +52,72 @@ export interface CommandContext {
   readonly sequence: number;
 }
 
+const UNKNOWN_SESSION = 999_999;
 const KEYS = ['a', 'a\0', 'ab', 'b', 'b\xff', 'c', '\xc3\xa9', '\xff'] as const;
 const VALUES = ['1', '', '2', '"quoted"\n', '\xe2\x82\xac', '\xff\0\x80', 'x'.repeat(70)] as const;
 /** Ids that clients choose. The last two are equal if they are rounded to numbers. */
 const LEASES = [7, -7, 2 ** 53 - 1, -(2n ** 63n), 2n ** 63n - 2n, 2n ** 63n - 1n] as const;
 
-export function someCommand(choices: Choices, around: CommandContext): Command {
-  const kind = choices.below(27);
-  if (kind === 26) {
+export function someCommand(choices: Choices, context: CommandContext): Command {
+  // The numbers are weights. Rolls below 20 give ordinary writes, so shrinking towards 0 leads to those.
+  const roll = choices.below(27);
+  if (roll === 26) {
     const { lease, granted } = choices.one(
       { lease: choices.one<LeaseId>(...LEASES), granted: 3 },
-      ...around.leases,
+      ...context.leases,
     );
     return { kind: 'expire-lease', lease, granted: granted + (choices.below(4) === 3 ? 1 : 0) };
   }
-  if (kind === 20) {
+  if (roll === 20) {
     if (choices.flag()) return { kind: 'open-session' };
     return { kind: 'open-session', session: 2 ** 52 + choices.below(3) };
   }
-  if (kind >= 24 || kind === 21)
+  if (roll >= 24 || roll === 21)
     return choices.flag()
-      ? compaction(someRevision(choices, around))
-      : writeOf({ kind: 'compact', revision: someRevision(choices, around) }, choices, around);
-  if (kind === 22) {
-    const session = someSession(choices, around);
+      ? compaction(someRevision(choices, context))
+      : writeOf({ kind: 'compact', revision: someRevision(choices, context) }, choices, context);
+  if (roll === 22) {
+    const session = someSession(choices, context);
     if (choices.flag()) return { kind: 'close-session', session };
-    const lastActivity = Math.max(0, around.appliedIndex - choices.below(8));
+    const lastActivity = Math.max(0, context.appliedIndex - choices.below(8));
     return { kind: 'expire-session', session, lastActivity };
   }
-  if (kind === 23) {
+  if (roll === 23) {
     if (choices.below(8) === 0) return { kind: 'raise-format', level: choices.below(4) };
     const storeId = choices.one('s1', 's2');
     const name = choices.one('ada', 'böb');
     const address = name === 'ada' ? '' : 'b:2';
     return { kind: 'member', node: 1 + choices.below(3), storeId, name, address, capacity: 0 };
   }
-  return someWrite(choices, around);
+  return someWrite(choices, context);
 }
 
-function someWrite(choices: Choices, around: CommandContext): Command {
+function someWrite(choices: Choices, context: CommandContext): Command {
   const operation =
     choices.below(8) === 7
-      ? someLeaseOperation(choices, around)
-      : someOperation(choices, around, 2);
-  return writeOf(operation, choices, around);
+      ? someLeaseOperation(choices, context)
+      : someOperation(choices, context, 2);
+  return writeOf(operation, choices, context);
 }
 
-function writeOf(operation: WriteOperation, choices: Choices, around: CommandContext): Command {
-  const session = someSession(choices, around);
+function writeOf(operation: WriteOperation, choices: Choices, context: CommandContext): Command {
+  const session = someSession(choices, context);
   if (session === 0) return { kind: 'write', session, sequence: 0, lowestAwaited: 0, operation };
-  const { sequence } = around;
+  const { sequence } = context;
   const lowestAwaited = Math.max(0, sequence - choices.below(12) - (choices.flag() ? 12 : 0));
   return { kind: 'write', session, sequence, lowestAwaited, operation };
 }
 
-function someLeaseOperation(choices: Choices, around: CommandContext): WriteOperation {
-  if (choices.below(3) === 0) return { kind: 'revoke', lease: someLease(choices, around) };
+function someLeaseOperation(choices: Choices, context: CommandContext): WriteOperation {
+  if (choices.below(3) === 0) return { kind: 'revoke', lease: someLease(choices, context) };
   // An id that the store would choose for one of the next entries may be taken already.
   const lease = choices.flag()
     ? choices.one<LeaseId>(...LEASES)
-    : choices.one(0, 0, someLease(choices, around), around.appliedIndex + 3);
+    : choices.one(0, 0, someLease(choices, context), context.appliedIndex + 3);
   return { kind: 'grant', lease, ttl: 1 + choices.below(3) };
 }
 
-/** Most often one that exists. */
+/** Returns a lease id, usually of a lease that exists. */
 function someLease(choices: Choices, { leases }: CommandContext): LeaseId {
   const existing = leases[choices.below(Math.max(1, leases.length))];
   return existing === undefined || choices.below(5) === 4
@@ -124,36 +125,36 @@ function someLease(choices: Choices, { leases }: CommandContext): LeaseId {
     : existing.lease;
 }
 
-function someSession(choices: Choices, around: CommandContext): number {
-  return choices.one(0, ...around.sessions, 999_999);
+function someSession(choices: Choices, context: CommandContext): number {
+  return choices.one(NO_SESSION, ...context.sessions, UNKNOWN_SESSION);
 }
 
 function someRevision(choices: Choices, { revision, compacted }: CommandContext): number {
   return Math.max(0, choices.one(revision, compacted) + choices.below(5) - 2);
 }
 
-export function someOperation(choices: Choices, around: CommandContext, depth: number): Operation {
+export function someOperation(choices: Choices, context: CommandContext, depth: number): Operation {
   switch (choices.below(depth > 0 ? 8 : 6)) {
     case 0:
     case 1:
     case 2:
-      return somePut(choices, around);
+      return somePut(choices, context);
     case 3:
       return { kind: 'delete', ...someKeys(choices), prevKv: choices.flag() };
     case 4:
     case 5:
-      return someRange(choices, around);
+      return someRange(choices, context);
     default:
-      return someTxn(choices, around, depth - 1);
+      return someTxn(choices, context, depth - 1);
   }
 }
 
-function somePut(choices: Choices, around: CommandContext): Put {
+function somePut(choices: Choices, context: CommandContext): Put {
   let put: Put = {
     kind: 'put',
     key: someKey(choices),
     value: choices.one(...VALUES),
-    lease: choices.below(5) === 4 ? someLease(choices, around) : 0,
+    lease: choices.below(5) === 4 ? someLease(choices, context) : 0,
     prevKv: choices.flag(),
   };
   if (choices.below(12) === 11) put = { ...put, value: '', ignoreValue: true };
@@ -161,16 +162,16 @@ function somePut(choices: Choices, around: CommandContext): Put {
   return put;
 }
 
-function someRange(choices: Choices, around: CommandContext): Range {
+function someRange(choices: Choices, context: CommandContext): Range {
   const range: Range = {
     kind: 'range',
     ...someKeys(choices),
     limit: choices.one(0, 0, 1, 2),
-    revision: choices.below(3) === 2 ? someRevision(choices, around) : 0,
+    revision: choices.below(3) === 2 ? someRevision(choices, context) : 0,
     keysOnly: choices.below(4) === 3,
     countOnly: choices.below(5) === 4,
   };
-  return choices.flag() ? withSelection(range, choices, around) : range;
+  return choices.flag() ? withSelection(range, choices, context) : range;
 }
 
 const FILTERS = [
@@ -180,13 +181,13 @@ const FILTERS = [
   'maxCreateRevision',
 ] as const;
 
-/** The range, most often with an order or with filters. */
+/** Adds a random sort order and random filters to the range. Each of them may be absent. */
 export function withSelection(
-  asked: Range,
+  base: Range,
   choices: Choices,
   { revision }: Pick<CommandContext, 'revision'>,
 ): Range {
-  let range = asked;
+  let range = base;
   const sortOrder = choices.one(undefined, 'ascend', 'descend');
   if (sortOrder !== undefined) range = { ...range, sortOrder };
   const sortTarget = choices.one(undefined, 'version', 'create', 'mod', 'value');
@@ -197,24 +198,24 @@ export function withSelection(
   return range;
 }
 
-function someTxn(choices: Choices, around: CommandContext, depth: number): Txn {
+function someTxn(choices: Choices, context: CommandContext, depth: number): Txn {
   return {
     kind: 'txn',
-    compares: choices.list(2, () => someCompare(choices, around)),
-    success: choices.list(3, () => someOperation(choices, around, depth)),
-    failure: choices.list(3, () => someOperation(choices, around, depth)),
+    compares: choices.list(2, () => someCompare(choices, context)),
+    success: choices.list(3, () => someOperation(choices, context, depth)),
+    failure: choices.list(3, () => someOperation(choices, context, depth)),
   };
 }
 
-function someCompare(choices: Choices, around: CommandContext): Compare {
+function someCompare(choices: Choices, context: CommandContext): Compare {
   const keys = someKeys(choices);
   const result = choices.one('equal', 'greater', 'less', 'not-equal');
   const target = choices.one('version', 'create', 'mod', 'lease', 'value');
   if (target === 'value') return { ...keys, result, target, value: choices.one(...VALUES) };
   if (target === 'lease') {
-    return { ...keys, result, target, number: choices.one(0, someLease(choices, around)) };
+    return { ...keys, result, target, number: choices.one(0, someLease(choices, context)) };
   }
-  const number = target === 'version' ? choices.below(3) : someRevision(choices, around);
+  const number = target === 'version' ? choices.below(3) : someRevision(choices, context);
   return { ...keys, result, target, number };
 }
 

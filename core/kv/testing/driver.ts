@@ -1,4 +1,4 @@
-/** A store and its log index, for tests. */
+/** Test support: builders for operations, and `Driver`, which applies them to a store as consecutive log entries. */
 import { encodeCommand } from '../commands/command-text.js';
 import type { StateRules } from '../rules.js';
 import { SnapshotRestorer } from '../snapshot/snapshot-restorer.js';
@@ -28,8 +28,8 @@ export function remove(key: string, end: string | null = null, prevKv = false): 
 }
 
 export function range(key: string, end: string | null = null, more: Partial<Range> = {}): Range {
-  const plain = { limit: 0, revision: 0, keysOnly: false, countOnly: false };
-  return { kind: 'range', key, end, ...plain, ...more };
+  const defaults = { limit: 0, revision: 0, keysOnly: false, countOnly: false };
+  return { kind: 'range', key, end, ...defaults, ...more };
 }
 
 export function txn(
@@ -69,6 +69,7 @@ export class Driver {
     return this.apply({ kind: 'write', session, sequence, lowestAwaited, operation });
   }
 
+  /** Opens a session and returns its id, which is its log index as long as no epoch has begun. */
   open(): number {
     this.apply({ kind: 'open-session' });
     return this.store.appliedIndex;
@@ -88,7 +89,7 @@ export class Driver {
     return this.store.read(operation);
   }
 
-  /** `key=value` for each pair, in order. */
+  /** Returns `key=value` for each pair, in order. Revision 0 is the newest. */
   pairs(revision = 0): string[] {
     const result = this.read(range(EVERYTHING.key, EVERYTHING.end, { revision }));
     if (result.kind !== 'range') throw new Error(`no range: ${JSON.stringify(result)}`);

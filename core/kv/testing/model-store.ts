@@ -25,15 +25,14 @@ import type {
 export type Outcome =
   | Exclude<Applied, { kind: 'refused' }>
   | { kind: 'refused'; code: RefusalCode }
-  /** A repeated write at this revision, whose answer is partly compacted. */
+  /** The answer to a retry of a write that read pairs. The real store omits them, so only the revision is known. */
   | { kind: 'gone'; revision: number };
 
-/** The stored answer to a write. */
-interface Remembered {
+interface StoredAnswer {
   readonly outcome: Outcome;
   /** The revision of the state after the write; 0 if it was refused. */
   readonly revision: number;
-  /** It has read pairs, which the answer to a repeat leaves out. */
+  /** The write has read pairs, which the answer to a retry omits. */
   readonly hasRead: boolean;
 }
 
@@ -41,7 +40,7 @@ interface ModelSession {
   readonly opened: number;
   lastActivity: number;
   low: number;
-  readonly answers: Map<number, Remembered>;
+  readonly answers: Map<number, StoredAnswer>;
 }
 
 class Refusal extends Error {
@@ -59,7 +58,7 @@ export class ModelStore {
   /** `states[r]` has the pairs at revision r, ordered by key. */
   readonly states: (readonly Pair[])[] = [[], []];
   compacted = 0;
-  /** The last revision that a client has compacted. */
+  /** The last revision that a client has compacted, or -1 if there is none. */
   compactedByClient = -1;
   index = 0;
   formatLevel = 1;
@@ -75,14 +74,14 @@ export class ModelStore {
   apply(command: Command): Outcome {
     this.index++;
     try {
-      return this.#carryOut(command);
+      return this.#execute(command);
     } catch (error) {
       if (error instanceof Refusal) return { kind: 'refused', code: error.code };
       throw error;
     }
   }
 
-  #carryOut(command: Command): Outcome {
+  #execute(command: Command): Outcome {
     switch (command.kind) {
       case 'open-session': {
         const { session: wanted = this.index } = command;
@@ -106,7 +105,8 @@ export class ModelStore {
         return { kind: 'done' };
       }
       case 'expire-lease':
-        if (this.leases.get(command.lease)?.granted === command.granted) this.#end(command.lease);
+        if (this.leases.get(command.lease)?.granted === command.granted)
+          this.#endLease(command.lease);
         return { kind: 'done' };
       case 'member': {
         const known = this.members.get(command.node) ?? command.storeId;
@@ -131,7 +131,7 @@ export class ModelStore {
   }
 
   #write(command: Extract<Command, { kind: 'write' }>): Outcome {
-    if (command.session === 0) return this.#operate(command.operation).outcome;
+    if (command.session === 0) return this.#executeOperation(command.operation).outcome;
     const session = this.sessions.get(command.session);
     if (session === undefined) throw new Refusal('session-expired');
     session.lastActivity = this.index;
@@ -142,21 +142,21 @@ export class ModelStore {
     if (command.sequence < session.low) throw new Refusal('answer-forgotten');
     const known = session.answers.get(command.sequence);
     if (known === undefined) {
-      const remembered = this.#operate(command.operation);
+      const remembered = this.#executeOperation(command.operation);
       session.answers.set(command.sequence, remembered);
       return remembered.outcome;
     }
     return known.hasRead ? { kind: 'gone', revision: known.revision } : known.outcome;
   }
 
-  #end(lease: LeaseId): void {
-    const now = this.#now();
-    const rest = now.filter((pair) => pair.lease !== lease);
-    if (rest.length < now.length) this.states.push(rest);
+  #endLease(lease: LeaseId): void {
+    const current = this.#currentPairs();
+    const rest = current.filter((pair) => pair.lease !== lease);
+    if (rest.length < current.length) this.states.push(rest);
     this.leases.delete(lease);
   }
 
-  #operate(operation: WriteOperation): Remembered {
+  #executeOperation(operation: WriteOperation): StoredAnswer {
     if (operation.kind === 'compact') {
       return { outcome: this.#compact(operation), revision: this.revision, hasRead: false };
     }
@@ -166,19 +166,19 @@ export class ModelStore {
     }
     if (!isTransactional(operation)) throw new Error(`the model has no ${operation.kind}`);
     try {
-      checkForm(operation);
-      this.#checkState(operation, this.#now());
-      checkChanges(operation, this.#now());
+      validate(operation);
+      this.#checkState(operation, this.#currentPairs());
+      checkChanges(operation, this.#currentPairs());
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       return { outcome: { kind: 'refused', code: error.code }, revision: 0, hasRead: false };
     }
     const base = this.revision;
-    const attempt = new Attempt(this.states, base);
-    const outcome = attempt.run(operation);
-    if (attempt.revision > base) this.states.push([...attempt.pairs].sort(byKey));
+    const execution = new Execution(this.states, base);
+    const outcome = execution.run(operation);
+    if (execution.revision > base) this.states.push([...execution.pairs].sort(byKey));
     const { revision } = outcome;
-    return { outcome, revision, hasRead: attempt.hasRead };
+    return { outcome, revision, hasRead: execution.hasRead };
   }
 
   #compact({ revision, auto }: Compact): Outcome {
@@ -194,36 +194,36 @@ export class ModelStore {
     const exists = this.leases.has(lease);
     if (operation.kind === 'revoke') {
       if (!exists) return { kind: 'refused', code: 'lease-not-found' };
-      this.#end(lease);
+      this.#endLease(lease);
       return { kind: 'revoke', revision: this.revision };
     }
     if (exists) return { kind: 'refused', code: 'lease-exists' };
     const { ttl } = operation;
-    const free = this.leases.has(this.index) ? this.index + 2 ** 32 : this.index;
-    const id = lease === 0 ? free : lease;
+    const unusedId = this.leases.has(this.index) ? this.index + 2 ** 32 : this.index;
+    const id = lease === 0 ? unusedId : lease;
     this.leases.set(id, { ttl, granted: this.index });
     return { kind: 'grant', revision: this.revision, lease: id, ttl };
   }
 
   read(operation: Operation): Outcome {
     try {
-      checkForm(operation);
-      this.#checkState(operation, this.#now());
-      return new Attempt(this.states, this.revision).run(operation);
+      validate(operation);
+      this.#checkState(operation, this.#currentPairs());
+      return new Execution(this.states, this.revision).run(operation);
     } catch (error) {
       if (error instanceof Refusal) return { kind: 'refused', code: error.code };
       throw error;
     }
   }
 
-  #now(): readonly Pair[] {
+  #currentPairs(): readonly Pair[] {
     return this.states[this.revision] ?? [];
   }
 
-  #checkState(operation: Operation, now: readonly Pair[]): void {
+  #checkState(operation: Operation, current: readonly Pair[]): void {
     if (operation.kind === 'put') {
       const keeps = operation.ignoreLease === true || operation.ignoreValue === true;
-      const exists = now.some(({ key }) => key === operation.key);
+      const exists = current.some(({ key }) => key === operation.key);
       if (operation.lease !== 0 && !this.leases.has(operation.lease)) {
         throw new Refusal('lease-not-found');
       }
@@ -233,8 +233,9 @@ export class ModelStore {
       this.#checkRevision(operation.revision);
     }
     if (operation.kind !== 'txn') return;
-    const held = operation.compares.every((compare) => holds(compare, now));
-    for (const each of held ? operation.success : operation.failure) this.#checkState(each, now);
+    const held = operation.compares.every((compare) => holds(compare, current));
+    for (const each of held ? operation.success : operation.failure)
+      this.#checkState(each, current);
   }
 
   #checkRevision(revision: number): void {
@@ -244,7 +245,7 @@ export class ModelStore {
 }
 
 /** Executes one operation on a copy of the pairs. */
-class Attempt {
+class Execution {
   pairs: Pair[];
   revision: number;
   hasRead = false;
@@ -293,12 +294,12 @@ class Attempt {
   }
 
   #delete(deletion: Delete): OperationResult {
-    const gone = this.pairs.filter((pair) => covers(deletion, pair.key));
-    this.pairs = this.pairs.filter((pair) => !gone.includes(pair));
-    if (gone.length > 0) this.revision = this.#base + 1;
-    if (gone.length > 0 && deletion.prevKv) this.hasRead = true;
-    const previous = deletion.prevKv ? gone : [];
-    return { kind: 'delete', revision: this.revision, deleted: gone.length, previous };
+    const deletedPairs = this.pairs.filter((pair) => covers(deletion, pair.key));
+    this.pairs = this.pairs.filter((pair) => !deletedPairs.includes(pair));
+    if (deletedPairs.length > 0) this.revision = this.#base + 1;
+    if (deletedPairs.length > 0 && deletion.prevKv) this.hasRead = true;
+    const previous = deletion.prevKv ? deletedPairs : [];
+    return { kind: 'delete', revision: this.revision, deleted: deletedPairs.length, previous };
   }
 
   #range(range: Range): RangeResult {
@@ -355,30 +356,30 @@ function holds(compare: Compare, pairs: readonly Pair[]): boolean {
   const found = pairs.filter((pair) => covers(compare, pair.key));
   if (compare.target === 'value') {
     const { value } = compare;
-    return found.length > 0 && found.every((pair) => relation(pair.value, value, compare.result));
+    return found.length > 0 && found.every((pair) => matches(pair.value, value, compare.result));
   }
   const field = FIELDS[compare.target];
   const numbers = found.length > 0 ? found.map((pair) => pair[field]) : [0];
-  return numbers.every((number) => relation(number, compare.number, compare.result));
+  return numbers.every((number) => matches(number, compare.number, compare.result));
 }
 
-function relation<T extends number | bigint | string>(
-  is: T,
-  asked: T,
+function matches<T extends number | bigint | string>(
+  actual: T,
+  expected: T,
   result: Compare['result'],
 ): boolean {
-  const order = is === asked ? 'equal' : is < asked ? 'less' : 'greater';
+  const order = actual === expected ? 'equal' : actual < expected ? 'less' : 'greater';
   return result === 'not-equal' ? order !== 'equal' : order === result;
 }
 
 /** Refuses empty keys, and keys that one transaction changes twice. It compares every pair of writes. */
-function checkForm(operation: Operation): void {
+function validate(operation: Operation): void {
   if (operation.kind !== 'txn') {
     if (operation.key === '') throw new Refusal('invalid');
     return;
   }
   checkKeys(operation);
-  checkClashes(operation);
+  checkConflicts(operation);
 }
 
 function checkKeys(operation: Operation): void {
@@ -390,19 +391,20 @@ function checkKeys(operation: Operation): void {
   for (const each of [...operation.success, ...operation.failure]) checkKeys(each);
 }
 
-function checkClashes(operation: Operation): void {
+function checkConflicts(operation: Operation): void {
   if (operation.kind !== 'txn') return;
   for (const branch of [operation.success, operation.failure]) {
     branch.forEach((first, at) => {
-      checkClashes(first);
+      checkConflicts(first);
       for (const second of branch.slice(at + 1)) {
         for (const a of writesOf(first)) {
           for (const b of writesOf(second)) {
             const isLaterDelete =
               first.kind === 'txn' && second.kind === 'txn' && b.kind === 'delete';
-            const isEndless = [a, b].some((each) => each.kind === 'delete' && each.end === '\0');
-            // etcd misses these two in the request.
-            if (clash(a, b) && !isLaterDelete && !isEndless) throw new Refusal('duplicate-key');
+            const isUnbounded = [a, b].some((each) => each.kind === 'delete' && each.end === '\0');
+            // etcd's validation misses these two cases. `checkChanges` finds them in the branches that are taken.
+            if (conflicts(a, b) && !isLaterDelete && !isUnbounded)
+              throw new Refusal('duplicate-key');
           }
         }
       }
@@ -411,17 +413,17 @@ function checkClashes(operation: Operation): void {
 }
 
 /** No key may change twice in the branches that are taken. */
-function checkChanges(operation: Operation, now: readonly Pair[]): void {
+function checkChanges(operation: Operation, current: readonly Pair[]): void {
   const takenOf = (each: Operation): (Put | Delete)[] => {
     if (each.kind !== 'txn') return writesOf(each);
-    const held = each.compares.every((compare) => holds(compare, now));
+    const held = each.compares.every((compare) => holds(compare, current));
     return (held ? each.success : each.failure).flatMap(takenOf);
   };
   const writes = takenOf(operation);
   writes.forEach((first, at) => {
     for (const second of writes.slice(at + 1)) {
-      const changesBoth = first.kind === 'put' || now.some(({ key }) => key === second.key);
-      if (clash(first, second) && changesBoth) throw new Refusal('duplicate-key');
+      const bothChangeKey = first.kind === 'put' || current.some(({ key }) => key === second.key);
+      if (conflicts(first, second) && bothChangeKey) throw new Refusal('duplicate-key');
     }
   });
 }
@@ -432,7 +434,7 @@ function writesOf(operation: Operation): (Put | Delete)[] {
   return [...operation.success, ...operation.failure].flatMap(writesOf);
 }
 
-function clash(a: Put | Delete, b: Put | Delete): boolean {
+function conflicts(a: Put | Delete, b: Put | Delete): boolean {
   if (a.kind === 'put') return b.kind === 'put' ? a.key === b.key : covers(b, a.key);
   return b.kind === 'put' && covers(a, b.key);
 }

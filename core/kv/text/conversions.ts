@@ -47,7 +47,6 @@ function looksLikeText(bytes: ByteString): boolean {
   return true;
 }
 
-/** Returns how many bytes follow this lead byte in a UTF-8 character. */
 export function countContinuationBytes(lead: number): number {
   if (lead >= 0xf0) return 3;
   return lead >= 0xe0 ? 2 : 1;

@@ -11,7 +11,7 @@ import { COUNT, parseCount, TEXT } from './fast-parser.js';
 import {
   keyLine,
   encodeOldVersion,
-  parseAnyLine,
+  parseJsonLine,
   parseStateLine,
 } from '../snapshot/state-lines.js';
 import { sized } from '../../../testing/jest/size.js';
@@ -85,7 +85,7 @@ describe('the plain form', () => {
           ),
         ),
         (text) => {
-          expect(outcome(parseStateLine, text)).toEqual(outcome(parseAnyLine, text));
+          expect(outcome(parseStateLine, text)).toEqual(outcome(parseJsonLine, text));
         },
       ),
       { numRuns: sized(3000) },

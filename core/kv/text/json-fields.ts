@@ -3,8 +3,9 @@
  * `operations/put.ts`), and gets both its encoder and its decoder. The log line around the fields is written by
  * core/storage/log/entry-line.ts.
  *
- * A field with its default value is omitted, unless its codec is a `required` one. Bytes are written as text if
- * possible, and otherwise as base64 under another name (`key64`). The result never contains a line feed.
+ * A field with its default value is omitted, except by the codecs that have no default: `required...`, `positive` and
+ * `choice`. Bytes are written as text if possible, and otherwise as base64 under another name (`key64`). The result
+ * never contains a line feed.
  */
 import type { Int64 } from '../../protobuf/index.js';
 import { toBase64 } from './base64.js';
@@ -38,26 +39,25 @@ export type FieldCodecs<Value> = {
   readonly [Name in keyof Required<Value>]: FieldCodec<Value[Name]>;
 };
 
-/** Combines the codecs of the properties into the codec of an object. */
 export function record<Value extends object>(fields: FieldCodecs<Value>): FieldCodec<Value> {
   const names = Object.keys(fields);
   const codecs = Object.values<FieldCodec<unknown>>(fields);
   return {
     write(value) {
       let text = '';
-      for (let at = 0; at < names.length; at++) {
-        const property = (value as JsonObject)[names[at] as string];
+      for (let index = 0; index < names.length; index++) {
+        const property = (value as JsonObject)[names[index] as string];
         const field =
-          property === undefined ? '' : (codecs[at] as FieldCodec<unknown>).write(property);
+          property === undefined ? '' : (codecs[index] as FieldCodec<unknown>).write(property);
         if (field !== '') text = text === '' ? field : `${text},${field}`;
       }
       return text;
     },
     read(json, depth) {
       const value: Record<string, unknown> = {};
-      for (let at = 0; at < names.length; at++) {
-        const property = (codecs[at] as FieldCodec<unknown>).read(json, depth);
-        if (property !== undefined) value[names[at] as string] = property;
+      for (let index = 0; index < names.length; index++) {
+        const property = (codecs[index] as FieldCodec<unknown>).read(json, depth);
+        if (property !== undefined) value[names[index] as string] = property;
       }
       return value as Value;
     },
@@ -70,8 +70,8 @@ export function operation<Value extends { readonly kind: string }>(
   fields: FieldCodecs<Omit<Value, 'kind'>>,
   name: string = kind,
 ): FieldCodec<Value> {
-  const implied: FieldCodec<string> = { write: () => '', read: () => kind };
-  const body = record({ kind: implied, ...fields } as FieldCodecs<Value>);
+  const kindCodec: FieldCodec<string> = { write: () => '', read: () => kind };
+  const body = record({ kind: kindCodec, ...fields } as FieldCodecs<Value>);
   return {
     write: (value) => `"${name}":{${body.write(value)}}`,
     read: (json, depth) => body.read(asObject(json[name], `"${name}"`), depth),
@@ -81,12 +81,12 @@ export function operation<Value extends { readonly kind: string }>(
 /** Printable ASCII that JSON does not escape. */
 const UNESCAPED = /^[ !#-[\]-~]*$/;
 
-/** JSON takes six characters for a control character. A short text may have some, and stays readable. */
-const ESCAPES_LENGTH_MAX = 64;
+/** Escapes may double the length of a text, and add this many characters. So short texts stay readable. */
+const ESCAPE_ALLOWANCE = 64;
 
 /**
- * `"name":"text"`, or `"name64":"base64"` if the bytes are not valid UTF-8, or are mostly control characters. So the
- * text is never much more than twice as long as the bytes.
+ * Returns `"name":"text"`, or `"name64":"base64"` if the bytes are not valid UTF-8, or have many control characters. So
+ * the text is never much more than twice as long as the bytes.
  */
 export function encodeBytesField(name: string, value: ByteString): string {
   if (UNESCAPED.test(value)) return `"${name}":"${value}"`;
@@ -99,12 +99,12 @@ export function encodeBytesField(name: string, value: ByteString): string {
 const ESCAPE_OVERHEAD = new Uint8Array(256).fill(5, 0, ' '.charCodeAt(0));
 for (const character of '"\\\t\n\r') ESCAPE_OVERHEAD[character.charCodeAt(0)] = 1;
 
-/** Returns true if JSON would more than double the length. It reads no further than necessary. */
+/** Returns whether JSON escapes would add more than the length of the value plus `ESCAPE_ALLOWANCE`. */
 function hasLongEscapes(value: ByteString): boolean {
-  let left = value.length + ESCAPES_LENGTH_MAX;
-  for (let at = 0; at < value.length && left >= 0; at++)
-    left -= ESCAPE_OVERHEAD[value.charCodeAt(at)] ?? 0;
-  return left < 0;
+  let overheadLeft = value.length + ESCAPE_ALLOWANCE;
+  for (let index = 0; index < value.length && overheadLeft >= 0; index++)
+    overheadLeft -= ESCAPE_OVERHEAD[value.charCodeAt(index)] ?? 0;
+  return overheadLeft < 0;
 }
 
 export const bytes = (name: string): FieldCodec<ByteString> => ({
@@ -127,7 +127,7 @@ export const flag = (name: string): FieldCodec<boolean> => ({
   read: (json) => readFlag(json, name),
 });
 
-/** Creates the codec for a property that is either true or absent. */
+/** Creates the codec for a property that is true or absent. `record` calls `write` only if it is present. */
 export const optionalFlag = (name: string): FieldCodec<true | undefined> => ({
   write: () => `"${name}":true`,
   read: (json) => readFlag(json, name) || undefined,
@@ -159,7 +159,6 @@ export const integer = (name: string): FieldCodec<number> => ({
   },
 });
 
-/** Creates the codec for any integer of 64 bits, with a sign. */
 export const int64 = (name: string): FieldCodec<Int64> => ({
   write: (value) => (value === 0 ? '' : `"${name}":${encodeInt64(value)}`),
   read: (json) => (json[name] === undefined ? 0 : asInt64(json[name], name)),
@@ -192,7 +191,6 @@ export const choice = <const Value extends string>(
   },
 });
 
-/** Wraps a codec for a property that may be absent. */
 export function optional<Value>(
   name: string,
   createCodec: (name: string) => FieldCodec<Value>,

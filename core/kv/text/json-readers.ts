@@ -15,7 +15,6 @@ export class Malformed extends Error {
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 
-/** Parses the text of a JSON object. */
 export function parseObject(text: string): JsonObject {
   let value: unknown;
   try {
@@ -26,9 +25,9 @@ export function parseObject(text: string): JsonObject {
   return asObject(value, 'it');
 }
 
-export function asObject(value: unknown, what: string): JsonObject {
+export function asObject(value: unknown, description: string): JsonObject {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw new Malformed(`has ${what} that is not an object`);
+    throw new Malformed(`has ${description} that is not an object`);
   }
   return value as JsonObject;
 }
@@ -47,17 +46,19 @@ export function asCount(value: unknown, name: string): number {
   throw new Malformed(`has "${name}" that is not an integer from 0 to 2^53 - 1`);
 }
 
-/** Writes a 64-bit integer as JSON. One above 2^53 - 1 becomes a string, because a JSON parser would round it. */
+/**
+ * Writes a 64-bit integer as JSON. A value beyond ±(2^53 - 1) becomes a string, because a JSON parser would round it.
+ */
 export function encodeInt64(value: Int64): string {
   return typeof value === 'number' ? `${value}` : `"${value}"`;
 }
 
-/** Reads a value that `encodeInt64` has written. */
+/** Accepts only what `encodeInt64` writes: a safe integer except -0, or a larger one as a string of 16 to 19 digits. */
 export function asInt64(value: unknown, name: string): Int64 {
   if (Number.isSafeInteger(value) && !Object.is(value, -0)) return value as number;
   if (typeof value === 'string' && /^-?[1-9]\d{15,18}$/.test(value)) {
-    const long = int64Of(BigInt(value));
-    if (typeof long === 'bigint' && long === BigInt.asIntN(64, long)) return long;
+    const parsed = int64Of(BigInt(value));
+    if (typeof parsed === 'bigint' && parsed === BigInt.asIntN(64, parsed)) return parsed;
   }
   throw new Malformed(`has "${name}" that is not an integer of 64 bits`);
 }
@@ -66,7 +67,6 @@ export function readCount(json: JsonObject, name: string): number {
   return asCount(json[name], name);
 }
 
-/** Returns `fallback` if the field is missing. */
 export function readOptionalCount(json: JsonObject, name: string, fallback: number): number {
   const value = json[name];
   return value === undefined ? fallback : asCount(value, name);
@@ -86,18 +86,16 @@ export function readString(json: JsonObject, name: string): string {
   return value;
 }
 
-/** Reads bytes from the field `name` as text, or from the field `name64` as base64. */
+/** Reads bytes from the field `name` as text, or as base64 from the field with the suffix 64, such as `key64`. */
 export function readBytes(json: JsonObject, name: string): ByteString {
   const bytes = readOptionalBytes(json, name);
   if (bytes === null) throw new Malformed(`has no "${name}"`);
   return bytes;
 }
 
-/** Works like `readBytes`, but returns null if both fields are missing. */
 export function readOptionalBytes(json: JsonObject, name: string): ByteString | null {
   const text = json[name];
   if (typeof text === 'string') {
-    // A fast path: most texts are ASCII.
     if (isAscii(text)) return text;
     // A lone surrogate has no UTF-8 form.
     if (!text.isWellFormed()) throw new Malformed(`has "${name}" with an unpaired surrogate`);

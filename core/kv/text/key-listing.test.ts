@@ -63,7 +63,7 @@ test('writes and compactions between its slices do not change it', () => {
       const text = textOf(listing, () => {
         for (const operation of left.splice(0, 3)) driver.do(operation);
         driver.compact(store.revision);
-        store.work(Infinity);
+        store.freeCompacted(Infinity);
       });
       expect([text, listing.keys]).toEqual([expected, lines.length]);
     }),

@@ -9,7 +9,7 @@ import type { Store } from '../store.js';
 import { StoredPair } from '../data/stored-pair.js';
 
 /** This many keys take about 1 ms. A slice also ends after 256 KiB of keys and values. */
-const KEYS_AT_ONCE = 1_000;
+const KEYS_PER_SLICE = 1_000;
 
 const ALL_KEYS = {
   kind: 'range',
@@ -25,7 +25,7 @@ export class KeyListing {
   readonly revision: number;
   readonly #cursor: RangeCursor;
   readonly #text = new ReadableBytes();
-  #keys = 0;
+  #keyCount = 0;
 
   private constructor(cursor: RangeCursor, revision: number) {
     this.#cursor = cursor;
@@ -39,16 +39,15 @@ export class KeyListing {
     return 'kind' in cursor ? null : new KeyListing(cursor, revision);
   }
 
-  /** The number of keys so far. */
   get keys(): number {
-    return this.#keys;
+    return this.#keyCount;
   }
 
   /** Returns the next lines as UTF-8, or null at the end. They may be empty, and are valid until the next call. */
-  next(keysAtOnce = KEYS_AT_ONCE): Uint8Array | null {
+  next(keysMax = KEYS_PER_SLICE): Uint8Array | null {
     if (!this.#cursor.isOpen) return null;
     const text = this.#text;
-    const { pairs } = this.#cursor.next(keysAtOnce);
+    const { pairs } = this.#cursor.next(keysMax);
     for (const pair of pairs) {
       if (!(pair instanceof StoredPair))
         throw new TypeError('a range with values has only stored pairs.');
@@ -57,7 +56,7 @@ export class KeyListing {
       text.addValue(pair.valueBytes);
       text.addAscii('\n');
     }
-    this.#keys += pairs.length;
+    this.#keyCount += pairs.length;
     return text.take();
   }
 

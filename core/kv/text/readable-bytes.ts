@@ -9,11 +9,10 @@ import type { ByteString } from '../types.js';
 const SPACE = 0x20;
 const EQUALS = 0x3d;
 const BACKSLASH = 0x5c;
-const DELETE = 0x7f;
+const ASCII_DEL = 0x7f;
 const LETTER_X = 0x78;
-const DIGITS = '0123456789abcdef';
-/** The longest escape of one byte. */
-const ESCAPE_BYTES = 4;
+const HEX_DIGITS = '0123456789abcdef';
+const ESCAPE_BYTES_MAX = 4;
 
 /** For each byte, the character after the backslash, or 0 if the byte has no short escape. */
 const SHORT_ESCAPES = new Uint8Array(256);
@@ -26,7 +25,7 @@ for (const [byte, letter] of Object.entries({ '\\': '\\', '\n': 'n', '\r': 'r', 
  * two joiners (U+200C, U+200D) are not among them, because Persian, Indic scripts and emoji need them. This is a fixed
  * list and not a Unicode category, so that all versions of Node write the same bytes.
  */
-function isHidden(code: number): boolean {
+function needsEscape(code: number): boolean {
   // C1 controls, the soft hyphen, and the Arabic letter mark.
   if (code < 0x2000) return code <= 0x9f || code === 0xad || code === 0x61c;
   // The byte order mark, and interlinear annotations.
@@ -37,23 +36,22 @@ function isHidden(code: number): boolean {
   return code === 0x200b || code === 0x200e || code === 0x200f;
 }
 
-/** For each byte, what stands for it in ASCII or in binary data: up to four bytes, and their number. */
-const ESCAPED = new DataView(new ArrayBuffer(256 * ESCAPE_BYTES));
+/** Lookup tables for ASCII and binary data: the output for each byte, padded to four bytes, and its length. */
+const ESCAPED = new DataView(new ArrayBuffer(256 * ESCAPE_BYTES_MAX));
 const ESCAPED_LENGTHS = Uint8Array.from({ length: 256 }, (_, byte) => {
-  const [bytes, at] = [new Uint8Array(ESCAPED.buffer), byte * ESCAPE_BYTES];
-  if (byte < SPACE || byte >= DELETE || byte === BACKSLASH)
+  const [bytes, at] = [new Uint8Array(ESCAPED.buffer), byte * ESCAPE_BYTES_MAX];
+  if (byte < SPACE || byte >= ASCII_DEL || byte === BACKSLASH)
     return writeEscape(bytes, at, byte) - at;
   bytes[at] = byte;
   return 1;
 });
 
-/** Collects UTF-8 text. It escapes into bytes, because binary values would need a string for each byte. */
+/** A buffer of escaped UTF-8 text. It works on bytes, because creating a string for each escape would be slow. */
 export class ReadableBytes {
   #bytes = new Uint8Array(256);
-  #words = new DataView(this.#bytes.buffer);
+  #view = new DataView(this.#bytes.buffer);
   #length = 0;
 
-  /** Adds ASCII without escaping it. */
   addAscii(text: string): void {
     this.#reserve(text.length);
     for (let at = 0; at < text.length; at++) this.#bytes[this.#length++] = text.charCodeAt(at);
@@ -76,46 +74,44 @@ export class ReadableBytes {
     return taken;
   }
 
-  /**
-   * This is a fast path for ASCII and for binary data, without a branch for each byte. Returns false, and adds nothing,
-   * for other text.
-   */
+  /** A fast path for ASCII and binary data. For non-ASCII text, it adds nothing and returns false. */
   #tryAddByTable(source: Uint8Array): boolean {
-    this.#reserve(source.length * ESCAPE_BYTES);
-    const [words, escaped, lengths] = [this.#words, ESCAPED, ESCAPED_LENGTHS];
+    this.#reserve(source.length * ESCAPE_BYTES_MAX);
+    const [view, escaped, lengths] = [this.#view, ESCAPED, ESCAPED_LENGTHS];
     let length = this.#length;
     let allBits = 0;
     for (let at = 0, end = source.length; at < end; at++) {
       const byte = source[at] as number;
       allBits |= byte;
       // This always copies four bytes. The next copy overwrites the unused ones.
-      words.setInt32(length, escaped.getInt32(byte * ESCAPE_BYTES, true), true);
+      view.setInt32(length, escaped.getInt32(byte * ESCAPE_BYTES_MAX, true), true);
       length += lengths[byte] as number;
     }
-    if (allBits > DELETE && isUtf8(source, 0)) return false;
+    if (allBits > ASCII_DEL && isUtf8(source, 0)) return false;
     this.#length = length;
     return true;
   }
 
   #addEscaped(source: Uint8Array, isKey: boolean): void {
-    this.#reserve(source.length * ESCAPE_BYTES);
+    this.#reserve(source.length * ESCAPE_BYTES_MAX);
     const bytes = this.#bytes;
     const last = source.length - 1;
     let length = this.#length;
     // Whether the source is valid UTF-8. It is null until the first byte beyond ASCII.
     let isText: boolean | null = null;
     /** The bytes before this position belong to a character that is escaped. */
-    let hiddenEnd = 0;
+    let escapeUntil = 0;
     for (let at = 0; at <= last; at++) {
       const byte = source[at] as number;
       let isLiteral: boolean;
-      if (byte > DELETE) {
+      if (byte > ASCII_DEL) {
         isText ??= isUtf8(source, at);
-        if (isText && byte >= 0xc0) hiddenEnd = at + hiddenLength(source, at);
-        isLiteral = isText && at >= hiddenEnd;
+        // A byte from 0xc0 on begins a character.
+        if (isText && byte >= 0xc0) escapeUntil = at + countBytesToEscape(source, at);
+        isLiteral = isText && at >= escapeUntil;
       } else if (byte > SPACE) {
         const isSeparator = isKey && byte === EQUALS && (source[at - 1] ?? 0) === SPACE;
-        isLiteral = byte !== BACKSLASH && byte !== DELETE && !isSeparator;
+        isLiteral = byte !== BACKSLASH && byte !== ASCII_DEL && !isSeparator;
       } else {
         // A space at either end could not be seen.
         isLiteral = byte === SPACE && at > 0 && at < last;
@@ -132,38 +128,38 @@ export class ReadableBytes {
     const larger = new Uint8Array(Math.max(needed, 2 * this.#bytes.length));
     larger.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = larger;
-    this.#words = new DataView(larger.buffer);
+    this.#view = new DataView(larger.buffer);
   }
 }
 
 /** Returns whether the bytes from `from` on are valid UTF-8 (Unicode standard, table 3-7). It copies nothing. */
 function isUtf8(bytes: Uint8Array, from: number): boolean {
   for (let at = from; at < bytes.length; at++) {
-    const first = bytes[at] as number;
-    if (first <= DELETE) continue;
-    if (first < 0xc2 || first > 0xf4 || !mayFollow(first, bytes[at + 1] ?? 0)) return false;
-    const last = at + countContinuationBytes(first);
+    const lead = bytes[at] as number;
+    if (lead <= ASCII_DEL) continue;
+    if (lead < 0xc2 || lead > 0xf4 || !isValidSecondByte(lead, bytes[at + 1] ?? 0)) return false;
+    const last = at + countContinuationBytes(lead);
     while (at < last) if (((bytes[++at] ?? 0) & 0xc0) !== 0x80) return false;
   }
   return true;
 }
 
-/** Excludes forms that are too long, surrogates, and codes beyond U+10FFFF. */
-function mayFollow(first: number, second: number): boolean {
-  if (first === 0xe0) return second >= 0xa0;
-  if (first === 0xed) return second < 0xa0;
-  if (first === 0xf0) return second >= 0x90;
-  return first !== 0xf4 || second < 0x90;
+/** Excludes overlong encodings, surrogates, and codes beyond U+10FFFF. */
+function isValidSecondByte(lead: number, second: number): boolean {
+  if (lead === 0xe0) return second >= 0xa0;
+  if (lead === 0xed) return second < 0xa0;
+  if (lead === 0xf0) return second >= 0x90;
+  return lead !== 0xf4 || second < 0x90;
 }
 
-/** Returns the number of bytes of the UTF-8 character at `at` if it is hidden, and otherwise 0. */
-function hiddenLength(text: Uint8Array, at: number): number {
-  const first = text[at] as number;
-  if (first >= 0xf0) return 0;
+/** Returns the number of bytes of the UTF-8 character at `at` if it needs an escape, and otherwise 0. */
+function countBytesToEscape(text: Uint8Array, at: number): number {
+  const lead = text[at] as number;
+  if (lead >= 0xf0) return 0;
   const second = (text[at + 1] ?? 0) & 0x3f;
-  if (first < 0xe0) return isHidden(((first & 0x1f) << 6) | second) ? 2 : 0;
+  if (lead < 0xe0) return needsEscape(((lead & 0x1f) << 6) | second) ? 2 : 0;
   const third = (text[at + 2] ?? 0) & 0x3f;
-  return isHidden(((first & 0x0f) << 12) | (second << 6) | third) ? 3 : 0;
+  return needsEscape(((lead & 0x0f) << 12) | (second << 6) | third) ? 3 : 0;
 }
 
 /** Returns the position after the escape. */
@@ -172,21 +168,19 @@ function writeEscape(bytes: Uint8Array, at: number, byte: number): number {
   bytes[at] = BACKSLASH;
   bytes[at + 1] = letter || LETTER_X;
   if (letter !== 0) return at + 2;
-  bytes[at + 2] = DIGITS.charCodeAt(byte >> 4);
-  bytes[at + 3] = DIGITS.charCodeAt(byte & 0xf);
-  return at + ESCAPE_BYTES;
+  bytes[at + 2] = HEX_DIGITS.charCodeAt(byte >> 4);
+  bytes[at + 3] = HEX_DIGITS.charCodeAt(byte & 0xf);
+  return at + ESCAPE_BYTES_MAX;
 }
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** Returns the key as it appears in keys.txt. */
 export function readableKey(key: ByteString): string {
   const text = new ReadableBytes();
   text.addKey(toBytes(key));
   return decoder.decode(text.take());
 }
 
-/** Returns the value as it appears in keys.txt. */
 export function readableValue(value: ByteString): string {
   const text = new ReadableBytes();
   text.addValue(toBytes(value));

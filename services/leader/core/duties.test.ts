@@ -29,7 +29,7 @@ function viewOf(appliedIndex: number, lastIndex: number): LeaderView {
       revisionLeaving: () => 0,
     },
     expiring: {
-      auth: { logins: { following: () => [], withIndex: () => undefined } },
+      auth: { logins: { listAfter: () => [], findByIndex: () => undefined } },
       leases: () => [],
       leaseOf: () => undefined,
       sessions: (after) => (after < session.session ? [session] : []),

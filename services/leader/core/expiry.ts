@@ -66,16 +66,16 @@ export const leaseExpiry = (
 });
 
 export interface Logins {
-  readonly auth: { readonly logins: Pick<LoginTable, 'following' | 'withIndex'> };
+  readonly auth: { readonly logins: Pick<LoginTable, 'listAfter' | 'findByIndex'> };
 }
 
 /** Describes logins. The id of a login is the index of its entry. */
 export const loginExpiry = (lifetimeMs: number): ExpiryKind<Logins, Login> => ({
   idOf: ({ index }) => index,
   lifetimeMs: () => lifetimeMs,
-  following: ({ auth }, last, max) => auth.logins.following(last?.index ?? 0, max),
+  following: ({ auth }, last, max) => auth.logins.listAfter(last?.index ?? 0, max),
   end: ({ auth }, { index }) =>
-    auth.logins.withIndex(index) === undefined ? null : { kind: 'expire-login', login: index },
+    auth.logins.findByIndex(index) === undefined ? null : { kind: 'expire-login', login: index },
 });
 
 interface Timer<Item> {

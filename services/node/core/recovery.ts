@@ -5,7 +5,7 @@
 import {
   formatRaisedBy,
   productionRules,
-  RAISE_FORMAT,
+  RAISE_FORMAT_PREFIX,
   Store,
   SnapshotRestorer,
 } from '../../../core/kv/index.js';
@@ -45,7 +45,10 @@ export function restoreStorage(
   disk: Ports['disk'],
 ): { storage: Storage; incoming: SnapshotRestorer } {
   const { state = productionRules, storage: rules } = config.rules ?? {};
-  const reader = new SnapshotRestorer(recovered.state.work, state.sliceOf(unitsPerSlice(config)));
+  const reader = new SnapshotRestorer(
+    recovered.state.counter,
+    state.sliceOf(unitsPerSlice(config)),
+  );
   const options = rules === undefined ? { reader } : { reader, rules };
   return { storage: new Storage(disk, recovered, options), incoming: reader };
 }
@@ -56,7 +59,7 @@ export function restoreStore(
   { snapshot, state }: RecoveredReplica,
 ): Store {
   return snapshot === null
-    ? new Store(rules?.state, state.work)
+    ? new Store(rules?.state, state.counter)
     : Store.restored(state, snapshot.index, rules?.state);
 }
 
@@ -65,7 +68,7 @@ export function highestFormatLevel({ state, entries }: RecoveredReplica): number
   let level = state.formatLevel;
   for (const { body } of entries) {
     // `startsWith`, where an entry has it, avoids decoding the whole text.
-    if (body.kind !== 'command' || body.startsWith?.(RAISE_FORMAT) === false) continue;
+    if (body.kind !== 'command' || body.startsWith?.(RAISE_FORMAT_PREFIX) === false) continue;
     level = Math.max(level, formatRaisedBy(body.text));
   }
   return level;

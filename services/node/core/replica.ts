@@ -107,7 +107,7 @@ export class Replica {
     const raft = restoreRaft(config, recovered);
     const stepRaft = (event: RaftEvent): void => this.#step(event);
     const base = { config, ports, counters, raft, storage, stepRaft };
-    const work = new EventWork(state.work);
+    const work = new EventWork(state.counter);
     const requests = new RequestHandler(config, ports, counters);
     const { reads, writes } = requests;
     const stateCheck = new StateCheck(config.nodeId, snapshotHash);
@@ -550,8 +550,8 @@ export class Replica {
     const { store } = this;
     reads.watches.hold(store, this.#now);
     // An incoming snapshot is restored next to the current state, so downloads that pin too much memory end.
-    if (this.#snapshotInstall.hasSecondState) store.history.makeRoomForState();
-    const isCompacting = store.history.hasWork && store.work(unitsPerSlice(this.#config));
+    if (this.#snapshotInstall.hasSecondState) store.history.makeRoomForSnapshot();
+    const isCompacting = store.history.hasWork && store.freeCompacted(unitsPerSlice(this.#config));
     this.#work.countAs('applied');
 
     if (reads.counts.reads > 0 || !this.#health.contact.isSettled) this.#requestReadIndex();

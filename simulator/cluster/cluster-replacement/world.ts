@@ -212,7 +212,7 @@ export class ReplacementWorld extends Simulation<never> {
 function restoredLines(backup: readonly string[]): string[] {
   const check = new BackupCheck();
   for (const line of backup) check.add(line);
-  const head = check.restored();
+  const head = check.toPlan();
   return [
     head.line,
     ...backup.flatMap((line) => restoredLine(line, head) ?? []),

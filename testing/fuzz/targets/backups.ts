@@ -6,7 +6,7 @@ import {
   SnapshotMalformed,
   keyLine,
   restoredLine,
-  type RestoredHead,
+  type RestorePlan,
 } from '../../../core/kv/index.js';
 import { backupReader, backupWriter, type BackupHeader } from '../../../core/storage/index.js';
 import type { Random } from '../../../simulator/cluster/random.js';
@@ -57,10 +57,10 @@ function read(bytes: Uint8Array, partBytes: number): Read {
   return typeof file === 'string' ? file : { header: file.header, lines };
 }
 
-function headOf(lines: readonly string[]): RestoredHead | null {
+function headOf(lines: readonly string[]): RestorePlan | null {
   const check = new BackupCheck();
   for (const line of lines) check.add(line);
-  return unlessRefused(() => check.restored(), SnapshotMalformed);
+  return unlessRefused(() => check.toPlan(), SnapshotMalformed);
 }
 
 export const backups: Target = {

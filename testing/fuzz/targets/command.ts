@@ -69,7 +69,7 @@ export const apply: Target = {
       refused += 1;
       if (applied !== null) checkMessage(applied.message);
     }
-    while (store.work(100));
+    while (store.freeCompacted(100));
     const lines = [...store.lines()];
     const restored = storeFrom(lines, store.appliedIndex);
     checkSame([...restored.lines()], lines, 'the state differs after it was restored');

@@ -5,7 +5,7 @@ import {
   SnapshotReader,
   type SnapshotContents,
 } from '../../../core/storage/snapshot/snapshot-file.js';
-import { parseAnyLine, parseStateLine } from '../../../core/kv/snapshot/state-lines.js';
+import { parseJsonLine, parseStateLine } from '../../../core/kv/snapshot/state-lines.js';
 import { Malformed } from '../../../core/kv/text/json-readers.js';
 import { mutateBytes, splice } from '../mutations/bytes.js';
 import { mutateJson } from '../mutations/json.js';
@@ -98,7 +98,7 @@ export const restore: Target = {
       const fast = unlessRefused(() => parseStateLine(line), Malformed);
       checkSame(
         fast,
-        unlessRefused(() => parseAnyLine(line), Malformed),
+        unlessRefused(() => parseJsonLine(line), Malformed),
         'the two readers differ',
       );
     }
@@ -113,7 +113,7 @@ export const restore: Target = {
       );
       checkSame(one, other, 'the same command gives another result');
     }
-    while (store.work(100));
+    while (store.freeCompacted(100));
     holds(store.hash() === again.hash(), () => 'two replicas of it differ');
     return 'accepted';
   },

@@ -8,7 +8,7 @@ import {
   BackupCheck,
   SnapshotMalformed,
   restoredLine,
-  type RestoredHead,
+  type RestorePlan,
 } from '../../../../core/kv/index.js';
 import {
   backupReader,
@@ -35,13 +35,13 @@ export class BackupReader {
    * Verifies the file, and throws a UsageError if it is incomplete or invalid. `header` identifies the file. `head` is
    * the restored state except for its keys: the revision, the counts, the leases and the users.
    */
-  check(): { readonly header: BackupHeader; readonly head: RestoredHead } {
+  check(): { readonly header: BackupHeader; readonly head: RestorePlan } {
     const check = new BackupCheck();
     const reader = backupReader(check);
     for (const chunk of this.#readChunks('checked')) reader.feed(chunk);
     const header = this.#finishPass(reader);
     try {
-      return { header, head: check.restored() };
+      return { header, head: check.toPlan() };
     } catch (error) {
       if (error instanceof SnapshotMalformed) {
         // `error.line` does not count the header line.
@@ -54,14 +54,14 @@ export class BackupReader {
   }
 
   /** Yields the new cluster's state: a summary line, the keys, then leases and users. `head` comes from `check`. */
-  *lines(head: RestoredHead): Generator<string, void> {
+  *lines(head: RestorePlan): Generator<string, void> {
     yield head.line;
     yield* this.keyLines(head);
     yield* tableLines(head);
   }
 
   /** Yields only the lines of the keys. Throws a UsageError if the file has changed since `check`. */
-  *keyLines(head: RestoredHead): Generator<string, void> {
+  *keyLines(head: RestorePlan): Generator<string, void> {
     let lines: string[] = [];
     const reader = backupReader({
       begin: () => undefined,

@@ -76,7 +76,7 @@ test('a restore counts the memory as the node will', async () => {
   const check = new BackupCheck();
   for (const line of linesOf('backup')) check.add(line);
   const store = storeFrom(linesOf('node/data/00000000000000000001.jsonl'), 1);
-  expect(check.restored().memory).toBe(store.memory);
+  expect(check.toPlan().memory).toBe(store.memory);
 });
 
 posixTest('a restore fails if the next backup replaces its file after the check', async () => {

@@ -111,7 +111,8 @@ export class Applier {
       }
       // A large entry takes several events. The applied index reaches it only when it is complete.
       if (store.appliedIndex === entry.index) {
-        if (proposal !== undefined) writes.onApplied(entry.index, result, duties, store.isRepeat);
+        if (proposal !== undefined)
+          writes.onApplied(entry.index, result, duties, store.isDuplicate);
         // Frees the entry's text. If a follower still needs the entry, Raft reads it from the storage.
         if (entry.body.kind === 'command') raft.releaseEntry(entry.index, storage.sourceOf(entry));
       }
@@ -137,7 +138,7 @@ export class Applier {
       case 'command':
         this.#sinceMarker.commandsSinceMarker += 1;
         this.#sinceMarker.bytesSinceMarker += entryBytes(entry);
-        return this.#store.begin(index, body.text, decoded, unitsPerSlice(config));
+        return this.#store.beginApply(index, body.text, decoded, unitsPerSlice(config));
       case 'membership':
         this.#membership = body.membership;
         this.#store.keepMembers(index, [...body.membership.voters, ...body.membership.learners]);

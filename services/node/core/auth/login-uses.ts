@@ -67,7 +67,7 @@ export class LoginUses {
   }
 
   #findLoginId(token: string, { auth }: Context['store']): number | undefined {
-    const id = auth.logins.withDigest(this.#ports.digest(token))?.index;
+    const id = auth.logins.findByDigest(this.#ports.digest(token))?.index;
     if (id !== undefined) this.#loginIdCache.set(token, id);
     return id;
   }

@@ -133,7 +133,7 @@ describe('LongRanges', () => {
     store.apply(KEYS + 101, encodeCommand(compaction(store.revision)));
     const removed = (): number => {
       const before = store.workDone;
-      while (store.work(1_000));
+      while (store.freeCompacted(1_000));
       return store.workDone - before;
     };
     // The first version of each key replaced none, so there is nothing to keep for it. The change at the range's revision stays.

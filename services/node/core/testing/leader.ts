@@ -133,7 +133,7 @@ export class LoneLeader {
         throw new Error('no client proposed it');
       this.log.push(body.text);
       const result = this.store.apply(index, body.text);
-      this.handler.writes.onApplied(index, result, null, this.store.isRepeat);
+      this.handler.writes.onApplied(index, result, null, this.store.isDuplicate);
     }
   }
 }

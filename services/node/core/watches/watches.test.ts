@@ -32,7 +32,7 @@ const shown = ({ pair: { key, modRevision, version } }: Change): string =>
 /** As a node does it in each event. */
 function removeCompacted(watches: Watches, store: Store, now: number): void {
   watches.hold(store, now);
-  while (store.history.hasWork) store.work(100);
+  while (store.history.hasWork) store.freeCompacted(100);
 }
 
 /** What the client of one watch sees, over several nodes. */

@@ -213,7 +213,7 @@ export class Watches {
 
   /**
    * Protects changes from compaction: those that the live feed has not read, and those of the last `heldMs`, which a
-   * watch may need after a failover. Call it before each `Store.work`, even without watches.
+   * watch may need after a failover. Call it before each `Store.freeCompacted`, even without watches.
    */
   hold(store: Store, now: number): void {
     const recent = this.#recent.before(store.revision, now) + 1;

@@ -2,14 +2,17 @@
 import process from 'node:process';
 import { setFlagsFromString } from 'node:v8';
 
-/** V8 considers optimising a function each time it has run this many bytes of bytecode. This is a quarter of the default. */
-const INTERRUPT_BUDGET = 16_000;
-
 /**
- * Sets a flag for the whole process, so a library must not call it. It acts only on Node 20, because V8's flags change between
- * releases, and the effect was measured there.
+ * These flags lower V8's thresholds to a quarter of their defaults. V8's flags change between releases, so only the major
+ * releases of Node with which they were measured get them.
  */
+const FLAGS_BY_RELEASE: Partial<Record<number, readonly string[]>> = {
+  20: ['--interrupt-budget=16000'],
+  24: ['--invocation-count-for-maglev=100', '--invocation-count-for-turbofan=750'],
+};
+
+/** Sets flags for the whole process, so a library must not call it. */
 export function optimiseEarlier(): void {
-  if (process.versions.node.startsWith('20.'))
-    setFlagsFromString(`--interrupt-budget=${INTERRUPT_BUDGET}`);
+  for (const flag of FLAGS_BY_RELEASE[parseInt(process.versions.node)] ?? [])
+    setFlagsFromString(flag);
 }

@@ -129,6 +129,7 @@ export class Nodes implements Backend, BackendStatus {
       dialer.close();
       this.#dialers.delete(id);
       this.#states.delete(id);
+      this.#clusterIdentity.disconnect(id);
     }
     const added = ids.filter((id) => !this.#dialers.has(id));
     for (const id of added) this.#dialers.set(id, this.#createDialer(id));

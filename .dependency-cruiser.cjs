@@ -27,7 +27,7 @@ const FOR_ROLES = [
   'rules',
   'recent-revisions',
   'health/problems',
-  'requests/(admission|replies|request-context)',
+  'requests/(validation|replies|request-context)',
   'auth/(audit|users)',
 ];
 

@@ -120,6 +120,11 @@ export default defineConfig(
           additionalTestBlockFunctions: ['posixTest'],
         },
       ],
+      // A test may show that the compiler rejects something.
+      '@typescript-eslint/ban-ts-comment': [
+        'error',
+        { 'ts-expect-error': 'allow-with-description' },
+      ],
       'jest/valid-expect': 'error',
       'jest/no-focused-tests': 'error',
       'jest/no-disabled-tests': 'error',

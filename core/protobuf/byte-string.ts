@@ -17,7 +17,7 @@ export interface ByteCopies {
 /** String.fromCharCode gets the codes as arguments, and the number of arguments is limited. */
 const CODES_AT_ONCE = 8192;
 
-export const PORTABLE_COPIES: ByteCopies = {
+const PORTABLE_COPIES: ByteCopies = {
   read(bytes, start, end) {
     const parts: string[] = [];
     for (let at = start; at < end; at += CODES_AT_ONCE) {

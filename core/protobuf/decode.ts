@@ -15,7 +15,7 @@ export class MalformedMessage extends Error {
 }
 
 /** etcd allows 128 nested transactions, and each takes two levels of messages. */
-export const DEPTH_MAX = 400;
+const DEPTH_MAX = 400;
 
 /**
  * Decodes a message. Bytes fields are copied into strings with one character for each byte. Throws only

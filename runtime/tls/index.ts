@@ -3,7 +3,7 @@ export { readMaterial, TlsProblem, type IdentityFiles, type Profile } from './fi
 export { callerNames, CLUSTER_SERVER_NAME, shareCaller, TlsGate } from './gate.js';
 export { TlsIdentity } from './identity.js';
 export { isLoopback, PLAINTEXT, checkPlaintextHosts, type Plaintext } from './plaintext.js';
-export { hasHost, parseNodeId, nodeUri } from './names.js';
+export { hasHost } from './names.js';
 export {
   clientProfile,
   hasClusterTls,

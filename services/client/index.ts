@@ -3,7 +3,6 @@
  * proxy and the tools build on.
  */
 export * from './package/index.js';
-export { callMethod } from './library/call-method.js';
 export { encodeRequest } from './core/encoded-request.js';
 export {
   Calls,

@@ -1,14 +1,13 @@
 /** Simulates whole clusters. Each seed determines one run. */
 export { run, runPlan } from './run.js';
 export type { RunFailure, RunCounters, RunOptions, RunResult } from './run.js';
-export { FAULT_KINDS } from './faults/kinds.js';
 export type { FaultKind, PlannedFault } from './faults/kinds.js';
 export type { WorldRules } from './state-machines.js';
 export { drawPlan } from './plan.js';
 export type { Plan, PlanOverrides } from './plan.js';
 export { shrink } from './shrink.js';
 export type { Shrunk, ShrinkOptions } from './shrink.js';
-export { complaintOf, ONE_FAULTS } from './experiments/one-fault.js';
+export { complaintOf } from './experiments/one-fault.js';
 export { SOMETIMES } from './sometimes.js';
 export { Tally } from './tally.js';
 export { World } from './world.js';

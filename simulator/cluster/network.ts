@@ -400,7 +400,7 @@ function newLane<WireMessage>(): Lane<WireMessage> {
   return { queue: [], lastAt: 0, scheduled: false, stalledSince: null };
 }
 
-export function other(side: Side): Side {
+function other(side: Side): Side {
   return side === 0 ? 1 : 0;
 }
 

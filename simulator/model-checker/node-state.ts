@@ -16,7 +16,7 @@ const VOTERS = [1, 2, 3].map(nodeId);
 export const commandOf = (node: number) => ({ kind: 'command', text: String(node) }) as const;
 
 /** Creates the initial entries of a disk. Their commands belong to no node. */
-export function firstEntries(terms: readonly number[]): Entry[] {
+function firstEntries(terms: readonly number[]): Entry[] {
   return terms.map((of, at) => ({ index: logIndex(at + 1), term: term(of), body: commandOf(0) }));
 }
 

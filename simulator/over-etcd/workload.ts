@@ -8,9 +8,9 @@ const KEYS = ['a', 'b', 'c', 'd', 'e'];
 /** The lease of the records, one that lives for ever, and one that has ended. */
 export const PROXY_LEASE = 100;
 export const LIVE_LEASE = 101;
-export const ENDED_LEASE = 102;
+const ENDED_LEASE = 102;
 /** An id that clients choose themselves, and grant again and again. */
-export const CHOSEN_LEASE = 7;
+const CHOSEN_LEASE = 7;
 
 export interface Wanted {
   /** A unique name. A put uses it as its value, and every other write as the login of its user. */

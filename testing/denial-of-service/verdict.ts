@@ -24,8 +24,8 @@ export interface Trial {
  * The healthy client's p99 may be this factor times its baseline, or this many ms, whichever is more. Pauses of the
  * machine are added.
  */
-export const P99_TIMES_MAX = 5;
-export const P99_MS_FLOOR = 250;
+const P99_TIMES_MAX = 5;
+const P99_MS_FLOOR = 250;
 /** How much the memory of a process may grow during an attack, MiB. */
 export const GROWTH_MIB_MAX = 320;
 

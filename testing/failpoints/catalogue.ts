@@ -246,7 +246,7 @@ export const STEP_NAMES = Object.keys(STEPS) as readonly StepName[];
 
 export const isStepName = (name: string): name is StepName => Object.hasOwn(STEPS, name);
 
-export const pointsOf = (step: StepName): readonly Point[] =>
+const pointsOf = (step: StepName): readonly Point[] =>
   STEPS[step].sides.map((side) => ({ step, side }));
 
 export const POINTS: readonly Point[] = STEP_NAMES.flatMap(pointsOf);

@@ -8,7 +8,7 @@ import type { RegisterInput, RegisterOutput } from '../../simulator/cluster/orac
 import type { KeyOperation } from './by-definition.js';
 
 const VALUES = ['a', 'b', 'c'] as const;
-export const OPERATIONS_MAX = 7;
+const OPERATIONS_MAX = 7;
 
 interface Planned {
   readonly invoked: number;

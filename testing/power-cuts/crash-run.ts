@@ -39,7 +39,7 @@ export interface CrashTally {
   readonly operations: Map<string, number>;
 }
 
-export const BOUNDS: Bounds = Object.freeze({ contentsMax: 1024, combinationsMax: 8192 });
+const BOUNDS: Bounds = Object.freeze({ contentsMax: 1024, combinationsMax: 8192 });
 
 const EXPECT = { clusterId: 'a1b2c3d4', nodeId: nodeId(1), name: 'ada' };
 const IDENTITY = { ...EXPECT, format: 1, storeId: '00112233', voters: [], askedToLead: false };

@@ -12,7 +12,7 @@ import { Volume } from './volume.js';
 
 export type Files = ReadonlyMap<string, Uint8Array>;
 
-export const EXPECT = { clusterId: 'a1b2c3d4', nodeId: nodeId(1), name: 'ada' };
+const EXPECT = { clusterId: 'a1b2c3d4', nodeId: nodeId(1), name: 'ada' };
 const IDENTITY = { ...EXPECT, format: 1, storeId: '00112233', voters: [], askedToLead: true };
 const MEMBERSHIP = { voters: [nodeId(1), nodeId(2), nodeId(3)], learners: [] };
 const STATE = ['{"revision":9}', '{"key":"k1","value":"é"}', '{"key":"k2","value":"2"}'];

@@ -33,7 +33,7 @@ export function ratiosOf(row: Row, rows: readonly Row[]): number[] {
 }
 
 /** A table in Markdown, with aligned columns. The first line is its head. */
-export function markdown([head = [], ...body]: readonly (readonly string[])[]): string {
+function markdown([head = [], ...body]: readonly (readonly string[])[]): string {
   const widths = head.map((_, at) =>
     Math.max(...[head, ...body].map((line) => line[at]?.length ?? 0)),
   );

@@ -1,6 +1,6 @@
 /** Exports the local cluster, which runs real nodes and proxies on one host, to the tests and the benchmark. */
 export { Cluster, type ClusterNode, type ClusterOptions } from './cluster.js';
-export { compareFiles, waitForEqualFiles } from './smoke/data-equality.js';
+export { waitForEqualFiles } from './smoke/data-equality.js';
 export { ControlSocket } from './control-socket.js';
 export { ClusterError } from './error.js';
 export { Load, type LoadOptions } from './smoke/load.js';
@@ -8,6 +8,6 @@ export { LoadRecord, type Failure, type Gap } from './smoke/load-record.js';
 export { LogReader, type LogLine } from './log-reader.js';
 export type { PortRange } from './ports.js';
 export { ClusterProcess, type Placement, type ProcessExit } from './process.js';
-export { smoke, type SmokeOptions, type SmokeReport } from './smoke/smoke.js';
+export { type SmokeOptions, type SmokeReport } from './smoke/smoke.js';
 export { poll, until } from './until.js';
-export { verifyData, readReplica, type Replica, type Verdict } from './smoke/verdict.js';
+export { readReplica, type Replica, type Verdict } from './smoke/verdict.js';

@@ -4,4 +4,4 @@ export { NODE_SETTINGS } from './node.js';
 export { BACKEND_SETTINGS } from './backend.js';
 export { PROXY_SETTINGS } from './proxy.js';
 export { TLS_SETTINGS } from './tls.js';
-export { CLUSTER_SETTINGS, SECURITY_SETTINGS, SERVICE_SETTINGS } from './shared.js';
+export { CLUSTER_SETTINGS, SERVICE_SETTINGS } from './shared.js';

@@ -9,7 +9,7 @@ import { VERIFIER_CONTEXT_LENGTH, withoutVerifiers } from '../../../core/text/hi
 import type { DataFile, ReadFileResponse } from '../../../proto/generated/relevo/v1/observe.js';
 
 /** The maximum size of a piece, which is the part of a file that one ReadFile call returns. */
-export const PIECE_BYTES_MAX = 256 * 1024;
+const PIECE_BYTES_MAX = 256 * 1024;
 const FILES_MAX = 1_000;
 const SUBDIRECTORIES = ['', 'log', 'data', 'quarantine'] as const;
 /** Allows one subdirectory and no leading dot. So hidden files and paths outside the directory never match. */

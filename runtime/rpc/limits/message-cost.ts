@@ -10,10 +10,10 @@ export type Shape = ReadonlyMap<number, Shape | 'packed'>;
 /** A message up to this size is harmless, whatever it contains. */
 export const UNCHECKED_BYTES_MAX = 256;
 /** About the memory of a decoded field, and of a nested message. */
-export const FIELD_BYTES = 128;
-export const OBJECT_BYTES = 4 * FIELD_BYTES;
+const FIELD_BYTES = 128;
+const OBJECT_BYTES = 4 * FIELD_BYTES;
 /** Enough for a transaction of 25,000 puts. etcd allows 128 by default. */
-export const DECODED_BYTES_MAX = 32 * 1024 * 1024;
+const DECODED_BYTES_MAX = 32 * 1024 * 1024;
 /** etcd allows 128 transactions within each other, and each takes two levels. */
 export const DEPTH_MAX = 400;
 

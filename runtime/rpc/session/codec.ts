@@ -46,7 +46,8 @@ export const encodeState = (state: NodeState): Buffer =>
   encode(proto.SessionReplies, { state, replies: [] });
 
 /** The encoded size of a request, without its tag and length. */
-export const requestBytes = (request: Request): number => encodedBytes(proto.Request, request);
+export const requestBytes = (request: Request): number =>
+  encodedBytes<Request>(proto.Request, request);
 
 export function encodeRequests(requests: readonly Request[], emit: (batch: Buffer) => void): void {
   encodeBatches(proto.Request, requests, emit, omitSameCaller);
@@ -73,7 +74,9 @@ export function encodeSharedReplies(
     if (payload === replies[index - 1]?.payload || payload === replies[index + 1]?.payload) return;
     emitUpTo(index);
     // The payload is the last field of a Reply, so it can follow the other bytes as it is.
-    const writer = new Writer().write(proto.SessionReplies, { replies: [reply] });
+    const writer = new Writer().write<{ replies: Reply[] }>(proto.SessionReplies, {
+      replies: [reply],
+    });
     emit(new LongMessage([writer.finish(writer.length - payload.length), payload]));
     nextToEmit = index + 1;
   });

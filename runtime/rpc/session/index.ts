@@ -5,7 +5,7 @@
  * The client library imports `dial.ts` directly, so that it does not load the server and our own HTTP/2.
  */
 export { ClientConnection } from '../http2/client-connection.js';
-export { CHANNEL_OPTIONS, MESSAGE_BYTES_MAX } from '../transport/channel-options.js';
+export { CHANNEL_OPTIONS } from '../transport/channel-options.js';
 export {
   clientPortOptions,
   PROXY_KEEPALIVE,
@@ -21,7 +21,7 @@ export {
 export { HostNames } from '../transport/host-names.js';
 export type { ClientTlsOptions } from '../transport/client-tls.js';
 export { openClient } from '../transport/open-client.js';
-export { RejectionLog, type RejectionReport } from '../server/rejection-log.js';
+export { type RejectionReport } from '../server/rejection-log.js';
 export { ClientStreams } from './client-streams.js';
 export { type DialedSession, dialSession, type SessionEvents } from './dial.js';
 export { serveSession, type SessionConnection } from './server.js';

@@ -31,7 +31,7 @@ export type Verdict =
   /** The search reached its maximum number of steps. */
   | { readonly kind: 'undecided'; readonly steps: number };
 
-export const STEPS_MAX = 2_000_000;
+const STEPS_MAX = 2_000_000;
 
 export function checkLinearizable<State, Input, Output>(
   model: Model<State, Input, Output>,

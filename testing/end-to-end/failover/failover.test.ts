@@ -58,7 +58,12 @@ describe('a takeover', () => {
         const leader = await leaderOf(cluster);
         const begunMs = Date.now();
         const report = await endNode(cluster, leader, how, () => Promise.resolve(client));
-        expect(report).toMatchObject({ stopSignal: how, wasLeader: true, majorityLeft: true, measurementProblem: null });
+        expect(report).toMatchObject({
+          stopSignal: how,
+          wasLeader: true,
+          majorityLeft: true,
+          measurementProblem: null,
+        });
         const { takeover } = report;
         expect(takeover?.leader).not.toBe(leader);
         expect(takeover?.electedMs).toBeLessThanOrEqual(takeover?.firstWriteMs ?? 0);
@@ -76,7 +81,11 @@ describe('a takeover', () => {
                 cluster.resume(leader);
               });
         const comeback = await rejoin(cluster, leader, back, NEVER);
-        expect(comeback).toMatchObject({ type: 'rejoined', role: 'follower', term: takeover?.term });
+        expect(comeback).toMatchObject({
+          type: 'rejoined',
+          role: 'follower',
+          term: takeover?.term,
+        });
       }
     });
   });

@@ -47,7 +47,7 @@ const REFUSALS: ReadonlySet<unknown> = new Set([
 ]);
 
 /** Makes one unary call. `to`: default: the proxy. */
-export async function call<Opened extends Client>(
+async function call<Opened extends Client>(
   { token, identity, addresses }: Caller,
   kind: Parameters<typeof openClient<Opened>>[0],
   start: (

@@ -19,7 +19,7 @@ const DELAY_MS_MIN = 200;
 const DELAY_MS_MAX = 1_500;
 
 /** Half a write can't be held: nothing could tell it from a slow disk. */
-export function canBe(point: Point, how: How): boolean {
+function canBe(point: Point, how: How): boolean {
   return how === 'kill' || point.side !== 'half';
 }
 

@@ -76,7 +76,7 @@ export async function takeNode({ system, random, budget }: World): Promise<Machi
   return order.find((node) => budget.take(node)) ?? null;
 }
 
-export function takeProxy({ system, random, budget }: World): Machine | null {
+function takeProxy({ system, random, budget }: World): Machine | null {
   return random.shuffle([...system.proxies]).find((proxy) => budget.take(proxy)) ?? null;
 }
 

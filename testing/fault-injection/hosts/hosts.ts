@@ -15,7 +15,7 @@ export interface Size {
   readonly clients: number;
 }
 
-export const SUBNET = '10.77.0';
+const SUBNET = '10.77.0';
 /** The harness itself, which no fault reaches. */
 export const HARNESS_ADDRESS = `${SUBNET}.1`;
 

@@ -3,7 +3,7 @@ import type { Random } from '../../../simulator/cluster/random.js';
 import { SECRET } from '../target.js';
 
 /** Varints up to 2^64 - 1, including those above our limit for numbers. */
-export const WIDE: readonly bigint[] = [
+const WIDE: readonly bigint[] = [
   0n,
   1n,
   2n,
@@ -33,7 +33,7 @@ export const WIDE: readonly bigint[] = [
 ];
 
 /** JavaScript numbers. Some of them never pass a codec. */
-export const NUMBERS: readonly number[] = [
+const NUMBERS: readonly number[] = [
   0,
   1,
   2,
@@ -100,7 +100,7 @@ export const TOKENS: readonly string[] = [
   '',
 ];
 
-export const TEXTS: readonly string[] = [
+const TEXTS: readonly string[] = [
   '',
   ' ',
   '\0',

@@ -2,7 +2,7 @@
 import type { Input, Target } from '../target.js';
 
 /** A piece of the corpus: `text:` where it is UTF-8, else `hex:`. */
-export function pieceText(piece: Uint8Array): string {
+function pieceText(piece: Uint8Array): string {
   const text = Buffer.from(piece).toString('utf8');
   return Buffer.from(text, 'utf8').equals(piece) && !/[\0-\x08\x0e-\x1f\x7f]/.test(text)
     ? `text:${text}`

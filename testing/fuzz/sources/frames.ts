@@ -20,7 +20,7 @@ const CODES: readonly ErrorCode[] = [
   ...(['too-large', 'malformed', 'session-expired', 'session-full', 'revision-compacted'] as const),
 ];
 
-export const someCount = (random: Random): number =>
+const someCount = (random: Random): number =>
   random.pick([
     0,
     1,

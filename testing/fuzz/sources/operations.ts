@@ -10,13 +10,13 @@ import type { Random } from '../../../simulator/cluster/random.js';
 import { SECRET } from '../target.js';
 import { pooled } from './pool.js';
 
-export const SESSIONS: readonly number[] = [1, 2, 5];
+const SESSIONS: readonly number[] = [1, 2, 5];
 
-export function choicesOf(random: Random): Choices {
+function choicesOf(random: Random): Choices {
   return new Choices(Array.from({ length: random.integer(3, 40) }, () => random.below(1 << 20)));
 }
 
-export function around(random: Random): CommandContext {
+function around(random: Random): CommandContext {
   const revision = random.integer(1, 30);
   return {
     revision,
@@ -28,7 +28,7 @@ export function around(random: Random): CommandContext {
   };
 }
 
-export function someOperationOf(random: Random): Operation {
+function someOperationOf(random: Random): Operation {
   if (random.chance(0.15)) {
     const put = { key: fromText('k€y'), value: fromText(SECRET), lease: 0, prevKv: false };
     return { kind: 'put', ...put };

@@ -27,7 +27,7 @@ let made: readonly Files[] | null = null;
 const directories = (): readonly Files[] => (made ??= [...smallDirectories().values()]);
 
 /** Pieces: path and contents in turn. */
-export function someDirectory(random: Random): Input {
+function someDirectory(random: Random): Input {
   const files = new Map([...random.pick(directories())].filter(([path]) => !path.endsWith('/')));
   for (let left = random.integer(1, 3); left > 0; left -= 1) changeOne(random, files);
   return [...files].flatMap(([path, bytes]) => [

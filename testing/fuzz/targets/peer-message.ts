@@ -14,7 +14,7 @@ import { pooled } from '../sources/pool.js';
 import { checkSame, checkText, checkMessage, type Target } from '../target.js';
 
 /** Decodes with the generated codec. It throws ordinary errors, which the streams catch. */
-export function decodedBy<Message>(
+function decodedBy<Message>(
   codec: { decode(bytes: Uint8Array): Message },
   bytes: Uint8Array,
 ): Message | null {

@@ -34,13 +34,13 @@ export function bytesOfAll<Item>(encode: Encode<Item>, items: readonly Item[]): 
   return joined(...messages);
 }
 
-export const someRequestsMessage = pooled((random): Uint8Array => {
+const someRequestsMessage = pooled((random): Uint8Array => {
   const requests = Array.from({ length: random.below(4) }, (_, at) => someRequest(random, at + 1));
   const greeting = random.chance(0.3) ? encodeGreeting(someGreeting(random)) : new Uint8Array(0);
   return joined(greeting, bytesOfAll(encodeRequests, requests));
 });
 
-export const someRepliesMessage = pooled((random): Uint8Array => {
+const someRepliesMessage = pooled((random): Uint8Array => {
   const replies = Array.from({ length: random.below(4) }, (_, at) => someReply(random, at + 1));
   const welcome = random.chance(0.3) ? encodeWelcome(someWelcome(random)) : new Uint8Array(0);
   const state = random.chance(0.3) ? encodeState(someState(random)) : new Uint8Array(0);

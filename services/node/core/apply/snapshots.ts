@@ -3,7 +3,7 @@
  * starts one at each marker, an entry that the leader proposes for this purpose. A snapshot is a text file. It is
  * written in slices of a few hundred lines while later entries are applied, so a large snapshot does not stop the node.
  */
-import { SnapshotMalformed, Store, type SnapshotCursor } from '../../../../core/kv/index.js';
+import { SnapshotMalformed, type Store, type SnapshotCursor } from '../../../../core/kv/index.js';
 import {
   type SnapshotMeta,
   type LogIndex,

@@ -1,7 +1,7 @@
 import type { sendUnaryData } from '@grpc/grpc-js';
 import { loadNodeConfig, type NodeConfig } from '../../../../runtime/config/index.js';
 import {
-  GrpcServer,
+  type GrpcServer,
   PEER_PORT_LIMITS,
   createPeerServer,
 } from '../../../../runtime/rpc/peer/index.js';

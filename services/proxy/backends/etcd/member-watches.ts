@@ -99,7 +99,10 @@ export class MemberWatches {
     const stream = client.makeBidiStreamRequest(METHODS.Watch.path, asBuffer, asBuffer, metadata);
     const ports: MemberWatchPorts = {
       send: (message) => void stream.write(message),
-      read: (isReading) => void (isReading ? stream.resume() : stream.pause()),
+      read: (isReading) => {
+        if (isReading) stream.resume();
+        else stream.pause();
+      },
       close: () => stream.cancel(),
       recordHeader: (header) => this.#cluster.recordHeader(header),
       reply: (reply) => {

@@ -1,5 +1,5 @@
 /**
- * The limits on the size of requests, which proxies and nodes share. They match etcd's `--max-request-bytes`, so that
+ * The limits on the size of requests, which proxies and nodes share. The setting MAX_REQUEST_BYTES works like etcd's `--max-request-bytes`, so that
  * both systems accept the same requests. Keys and values have no limit of their own. Source:
  * `processInternalRaftRequestOnce` and `MaxRequestBytesWithOverhead` in etcd's server.
  */
@@ -15,7 +15,7 @@ export const REQUEST_BYTES_DEFAULT = 1.5 * MIB;
  */
 export const REQUEST_BYTES_CEILING = 32 * MIB;
 
-/** etcd puts a header with an id of this size in front of each write. One more byte is the tag of the request. */
+/** etcd puts a header of 13 bytes, which holds a request id, in front of each write. One more byte is the tag of the request. */
 const ENTRY_HEADER_BYTES = 13 + 1;
 
 /** The limit for any request of the API, also for one that only reads. Above it, gRPC refuses the message. */
@@ -30,10 +30,10 @@ export function countedBytesOfWrite(bytes: number): number {
   return ENTRY_HEADER_BYTES + lengthBytes + bytes;
 }
 
-/** A watch with larger keys is a long watch. For the short ones, the limit on their number also limits their memory. */
+/** A watch is *long* if its keys have more bytes than this. For short watches, the limit on their number also limits their memory. */
 const SHORT_WATCH_BYTES_MAX = KIB;
 
-/** A process accepts no further long watch while its open ones have this size together. */
+/** The limit on the total size of a process's open long watches. */
 export const LONG_WATCHES_BYTES_MAX = 32 * MIB;
 
 export const TOO_MANY_LONG_WATCHES =

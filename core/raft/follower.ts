@@ -26,7 +26,7 @@ export type LeaderRequest = Message & {
 
 /** Handles a request that only a leader sends. In any role, a node follows the sender unless the sender's term is older. */
 export function onLeaderRequest(raft: RunningState, from: NodeId, request: LeaderRequest): void {
-  if (!raft.rules.obeys(request.term, raft.term)) {
+  if (!raft.rules.acceptsLeader(request.term, raft.term)) {
     refuseOldLeader(raft, from, request);
     return;
   }
@@ -131,7 +131,7 @@ function onAppendRequest(raft: RunningState, from: NodeId, request: AppendReques
 
 /** The consistency check of AppendEntries. An entry that was compacted here is committed, so the leader has it too. */
 function logMatchesAt({ log, rules }: RunningState, index: LogIndex, term: Term): boolean {
-  return index < log.base.index || rules.agrees(log.termAt(index), term);
+  return index < log.base.index || rules.logsMatch(log.termAt(index), term);
 }
 
 /**
@@ -169,7 +169,8 @@ function truncateFrom(raft: RunningState, from: LogIndex): void {
     );
   }
   log.truncateFrom(from);
-  if (rules.undoesCutMembership() && log.undoMemberships(from)) raft.membershipChanged = true;
+  if (rules.revertsTruncatedMembership() && log.undoMemberships(from))
+    raft.membershipChanged = true;
   raft.truncatedFrom = from;
   raft.effects.push({ type: 'truncate-log', from });
 }
@@ -190,9 +191,9 @@ function recordLostEntries(raft: RunningState, confirmed: LogPosition, leader: N
       confirmed: confirmed.index,
     });
   }
-  // `votesAs` returns the more up-to-date position. So the record changes only if `confirmed` is the newest.
-  const newestKnown = rules.votesAs(log.last, lost);
-  if (rules.votesAs(newestKnown, confirmed) === confirmed) setLost(raft, confirmed);
+  // `lastEntryForVoting` returns the more up-to-date position. So the record changes only if `confirmed` is the newest.
+  const newestKnown = rules.lastEntryForVoting(log.last, lost);
+  if (rules.lastEntryForVoting(newestKnown, confirmed) === confirmed) setLost(raft, confirmed);
 }
 
 /** Follows the leader's commit index as far as the log is verified. Returns true if the commit index has increased. */

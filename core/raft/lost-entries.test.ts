@@ -65,7 +65,7 @@ describe('a follower that lost entries which it had confirmed', () => {
   });
 
   test('would elect one who lacks them if it voted by what it has', () => {
-    const forgetful: Rules = { ...RULES, votesAs: (mine) => mine };
+    const forgetful: Rules = { ...RULES, lastEntryForVoting: (mine) => mine };
     const { cluster, leader, older } = loseEntries(forgetful);
     // It has been told, and nothing was sent again yet.
     cluster.run(1);

@@ -7,7 +7,7 @@ test('rule 3: a start takes the vote as the disk has it', () => {
 });
 
 test('rule 8: leaders of older terms are refused, of this one and of newer ones obeyed', () => {
-  const asked = [3, 4, 5].map((leaders) => RULES.obeys(term(leaders), term(4)));
+  const asked = [3, 4, 5].map((leaders) => RULES.acceptsLeader(term(leaders), term(4)));
   expect(asked).toEqual([false, true, true]);
 });
 
@@ -17,7 +17,7 @@ test('rules 7, 21: replies count within their own term', () => {
 });
 
 test('rules 13, 34: logs, and a snapshot, agree by the term at the index, not by having one', () => {
-  for (const agree of [RULES.agrees, RULES.holdsSnapshot]) {
+  for (const agree of [RULES.logsMatch, RULES.holdsSnapshot]) {
     expect(agree(term(2), term(2))).toBe(true);
     expect(agree(term(1), term(2))).toBe(false);
     expect(agree(null, term(2))).toBe(false);
@@ -30,5 +30,5 @@ test('rules 29, 31: questions have numbers of their own, and no clock confirms a
 });
 
 test('rule 37: a membership that is cut is undone', () => {
-  expect(RULES.undoesCutMembership()).toBe(true);
+  expect(RULES.revertsTruncatedMembership()).toBe(true);
 });

@@ -33,9 +33,9 @@ export interface Rules {
   readonly isUpToDate: (candidate: LogPosition, local: LogPosition) => boolean;
   /**
    * Rule 6 for a node that lost the end of its log. It votes as if its log still ended at the last entry that it had
-   * confirmed. Otherwise a candidate could win that lacks entries which were committed with this node's confirmation.
+   * acknowledged. Otherwise a candidate could win that lacks entries which were committed with this node's acknowledgement.
    */
-  readonly votesAs: (local: LogPosition, lost: LogPosition | null) => LogPosition;
+  readonly lastEntryForVoting: (local: LogPosition, lost: LogPosition | null) => LogPosition;
   /** Rule 7: each voter counts once, even if its reply arrives several times. */
   readonly countVote: (granted: readonly NodeId[], voter: NodeId) => readonly NodeId[];
   /** A quorum is a strict majority of the voters, so that any two quorums overlap. */
@@ -45,11 +45,11 @@ export interface Rules {
   /** Rule 11: a voter may campaign, unless it may have lost data (`muted`) or a snapshot is about to replace its log. */
   readonly mayCampaign: (voter: boolean, muted: boolean, installing: boolean) => boolean;
   /** Rule 8: requests from the leader of an older term are refused. The refusal carries the newer term. */
-  readonly obeys: (fromLeader: Term, current: Term) => boolean;
+  readonly acceptsLeader: (fromLeader: Term, current: Term) => boolean;
   /** Rules 7, 21: replies from an older term are ignored. */
-  readonly isOfThisTerm: (reply: Term, current: Term) => boolean;
+  readonly isOfThisTerm: (replyTerm: Term, current: Term) => boolean;
   /** Rule 13 (paper, 5.3): two logs agree up to an index if their entries there have the same term. */
-  readonly agrees: (local: Term | null, fromLeader: Term) => boolean;
+  readonly logsMatch: (local: Term | null, fromLeader: Term) => boolean;
   /** Rule 14: two entries conflict only if their terms differ. */
   readonly conflicts: (local: Term, fromLeader: Term) => boolean;
   /** Rule 16: a follower commits up to the leader's commit index, but only where its log is known to match. */
@@ -57,7 +57,7 @@ export interface Rules {
   /** Rule 17: a heartbeat carries no commit index beyond the entries that the follower is known to have. */
   readonly heartbeatCommit: (match: LogIndex, commit: LogIndex) => LogIndex;
   /** Rule 18 (paper, 5.4.2): only entries of the current term are committed by counting replicas. */
-  readonly mayCommitByCount: (entry: Term | null, current: Term) => boolean;
+  readonly mayCommitByCount: (entryTerm: Term | null, current: Term) => boolean;
   /** Rule 19: a leader counts itself only for entries that are durable on its own disk. */
   readonly ownMatch: (durable: LogIndex, last: LogIndex) => LogIndex;
   /** Rule 20: a follower acknowledges only entries that are durable and verified against this term's leader. */
@@ -65,9 +65,9 @@ export interface Rules {
   /** Rule 21: the match index never decreases, so older replies change nothing. */
   readonly nextMatch: (known: LogIndex, reported: LogIndex) => LogIndex;
   /** Rule 23: the report of a finished write has an index and a term, and both must match the log. */
-  readonly isStillThere: (inLog: Term | null, reported: Term) => boolean;
+  readonly isStillInLog: (inLog: Term | null, reported: Term) => boolean;
   /** Rule 28: a new leader knows the newest commit index only after it has committed an entry of its own term. */
-  readonly mayAnswerReads: (committed: Term | null, current: Term) => boolean;
+  readonly mayAnswerReads: (committedTerm: Term | null, current: Term) => boolean;
   /** Rule 29: each round of confirmations has its own number. */
   readonly nextRound: (previous: number) => number;
   /** Rule 29: each ReadIndex request of a follower has its own number, even if it repeats an earlier one. */
@@ -77,13 +77,13 @@ export interface Rules {
   /** Rule 31: a leader may answer a read only after a quorum has confirmed that it still leads. */
   readonly confirmsRead: (confirmations: number, voters: number) => boolean;
   /** Rule 35: a received snapshot is not installed if all its entries are already committed on this node. */
-  readonly isOldSnapshot: (snapshot: LogIndex, commit: LogIndex) => boolean;
+  readonly isOldSnapshot: (snapshotIndex: LogIndex, commit: LogIndex) => boolean;
   /** Rule 34: the log contains everything in a snapshot if its entry at the snapshot's index has the same term. */
-  readonly holdsSnapshot: (local: Term | null, snapshot: Term) => boolean;
+  readonly holdsSnapshot: (local: Term | null, snapshotTerm: Term) => boolean;
   /** Rule 36: one uncommitted change at a time, and none before the first commit of this term. */
   readonly mayChangeMembership: (pending: boolean, committedInTerm: boolean) => boolean;
   /** Rule 37: if the entry of a membership is truncated, that membership no longer applies. */
-  readonly undoesCutMembership: () => boolean;
+  readonly revertsTruncatedMembership: () => boolean;
   /** Rule 40: no proposals during a leadership transfer, so that the next leader can catch up. */
   readonly mayPropose: (transferring: boolean) => boolean;
 }
@@ -97,11 +97,12 @@ export const RULES: Rules = Object.freeze<Rules>({
   maySend: (needed, durable) =>
     durable.term === needed.term &&
     (needed.votedFor === null || durable.votedFor === needed.votedFor) &&
+    // A node that lost the end of its log must first record that loss durably.
     (needed.lost === undefined || durable.lost !== undefined),
   voteAtStart: (recovered) => recovered,
   mayVote: (vote, candidate) => vote.votedFor === null || vote.votedFor === candidate,
   isUpToDate,
-  votesAs: (local, lost) => (lost === null || isUpToDate(local, lost) ? local : lost),
+  lastEntryForVoting: (local, lost) => (lost === null || isUpToDate(local, lost) ? local : lost),
   countVote: (granted, voter) => (granted.includes(voter) ? granted : [...granted, voter]),
   isQuorum,
   isSticky: (contact, candidate, timeoutMs) =>
@@ -112,9 +113,9 @@ export const RULES: Rules = Object.freeze<Rules>({
       contact.silenceMs !== null &&
       contact.silenceMs < timeoutMs),
   mayCampaign: (voter, muted, installing) => voter && !muted && !installing,
-  obeys: (fromLeader, current) => fromLeader >= current,
+  acceptsLeader: (fromLeader, current) => fromLeader >= current,
   isOfThisTerm: (reply, current) => reply === current,
-  agrees: (local, fromLeader) => local === fromLeader,
+  logsMatch: (local, fromLeader) => local === fromLeader,
   conflicts: (local, fromLeader) => local !== fromLeader,
   followerCommit: minIndex,
   heartbeatCommit: minIndex,
@@ -122,7 +123,7 @@ export const RULES: Rules = Object.freeze<Rules>({
   ownMatch: (durable) => durable,
   acknowledged: minIndex,
   nextMatch: (known, reported) => (reported > known ? reported : known),
-  isStillThere: (inLog, reported) => inLog === reported,
+  isStillInLog: (inLog, reported) => inLog === reported,
   mayAnswerReads: (committed, current) => committed === current,
   nextRound: (previous) => previous + 1,
   nextReadIndexId: (previous) => previous + 1,
@@ -131,6 +132,6 @@ export const RULES: Rules = Object.freeze<Rules>({
   isOldSnapshot: (snapshot, commit) => snapshot <= commit,
   holdsSnapshot: (local, snapshot) => local === snapshot,
   mayChangeMembership: (pending, committedInTerm) => !pending && committedInTerm,
-  undoesCutMembership: () => true,
+  revertsTruncatedMembership: () => true,
   mayPropose: (transferring) => !transferring,
 });

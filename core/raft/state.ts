@@ -166,13 +166,13 @@ export function initialState(config: RaftConfig, start: RaftStart): RaftState {
   const generator = { random: config.seed >>> 0 };
   // If the log has an entry of a term, the node has entered that term, even if its vote record is older. It has not
   // voted in that term, because the message with a vote waits for the vote record.
-  const { voteAtStart, votesAs } = config.rules ?? RULES;
+  const { voteAtStart, lastEntryForVoting } = config.rules ?? RULES;
   const vote = voteAtStart(start.vote);
   const { lost = null, ...voteWithoutLost } = vote;
   const termAndVote: Vote =
     last.term > vote.term ? { term: last.term, votedFor: null } : voteWithoutLost;
   // The record of entries that the disk has lost stays only while the log is still behind them.
-  const isStillBehind = lost !== null && votesAs(last, lost) === lost;
+  const isStillBehind = lost !== null && lastEntryForVoting(last, lost) === lost;
   const current = isStillBehind ? { ...termAndVote, lost } : termAndVote;
   const snapshotIndex = snapshot?.index ?? base.index;
   const memberships: IndexedMembership[] = [{ index: snapshotIndex, membership }];

@@ -181,7 +181,7 @@ function onVoteDurable(raft: RunningState, vote: Vote): void {
 /** Ignores a report about entries that were truncated since their write began (rule 23 in docs/rules.md). */
 function onLogDurable(raft: RunningState, { index, term }: LogPosition): void {
   const { log, rules } = raft;
-  if (index > log.lastIndex || !rules.isStillThere(log.termAt(index), term)) return;
+  if (index > log.lastIndex || !rules.isStillInLog(log.termAt(index), term)) return;
   log.markDurable(index);
   // These entries survive a restart, so a node that started without data may vote from now on.
   raft.muted = false;

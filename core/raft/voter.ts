@@ -186,4 +186,4 @@ function explainGrant(raft: RunningState, { last }: { readonly last: LogPosition
 
 /** The end of this node's log for elections. It includes acknowledged entries that the disk has lost. */
 const votingPosition = ({ rules, log, vote }: RunningState): LogPosition =>
-  rules.votesAs(log.last, vote.lost ?? null);
+  rules.lastEntryForVoting(log.last, vote.lost ?? null);

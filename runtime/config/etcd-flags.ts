@@ -69,7 +69,10 @@ export const ETCD_FLAGS: readonly EtcdFlags[] = [
     'tls-min-version tls-max-version cipher-suites',
     'set `TLS_MIN_VERSION` and `CIPHER_SUITES`; TLS 1.3 is always allowed',
   ),
-  row('client-cert-file client-key-file', 'the gateway needs no certificate of its own; remove it'),
+  row(
+    'client-cert-file client-key-file',
+    'the gateway needs no certificate of its own; remove the flag',
+  ),
   row('auto-tls peer-auto-tls self-signed-cert-validity', 'run `relevo certs`, and set `TLS_DIR`'),
   row('log-level debug log-package-levels', 'set `LOG_LEVEL`'),
   row('log-format logger', 'set `LOG_FORMAT`'),
@@ -78,9 +81,10 @@ export const ETCD_FLAGS: readonly EtcdFlags[] = [
     'the log goes to the standard output',
   ),
   row('force-new-cluster', 'run `relevo recover`'),
+  row('auth-token', 'a login is always valid on every node'),
   row(
-    'auth-token pre-vote strict-reconfig-check enable-grpc-gateway corrupt-check-time compact-hash-check-time initial-corrupt-check',
-    'this is always on, and a login is valid on every node',
+    'pre-vote strict-reconfig-check enable-grpc-gateway corrupt-check-time compact-hash-check-time initial-corrupt-check',
+    'this is always on',
   ),
   row('enable-v2* v2-deprecation proxy*', 'there is only the API of version 3'),
   row('unsafe-no-fsync', 'every write is synced'),
@@ -114,7 +118,7 @@ export function adviceForVariable(name: string): string | null {
 }
 
 /** Returns a warning for each variable that etcd would read. The warning omits the value, which may be a secret. */
-export function ignoredEtcdVariables(environment: Environment): readonly string[] {
+export function etcdVariableWarnings(environment: Environment): readonly string[] {
   return Object.keys(environment)
     .sort()
     .flatMap((name) => {

@@ -58,7 +58,7 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'rule 6: a node that lost entries votes by what it has left',
-    broken: () => ({ votesAs: (mine) => mine }),
+    broken: () => ({ lastEntryForVoting: (mine) => mine }),
     bound: boundOf({ terms: 2, timeouts: 2, crashes: 1, olderDisks: true, messages: 3 }),
     without: ['committed on a majority'],
     property: 'leader completeness',

@@ -3,7 +3,7 @@
  * heap. A handle is the number of a block of memory there.
  *
  * Each version is one block: a header and the encoded pair. The handle of the newest version is the id of the item, so
- * a key with one version needs only one block. A deletion among the older versions is a tombstone: a pair with version
+ * a key with one version needs only one block. The latest deletion is only a field in that block. A deletion among the older versions is a tombstone: a pair with version
  * 0. Each version also has a sub-revision (`HistoryPosition`), which only watches need.
  */
 import type { KeysOfItems } from './key-index.js';
@@ -13,9 +13,9 @@ import { compareKeyAt, dataBytesOf, encodedBytesOf, StoredPair, writePair } from
 import type { ByteString, LeaseId, Pair } from '../types.js';
 
 /** The byte offsets in a version's block. Only the newest has a list of older versions and a deletion. */
-const Version = { sub: 0, older: 4, deletedAt: 8, deletedSub: 16, pair: 20 } as const;
+const VersionLayout = { sub: 0, older: 4, deletedAt: 8, deletedSub: 16, pair: 20 } as const;
 /** The byte offsets in the block that lists the older versions. The handles [first, end) are in use, oldest first. */
-const List = { first: 0, end: 4, handles: 8 } as const;
+const ListLayout = { first: 0, end: 4, handles: 8 } as const;
 const HANDLE_BYTES = 4;
 const NO_BLOCK: Handle = 0;
 const NOT_DELETED = 0;
@@ -50,7 +50,11 @@ export class Items implements KeysOfItems {
   }
 
   compare(id: Handle, key: ByteString): number {
-    return compareKeyAt(this.slabs.slabOf(id).bytes, this.slabs.startOf(id) + Version.pair, key);
+    return compareKeyAt(
+      this.slabs.slabOf(id).bytes,
+      this.slabs.startOf(id) + VersionLayout.pair,
+      key,
+    );
   }
 }
 
@@ -81,7 +85,9 @@ export class Item {
   /** The revision that deleted the key, or `NOT_DELETED`. To be fast, a deletion allocates no tombstone. */
   get deletedAt(): number {
     const slabs = this.#slabs;
-    return slabs.slabOf(this.id).view.getFloat64(slabs.startOf(this.id) + Version.deletedAt, true);
+    return slabs
+      .slabOf(this.id)
+      .view.getFloat64(slabs.startOf(this.id) + VersionLayout.deletedAt, true);
   }
 
   /** The revision of the newest version, which may be a deletion. */
@@ -113,8 +119,8 @@ export class Item {
     const slabs = this.#slabs;
     slabs
       .slabOf(this.id)
-      .view.setFloat64(slabs.startOf(this.id) + Version.deletedAt, revision, true);
-    this.#write(this.id, Version.deletedSub, sub);
+      .view.setFloat64(slabs.startOf(this.id) + VersionLayout.deletedAt, revision, true);
+    this.#write(this.id, VersionLayout.deletedSub, sub);
   }
 
   /** Makes the newer `pair` the current version. */
@@ -123,11 +129,14 @@ export class Item {
     const other = allocateVersion(this.#slabs, pair, sub);
     // The id of the item must not change. After the swap, it names the new version, and `other` names the previous one.
     this.#slabs.swap(this.id, other);
-    this.#write(this.id, Version.older, this.#read(other, Version.older));
+    this.#write(this.id, VersionLayout.older, this.#read(other, VersionLayout.older));
     this.#addOlder(other);
     // The deletion was only a field in the header. As an older version, it needs a tombstone.
     if (deletedAt !== NOT_DELETED)
-      this.addOldVersion(tombstone(pair.key, deletedAt), this.#read(other, Version.deletedSub));
+      this.addOldVersion(
+        tombstone(pair.key, deletedAt),
+        this.#read(other, VersionLayout.deletedSub),
+      );
   }
 
   /** Adds an old version that is newer than the other old ones. */
@@ -147,8 +156,8 @@ export class Item {
   subAt(index: number): number {
     const handle = this.#handleAt(index);
     return handle === NO_BLOCK
-      ? this.#read(this.id, Version.deletedSub)
-      : this.#read(handle, Version.sub);
+      ? this.#read(this.id, VersionLayout.deletedSub)
+      : this.#read(handle, VersionLayout.sub);
   }
 
   /** Returns the index of the newest version that is not newer than `revision`, or -1 if there is none. */
@@ -175,15 +184,16 @@ export class Item {
 
   /** Frees the old versions before `revision`, and an old tombstone at `revision`. The newest pair always stays. */
   freeVersionsBefore(revision: number): void {
-    const list = this.#read(this.id, Version.older);
+    const list = this.#read(this.id, VersionLayout.older);
     if (list === NO_BLOCK) return;
     let count = this.#olderCount;
     for (; count > 0; count--) {
       const handle = this.#handleAt(0);
       const version = readPair(this.#slabs, handle);
+      // A tombstone at exactly this revision is removed too.
       if (version.modRevision >= revision + (isTombstone(version) ? 1 : 0)) break;
       this.#slabs.free(handle);
-      this.#write(list, List.first, this.#read(list, List.first) + 1);
+      this.#write(list, ListLayout.first, this.#read(list, ListLayout.first) + 1);
     }
     // The list shrinks when less than a quarter of it is in use.
     if (4 * count < this.#capacityOf(list)) this.#resizeOlder(2 * count);
@@ -196,45 +206,47 @@ export class Item {
   }
 
   get #olderCount(): number {
-    const list = this.#read(this.id, Version.older);
-    return list === NO_BLOCK ? 0 : this.#read(list, List.end) - this.#read(list, List.first);
+    const list = this.#read(this.id, VersionLayout.older);
+    return list === NO_BLOCK
+      ? 0
+      : this.#read(list, ListLayout.end) - this.#read(list, ListLayout.first);
   }
 
   /** Returns the block of the version at this index, or `NO_BLOCK` for the deletion after the newest pair. */
   #handleAt(index: number): Handle {
     const count = this.#olderCount;
     if (index >= count) return index === count ? this.id : NO_BLOCK;
-    const list = this.#read(this.id, Version.older);
-    return this.#read(list, handleOffset(this.#read(list, List.first) + index));
+    const list = this.#read(this.id, VersionLayout.older);
+    return this.#read(list, handleOffset(this.#read(list, ListLayout.first) + index));
   }
 
   #addOlder(version: Handle): void {
-    let list = this.#read(this.id, Version.older);
-    if (list === NO_BLOCK || this.#read(list, List.end) === this.#capacityOf(list)) {
+    let list = this.#read(this.id, VersionLayout.older);
+    if (list === NO_BLOCK || this.#read(list, ListLayout.end) === this.#capacityOf(list)) {
       list = this.#resizeOlder(2 * this.#olderCount + 2);
     }
-    const end = this.#read(list, List.end);
+    const end = this.#read(list, ListLayout.end);
     this.#write(list, handleOffset(end), version);
-    this.#write(list, List.end, end + 1);
+    this.#write(list, ListLayout.end, end + 1);
   }
 
   #capacityOf(list: Handle): number {
-    return (this.#slabs.lengthOf(list) - List.handles) / HANDLE_BYTES;
+    return (this.#slabs.lengthOf(list) - ListLayout.handles) / HANDLE_BYTES;
   }
 
   /** Moves the handles of the older versions to a new block, and returns it, or `NO_BLOCK` if `capacity` is 0. */
   #resizeOlder(capacity: number): Handle {
     const slabs = this.#slabs;
-    const [oldList, count] = [this.#read(this.id, Version.older), this.#olderCount];
+    const [oldList, count] = [this.#read(this.id, VersionLayout.older), this.#olderCount];
     const list = capacity === 0 ? NO_BLOCK : slabs.allocate(handleOffset(capacity));
     if (count > 0) {
-      const start = slabs.startOf(oldList) + handleOffset(this.#read(oldList, List.first));
+      const start = slabs.startOf(oldList) + handleOffset(this.#read(oldList, ListLayout.first));
       const handles = slabs.slabOf(oldList).bytes.subarray(start, start + count * HANDLE_BYTES);
-      slabs.slabOf(list).bytes.set(handles, slabs.startOf(list) + List.handles);
-      this.#write(list, List.end, count);
+      slabs.slabOf(list).bytes.set(handles, slabs.startOf(list) + ListLayout.handles);
+      this.#write(list, ListLayout.end, count);
     }
     if (oldList !== NO_BLOCK) slabs.free(oldList);
-    this.#write(this.id, Version.older, list);
+    this.#write(this.id, VersionLayout.older, list);
     return list;
   }
 
@@ -247,19 +259,19 @@ export class Item {
   }
 }
 
-const handleOffset = (position: number): number => List.handles + position * HANDLE_BYTES;
+const handleOffset = (position: number): number => ListLayout.handles + position * HANDLE_BYTES;
 
 function allocateVersion(slabs: Slabs, pair: Pair, sub: number): Handle {
-  const handle = slabs.allocate(Version.pair + encodedBytesOf(pair));
+  const handle = slabs.allocate(VersionLayout.pair + encodedBytesOf(pair));
   const { bytes, view } = slabs.slabOf(handle);
   const start = slabs.startOf(handle);
-  view.setUint32(start + Version.sub, sub, true);
-  writePair(bytes, start + Version.pair, pair);
+  view.setUint32(start + VersionLayout.sub, sub, true);
+  writePair(bytes, start + VersionLayout.pair, pair);
   return handle;
 }
 
 function readPair(slabs: Slabs, version: Handle): StoredPair {
   const slab = slabs.slabOf(version);
   const start = slabs.startOf(version);
-  return new StoredPair(slab.bytes, start + Version.pair, start + lengthAt(slab, start));
+  return new StoredPair(slab.bytes, start + VersionLayout.pair, start + lengthAt(slab, start));
 }

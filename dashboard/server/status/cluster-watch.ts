@@ -39,7 +39,7 @@ export interface WatchOptions extends ClusterAccess {
   readonly proxyName: string;
   /** Members of etcd report neither their links nor enough to check Raft's properties. */
   readonly isOverEtcd: boolean;
-  /** Returns the login with which the reports are requested, if there is one. */
+  /** Returns the login token with which the reports are requested, if there is one. */
   readonly token: () => string | undefined;
 }
 
@@ -149,6 +149,7 @@ export class ClusterWatch {
     const clockOffsetMs = isNewIncarnation ? this.#now() - report.atMs : known.clockOffsetMs;
     if (isNewIncarnation) this.#incarnations.set(node, { incarnation, clockOffsetMs });
     // After a reconnection the node repeats earlier lines, so add only those after its newest known line.
+    // Lines about actions come from this proxy, and not from the node.
     const newest = this.#feed.findLast((line) => line.node === node && line.kind !== 'action');
     for (const line of report.feed) {
       const atMs = line.atMs + clockOffsetMs;

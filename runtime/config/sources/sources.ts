@@ -4,7 +4,7 @@
  */
 import { withoutSecrets } from '../../../core/text/safe-text.js';
 import { DOT_ENV, misspeltVariables, readDotEnv, type DotEnvStrictness } from './dot-env.js';
-import { adviceForFlag, ignoredEtcdVariables } from '../etcd-flags.js';
+import { adviceForFlag, etcdVariableWarnings } from '../etcd-flags.js';
 import { isServiceLink, variableNames, prefixedName, type Environment } from './names.js';
 import { nearest } from '../../text/nearest.js';
 import type { Problem } from '../problem.js';
@@ -43,7 +43,7 @@ export function openSources(
   const flags = readFlags(table, argv, problems);
   const dotEnvValues = readDotEnv(directory, strictness, problems);
   const warnings = new Set([
-    ...ignoredEtcdVariables(environment),
+    ...etcdVariableWarnings(environment),
     ...misspeltVariables(environment),
   ]);
   const given = (settingName: string): GivenValue | undefined => {

@@ -31,9 +31,9 @@ export function createEnvelope(method: Method, route: Route, payload: Uint8Array
  */
 export type PartReader = (part: Uint8Array, isFirst: boolean) => unknown;
 
-/** All methods fail with a `RelevoError`. */
+/** A request that fails rejects with a `RelevoError`. */
 export class Upstream {
-  /** Callers run a read through this if its response may be large. */
+  /** Limits the memory of large responses that clients have not read yet. */
   readonly unread: UnreadResponses;
   readonly #calls: Calls;
   readonly #streams: Calls;
@@ -75,9 +75,10 @@ export class Upstream {
       if (isFirst) [parts, bytes] = [[], 0];
       bytes += part.length;
       reserve(bytes, false);
+      // A view would keep the whole received batch in memory.
       parts.push(detached(part));
     });
-    return [hasRestarted(last) ? [] : parts, last];
+    return [isWholeResponse(last) ? [] : parts, last];
   }
 
   /** Begins a watch. `revision`, the newest that this proxy knows, lets it begin without a leader, as in etcd. */
@@ -91,8 +92,8 @@ export class Upstream {
   }
 }
 
-/** Whether the last part is the complete response. Any earlier parts then belong to an abandoned attempt. */
-export const hasRestarted = (last: Done): boolean => last.messages.length === 0;
+/** Whether the final attempt sent no parts before its result. Any parts received then belong to an abandoned attempt. */
+export const isWholeResponse = (last: Done): boolean => last.messages.length === 0;
 
 /** `defaultMs` is the timeout for a call without a deadline. With 0, the setting REQUEST_TIMEOUT applies. */
 function toCallSettings(call: ApiCall, isWrite: boolean, defaultMs = 0): CallSettings {

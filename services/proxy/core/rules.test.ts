@@ -110,10 +110,10 @@ const CASES: readonly {
   readonly broken: unknown;
 }[] = [
   {
-    rule: 'resendsOnlyWithSession',
+    rule: 'mayRetry',
     scenario: sessionless,
     kept: 0,
-    planted: { resendsOnlyWithSession: () => true },
+    planted: { mayRetry: () => true },
     broken: 1,
   },
   {
@@ -138,10 +138,10 @@ const CASES: readonly {
     broken: 1,
   },
   {
-    rule: 'takesReadsBack',
+    rule: 'reasonToRetryReads',
     scenario: heldRead,
     kept: 1,
-    planted: { takesReadsBack: () => null },
+    planted: { reasonToRetryReads: () => null },
     broken: 0,
   },
   {
@@ -152,24 +152,24 @@ const CASES: readonly {
     broken: 0,
   },
   {
-    rule: 'expiryLeavesResentUnknown',
+    rule: 'isUnknownAfterExpiry',
     scenario: expiry,
     kept: [{ id: 1, outcome: Outcome.unknown, code: 'session-expired' }],
-    planted: { expiryLeavesResentUnknown: () => false },
+    planted: { isUnknownAfterExpiry: () => false },
     broken: [{ id: 1, outcome: Outcome.refused, code: 'session-expired' }],
   },
   {
-    rule: 'notDoneLeavesResentUnknown',
+    rule: 'isUnknownAfterNotDone',
     scenario: notDone,
     kept: [{ id: 1, outcome: Outcome.unknown, code: 'overloaded' }],
-    planted: { notDoneLeavesResentUnknown: () => false },
+    planted: { isUnknownAfterNotDone: () => false },
     broken: [{ id: 1, outcome: Outcome.notDone, code: 'overloaded' }],
   },
   {
-    rule: 'grantsOnlyIfServed',
+    rule: 'mayGrantCredit',
     scenario: earlyCredit,
     kept: 0,
-    planted: { grantsOnlyIfServed: () => true },
+    planted: { mayGrantCredit: () => true },
     broken: 1,
   },
 ];

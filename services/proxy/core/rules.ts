@@ -1,6 +1,6 @@
 /**
- * The rules on which the router's promises depend, each as a named function. Production uses `ROUTER_RULES`. Tests and
- * lessons replace one rule to show what breaks without it.
+ * The rules on which the router's guarantees depend, each as a named function. Production uses `ROUTER_RULES`. Tests and
+ * the dashboard's lessons replace one rule to show what breaks without it.
  *
  * The rules for choosing a node are in write-routing.ts and read-balancing.ts. The rules for retries are here. Each
  * time a request is sent to a node is one *attempt*.
@@ -22,8 +22,7 @@ export const ROUTER_RULES = Object.freeze({
    * Whether a request may be retried although an earlier attempt may have been applied. A write needs a session for
    * that, because the nodes deduplicate writes by session and sequence number.
    */
-  resendsOnlyWithSession: (kind: number, session: number): boolean =>
-    kind !== RequestKind.write || session > 0,
+  mayRetry: (kind: number, session: number): boolean => kind !== RequestKind.write || session > 0,
 
   /** Each attempt gets a new id, so that a late reply to an earlier attempt is ignored. */
   nextAttemptId,
@@ -32,7 +31,11 @@ export const ROUTER_RULES = Object.freeze({
    * Returns why the reads of a node should be retried at other nodes, or null if they stay. `waitedMs` is the time for
    * which the node has answered no read.
    */
-  takesReadsBack: (node: TrackedNode, waitedMs: number, timeoutMs: number): RetryReason | null => {
+  reasonToRetryReads: (
+    node: TrackedNode,
+    waitedMs: number,
+    timeoutMs: number,
+  ): RetryReason | null => {
     if (!node.isAlive) return 'silent';
     // An empty string means no problem. A node that is stopping keeps the reads that it has.
     if (!['', 'stopping'].includes(node.state?.problem ?? '')) return 'unhealthy';
@@ -40,14 +43,14 @@ export const ROUTER_RULES = Object.freeze({
   },
 
   /** "Session expired" becomes "unknown" if an earlier attempt may have been applied before the expiry. */
-  expiryLeavesResentUnknown: (mayHaveHappened: boolean): boolean => mayHaveHappened,
+  isUnknownAfterExpiry: (mayHaveHappened: boolean): boolean => mayHaveHappened,
 
   /** "Not done" becomes "unknown" in the same way, because it describes only the last attempt of a write. */
-  notDoneLeavesResentUnknown: (kind: number, mayHaveHappened: boolean): boolean =>
+  isUnknownAfterNotDone: (kind: number, mayHaveHappened: boolean): boolean =>
     mayHaveHappened && kind === RequestKind.write,
 
-  /** A node gets credit (permission to send more of a stream) only after its first message, or it would ignore it. */
-  grantsOnlyIfServed: (isServed: boolean): boolean => isServed,
+  /** A node gets credit (permission to send more of a stream) only after the stream has begun. A node ignores earlier credit. */
+  mayGrantCredit: (hasBegun: boolean): boolean => hasBegun,
 });
 
 export type RouterRules = typeof ROUTER_RULES;

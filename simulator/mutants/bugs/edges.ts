@@ -75,12 +75,12 @@ export const EDGE_BUGS: readonly Mutant[] = [
   {
     name: 'held-reads-left',
     what: 'The proxy leaves reads with a node that will not answer them.',
-    rule: 'router takesReadsBack',
+    rule: 'router reasonToRetryReads',
     source:
       'found here: a node whose disk hangs followed a new leader, and half of all reads waited there',
     hunt: {
       by: 'one fault',
-      rules: worldRules({ router: { takesReadsBack: () => null } }),
+      rules: worldRules({ router: { reasonToRetryReads: () => null } }),
       fault: 'a follower does not hear the proxy',
     },
   },

@@ -81,11 +81,11 @@ export const ELECTION_BUGS: readonly Mutant[] = [
   {
     name: 'old-leader-obeyed',
     what: 'A node accepts entries from a leader of an older term.',
-    rule: 'raft obeys (rule 8)',
+    rule: 'raft acceptsLeader (rule 8)',
     source: 'requirements R21; paper, figure 2 (AppendEntries, 1)',
     hunt: {
       by: 'simulator',
-      rules: worldRules({ core: { obeys: () => true } }),
+      rules: worldRules({ core: { acceptsLeader: () => true } }),
       course: OLD_LEADER,
     },
   },

@@ -18,11 +18,11 @@ export const LOG_BUGS: readonly Mutant[] = [
   {
     name: 'logs-agree-by-index',
     what: 'A follower appends after an index that it has, without comparing the term of that entry.',
-    rule: 'raft agrees (rule 13)',
+    rule: 'raft logsMatch (rule 13)',
     source: 'requirements, "comparing logs by index alone"; paper, 5.3',
     hunt: {
       by: 'small world',
-      rules: () => ({ agrees: (mine) => mine !== null }),
+      rules: () => ({ logsMatch: (mine) => mine !== null }),
       bound: boundOf({ terms: 3, messages: 4, logs: [[1, 1], [1, 2], [1]] }),
     },
   },
@@ -91,12 +91,12 @@ export const LOG_BUGS: readonly Mutant[] = [
   {
     name: 'write-speaks-of-what-was-cut',
     what: 'A completed disk write counts for the entry that has replaced the one that it wrote.',
-    rule: 'raft isStillThere, storage reportsAfterCut (rule 23)',
+    rule: 'raft isStillInLog, storage reportsAfterCut (rule 23)',
     source: 'etcd/raft 897e1cf (ABA of asynchronous storage writes)',
     hunt: {
       by: 'simulator',
       rules: worldRules({
-        core: { isStillThere: () => true },
+        core: { isStillInLog: () => true },
         storage: { reportsAfterCut: (writing) => writing },
       }),
       course: { nodes: 3, kinds: ['limp-leader'], fixed: { thinkMs: 30 } },

@@ -24,11 +24,11 @@ export const MEMBERSHIP_BUGS: readonly Mutant[] = [
   {
     name: 'cut-membership-holds',
     what: 'A membership whose entry was cut from the log stays in force.',
-    rule: 'raft undoesCutMembership (rule 37)',
+    rule: 'raft revertsTruncatedMembership (rule 37)',
     source: 'reliability, rule 37; dissertation, 4.1',
     hunt: {
       by: 'simulator',
-      rules: worldRules({ core: { undoesCutMembership: () => false } }),
+      rules: worldRules({ core: { revertsTruncatedMembership: () => false } }),
       course: CUT_OFF_CHANGING,
     },
   },

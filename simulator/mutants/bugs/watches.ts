@@ -42,11 +42,11 @@ export const WATCH_BUGS: readonly Mutant[] = [
   {
     name: 'early-credit-lost',
     what: 'The proxy passes credit on while a moved watch still waits at its new node, which ignores it.',
-    rule: 'router grantsOnlyIfServed',
+    rule: 'router mayGrantCredit',
     source: 'Relevo had this bug: the watch stayed open, and got no more changes',
     hunt: {
       by: 'simulator',
-      rules: worldRules({ router: { grantsOnlyIfServed: () => true } }),
+      rules: worldRules({ router: { mayGrantCredit: () => true } }),
       course: WATCHES_MOVED,
     },
   },

@@ -71,7 +71,7 @@ async function createCluster(newDirectory: string, survivor: Survivor): Promise<
   const newIdentity = { clusterId, nodeId: identity.nodeId, name: identity.name, storeId };
   rmSync(newDirectory, { recursive: true, force: true });
   try {
-    // Locking leaves a released lock file. Without one, the node would wait ten seconds before it takes the directory.
+    // This leaves a lock file that says "released". Without that file, the node would wait ten seconds before it takes the directory.
     await whileLocked(newDirectory, () => {
       makeDirectory(
         newDirectory,
@@ -108,7 +108,12 @@ async function replaceWithNewCluster(
     copyOwner(directory, newDirectory);
     // This fails if a concurrent recovery has already created `archivedDirectory`.
     renameSync(directory, archivedDirectory);
-    renameSync(newDirectory, directory);
+    try {
+      renameSync(newDirectory, directory);
+    } catch (error) {
+      renameSync(archivedDirectory, directory);
+      throw error;
+    }
     syncDirectory(dirname(directory));
   } catch (error) {
     rmSync(newDirectory, { recursive: true, force: true });
@@ -138,20 +143,20 @@ function* encodeState(survivor: Survivor): Iterable<string> {
 function printSurvivor({ print }: Invocation, directory: string, survivor: Survivor): void {
   const { inspection, keys, revision, last, lastTerm } = survivor;
   const { committed, bad: badLine, base, verdict } = inspection;
-  // `beyond` counts the entries after the last known commit. A snapshot covers the entries up to the index `base`.
-  const beyond = Math.max(0, last - Math.max(committed, base));
+  // `uncommitted` counts the entries after the last known commit. A snapshot covers the entries up to the index `base`.
+  const uncommitted = Math.max(0, last - Math.max(committed, base));
   const refusal = verdict.code === 'refused' ? verdict.message : null;
   const damage =
     badLine === null ? refusal : `${badLine.path}, line ${badLine.line}: ${badLine.why}`;
   if (print.isJson) {
-    print.json({ directory, keys, revision, last, lastTerm, beyond, damage });
+    print.json({ directory, keys, revision, last, lastTerm, uncommitted, damage });
     return;
   }
   print.line(`${directory}: ${keys} keys at revision ${revision}`);
   print.line(`  its log ends with entry ${last} of term ${lastTerm}`);
-  if (beyond > 0) {
+  if (uncommitted > 0) {
     print.line(
-      `  ${beyond} entries at its end are not known to be committed. They are included, because they may have been acknowledged`,
+      `  ${uncommitted} entries at its end are not known to be committed. They are included, because they may have been acknowledged`,
     );
   }
   if (damage !== null)

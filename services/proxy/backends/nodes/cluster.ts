@@ -28,7 +28,7 @@ import { AdjustedError, apiError } from '../../api/errors.js';
 import type { ApiCall, Cluster } from '../../api/handler.js';
 import { extractPairs } from '../../api/range-stream.js';
 import {
-  hasRestarted,
+  isWholeResponse,
   createEnvelope,
   findRoute,
   type PartReader,
@@ -109,7 +109,7 @@ export class NodeCluster implements Cluster {
         onPart(extractPairs(part), isFirst),
       ),
     );
-    if (hasRestarted(last)) await onPart(NO_BYTES, true);
+    if (isWholeResponse(last)) await onPart(NO_BYTES, true);
     return this.#toResponse(last);
   }
 

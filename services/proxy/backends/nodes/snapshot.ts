@@ -12,7 +12,7 @@ import { SnapshotResponse } from '../../../../proto/generated/messages.js';
 import { hasCode } from '../../../client/index.js';
 import { statusError } from '../../api/errors.js';
 import type { ServerStreamHandler } from '../../api/handler.js';
-import { hasRestarted, createEnvelope, type Upstream } from '../../api/upstream.js';
+import { isWholeResponse, createEnvelope, type Upstream } from '../../api/upstream.js';
 
 /** The memory for the parts that are on their way to the client: up to 24 of about 256 KiB. */
 const STREAM_RESERVED_BYTES = 8 * 1024 * 1024;
@@ -43,7 +43,7 @@ export function createSnapshotHandler(upstream: Upstream): ServerStreamHandler {
       upstream.unread.stream(call, STREAM_RESERVED_BYTES, async () => {
         const envelope = createEnvelope(METHODS.Snapshot, route, request);
         const last = await upstream.readInParts(envelope, call, writePart);
-        await writePart(last.payload, hasRestarted(last));
+        await writePart(last.payload, isWholeResponse(last));
       });
     await read('read').catch((error: unknown) => {
       if (hasCode(error, 'no-leader')) return read('staleRead');

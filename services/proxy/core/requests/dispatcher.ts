@@ -228,7 +228,7 @@ export class Dispatcher {
     // The node was waiting for the client, so its timeout starts only now.
     if (pending.credit <= 0 && !pending.isWatch) pending.waitingSince = now;
     pending.credit = Math.min(CREDIT_MAX, pending.credit + credit);
-    pending.node?.calls.grant(pending.id, credit, this.#rules.grantsOnlyIfServed);
+    pending.node?.calls.grant(pending.id, credit, this.#rules.mayGrantCredit);
   }
 
   /** Ends a watch, or a long range that has begun. Other requests can't be cancelled. */
@@ -283,17 +283,17 @@ export class Dispatcher {
   }
 
   #mayRetry({ request, mayHaveHappened }: PendingRequest): boolean {
-    return !mayHaveHappened || this.#rules.resendsOnlyWithSession(request.kind, request.session);
+    return !mayHaveHappened || this.#rules.mayRetry(request.kind, request.session);
   }
 
   /** A node's error describes only the last attempt. An earlier attempt may have been applied. */
   #isOutcomeUnknown({ request, mayHaveHappened }: PendingRequest, reply: Reply): boolean {
     if (reply.outcome === Outcome.notDone) {
-      return this.#rules.notDoneLeavesResentUnknown(request.kind, mayHaveHappened);
+      return this.#rules.isUnknownAfterNotDone(request.kind, mayHaveHappened);
     }
     if (hidesEarlierAttempt(request, reply)) return mayHaveHappened;
     const expired = reply.code === 'session-expired' && reply.outcome === Outcome.refused;
-    return expired && this.#rules.expiryLeavesResentUnknown(mayHaveHappened);
+    return expired && this.#rules.isUnknownAfterExpiry(mayHaveHappened);
   }
 
   /** Fails the requests that were never sent, because the proxy is stopping. Returns true if more may be left. */

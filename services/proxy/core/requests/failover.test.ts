@@ -203,8 +203,8 @@ describe('failover', () => {
     expect(bench.takeSent(2)).toEqual([]);
   });
 
-  test('planted: without `resendsOnlyWithSession` such a write goes out twice', () => {
-    const bench = new Bench([1, 2, 3], {}, { ...ROUTER_RULES, resendsOnlyWithSession: () => true });
+  test('planted: without `mayRetry` such a write goes out twice', () => {
+    const bench = new Bench([1, 2, 3], {}, { ...ROUTER_RULES, mayRetry: () => true });
     bench.elect(1);
     bench.handle({ type: 'client-opened', connection: 50 });
     bench.request(50, write(1, 0, { session: 0 }));

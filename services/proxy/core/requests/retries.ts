@@ -46,7 +46,7 @@ export class Retries {
     const isAbandoned = this.#duties.writes.abandonFormerWriter(node, now);
     if (!isAbandoned || node.requests.writeCount === 0) return;
     const isRetriableWrite = ({ type, request }: PendingRequest): boolean =>
-      type === 'write' && this.#rules.resendsOnlyWithSession(request.kind, request.session);
+      type === 'write' && this.#rules.mayRetry(request.kind, request.session);
     this.#dispatcher.takeBack(node, 'deposed', now, isRetriableWrite);
   }
 
@@ -56,7 +56,7 @@ export class Retries {
     const timeoutMs = health.readTimeoutMs(node);
     // Reads that stay at the node are checked again after another timeout.
     if (waitedMs >= timeoutMs) node.requests.restartWait('read', now);
-    const reason = this.#rules.takesReadsBack(node, waitedMs, timeoutMs);
+    const reason = this.#rules.reasonToRetryReads(node, waitedMs, timeoutMs);
     if (writes.hasMissedElection(node, now)) this.#moveReads(node, 'deposed', now);
     else if (reason === 'unanswered') this.#moveStalledReads(node, now);
     else if (reason !== null) this.#moveReads(node, reason, now);

@@ -42,7 +42,8 @@ export function readCommonName(certificate: X509Certificate): string {
  * count. If `wildcards` is false, `*.example.org` matches only the same text.
  */
 export function hasHost(certificate: X509Certificate, host: string, wildcards: boolean): boolean {
-  if (isIP(host) !== 0) return certificate.checkIP(host) !== undefined;
+  // Certificates do not have the zone of an IPv6 address, such as `%eth0`.
+  if (isIP(host) !== 0) return certificate.checkIP(host.replace(/%.*/, '')) !== undefined;
   const options = { subject: 'never', wildcards, partialWildcards: false } as const;
   return certificate.checkHost(host.replace(/\.$/, ''), options) !== undefined;
 }

@@ -35,6 +35,7 @@ export class ChannelConnection {
   /** The first socket that completed the HTTP/2 handshake. grpc-js may try several addresses of a host at the same time. */
   #socket: Socket | null = null;
   #failure: EndReason | null = null;
+  #silentMs = 0;
 
   constructor(
     address: string,
@@ -62,6 +63,9 @@ export class ChannelConnection {
     const wrapper = Object.create(credentials) as ChannelCredentials;
     wrapper._createSecureConnector = (...parameters) => {
       const connector = credentials._createSecureConnector(...parameters);
+      const waitForReady = connector.waitForReady.bind(connector);
+      // After a failed attempt, grpc-js dials once more although its channel is closed. Nothing would close that socket.
+      connector.waitForReady = () => waitForReady().then(() => this.#abort.signal.throwIfAborted());
       const connect = connector.connect.bind(connector);
       connector.connect = async (tcpSocket) => {
         // The abort in `destroy` causes an error event, also on a socket that grpc-js has abandoned.
@@ -100,7 +104,11 @@ export class ChannelConnection {
     });
     const request = session.request.bind(session);
     session.request = (...parameters) =>
-      request(...parameters).on('data', () => this.#events.dataReceived());
+      request(...parameters).on('data', () => {
+        // After a graceful GOAWAY the stream continues, but Node sends no more PINGs. Then data is the only sign of life.
+        if (session.closed) this.#silentMs = 0;
+        this.#events.dataReceived();
+      });
     // The delay lets grpc-js deliver the messages and the status that arrived before.
     const reportClose = () => setImmediate(() => this.#events.closed(this.#failure ?? CLOSED));
     socket.once('end', reportClose).once('close', reportClose);
@@ -110,15 +118,14 @@ export class ChannelConnection {
   /** Sends PINGs to detect a server that has vanished. It counts ticks, so a long pause of this process is only one tick. */
   #keepAlive(socket: Socket, session: ClientHttp2Session): void {
     const { keepaliveMs, keepaliveTimeoutMs } = CLIENT_LIMITS;
-    let sincePingAckMs = 0;
     const timer = setInterval(() => {
-      sincePingAckMs += KEEPALIVE_TICK_MS;
-      if (sincePingAckMs >= keepaliveMs + keepaliveTimeoutMs) {
+      this.#silentMs += KEEPALIVE_TICK_MS;
+      if (this.#silentMs >= keepaliveMs + keepaliveTimeoutMs) {
         const details = `no answer to a PING came within ${keepaliveTimeoutMs} ms`;
-        this.#events.closed({ code: status.UNAVAILABLE, details });
-      } else if (sincePingAckMs === keepaliveMs && !session.destroyed) {
+        this.#events.closed(session.closed ? CLOSED : { code: status.UNAVAILABLE, details });
+      } else if (this.#silentMs === keepaliveMs && !session.destroyed) {
         session.ping((error) => {
-          if (error === null) sincePingAckMs = 0;
+          if (error === null) this.#silentMs = 0;
         });
       }
     }, KEEPALIVE_TICK_MS).unref();

@@ -1,9 +1,10 @@
 /** What `dialStream` adds to grpc-js. The servers are plain sockets and `node:http2`, so that they can misbehave. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { constants, createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import process from 'node:process';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { createSecureContext } from 'node:tls';
 import { status } from '@grpc/grpc-js';
 import { jest } from '@jest/globals';
@@ -30,11 +31,12 @@ async function dial(server: Server, tls: ClientTlsOptions = null) {
   });
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const events = new Journal<EndReason | 'receiving' | null>();
+  const messages = new Journal<Buffer>();
   const stream = dialStream<Buffer>(
     { address, path: PATH, tls, names: undefined, greetingTimeoutMs: 60_000 },
     {
       encode: (items, push) => push(Buffer.concat(items)),
-      received: () => undefined,
+      received: (message) => messages.add(message),
       receiving: () => events.add('receiving'),
       ended: (reason) => events.add(reason),
     },
@@ -45,7 +47,7 @@ async function dial(server: Server, tls: ClientTlsOptions = null) {
   );
   const [socket] = (await once(server, 'connection')) as [Socket];
   const firstEvent = async () => (await events.until((all) => all.length > 0))[0];
-  return { stream, socket, firstEvent };
+  return { stream, socket, firstEvent, messages };
 }
 
 async function dialHttp2() {
@@ -95,6 +97,33 @@ test('a server that answers no PING loses its connection', async () => {
   }
   expect(await firstEvent()).toMatchObject({ details: 'no answer to a PING came within 3000 ms' });
   await closed;
+});
+
+test('a failed attempt leaves no later connection behind', async () => {
+  const server = createServer((socket) => socket.resume().end());
+  await (await dial(server)).firstEvent();
+  // The connection is destroyed at the end of the turn.
+  await nextTurn();
+  const newSocket = jest.fn();
+  subscribe('net.client.socket', newSocket);
+  cleanups.push(() => unsubscribe('net.client.socket', newSocket));
+  // This outlasts the first backoff of grpc-js.
+  await pause(300);
+  expect(newSocket.mock.calls.length).toBe(0);
+});
+
+test('a stream continues after a graceful GOAWAY while data arrives', async () => {
+  jest.useFakeTimers({
+    doNotFake: ['nextTick', 'setImmediate', 'queueMicrotask', 'setTimeout', 'clearTimeout'],
+  });
+  const { stream, call, messages } = await dialHttp2();
+  call.session?.goaway();
+  for (let second = 1; second <= 12; second++) {
+    call.write(Buffer.from([0, 0, 0, 0, 1, 0]));
+    await messages.until((all) => all.length === second);
+    jest.advanceTimersByTime(1_000);
+    expect(stream.isOver).toBe(false);
+  }
 });
 
 test('parts of an incomplete message are reported', async () => {

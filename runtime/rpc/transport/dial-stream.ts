@@ -24,7 +24,8 @@ export interface StreamTarget {
 }
 
 /** grpc-js wraps the cause of a failed attempt in this text, which tells a user nothing. */
-const ERROR_WRAPPER = /^No connection established\. Last error: (Error: )?|\.? Resolution note: $/g;
+const ERROR_WRAPPER =
+  /^No connection established\. Last error: (Error: )?| \(\d{4}-[\d:.T-]+Z\)|\.? Resolution note: $/g;
 
 /** Makes one attempt to connect. It never throws: `owner.ended` reports a failure later. */
 export function dialStream<Item>(

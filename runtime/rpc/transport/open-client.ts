@@ -85,7 +85,8 @@ class NameResolver implements experimental.Resolver {
   }
 
   static getDefaultAuthority({ path }: experimental.GrpcUri): string {
-    return path;
+    // A URL can't have the zone of an IPv6 address, such as `%eth0`.
+    return path.replace(/%[^\]]*/, '');
   }
 
   updateResolution(): void {

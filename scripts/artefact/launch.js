@@ -3,10 +3,13 @@
 import process from 'node:process';
 
 export async function launch(bundle) {
-  const { execPath, execArgv, argv, env, platform, channel } = process;
+  const { execPath, execArgv, argv, env, platform, channel, permission } = process;
   const hasFlag = /semi.space/.test(`${execArgv.join(' ')} ${env.NODE_OPTIONS}`);
-  // Windows and Node 20 have no execve. It would also close the IPC channel of a process manager.
-  if (!hasFlag && platform !== 'win32' && channel === undefined) {
+  // execve closes inherited descriptors: the IPC channel of a process manager, or a key that is given as /dev/fd/5.
+  const usesDescriptors =
+    channel !== undefined || [...argv, ...Object.values(env)].some((text) => text.includes('/fd/'));
+  // Windows and Node 20 have no execve, and Node's permission model forbids it.
+  if (!hasFlag && !usesDescriptors && platform !== 'win32' && permission === undefined) {
     process.execve?.(
       execPath,
       [execPath, '--max-semi-space-size=16', ...execArgv, ...argv.slice(1)],

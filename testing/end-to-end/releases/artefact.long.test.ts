@@ -10,6 +10,7 @@ import { InflictRequest } from '../../../proto/generated/relevo/v1/observe.js';
 import { chooseNodePorts, choosePort, type NodePorts } from '../../../tools/cluster/ports.js';
 import { writeDotEnv, type Environment } from '../service.js';
 import { portsOfCluster, until } from '../temporary.js';
+import { textOf } from '../../repository/tree.js';
 
 const asItIs = (bytes: Buffer): Buffer => bytes;
 const EMPTY = Buffer.alloc(0);
@@ -152,8 +153,10 @@ describe('R4 the artefact, unpacked in an empty directory', () => {
     const programs = readdirSync(join(release, 'lib'), { recursive: true, encoding: 'utf8' });
     const scripts = programs.filter((name) => name.endsWith('.mjs'));
     expect(scripts.length).toBeGreaterThan(3);
+    const marker = 'unknown disk fault';
+    expect(textOf('services/node/faults/active-faults.ts')).toContain(marker);
     const holding = scripts.filter((name) =>
-      readFileSync(join(release, 'lib', name), 'utf8').includes('sends nothing to #'),
+      readFileSync(join(release, 'lib', name), 'utf8').includes(marker),
     );
     expect(holding).toEqual([]);
   });

@@ -21,6 +21,8 @@ export interface Temporary {
   readonly connect: (node?: string, options?: ConnectOptions) => Promise<Relevo>;
 }
 
+const FIRST_LEADER_MS_MAX = 3_000;
+
 /** Short, so that tests do not wait long for elections, but long enough for a busy machine. */
 const QUICK: TemporaryOptions = {
   electionTimeout: '300-600ms',
@@ -86,8 +88,23 @@ export async function withCluster(
   await withIdleCluster(options, async (temporary) => {
     await temporary.cluster.startAll();
     await temporary.cluster.waitUntilReady();
+    if (options.hasInitialLeader !== false) await awaitFirstLeader(temporary.cluster);
     await body(temporary);
   });
+}
+
+/**
+ * If another node wins the first election, the first node asks it for the leadership. That must not surprise a test. The node gives up
+ * after a few attempts, so this does too.
+ */
+async function awaitFirstLeader(cluster: Cluster): Promise<void> {
+  const first = cluster.nodes[0]?.name;
+  const giveUpAt = performance.now() + FIRST_LEADER_MS_MAX;
+  const isSettled = async (): Promise<boolean> =>
+    performance.now() > giveUpAt || (await cluster.leader().catch(() => first)) === first;
+  if (await isSettled()) return;
+  await until('the first node leads', isSettled);
+  await cluster.waitUntilReady();
 }
 
 /** One cluster for all tests of a `describe` block, because a start takes seconds. Call it within the block. */

@@ -76,22 +76,26 @@ test('rule 31: wall clocks that jump back and forth by a day change nothing', as
   writeFileSync(preload, JUMPING_CLOCK);
   const environment = { NODE_OPTIONS: `--import=${pathToFileURL(preload).href}` };
   try {
-    await withCluster({ environment }, async ({ cluster, connect }) => {
-      const client = await connect();
-      const leader = await leaderOf(cluster);
-      const before = await terms(cluster);
-      expect(before).toEqual([expect.stringMatching(/^\d+$/)]);
-      await expectOnce(client, await writeFor(client, 'jumps', 2_500));
-      expect(await leaderOf(cluster)).toBe(leader);
-      expect(await terms(cluster)).toEqual(before);
-      // Check that the clocks did jump: a stopping follower logs its message with one of three dates.
-      for (const { name } of cluster.nodes.filter((node) => node.name !== leader)) {
-        await cluster.stop(name);
-        await cluster.start(name);
-        await cluster.waitUntilReady();
-      }
-      expect(daysIn(cluster.logDirectory).size).toBeGreaterThan(1);
-    });
+    // A busy machine must cause no election. A jump of a day would exceed any timeout.
+    await withCluster(
+      { environment, electionTimeout: '2000-3000ms' },
+      async ({ cluster, connect }) => {
+        const client = await connect();
+        const leader = await leaderOf(cluster);
+        const before = await terms(cluster);
+        expect(before).toEqual([expect.stringMatching(/^\d+$/)]);
+        await expectOnce(client, await writeFor(client, 'jumps', 2_500));
+        expect(await leaderOf(cluster)).toBe(leader);
+        expect(await terms(cluster)).toEqual(before);
+        // Check that the clocks did jump: a stopping follower logs its message with one of three dates.
+        for (const { name } of cluster.nodes.filter((node) => node.name !== leader)) {
+          await cluster.stop(name);
+          await cluster.start(name);
+          await cluster.waitUntilReady();
+        }
+        expect(daysIn(cluster.logDirectory).size).toBeGreaterThan(1);
+      },
+    );
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

@@ -227,8 +227,9 @@ export interface Written extends Served {
   /** The request id (`session:sequence`); empty for a read-only transaction. */
   readonly requestId: string;
   /**
-   * The write was done, but the pairs that it read (previous pairs, ranges of a transaction) are missing. They were
-   * compacted before they could be read, usually because the write was repeated under its request id.
+   * The write was done, but the pairs that it read (previous pairs, ranges of a transaction) are missing. After a
+   * retry, or for a large response, the library reads them separately. That read has failed, for example by a timeout,
+   * or the pairs were compacted. An empty range in such a result does not mean that its keys do not exist.
    */
   readonly pairsOmitted?: true;
 }

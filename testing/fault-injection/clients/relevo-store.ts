@@ -14,7 +14,7 @@ import { CallFailed, NO_ANSWER, type Store } from './store.js';
 export class RelevoStore implements Store {
   readonly hasStaleReads = true;
 
-  private constructor(private readonly client: Relevo) {}
+  constructor(private readonly client: Relevo) {}
 
   static async connect(endpoints: readonly string[], name: string): Promise<RelevoStore> {
     return new RelevoStore(
@@ -91,7 +91,8 @@ export class RelevoStore implements Store {
     );
     const [first] = result.results;
     const found = !result.succeeded && first?.kind === 'range' ? (first.pairs[0] ?? null) : null;
-    const status = result.succeeded ? null : statusOfPair(found);
+    // After a retry, the library reads the pair separately. If that read fails, the caller has seen nothing of the key.
+    const status = result.succeeded || result.pairsOmitted ? null : statusOfPair(found);
     return { ...served(result), succeeded: result.succeeded, status };
   }
 }

@@ -23,10 +23,11 @@ test('a folder and a process that are left behind are named', async () => {
   assert.deepEqual(await leftovers(names), []);
   mkdirSync(names.folder);
   const file = join(names.folder, 'console.log');
-  writeFileSync(file, '');
+  writeFileSync(file, 'started\n');
   const left = spawn('tail', ['-f', file]);
   try {
-    await once(left, 'spawn');
+    // At the `spawn` event, the kernel may not have set the command line of the new program yet.
+    await once(left.stdout, 'data');
     assert.deepEqual(await leftovers(names), [`process ${left.pid}`, names.folder]);
   } finally {
     left.kill('SIGKILL');

@@ -8,7 +8,9 @@ import { setFlagsFromString } from 'node:v8';
  */
 const FLAGS_BY_RELEASE: Partial<Record<number, readonly string[]>> = {
   20: ['--interrupt-budget=16000'],
-  24: ['--invocation-count-for-maglev=100', '--invocation-count-for-turbofan=750'],
+  // Only the cheap compiler starts earlier. A change of role discards optimised code, and an eager TurboFan then competes
+  // with the failover for the processor.
+  24: ['--invocation-count-for-maglev=100'],
 };
 
 /** Sets flags for the whole process, so a library must not call it. */

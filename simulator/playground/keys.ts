@@ -5,6 +5,7 @@
 import type { Range, RangeResult, Store } from '../../core/kv/index.js';
 import { toDisplayText } from './calls.js';
 import type { KeyStatus } from './types.js';
+import { plainPair } from '../../core/kv/data/stored-pair.js';
 
 /** In etcd's API, a range from a zero byte to a zero byte means all keys. */
 const ALL_KEYS = {
@@ -35,7 +36,10 @@ export type KeyQuery = Omit<Range, 'kind'>;
 /** Returns null if the requested revision is compacted. */
 export function readRange(store: Store, query: KeyQuery): RangeResult | null {
   const result = store.read({ kind: 'range', ...query });
-  return result.kind === 'range' ? result : null;
+  // The store's pairs have getters, which a message from the web worker would lose.
+  return result.kind === 'range'
+    ? { ...result, pairs: result.pairs.map((pair) => plainPair(pair)) }
+    : null;
 }
 
 /**

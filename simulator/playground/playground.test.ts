@@ -153,6 +153,8 @@ describe('what is shown', () => {
       [],
       [],
     ]);
+    // The dashboard gets the pairs in a message from a web worker.
+    expect(structuredClone(pairsAt(0))).toMatchObject([{ key, value: 'neu' }]);
     expect(playground.deletions(leader, 'nothing')).toEqual([]);
     const paths = playground.files(leader).map(({ path }) => path);
     expect(paths).toEqual(expect.arrayContaining(['identity.json', 'vote.json']));

@@ -113,6 +113,7 @@ const ALONE: readonly Stage[] = [
     lane: 'alone',
     short: all(
       run('page-check', "'live: written'"),
+      run('page-check', "'live: forked'"),
       run('page-check', "'a message dropped'"),
       run('page-check', "'data: pages'"),
     ),

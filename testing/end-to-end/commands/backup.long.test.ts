@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { portsOfCluster } from '../temporary.js';
 
 const run = promisify(execFile);
 const COMMAND = join(import.meta.dirname, '../../../services/client/bin/relevo.js');
@@ -26,7 +27,7 @@ afterAll(async () => {
 async function started(options: Partial<ClusterOptions>): Promise<Cluster> {
   const cluster = await Cluster.create({
     dataDirectory: join(directory, 'unnamed'),
-    ports: 'random',
+    ports: portsOfCluster(),
     ...options,
   });
   clusters.push(cluster);

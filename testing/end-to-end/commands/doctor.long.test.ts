@@ -4,6 +4,7 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { portsOfCluster } from '../temporary.js';
 
 const COMMAND = join(import.meta.dirname, '../../../services/client/bin/relevo.js');
 
@@ -20,7 +21,7 @@ let cluster: Cluster;
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'relevo-doctor-'));
   const dataDirectory = join(directory, 'data');
-  cluster = await Cluster.start({ dataDirectory, ports: 'random', tls: true });
+  cluster = await Cluster.start({ dataDirectory, ports: portsOfCluster(), tls: true });
 }, 60_000);
 
 afterAll(async () => {

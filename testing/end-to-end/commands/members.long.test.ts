@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { StatusClient } from '../../../services/client/cli/index.js';
 import { Cluster, waitForEqualFiles, type ClusterNode } from '../../../tools/cluster/index.js';
 import type { MemberList } from '../../../proto/generated/relevo/v1/admin.js';
+import { portsOfCluster } from '../temporary.js';
 
 const COMMAND = join(import.meta.dirname, '../../../services/client/bin/relevo.js');
 const DIRECTORY = mkdtempSync(join(tmpdir(), 'relevo-members-'));
@@ -17,7 +18,11 @@ let dan: ClusterNode;
 
 /** The tests continue each other: each one begins with the members that the one before has left. */
 beforeAll(async () => {
-  cluster = await Cluster.start({ dataDirectory: DIRECTORY, ports: 'random', clusterName: 'shop' });
+  cluster = await Cluster.start({
+    dataDirectory: DIRECTORY,
+    ports: portsOfCluster(),
+    clusterName: 'shop',
+  });
   const client = await cluster.connect();
   const keys = Array.from({ length: KEYS }, (_, n) => `key-${n}`);
   await Promise.all(keys.map((key) => client.put(key, 'old')));
@@ -165,7 +170,7 @@ test('afterwards the data files are equal on all members', async () => {
 test('a voter that has missed a replacement follows the new member', async () => {
   await cluster.stopAll();
   const dataDirectory = join(DIRECTORY, 'five');
-  cluster = await Cluster.start({ dataDirectory, nodes: 5, ports: 'random' });
+  cluster = await Cluster.start({ dataDirectory, nodes: 5, ports: portsOfCluster() });
   const [away, replaced] = [cluster.node('bob'), cluster.node('cy')];
   const client = await cluster.connect();
   await client.put('key', 'value');

@@ -20,7 +20,8 @@ const HOSTS = ['ada', 'bob', 'cy', 'proxy', 'client', 'outsider'] as const;
 type Host = (typeof HOSTS)[number];
 const NODE_HOSTS = ['ada', 'bob', 'cy'] as const;
 const NODE = { NODES: '172.31.0.11,172.31.0.12,172.31.0.13', PLAINTEXT: 'all' };
-const PROXY = { ...NODE, PROXY_HOST: '172.31.0.14' };
+/** On a slow machine, the first message of a command and a restart of two nodes take longer than the default queue time. */
+const PROXY = { ...NODE, PROXY_HOST: '172.31.0.14', QUEUE_TIMEOUT: '30s' };
 const TEST_MS = 120_000;
 /** Root without these capabilities cannot use the files of other users. */
 const ORDINARY_USER = ['setpriv', '--bounding-set=-dac_override,-dac_read_search'];

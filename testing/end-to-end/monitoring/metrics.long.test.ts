@@ -3,6 +3,7 @@ import { Cluster } from '../../../tools/cluster/index.js';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { portsOfCluster } from '../temporary.js';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const ALERTS = readFileSync(join(ROOT, 'deploy/monitoring/prometheus/alerts.yml'), 'utf8');
@@ -17,7 +18,7 @@ let cluster: Cluster;
 
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'relevo-ops-'));
-  cluster = await Cluster.start({ dataDirectory: directory, ports: 'random', tls: true });
+  cluster = await Cluster.start({ dataDirectory: directory, ports: portsOfCluster(), tls: true });
   const relevo = await cluster.connect();
   await relevo.put('a', '1');
   await relevo.get('a');

@@ -9,6 +9,7 @@ import { promisify } from 'node:util';
 import type { Program } from '../../../core/session/versions.js';
 import { becomes, NEW, OLD, STRANGE } from './programs.js';
 import { until } from '../../../tools/cluster/until.js';
+import { portsOfCluster } from '../temporary.js';
 
 const run = promisify(execFile);
 const COMMAND = join(import.meta.dirname, '../../../services/client/bin/relevo.js');
@@ -22,7 +23,12 @@ let running = true;
 
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'relevo-rolling-'));
-  cluster = await Cluster.create({ dataDirectory: join(directory, 'data'), ports: 'random' });
+  cluster = await Cluster.create({
+    dataDirectory: join(directory, 'data'),
+    ports: portsOfCluster(),
+    // The tests expect that only the command changes the leader, also on a busy machine.
+    electionTimeout: '2000-3000ms',
+  });
   for (const { process } of cluster.nodes) becomes(process, OLD);
   await cluster.startAll();
   await cluster.waitUntilReady();

@@ -11,6 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'node:tls';
 import { promisify } from 'node:util';
 import { DAY_MS, issuedIn, read, TERMS } from '../../../runtime/tls/testing/certificates.js';
+import { portsOfCluster } from '../temporary.js';
 
 const RENEWED_MS_MAX = 20_000;
 /** Identities of ada, bob, cy and the proxy. A node loads server.pem twice: for clients, and for proxies. */
@@ -25,7 +26,7 @@ let cluster: Cluster;
 
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'relevo-rotation-'));
-  cluster = await Cluster.start({ dataDirectory: directory, ports: 'random', tls: true });
+  cluster = await Cluster.start({ dataDirectory: directory, ports: portsOfCluster(), tls: true });
 }, 60_000);
 
 afterAll(async () => {

@@ -24,7 +24,7 @@ import {
   type LayoutOptions,
   type ProxyPorts,
 } from './layout.js';
-import { chooseNodePorts, type NodePorts } from './ports.js';
+import { chooseNodePorts, isPortFree, type NodePorts } from './ports.js';
 import { ClusterProcess, type ProcessSettings } from './process.js';
 import { findReadinessProblem, findReadinessProblemOverHttp } from './readiness.js';
 import { LOG_DIRECTORY, wipe, writeRecord, type NodeRecord } from './record.js';
@@ -286,7 +286,10 @@ export class Cluster {
   }
 
   async #findFreePorts(): Promise<NodePorts> {
-    const [ports] = await chooseNodePorts(1, this.#layout.options.ports ?? 'standard');
+    // The ports of a stopped node look free.
+    const isFree = async (port: number): Promise<boolean> =>
+      this.nodes.every((node) => node.port !== port) && (await isPortFree(port));
+    const [ports] = await chooseNodePorts(1, this.#layout.options.ports ?? 'standard', isFree);
     if (ports === undefined) throw new Error('there are no free ports');
     return ports;
   }

@@ -30,6 +30,8 @@ import type { ValuesOf } from './setting.js';
 import type { Environment } from './sources/names.js';
 import { openSources, type Sources } from './sources/sources.js';
 import { checkNodeTls, resolveTlsPaths } from './tls-check.js';
+import { divideMemory, type MemoryBudget } from '../../core/memory/budget.js';
+import { hostMemory } from './host/capacity.js';
 
 /** If one of these is set, the node does not belong to the cluster that `npm start` keeps in the directory. */
 const CLUSTER_SELECTORS = ['NODES', 'CLUSTER_NAME', 'DATA_DIR'];
@@ -54,6 +56,7 @@ type NodeValues = ValuesOf<typeof NODE_SETTINGS>;
 
 /** The settings (settings/node.ts) with their defaults, and what follows from them. Times are in milliseconds, sizes in bytes. */
 export interface NodeConfig extends NodeValues, NodeLimits {
+  readonly memory: MemoryBudget;
   readonly nodeId: number;
   readonly host: string;
   readonly port: number;
@@ -103,6 +106,7 @@ export function loadNodeConfig(
   const config: NodeConfig = {
     ...values,
     ...deriveNodeLimits(values),
+    memory: divideMemory(values.memoryBytesMax ?? hostMemory(), 'node'),
     ...resolveTlsPaths(values, directory),
     nodeId,
     name,

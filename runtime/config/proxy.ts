@@ -17,6 +17,8 @@ import type { Environment } from './sources/names.js';
 import type { ValuesOf } from './setting.js';
 import { openSources } from './sources/sources.js';
 import { checkProxyTls, resolveTlsPaths } from './tls-check.js';
+import { divideMemory, type MemoryBudget } from '../../core/memory/budget.js';
+import { hostMemory } from './host/capacity.js';
 
 /** etcd splits a watch response that exceeds its maximum request size by more than this. */
 const GRPC_OVERHEAD_BYTES = 512 * 1024;
@@ -27,6 +29,7 @@ type BackendValues = ValuesOf<typeof BACKEND_SETTINGS>;
 /** The settings (settings/proxy.ts) with their defaults, and what follows from them. Times are in milliseconds, sizes in bytes. */
 export interface ProxyConfig
   extends Omit<ProxyValues, 'dashboard' | keyof BackendValues>, ConnectionLimits {
+  readonly memory: MemoryBudget;
   /** A larger watch response is split into fragments, if the watch allows that. */
   readonly fragmentBytesMax: number;
   readonly name: string;
@@ -97,6 +100,7 @@ export function loadProxyConfig(
   return deepFreeze({
     ...(proxyValues as Omit<ProxyValues, keyof BackendValues>),
     ...deriveConnectionLimits(values.sessionsMax),
+    memory: divideMemory(values.memoryBytesMax ?? hostMemory(), 'proxy'),
     requestBytesMax: leavesLimitToEtcd ? REQUEST_BYTES_CEILING : values.requestBytesMax,
     fragmentBytesMax: values.requestBytesMax + GRPC_OVERHEAD_BYTES,
     name: values.name ?? `proxy-${values.port}`,

@@ -17,7 +17,7 @@ const CAPACITY_MIN = 16 * MIB;
 const CAPACITY_MAX = 16 * GIB;
 
 /** Returns the memory of the host, or the limit of the container or the service if that is lower. */
-function hostMemory(): number {
+export function hostMemory(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Infinity, cgroupLimit());
 }
 

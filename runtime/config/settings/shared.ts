@@ -57,6 +57,13 @@ export const SECURITY_SETTINGS = {
 export const SERVICE_SETTINGS = {
   ...SECURITY_SETTINGS,
   ...TLS_SETTINGS,
+  memoryBytesMax: optionalSetting('MAX_MEMORY', {
+    default: 'the memory of the host, or the limit of the container',
+    description:
+      'The memory that this process may use. The limits for data, requests, responses and watches ' +
+      'derive from it. Set it if the process shares its host with other programs.',
+    parser: parsers.byteCount(256 * 1024 * KIB, 1024 * GIB),
+  }),
   connectionsMax: optionalSetting('MAX_CONNECTIONS', {
     unit: 'number of connections',
     default:

@@ -1,0 +1,44 @@
+/**
+ * Divides the memory of a process into parts, once, at its start. Every limit on a total of memory derives from one of
+ * these parts, so the limits together cannot exceed the host.
+ */
+const MIB = 1024 * 1024;
+
+/** The parts of the memory of one process, in bytes. A proxy has no data, snapshots or log, so these parts are 0. */
+export interface MemoryBudget {
+  /** Node.js, the code, and garbage that is not collected yet. */
+  readonly runtime: number;
+  /** Connections, requests, responses and watches. */
+  readonly clients: number;
+  /** The keys with their history. It is the default of the quota. */
+  readonly data: number;
+  /** The old versions that an open snapshot keeps, and a snapshot that is being received. */
+  readonly snapshots: number;
+  /** Log entries that are cached, not applied yet, or on their way to a peer. */
+  readonly log: number;
+}
+
+/** What a busy process needs without any data. The other parts are fractions of the rest. */
+const PROGRAM_BYTES = 144 * MIB;
+
+const FRACTIONS = {
+  node: { clients: 0.15, data: 0.33, snapshots: 0.17, log: 0.1 },
+  proxy: { clients: 0.5, data: 0, snapshots: 0, log: 0 },
+} as const;
+
+/** Returns parts whose sum is `totalBytes`. */
+export function divideMemory(totalBytes: number, service: keyof typeof FRACTIONS): MemoryBudget {
+  const available = Math.max(totalBytes - PROGRAM_BYTES, totalBytes / 4);
+  const part = (name: keyof typeof FRACTIONS.node): number =>
+    Math.floor(available * FRACTIONS[service][name]);
+  const parts = {
+    clients: part('clients'),
+    data: part('data'),
+    snapshots: part('snapshots'),
+    log: part('log'),
+  };
+  return {
+    ...parts,
+    runtime: Object.values(parts).reduce((rest, bytes) => rest - bytes, totalBytes),
+  };
+}

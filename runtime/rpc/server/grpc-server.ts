@@ -6,6 +6,7 @@
  * serves them with the same handlers and limits.
  */
 import { Server, ServerCredentials, type ServerOptions } from '@grpc/grpc-js';
+import type { ClientMemory } from '../../../core/memory/client-memory.js';
 import type { Method, Services } from '../http2/server-call.js';
 import { ServerConnection, type ServerLimits } from '../http2/server-connection.js';
 import { sanitizeMetadata } from '../caller.js';
@@ -48,6 +49,7 @@ export interface GrpcServerOptions {
   readonly shapeOf?: RequestLimits['shapeOf'];
   /** Limits the memory of the requests. By default the server creates its own limit. */
   readonly memory?: RequestMemory;
+  readonly clientMemory?: ClientMemory;
   /** The TLS identity of this server. Without one, connections are plaintext. */
   readonly identity?: TlsIdentity | null;
   /** The identity for callers that ask for CLUSTER_SERVER_NAME. The default is `identity`. */

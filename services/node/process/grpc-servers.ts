@@ -2,6 +2,7 @@
  * Creates the two gRPC servers of a node at its start: one for clients and proxies, and one for the other nodes.
  * Each has its own port and limits, so that a flood of clients cannot keep the peers out.
  */
+import type { ClientMemory } from '../../../core/memory/client-memory.js';
 import type { NodeConfig } from '../../../runtime/config/index.js';
 import { budgetDescriptors, type DescriptorBudget } from '../../../runtime/lifecycle/index.js';
 import { createPeerServer, PEER_PORT_LIMITS } from '../../../runtime/rpc/peer/index.js';
@@ -32,6 +33,7 @@ export function connectionLimits(config: NodeConfig): DescriptorBudget {
 export function createGrpcServers(
   config: NodeConfig,
   identities: Identities,
+  clientMemory: ClientMemory,
   log: Log,
 ): GrpcServers {
   const limits = connectionLimits(config);
@@ -44,6 +46,7 @@ export function createGrpcServers(
     clusterIdentity: identities.cluster,
     fastHttp2: config.fastHttp2,
     acceptsForwarded: true,
+    clientMemory,
     shapeOf: requestShape,
     connectionRejected: connectionRejected(config.port),
   });

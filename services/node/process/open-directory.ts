@@ -24,6 +24,7 @@ import { formatProblem, type Program } from '../../../core/session/versions.js';
 import { findCluster, haveOthersFormedCluster } from './peers/find-cluster.js';
 import { highestFormatLevel, Replica, type RecoveredReplica } from '../core/replica.js';
 import type { NodeDisk } from './environment.js';
+import { ClientMemory } from '../../../core/memory/client-memory.js';
 
 /** How long a node that cannot start reports the reason to proxies. They reconnect four times a second. */
 const ANNOUNCE_MS = 1_500;
@@ -106,7 +107,12 @@ async function announceRefusal(
   identities: Identities,
   reason: string,
 ): Promise<void> {
-  const { clients, peers } = createGrpcServers(config, identities, () => undefined);
+  const { clients, peers } = createGrpcServers(
+    config,
+    identities,
+    new ClientMemory(config.memory.clients),
+    () => undefined,
+  );
   const details = `${config.name} cannot start: ${reason}`;
   clients.addService(streamService(SESSION_PATH), {
     connect(call: IncomingCall): void {

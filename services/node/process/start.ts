@@ -55,6 +55,7 @@ import { digest } from './digest.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 import { feedEvent, phrase, toEnglish } from '../../../core/events/phrase.js';
 import process from 'node:process';
+import { ClientMemory } from '../../../core/memory/client-memory.js';
 
 export interface StartOptions {
   /** Whether the node asks for the leadership on its first start. */
@@ -77,6 +78,7 @@ export interface RunningNode {
   readonly replica: Replica;
   readonly disk: NodeDisk;
   readonly keysFile: KeysFile;
+  readonly clientMemory: ClientMemory;
   /** The streams of proxies and clients. */
   readonly clients: Pick<ClientStreams, 'size'>;
   readonly peers: Pick<Peers, 'connectedTo' | 'trafficOf'>;
@@ -147,7 +149,8 @@ async function startLocked(
   let term = (): number => vote.term;
   let names: Names = { get: () => undefined };
   const log: Log = (level, event, data) => options.log(level, event, { term: term(), ...data });
-  const servers = createGrpcServers(config, identities, log);
+  const clientMemory = new ClientMemory(config.memory.clients);
+  const servers = createGrpcServers(config, identities, clientMemory, log);
   const clients = serveClients(servers.clients, config, program, log, handle);
   const replicaConfig = { ...toReplicaConfig(config, options.asksToLead, incarnation), program };
   const observation = new Observation(config.nodeId, () => {
@@ -239,7 +242,8 @@ async function startLocked(
     for (const part of [keysFile, fileChecks, disk]) await part.close();
     await lock.release();
   };
-  return { replica, disk, keysFile, clients, peers, durations: eventLoop.durations, handle, stop };
+  const { durations } = eventLoop;
+  return { replica, disk, keysFile, clientMemory, clients, peers, durations, handle, stop };
 }
 
 /** `peers` is a function because the replica is created before the connections to its peers. */

@@ -68,6 +68,7 @@ import {
   type RouterPorts,
   type RouterView,
 } from '../core/types.js';
+import { ClientMemory } from '../../../core/memory/client-memory.js';
 
 /** The gRPC services that are not in the table of methods. Health checks and reflection list them too. */
 const OTHER_SERVICES = ['relevo.v1.Session', 'relevo.v1.Admin'];
@@ -107,6 +108,7 @@ export class RunningProxy {
   /** The proxy presents the certificate `server` to clients, and `client` to nodes. Each is null without TLS. */
   readonly #tlsIdentities: Readonly<Record<'server' | 'client', TlsIdentity | null>>;
   readonly #connectionLimits: DescriptorBudget;
+  readonly #clientMemory: ClientMemory;
   readonly #server: GrpcServer;
   readonly #router: Router;
   readonly #eventLoop: EventLoop<RouterEvent>;
@@ -136,6 +138,7 @@ export class RunningProxy {
 
   constructor(config: ProxyConfig, log: Log, decorate: PortsDecorator) {
     this.#config = config;
+    this.#clientMemory = new ClientMemory(config.memory.clients);
     const reportLog = new ReportLog(log, this.#nodeName);
     this.#log = reportLog.line;
     this.#tlsIdentities = loadIdentities(proxyProfiles(config, config.backend === null), this.#log);
@@ -283,6 +286,7 @@ export class RunningProxy {
       http1: (socket) => this.#serveHttp1(socket),
       isShortOfMemory: this.#stalledReaders.isShortOfMemory,
       fastHttp2,
+      clientMemory: this.#clientMemory,
       shapeOf: requestShape,
       explain: (refusal) => explainRefusal(refusal, requestBytesMax),
       connectionRejected: (report) =>

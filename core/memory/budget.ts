@@ -1,6 +1,6 @@
 /**
  * Divides the memory of a process into parts, once, at its start. Every limit on a total of memory derives from one of
- * these parts, so the limits together cannot exceed the host.
+ * these parts, so the limits together cannot exceed the host. docs/decisions/memory-budget.md has the measurements.
  */
 const MIB = 1024 * 1024;
 
@@ -12,25 +12,34 @@ export interface MemoryBudget {
   readonly clients: number;
   /** The keys with their history. It is the default of the quota. */
   readonly data: number;
-  /** The old versions that an open snapshot keeps, and a snapshot that is being received. */
+  /** What the state takes beyond `data`: old versions that snapshots and readers keep, and free space in slabs. */
   readonly snapshots: number;
   /** Log entries that are cached, not applied yet, or on their way to a peer. */
   readonly log: number;
 }
 
 /** What a busy process needs without any data. The other parts are fractions of the rest. */
-const PROGRAM_BYTES = 144 * MIB;
+const PROGRAM_BYTES = { node: 192 * MIB, proxy: 144 * MIB };
 
 const FRACTIONS = {
-  node: { clients: 0.15, data: 0.33, snapshots: 0.17, log: 0.1 },
+  node: { clients: 0.15, data: 0.37, snapshots: 0.23, log: 0.1 },
   proxy: { clients: 0.5, data: 0, snapshots: 0, log: 0 },
 } as const;
 
+/** Keys and log entries also take some of the JavaScript heap, which does not grow with a large host. */
+const BYTES_MAX = { clients: Infinity, data: 16 * 1024 * MIB, snapshots: Infinity, log: 256 * MIB };
+
+/** Returns the memory of a node whose part `data` has this size, or null if no node has such a large one. */
+export function memoryForData(dataBytes: number): number | null {
+  if (dataBytes > BYTES_MAX.data) return null;
+  return PROGRAM_BYTES.node + Math.ceil(dataBytes / FRACTIONS.node.data);
+}
+
 /** Returns parts whose sum is `totalBytes`. */
 export function divideMemory(totalBytes: number, service: keyof typeof FRACTIONS): MemoryBudget {
-  const available = Math.max(totalBytes - PROGRAM_BYTES, totalBytes / 4);
+  const available = Math.max(totalBytes - PROGRAM_BYTES[service], totalBytes / 4);
   const part = (name: keyof typeof FRACTIONS.node): number =>
-    Math.floor(available * FRACTIONS[service][name]);
+    Math.min(BYTES_MAX[name], Math.floor(available * FRACTIONS[service][name]));
   const parts = {
     clients: part('clients'),
     data: part('data'),

@@ -5,7 +5,6 @@ export { dataDirectorySetting } from './host/data-directory.js';
 export { settingsDirectory, invocationDirectory, misspeltVariables } from './sources/dot-env.js';
 export { envExample, nodeUsage, proxyUsage } from './env-example.js';
 export { DIRECTORY_MODE, FILE_MODE } from './host/file-modes.js';
-export { capacityOfHost, memoryFor } from './host/capacity.js';
 export { hostRole, type HostRole } from './host/host-role.js';
 export { loadNodeChoices, loadNodeConfig, type NodeConfig } from './node.js';
 export {

@@ -1,17 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir, totalmem } from 'node:os';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { capacityOfHost, cgroupLimit, memoryFor } from './capacity.js';
-
-const MIB = 1024 * 1024;
-
-test('the quota leaves room for a second copy of the data, on a small host and on a large one', () => {
-  expect([128, 512, 16_384, 1e6].map((mib) => Math.round(capacityOfHost(mib * MIB) / MIB))).toEqual(
-    [16, 102, 6_451, 16_384],
-  );
-  expect(capacityOfHost(memoryFor(4_096 * MIB))).toBe(4_096 * MIB);
-  expect(capacityOfHost()).toBeLessThan(totalmem() / 2);
-});
+import { cgroupLimit } from './capacity.js';
 
 test.each([
   ['version 1', '4:memory:/a/b\n0::/\n', 'memory/', 'memory.limit_in_bytes', '9223372036854771712'],

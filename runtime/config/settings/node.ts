@@ -140,11 +140,11 @@ export const NODE_SETTINGS = {
     parser: parsers.byteCount(64 * KIB, 1024 * GIB),
   }),
   dataBytesMax: optionalSetting('MAX_DATA_BYTES', {
-    default: '40 % of the memory of the host or container beyond the first 256MiB, at most 16GiB',
+    default: '37 % of MAX_MEMORY beyond the first 192MiB, at most 16GiB',
     description:
       'How much memory the data may take, including past revisions and sessions. The smallest value of ' +
       'all nodes applies. At the limit, writes that add data are refused, but reads and deletes still ' +
-      'work. A node needs up to 2.5 times this much memory. Lower it if other programs share the host.',
+      'work. With more than the default, a node may run out of memory.',
     parser: parsers.byteCount(MIB, 1024 * GIB),
   }),
   sessionTimeoutMs: setting('SESSION_TIMEOUT', {

@@ -20,7 +20,12 @@ export interface Proposal extends Origin {
   readonly command: Command;
   /** The address of the client, if the audit log needs it. */
   readonly address: string | undefined;
+  /** The size of the entry, with `PROPOSAL_OVERHEAD_BYTES`. */
+  readonly bytes: number;
 }
+
+/** What a write takes in memory besides its text. It limits the number of tiny writes. */
+export const PROPOSAL_OVERHEAD_BYTES = 128;
 
 export class Proposals {
   readonly #ports: Pick<Ports, 'report' | 'audit'>;
@@ -31,6 +36,7 @@ export class Proposals {
   #queuedProposals: (Proposal | null)[] = [];
   readonly #inLog = new IdMap<Proposal>();
   #openingSessionCount = 0;
+  #bytes = 0;
 
   constructor(ports: Pick<Ports, 'report' | 'audit'>, counters: ReplicaCounters, replies: Replies) {
     this.#ports = ports;
@@ -47,6 +53,11 @@ export class Proposals {
     return this.#inLog.size;
   }
 
+  /** The size of the clients' proposals that are queued, or in the log and not applied yet. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /** The number of proposals that will open a session. They count towards MAX_SESSIONS. */
   get openingSessions(): number {
     return this.#openingSessionCount;
@@ -61,7 +72,9 @@ export class Proposals {
     }
     // A copy with `...origin` would have its own hidden class in V8, which slows down property access.
     const { connection, id, session, sequence } = origin;
-    this.#queuedProposals.push({ connection, id, session, sequence, command, address });
+    const bytes = body.text.length + PROPOSAL_OVERHEAD_BYTES;
+    this.#bytes += bytes;
+    this.#queuedProposals.push({ connection, id, session, sequence, command, address, bytes });
     this.#queuedEntries.push(body);
     if (command.kind === 'open-session') this.#openingSessionCount += 1;
   }
@@ -96,14 +109,14 @@ export class Proposals {
     const proposal = this.#inLog.get(index);
     if (proposal === undefined) return undefined;
     this.#inLog.delete(index);
-    if (opensSession(proposal)) this.#openingSessionCount -= 1;
+    this.#uncount(proposal);
     return proposal;
   }
 
   /** Empties the queue, and returns the proposals of clients. The caller must answer them with `not-done`. */
   takeQueued(): Proposal[] {
     const proposals = this.#queuedProposals.filter((proposal) => proposal !== null);
-    this.#openingSessionCount -= proposals.filter(opensSession).length;
+    for (const proposal of proposals) this.#uncount(proposal);
     this.#queuedEntries = [];
     this.#queuedProposals = [];
     return proposals;
@@ -113,7 +126,7 @@ export class Proposals {
   abandonInLog(reason: string): void {
     const proposals = this.#inLog.values();
     this.#inLog.clear();
-    this.#openingSessionCount -= proposals.filter(opensSession).length;
+    for (const proposal of proposals) this.#uncount(proposal);
     this.#counters.proposalsFailed += proposals.length;
     for (const proposal of proposals) {
       // The next leader does not know the client, so only this node can record the request in the audit log.
@@ -122,11 +135,16 @@ export class Proposals {
     }
   }
 
+  #uncount({ command, bytes }: Proposal): void {
+    this.#bytes -= bytes;
+    if (command.kind === 'open-session') this.#openingSessionCount -= 1;
+  }
+
   /**
    * Returns the entry, or a refusal, which has no `kind`. The text is verified first, because an entry that cannot be
    * decoded would stop every node.
    */
-  #encode(command: Command): EntryBody | Omit<Refused, 'kind'> {
+  #encode(command: Command): Extract<EntryBody, { kind: 'command' }> | Omit<Refused, 'kind'> {
     const text = checkedText(command);
     if (typeof text === 'string') return { kind: 'command', text };
     const { code, message } = text;
@@ -138,8 +156,4 @@ export class Proposals {
       message: `nothing was written because of a bug; please report it: ${message}`,
     };
   }
-}
-
-function opensSession({ command }: Proposal): boolean {
-  return command.kind === 'open-session';
 }

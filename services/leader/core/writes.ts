@@ -2,17 +2,19 @@
  * The write path of the leader. `RequestHandler` passes it every request that may change the state, from a
  * client, a proxy or a follower.
  *
- * 1. `accept` validates the write, checks its user's permissions, and proposes it (`proposals.ts`).
+ * 1. `accept` validates the write, checks its user's permissions, and proposes it (`proposals.ts`). While background
+ *    work is behind, the write first waits for its turn (`write-throttle.ts`).
  * 2. Raft replicates the entry, and commits it when a majority has it on disk (`core/raft/`).
  * 3. The node applies the entry, and only then `onApplied` answers the client (Raft paper, section 5.3).
  *
  * A new leader has caught up when it has applied the entries of earlier terms. These may begin or end a login or a
- * session. So it postpones the requests that depend on them until then.
+ * session. So the requests that depend on them wait in the same throttle until then.
  */
 import {
   FIRST_RELEASE_FORMAT,
   isWrite,
   LOGIN_ENDED,
+  unitsOf,
   writeDefinition,
   type Applied,
   type RequestLimits,
@@ -23,13 +25,17 @@ import type { NodeId } from '../../../core/raft/index.js';
 import {
   ANONYMOUS,
   RequestKind,
-  countedRequestBytes,
+  effectiveTimeoutMs,
   type Request,
 } from '../../../core/session/frames.js';
 import { auditWrite } from '../../node/core/auth/audit.js';
 import { findUser } from '../../node/core/auth/users.js';
 import type { Ports } from '../../node/core/ports.js';
-import type { ReplicaConfig } from '../../node/core/replica-config.js';
+import {
+  clientUnitsPerEvent,
+  memoryOf,
+  type ReplicaConfig,
+} from '../../node/core/replica-config.js';
 import type { ReplicaCounters } from '../../node/core/replica-counters.js';
 import { validateRequest, wrongKindRefusal } from '../../node/core/requests/validation.js';
 import type { Origin, Replies } from '../../node/core/requests/replies.js';
@@ -37,38 +43,42 @@ import type { RequestContext } from '../../node/core/requests/request-context.js
 import { NODE_RULES } from '../../node/core/rules.js';
 import type { LeaderDuties } from './duties.js';
 import { PasswordChecks } from './password-checks.js';
-import { Proposals } from './proposals.js';
+import { PROPOSAL_OVERHEAD_BYTES, Proposals } from './proposals.js';
 import { checkSessionAccess, computeChecksum } from './session-access.js';
 import { Sessions } from './sessions.js';
-
-interface PostponedRequest {
-  readonly origin: Origin;
-  readonly request: Request;
-}
+import { WriteThrottle, type WaitingWrite } from './write-throttle.js';
 
 const NO_SESSION = 0;
-const POSTPONED_BYTES_MAX = 16 * 1024 * 1024;
-/** Added to the size of each postponed request. This limits their number, because all are resumed at once. */
-const POSTPONED_OVERHEAD_BYTES = 4 * 1024;
+/** A proposed write is in memory several times: as a request, a command, a text, and a line of the log. */
+const WINDOW_FRACTION_OF_LOG = 1 / 8;
+/** Even a full store has this window, so that deletes still go out in batches. */
+const FULL_STORE_WINDOW_BYTES = 256 * 1024;
+/** The work for a request without its bytes. With it, one event resumes about as many requests as it accepts. */
+const UNITS_PER_RESUMED_REQUEST = 8;
 /** As in etcd, a lease lasts at least this many election timeouts. A shorter one would not survive a failover. */
 const LEASE_ELECTION_TIMEOUTS_MIN = 1.5;
 
 export class Writes {
   readonly proposals: Proposals;
   readonly passwords: PasswordChecks;
+  readonly throttle = new WriteThrottle();
   readonly #sessions: Sessions;
   readonly #config: ReplicaConfig;
   readonly #limits: RequestLimits;
   readonly #ports: Ports;
   readonly #counters: ReplicaCounters;
   readonly #replies: Replies;
-  readonly #postponed: PostponedRequest[] = [];
-  #postponedBytes = 0;
+  readonly #windowBytes: number;
+  /** The request that has just left the throttle, and must not enter it again. */
+  #resumed: Request | null = null;
+  /** Whether the waiting requests need progress of the log, and not only time. */
+  #isBlocked = false;
 
   constructor(config: ReplicaConfig, ports: Ports, counters: ReplicaCounters, replies: Replies) {
     const leaseMsMin = LEASE_ELECTION_TIMEOUTS_MIN * config.electionTimeoutMsMin;
     this.#limits = { ...config.limits, leaseTtlMin: Math.ceil(leaseMsMin / 1_000) };
     this.#config = config;
+    this.#windowBytes = memoryOf(config).log * WINDOW_FRACTION_OF_LOG;
     this.#ports = ports;
     this.#counters = counters;
     this.#replies = replies;
@@ -80,11 +90,17 @@ export class Writes {
 
   /** The number of writes that are postponed, or proposed and not applied yet. */
   get size(): number {
-    return this.#postponed.length + this.proposals.queued.length + this.proposals.countInLog;
+    return this.throttle.size + this.proposals.queued.length + this.proposals.countInLog;
   }
 
   get hasPostponed(): boolean {
-    return this.#postponed.length > 0;
+    return this.throttle.size > 0;
+  }
+
+  /** When `resume` is due, in ms. */
+  get deadline(): number {
+    const { throttle } = this;
+    return Math.min(throttle.timeoutCheckAt, this.#isBlocked ? Infinity : throttle.nextTurnAt);
   }
 
   /** Handles a write, a login, or a request about a session. This node must be the leader. */
@@ -99,12 +115,12 @@ export class Writes {
         const user = this.#identifyUser(request, context);
         const isHandled =
           user !== null && this.#sessions.handle(origin, request, user, context, now);
-        if (!isHandled) this.#postpone(origin, request);
+        if (!isHandled) this.#postpone(origin, request, now);
         return;
       }
       case RequestKind.login:
         if (context.caughtUp) this.passwords.logIn(origin, request, context.store.auth, now);
-        else this.#postpone(origin, request);
+        else this.#postpone(origin, request, now);
         return;
       default: {
         const message = `request kind ${request.kind} is not known here; is the client newer than this node?`;
@@ -173,10 +189,26 @@ export class Writes {
     this.proposals.abandonInLog(reason);
   }
 
-  /** Removes the postponed requests, and returns them in their order. The caller must handle them again. */
-  takePostponed(): PostponedRequest[] {
-    this.#postponedBytes = 0;
-    return this.#postponed.splice(0);
+  /**
+   * Passes the waiting requests whose turn has come to `handle`, which must bring them back to `accept`, and rejects
+   * those that have timed out. Call it after each event while requests wait.
+   */
+  resume(context: RequestContext, now: number, handle: (write: WaitingWrite) => void): void {
+    const { throttle } = this;
+    for (const { origin } of throttle.takeExpired(now)) {
+      const message = `${this.#config.name} slows writes down until its background work has caught up, and this one has timed out; write less, or use larger hosts.`;
+      this.#replies.notDone(origin, 'overloaded', message);
+    }
+    for (let units = clientUnitsPerEvent(this.#config); units > 0;) {
+      this.#isBlocked = !context.caughtUp || this.#isWindowFull(context);
+      const write = this.#isBlocked ? null : throttle.take(now);
+      if (write === null) break;
+      units -= UNITS_PER_RESUMED_REQUEST + unitsOf(write.bytes);
+      this.#resumed = write.request;
+      handle(write);
+      this.#resumed = null;
+    }
+    if (this.#isBlocked) throttle.pause(now);
   }
 
   #acceptWrite(origin: Origin, request: Request, context: RequestContext, now: number): void {
@@ -194,7 +226,7 @@ export class Writes {
     }
     const user = this.#identifyUser(request, context);
     if (user === null) {
-      this.#postpone(origin, request);
+      this.#postpone(origin, request, now);
       return;
     }
     // A write with a new password passes here twice: before and after the password is hashed.
@@ -204,7 +236,7 @@ export class Writes {
       parsed.kind === 'new-password'
         ? { ...parsed.change, verifier: hash ?? parsed.change.verifier }
         : parsed;
-    if (!this.#enforceFormatLevel(origin, request, operation, context)) return;
+    if (!this.#enforceFormatLevel(origin, request, operation, context, now)) return;
 
     const { store } = context;
     const { session, caller } = request;
@@ -221,7 +253,16 @@ export class Writes {
       this.#replies.refused(origin, refusal);
     } else if (password !== null && hash === undefined) {
       this.passwords.hash(origin, request, password, store.auth, now);
+    } else if (password === null && this.#mustWait(request, context)) {
+      this.#counters.writesThrottled += 1;
+      // A refusal is not final yet (see above). All writes that expect one share a flow, so they take only one share.
+      const flow = store.authorizeWrite(write) === null ? flowOf(origin, request) : 'forbidden';
+      this.#postpone(origin, request, now, flow);
     } else this.proposals.add(write, origin, caller?.address);
+  }
+
+  #mustWait(request: Request, context: RequestContext): boolean {
+    return request !== this.#resumed && (this.throttle.isActive || this.#isWindowFull(context));
   }
 
   /**
@@ -247,31 +288,48 @@ export class Writes {
     request: Request,
     operation: WriteOperation,
     { store, caughtUp }: RequestContext,
+    now: number,
   ): boolean {
     const { formatLevel } = writeDefinition(operation);
     if (formatLevel <= FIRST_RELEASE_FORMAT || formatLevel <= store.formatLevel) return true;
     const message = `${operation.kind} needs format level ${formatLevel}, and the cluster has ${store.formatLevel}; upgrade all nodes.`;
     if (caughtUp) this.#replies.refused(origin, { code: 'unimplemented', message });
-    else this.#postpone(origin, request);
+    else this.#postpone(origin, request, now);
     return false;
   }
 
-  #postpone(origin: Origin, request: Request): void {
-    const bytes = this.#postponedBytes + countedRequestBytes(request) + POSTPONED_OVERHEAD_BYTES;
-    // The first request is accepted whatever its size.
-    if (bytes <= POSTPONED_BYTES_MAX || !this.hasPostponed) {
-      this.#postponedBytes = bytes;
-      this.#postponed.push({ origin, request });
-      return;
-    }
-    const message = 'the new leader is still applying what was committed before it; send it again.';
-    // With this code, proxies and clients retry by themselves.
-    this.#replies.notDone(origin, 'leader-changed', message);
+  /**
+   * Whether the writes that are not applied yet fill their part of the memory. Near the quota the window shrinks.
+   * Otherwise a burst of overwrites would fill the quota with history, before the leader can compact it.
+   */
+  #isWindowFull({ store, isDiskBehind }: RequestContext): boolean {
+    const { bytes } = this.proposals;
+    if (isDiskBehind === true || bytes >= this.#windowBytes) return true;
+    return bytes >= FULL_STORE_WINDOW_BYTES && bytes >= (store.quota - store.memory) / 4;
+  }
+
+  #postpone(origin: Origin, request: Request, now: number, flow = flowOf(origin, request)): void {
+    const { kind, payload } = request;
+    const bytes = kind === RequestKind.write ? payload.length + PROPOSAL_OVERHEAD_BYTES : 0;
+    const expiresAt = now + effectiveTimeoutMs(request, this.#config.readTimeoutMs);
+    this.throttle.add({ origin, request, flow, bytes, expiresAt }, now);
   }
 
   #takeUnproposed(): Origin[] {
-    return [...this.takePostponed().map(({ origin }) => origin), ...this.passwords.takeAll()];
+    const waiting = this.throttle.takeIf(() => true).map(({ origin }) => origin);
+    return [...waiting, ...this.passwords.takeAll()];
   }
+}
+
+/**
+ * Names the flow of a request in the throttle. The writes of a client's own session keep their order. The calls of
+ * etcd's clients have no order, and many programs may share one address, so they also form a flow for each size.
+ */
+function flowOf({ connection }: Origin, request: Request): string {
+  const { kind, session, inProxySession, payload, caller = ANONYMOUS } = request;
+  if (kind === RequestKind.keepAlive) return 'keep-alive';
+  const sizeClass = inProxySession === true ? Math.clz32(payload.length) >> 2 : 0;
+  return [connection, session, caller.address, caller.certificate, sizeClass].join();
 }
 
 /** The log omits the sequence numbers of a write without a session. They are 0 here, as followers decode them. */

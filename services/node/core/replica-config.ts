@@ -10,6 +10,7 @@ import type { Program } from '../../../core/session/versions.js';
 import type { StorageRules } from '../../../core/storage/index.js';
 import type { LeaderConfig } from '../../leader/core/duties.js';
 import type { NodeRules } from './rules.js';
+import { divideMemory, type MemoryBudget } from '../../../core/memory/budget.js';
 
 /** Replaceable rules. Production uses the defaults; tests and demos replace one to plant a bug. */
 export interface ReplicaRules {
@@ -60,6 +61,8 @@ export interface ReplicaConfig {
   readonly nodes: ReadonlyMap<NodeId, string>;
   /** How much data this node can hold, in bytes of memory. 0 means that there is no limit. */
   readonly capacity: number;
+  /** The parts of the memory of this process. Read it with `memoryOf`, which knows the default. */
+  readonly memory?: MemoryBudget;
   readonly electionTimeoutMsMin: number;
   readonly electionTimeoutMsMax: number;
   readonly heartbeatMs: number;
@@ -84,7 +87,7 @@ export interface ReplicaConfig {
   readonly trailingEntries: number;
   /** The same limit in bytes of log lines. The smaller of the two applies. */
   readonly trailingBytes: number;
-  /** The newest lines of the log stay in memory up to this size, in bytes. Default: 16 MiB. */
+  /** The newest lines of the log stay in memory up to this size, in bytes. By default, `memory` decides. */
   readonly cachedLogBytes?: number;
   /** The maximum size of the entries in one message, in bytes. By default, `Raft` chooses. */
   readonly batchBytesMax?: number;
@@ -103,6 +106,12 @@ export interface ReplicaConfig {
   readonly rules?: ReplicaRules;
   /** The protocol versions and format levels of this node. Default: those of this release. */
   readonly program?: Program;
+}
+
+const DEFAULT_MEMORY = divideMemory(4 * 1024 ** 3, 'node');
+
+export function memoryOf({ memory = DEFAULT_MEMORY }: Pick<ReplicaConfig, 'memory'>): MemoryBudget {
+  return memory;
 }
 
 /** A slice is the work on the state that one event may do. This many units take 1 to 2 ms. */

@@ -9,6 +9,8 @@ export class ReplicaCounters {
   proposed = 0;
   /** Proposals for clients that Raft refused, or whose leader was replaced before their commit. */
   proposalsFailed = 0;
+  /** Writes of clients that had to wait in the throttle. */
+  writesThrottled = 0;
   applied = 0;
   /** The most units of work that one event did. */
   workOfEventMax = 0;

@@ -6,12 +6,7 @@ import type { Server } from '@grpc/grpc-js';
 import { randomBytes, randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  capacityOfHost,
-  endpointText,
-  listenError,
-  type NodeConfig,
-} from '../../../runtime/config/index.js';
+import { endpointText, listenError, type NodeConfig } from '../../../runtime/config/index.js';
 import { hasClusterTls } from '../../../runtime/tls/index.js';
 import {
   lockDirectory,
@@ -142,7 +137,11 @@ async function startLocked(
   const { vote } = recovered;
   const identity = { ...recovered.identity, ...(options.asksAgain && { askedToLead: false }) };
   const { clusterId } = identity;
-  const config = { ...settings, clusterId, capacity: settings.dataBytesMax ?? capacityOfHost() };
+  const config = {
+    ...settings,
+    clusterId,
+    capacity: settings.dataBytesMax ?? settings.memory.data,
+  };
 
   // The replica reports while it is constructed, so these three need values before it exists.
   let transfers: LeadershipTransfers | null = null;

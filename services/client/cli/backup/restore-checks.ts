@@ -9,7 +9,8 @@ import {
   quoteText,
   type EtcdImport,
 } from '../../../../core/kv/index.js';
-import { capacityOfHost, memoryFor, type NodeConfig } from '../../../../runtime/config/index.js';
+import { memoryForData } from '../../../../core/memory/budget.js';
+import type { NodeConfig } from '../../../../runtime/config/index.js';
 import { UsageError } from '../exit-code.js';
 import type { Printer } from '../output/printer.js';
 
@@ -21,10 +22,10 @@ const QUOTA_TOLERANCE = 1.02;
 
 /** In bytes: the memory for the current keys, the memory for old versions, and the largest key with its value. */
 type DataSize = Pick<EtcdImport['counts'], 'memory' | 'historyMemory' | 'pairBytesMax'>;
-type Limits = Pick<NodeConfig, 'dataBytesMax' | 'historyBytes' | 'historyRevisions'>;
+type Limits = Pick<NodeConfig, 'memory' | 'dataBytesMax' | 'historyBytes' | 'historyRevisions'>;
 
 const toMib = (bytes: number): number => Math.ceil(bytes / MIB);
-const quotaBytes = ({ dataBytesMax }: Limits): number => dataBytesMax ?? capacityOfHost();
+const quotaBytes = ({ dataBytesMax, memory }: Limits): number => dataBytesMax ?? memory.data;
 
 /** Throws a UsageError if the data, or one key with its value, is too large. Warns if the quota is just exceeded. */
 export function checkSize(size: DataSize, limits: Limits, print: Printer): void {
@@ -40,10 +41,10 @@ export function checkSize(size: DataSize, limits: Limits, print: Printer): void 
   if (neededBytes < quota) return;
   const suggestedQuota = neededBytes * HEADROOM_FACTOR;
   const history = historyMemory > 0 ? `, of which ${toMib(historyMemory)} MiB are history` : '';
-  // The default quota grows with the host's memory up to a ceiling, which is `capacityOfHost(Infinity)`.
+  const hostBytes = memoryForData(suggestedQuota);
   const remedy =
-    limits.dataBytesMax === null && suggestedQuota <= capacityOfHost(Infinity)
-      ? `Use hosts with ${toMib(memoryFor(suggestedQuota))} MiB of memory`
+    limits.dataBytesMax === null && hostBytes !== null
+      ? `Use hosts with ${toMib(hostBytes)} MiB of memory`
       : `Set MAX_DATA_BYTES=${toMib(suggestedQuota)}MiB for this command and for the nodes`;
   const problem = `the data need ${toMib(neededBytes)} MiB of memory${history}, and the quota of this node is ${toMib(quota)} MiB`;
   if (neededBytes > quota * QUOTA_TOLERANCE) throw new UsageError(`${problem}. ${remedy}`);

@@ -20,6 +20,8 @@ export interface RequestContext {
   readonly caughtUp: boolean;
   /** The number of entries in the log that are not applied yet. */
   readonly unapplied: number;
+  /** Whether the entries that wait for this node's disk fill their part of the memory. */
+  readonly isDiskBehind?: boolean;
   readonly stopping: boolean;
   /** Why this node can no longer write, or null. */
   readonly failure: Failure | null;

@@ -419,13 +419,15 @@ describe('a new leader that does not know yet who is logged in', () => {
     expect(bench.refused).toEqual([1, 2].map((id) => [id, 'not-leader']));
   });
 
-  test('keeps only so many, and has the others sent again', () => {
+  test('refuses none of many, and resumes them over several events', () => {
     const bench = newLeader();
-    for (let id = 3; id <= 4_096; id += 1) bench.ask(RequestKind.write, id, { ...message, caller });
+    const { writes } = bench.handler;
+    for (let id = 3; id <= 5_000; id += 1) bench.ask(RequestKind.write, id, { ...message, caller });
+    bench.catchUp();
+    expect(writes.proposals.queued.length).toBeLessThan(1_000);
+    while (writes.deadline <= 0) bench.catchUp();
     bench.settle(0);
-    expect(bench.refused.at(-1)).toEqual([4_096, 'leader-changed']);
-    expect(bench.handler.waiting + bench.replies.length).toBe(4_096);
-    expect(bench.handler.waiting).toBeGreaterThan(4_000);
+    expect([writes.proposals.queued.length, bench.refused]).toEqual([5_000, []]);
   });
 });
 

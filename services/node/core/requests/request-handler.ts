@@ -60,6 +60,7 @@ export class RequestHandler {
   get deadline(): number {
     const deadline = Math.min(
       this.#timeoutCheckAt,
+      this.writes.deadline,
       this.writes.passwords.deadline,
       this.logins.deadline,
     );
@@ -90,12 +91,11 @@ export class RequestHandler {
     }
   }
 
-  /** Handles the postponed writes of a new leader, once the leader has applied the entries of earlier terms. */
+  /** Handles the requests that have waited in the leader's throttle, and whose turn has come. */
   resumePostponed(context: RequestContext, now: number): void {
-    if (!context.caughtUp || context.role !== 'leader') return;
-    for (const { origin, request } of this.writes.takePostponed()) {
-      this.handle(origin.connection, request, context, now);
-    }
+    this.writes.resume(context, now, ({ origin, request }) =>
+      this.handle(origin.connection, request, context, now),
+    );
   }
 
   /** Continues the login or the write that waited for its password to be verified or hashed. */
@@ -106,6 +106,7 @@ export class RequestHandler {
 
   onConnectionClosed(connection: ConnectionId): void {
     this.reads.forget(connection);
+    this.writes.throttle.takeIf(({ origin }) => origin.connection === connection);
     this.writes.passwords.forget(connection);
     this.#sessionLimit.forget(connection);
   }

@@ -68,13 +68,14 @@ export const AVAILABILITY: readonly SourceBug[] = [
     file: 'services/leader/core/writes.ts',
     edits: [
       {
-        text: "notDone(origin, 'leader-changed', message)",
-        replacement: "notDone(origin, 'overloaded', message)",
+        text: 'this.throttle.add(',
+        replacement: `if (this.throttle.size > 4_000) this.#replies.notDone(origin, 'overloaded', '');
+          else this.throttle.add(`,
       },
     ],
     test: {
       file: 'services/node/core/requests/request-handler.test.ts',
-      name: 'keeps only so many, and has the others sent again',
+      name: 'refuses none of many, and resumes them over several events',
     },
   },
   {

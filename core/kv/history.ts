@@ -4,16 +4,22 @@
  * A compaction in the log only moves the compacted revision. This class frees the memory later, when no reader of this
  * node needs it. Changes that are compacted but still in memory are called held. They differ between replicas, so no
  * write may depend on them.
+ *
+ * A cursor keeps the versions that it reads. Of later versions it keeps only the keys: their values are *trimmed*. So a
+ * key that is overwritten again and again costs an open snapshot one value.
  */
 import { type State, estimateMemory } from './state.js';
 import type { HistoryPosition, ChangesRead, Refused } from './types.js';
 import { revisionCompacted } from './refusal.js';
 import { DatabaseCursor } from './etcd-snapshot/export.js';
+import { SnapshotCursor } from './snapshot/snapshot-cursor.js';
 
 /** A snapshot or a long range that is being read. */
 interface OpenCursor {
-  /** The cursor needs all versions that are visible from this revision on. */
+  /** The cursor needs the versions that are visible at these two revisions, and between them. */
   readonly oldestRevision: number;
+  readonly newestRevision: number;
+  close(): void;
 }
 
 /** Held changes may use the free part of the quota, but at least a reserve: the smaller of these two sizes. */
@@ -87,28 +93,70 @@ export class History {
     return [...this.#cursors].filter((cursor) => cursor instanceof DatabaseCursor);
   }
 
-  /** Ends downloads that pin too much memory. Call it while the node builds a second state from the leader's snapshot. */
-  makeRoomForSnapshot(): void {
-    for (const cursor of this.downloads) cursor.closeIfOutOfMemory('besideSecondState');
+  /** The bytes that the state takes on this node beyond `Store.memory`: held changes, and free space in slabs. */
+  get overheadBytes(): number {
+    return this.#overheadFrom(0);
+  }
+
+  /** The same, without the changes from before this node's own snapshot. It is 0 if no snapshot is open. */
+  get snapshotOverheadBytes(): number {
+    // The set has the order of opening, so the first snapshot is the oldest.
+    for (const cursor of this.#cursors)
+      if (cursor instanceof SnapshotCursor) return this.#overheadFrom(cursor.oldestRevision);
+    return 0;
+  }
+
+  #overheadFrom(revision: number): number {
+    const { keyspace } = this.#state;
+    const { slabs } = keyspace.allItems;
+    return keyspace.heldBytesFrom(revision) + slabs.bytes - slabs.usedBytes;
+  }
+
+  /** Ends the ranges and downloads that need `revision` or an earlier one; by default all. Snapshots stay open. */
+  closeReaders(revision = Infinity): void {
+    for (const cursor of this.#cursors)
+      if (!(cursor instanceof SnapshotCursor) && cursor.oldestRevision <= revision) cursor.close();
+  }
+
+  /** Ends the readers that keep the oldest held changes in memory, if there are any. */
+  closeOldestReaders(): void {
+    this.closeReaders(Math.min(this.#oldestPinned, this.#state.keyspace.compacted - 1));
   }
 
   /** Frees unneeded versions, and returns whether more remain. Call it only through `Store.freeCompacted`. */
   freeCompacted(steps: number): boolean {
     const { keyspace, rules } = this.#state;
-    for (const cursor of this.downloads) cursor.closeIfOutOfMemory('alone');
     // Watches keep versions only within the memory limit. Cursors keep theirs in any case.
-    let oldestNeeded = Math.max(this.#heldFrom, keyspace.lastRevisionToFree(this.#heldBytesMax));
-    for (const cursor of this.#cursors)
-      oldestNeeded = Math.min(oldestNeeded, cursor.oldestRevision);
+    const oldestThatFits = keyspace.lastRevisionToFree(this.#heldBytesMax);
+    const oldestPinned = this.#oldestPinned;
+    const oldestNeeded = Math.min(oldestPinned, Math.max(this.#heldFrom, oldestThatFits));
+    const trimSteps =
+      oldestPinned < oldestThatFits ? keyspace.trim(steps, oldestThatFits - 1, this.#isPinned) : 0;
     // In production, this rule returns the lower of the two revisions.
     const keepFrom = rules.compactionSparesMarkers(keyspace.compacted, oldestNeeded);
-    this.hasWork = keyspace.freeCompacted(steps, keepFrom);
+    this.hasWork = keyspace.freeCompacted(steps - trimSteps, keepFrom) || trimSteps > 0;
     return this.hasWork;
   }
 
+  get #oldestPinned(): number {
+    let oldest = Infinity;
+    for (const { oldestRevision } of this.#cursors) oldest = Math.min(oldest, oldestRevision);
+    return oldest;
+  }
+
+  readonly #isPinned = (writtenAt: number, replacedAt: number): boolean => {
+    for (const { oldestRevision, newestRevision } of this.#cursors)
+      if (writtenAt <= newestRevision && replacedAt > oldestRevision) return true;
+    return false;
+  };
+
+  /** How many bytes of the newest held changes may stay complete, for watches. */
   get #heldBytesMax(): number {
-    const { quota } = this.#state;
-    const freeBytes = quota === Infinity ? 0 : quota - estimateMemory(this.#state);
+    const { quota, keyspace } = this.#state;
+    const pinnedBytes =
+      keyspace.heldBytesFrom(this.#oldestPinned) - keyspace.heldBytesFrom(keyspace.oldestHeld + 1);
+    const usedBytes = estimateMemory(this.#state) + Math.max(0, pinnedBytes);
+    const freeBytes = quota === Infinity ? 0 : quota - usedBytes;
     return Math.max(freeBytes, Math.min(HELD_RESERVE_BYTES, quota * HELD_RESERVE_QUOTA_FRACTION));
   }
 }

@@ -50,6 +50,7 @@ export { RangeMap } from './ranges/range-map.js';
 export type { RangeCursor } from './ranges/range-cursor.js';
 export { productionRules, type StateRules } from './rules.js';
 export {
+  READER_CLOSED,
   authDisabled,
   loginExpired,
   loginFailed,

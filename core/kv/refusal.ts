@@ -223,3 +223,9 @@ export function badPermission(): Refused {
   const message = 'the permission has no range of keys; give one that is not empty.';
   return refused('invalid-auth-change', message);
 }
+
+/** The answer to a range or a download that `History` has ended early. */
+export const READER_CLOSED = refused(
+  'snapshot-memory',
+  'the writes during this read leave no memory for the versions that it needs; read faster, or give the nodes more memory.',
+);

@@ -208,6 +208,11 @@ export class Storage {
     this.#log.evict(applied, bytesMax);
   }
 
+  /** The size of the lines after `evictedIndex`, in bytes. */
+  get cachedLogBytes(): number {
+    return this.#log.cache.bytes;
+  }
+
   /** The entries up to here are not in memory. */
   get evictedIndex(): number {
     return this.#log.cache.evicted;

@@ -25,6 +25,9 @@ const IN_TREES = 0;
 /** The key that changed, or all the keys that one large deletion removed. */
 export type ChangedKeys = Handle | KeyIndex;
 
+/** Says whether a reader needs the version that was written at one revision, and replaced at the other. */
+export type IsNeeded = (writtenAt: number, replacedAt: number) => boolean;
+
 export class ChangeLog {
   readonly #items: Items;
   /** The item that changed, or `IN_TREES`. The four columns are parallel arrays, with one element for each entry. */
@@ -35,6 +38,8 @@ export class ChangeLog {
   readonly #subs = new Column();
   /** The prefix sums of the sizes of the entries. The size of an entry is the number of bytes that its removal frees. */
   readonly #byteSums = new Column();
+  /** The bytes that `trimNext` has freed before each entry. Its last position is the next entry to trim. */
+  readonly #trimmedSums = new Column();
   #oldestIndex = 0;
   #totalBytes = 0;
   /** The prefix sum at the compacted revision. Compacted entries stay in memory until `removeOldest`. */
@@ -46,6 +51,7 @@ export class ChangeLog {
 
   constructor(items: Items) {
     this.#items = items;
+    this.#trimmedSums.push(0);
   }
 
   /** Adds a put. `previousBytes` is the number of bytes of the pair before it, or 0 if the key did not exist. */
@@ -124,6 +130,41 @@ export class ChangeLog {
     this.#removedBytes = this.#byteSums.get(this.#oldestIndex++);
     for (const column of [this.#changed, this.#revisions, this.#subs, this.#byteSums])
       column.dropBefore(this.#oldestIndex);
+    if (this.#trimIndex < this.#oldestIndex) this.#addTrimmed(0);
+    this.#trimmedSums.dropBefore(this.#oldestIndex);
+  }
+
+  /** Returns the bytes that the compacted changes from `revision` on still take. */
+  heldBytesFrom(revision: number): number {
+    const index = revision <= this.oldestRevision ? this.#oldestIndex : this.#findFrom(revision, 0);
+    const before = index > this.#oldestIndex ? this.#byteSums.get(index - 1) : this.#removedBytes;
+    const sums = this.#trimmedSums;
+    const trimmed = sums.get(this.#trimIndex) - sums.get(Math.min(index, this.#trimIndex));
+    return Math.max(0, this.#compactedBytes - before - trimmed);
+  }
+
+  /**
+   * Visits the next entry up to `lastRevision`, and frees the value that it replaced, unless that is needed. Returns
+   * false if no entry is left. Large deletions keep their values.
+   */
+  trimNext(lastRevision: number, isNeeded: IsNeeded): boolean {
+    const revision = this.#revisionAt(this.#trimIndex);
+    if (revision > lastRevision) return false;
+    const changed = this.#changedAt(this.#trimIndex);
+    const item = changed instanceof KeyIndex ? null : this.#items.get(changed);
+    const replaced = item?.asOf(revision - 1);
+    const bytes = replaced && !isNeeded(replaced.modRevision, revision) ? replaced.valueLength : 0;
+    if (bytes > 0) item?.dropValueAt(item.findVersion(revision - 1));
+    this.#addTrimmed(bytes);
+    return true;
+  }
+
+  get #trimIndex(): number {
+    return this.#trimmedSums.length - 1;
+  }
+
+  #addTrimmed(bytes: number): void {
+    this.#trimmedSums.push(this.#trimmedSums.get(this.#trimIndex) + bytes);
   }
 
   countAfter(revision: number): number {

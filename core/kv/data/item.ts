@@ -199,6 +199,20 @@ export class Item {
     if (4 * count < this.#capacityOf(list)) this.#resizeOlder(2 * count);
   }
 
+  /** Replaces the value of the pair at `index` by an empty one. The pair must be overwritten or deleted. */
+  dropValueAt(index: number): void {
+    const slabs = this.#slabs;
+    const handle = this.#handleAt(index);
+    const { key, createRevision, modRevision, version, lease } = readPair(slabs, handle);
+    const pair = { key, value: '', createRevision, modRevision, version, lease };
+    const other = allocateVersion(slabs, pair, 0);
+    const start = slabs.startOf(handle);
+    const header = slabs.slabOf(handle).bytes.subarray(start, start + VersionLayout.pair);
+    slabs.slabOf(other).bytes.set(header, slabs.startOf(other));
+    slabs.swap(handle, other);
+    slabs.free(other);
+  }
+
   /** Frees all versions. Another item may then get the same id. */
   free(): void {
     this.freeVersionsBefore(Infinity);

@@ -3,7 +3,7 @@
  * on. An item is one key with all its versions, at most one per revision. `sub`, the sub-revision, orders the changes
  * within a revision. Long operations add their work to `counter`, and yield when their budget is used (`work.ts`).
  */
-import { ChangeLog } from './change-log.js';
+import { ChangeLog, type IsNeeded } from './change-log.js';
 import { DeletedKeys } from './deleted-keys.js';
 import { Items, type Item } from './item.js';
 import { ItemIterator } from './item-iterator.js';
@@ -118,6 +118,11 @@ export class Keyspace {
    */
   get compactedBytes(): number {
     return this.#changes.bytesBetween(this.#compacted, this.#compacted);
+  }
+
+  /** Returns the approximate bytes of the compacted changes from `revision` on that are still in memory. */
+  heldBytesFrom(revision: number): number {
+    return this.#changes.heldBytesFrom(revision);
   }
 
   /** Returns the revision up to which compacted changes must be freed to fit into `bytes`, or 0 if all fit. */
@@ -324,6 +329,18 @@ export class Keyspace {
       } else this.#freeVersions(changed, revision, true);
       this.#changes.removeOldest();
     }
+  }
+
+  /**
+   * Frees the values that the compacted changes up to `lastRevision` replaced, except the needed ones. Unlike
+   * `freeCompacted`, it can pass an open cursor. Returns the number of steps that it did, at most `steps`.
+   */
+  trim(steps: number, lastRevision: number, isNeeded: IsNeeded): number {
+    this.#oldestHeld = Math.max(this.#oldestHeld, lastRevision);
+    let done = 0;
+    while (done < steps && this.#changes.trimNext(lastRevision, isNeeded)) done++;
+    this.counter.total += done;
+    return done;
   }
 
   /**

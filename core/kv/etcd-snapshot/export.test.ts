@@ -94,48 +94,6 @@ test('a large value is sent in parts, each of which says how much remains', () =
   expect(new Set(remaining)).toEqual(new Set([exported(node.store).length]));
 });
 
-test('a snapshot ends before the versions that it holds back use up the memory', () => {
-  const node = new Driver();
-  node.apply({ kind: 'member', node: 1, storeId: 's', name: 'ada', address: '', capacity: MIB });
-  const cursor = cursorOf(node.store);
-  const overwrite = (times: number): void => {
-    for (let n = 0; n < times; n++) {
-      node.do(put('a', 'x'.repeat(MIB / 10)));
-      node.compact(node.store.revision);
-      while (node.store.freeCompacted(100));
-    }
-  };
-  overwrite(8);
-  expect(cursor.next(1).kind).toBe('database-part');
-  overwrite(11);
-  expect(cursor.isOpen).toBe(false);
-  expect(cursor.next(1)).toMatchObject({ code: 'snapshot-memory' });
-});
-
-test('a snapshot of a nearly full state survives many writes, but gives way to a state from the leader', () => {
-  const node = new Driver();
-  node.apply({ kind: 'member', node: 1, storeId: 's', name: 'ada', address: '', capacity: MIB });
-  const write = (keys: number): void => {
-    for (let n = 0; n < keys; n++) {
-      node.do(put(`key-${n}`, 'x'.repeat(10_000)));
-      node.compact(node.store.revision);
-      while (node.store.freeCompacted(100));
-    }
-  };
-  write(97);
-  expect(node.store.memory / MIB).toBeCloseTo(0.94, 1);
-  // The versions that the node holds for its own file do not count.
-  node.store.beginSnapshot();
-  write(97);
-  const cursor = cursorOf(node.store);
-  write(20);
-  node.store.history.makeRoomForSnapshot();
-  write(50);
-  expect(cursor.isOpen).toBe(true);
-  node.store.history.makeRoomForSnapshot();
-  expect([cursor.isOpen, node.store.history.hasWork]).toEqual([false, true]);
-});
-
 test('the indexes of all open snapshots have a bound', () => {
   const { store } = filled(2_000);
   const cursors = Array.from({ length: 2_000 }, () => cursorOf(store));

@@ -23,10 +23,10 @@ import { startOf } from '../data/history-position.js';
 import { isTombstone } from '../data/item.js';
 import type { Keyspace } from '../data/keyspace.js';
 import { permissionMessage } from '../operations/auth-queries.js';
-import { refused } from '../refusal.js';
+import { READER_CLOSED, refused } from '../refusal.js';
 import type { Handle } from '../data/slabs.js';
 import { StoredPair } from '../data/stored-pair.js';
-import { estimateMemory, type State } from '../state.js';
+import type { State } from '../state.js';
 import type { ByteString, LeaseView, Pair, Refused } from '../types.js';
 import { unitsOf, type Steps } from '../work.js';
 import { mergeRuns } from './merge.js';
@@ -44,13 +44,6 @@ const UNITS_PER_ENTRY = 2;
 /** Further downloads may start only if all downloads together index at most `INDEXED_KEYS_MAX` keys. */
 const DOWNLOADS_GUARANTEED = 2;
 const INDEXED_KEYS_MAX = 4_000_000;
-/**
- * A download keeps compacted versions in memory. It is aborted when these versions plus the state exceed the quota
- * times this factor. The factor is lower while the node builds a second state from a snapshot of the leader.
- */
-const MEMORY_FACTOR = { alone: 1.75, besideSecondState: 1.25 };
-const OUT_OF_MEMORY_MESSAGE =
-  'the writes during this snapshot leave no memory for it; read it faster, or raise MAX_DATA_BYTES.';
 
 /** The state at the start of the download. */
 interface CapturedState {
@@ -74,7 +67,6 @@ export class DatabaseCursor {
   /** A download can't resume on another node after a failover, because leases and users have no history. */
   readonly progress = null;
   readonly #keyspace: Keyspace;
-  readonly #liveState: State;
   readonly #captured: CapturedState;
   readonly #onClose: (cursor: DatabaseCursor) => void;
   readonly #steps: Generator<Uint8Array | undefined, void>;
@@ -96,19 +88,22 @@ export class DatabaseCursor {
     );
   }
 
-  private constructor(liveState: State, onClose: (cursor: DatabaseCursor) => void) {
-    const { keyspace, leases, auth } = liveState;
+  private constructor(state: State, onClose: (cursor: DatabaseCursor) => void) {
+    const { keyspace, leases, auth } = state;
     const { revision, compacted } = keyspace;
     this.#keyspace = keyspace;
-    this.#liveState = liveState;
     this.#captured = { revision, compacted, leases: leases.view(), auth: auth.tables };
     this.#onClose = onClose;
     this.#steps = this.#writeFile();
   }
 
-  /** Versions that are visible from this revision on stay in memory while the cursor is open. */
+  /** Versions that are visible from this revision to `newestRevision` stay in memory while the cursor is open. */
   get oldestRevision(): number {
     return this.#captured.compacted;
+  }
+
+  get newestRevision(): number {
+    return this.#captured.revision;
   }
 
   get parts(): number {
@@ -119,9 +114,9 @@ export class DatabaseCursor {
     return this.#isOpen;
   }
 
-  /** Returns the next part, or a refusal after `closeIfOutOfMemory`. After the last part, `isOpen` is false. */
+  /** Returns the next part, or a refusal if the cursor is closed. After the last part, `isOpen` is false. */
   next(unitsMax = UNITS_PER_PART): DatabasePart | Refused {
-    if (!this.#isOpen) return refused('snapshot-memory', OUT_OF_MEMORY_MESSAGE);
+    if (!this.#isOpen) return READER_CLOSED;
     const { counter } = this.#keyspace;
     const unitsEnd = counter.total + unitsMax;
     const chunks: Uint8Array[] = [];
@@ -142,16 +137,6 @@ export class DatabaseCursor {
     const { revision } = this.#captured;
     const bytes = concatenate(chunks);
     return { kind: 'database-part', revision, bytes, remaining: this.#remainingBytes };
-  }
-
-  /** Checks the memory of the pinned versions. Call it after each compaction, because the client may stop reading. */
-  closeIfOutOfMemory(situation: keyof typeof MEMORY_FACTOR): void {
-    const { quota } = this.#liveState;
-    const freeBytes =
-      quota * MEMORY_FACTOR[situation] - Math.min(quota, estimateMemory(this.#liveState));
-    // Close only if this cursor pins a revision that must be freed. The result 0 means that everything fits.
-    if (this.#keyspace.lastRevisionToFree(freeBytes) >= Math.max(1, this.oldestRevision))
-      this.close();
   }
 
   close(): void {

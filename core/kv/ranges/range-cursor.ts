@@ -1,7 +1,7 @@
 /**
  * Reads a long range at one revision, in parts, while writes continue. `Store.beginRange` opens the cursor, and the
  * node sends each part as one message of the response. The versions of that revision stay in memory until the cursor is
- * closed. It closes itself at the end of the range.
+ * closed. It closes itself at the end of the range. `History` closes it earlier if its versions take too much memory.
  */
 import { NEWEST, type Keyspace } from '../data/keyspace.js';
 import {
@@ -15,6 +15,7 @@ import { bytesOfPair, type StoredPair } from '../data/stored-pair.js';
 import type { ByteString, Pair, Range, RangeProgress, RangeResult } from '../types.js';
 import type { Steps } from '../work.js';
 import { exclusiveEnd } from '../data/key-range.js';
+import { READER_CLOSED } from '../refusal.js';
 
 /** The limits for one part, which takes about 2 ms: the keys that it visits, and the approximate bytes of its pairs. */
 const KEYS_PER_PART = 1_000;
@@ -41,8 +42,9 @@ interface Scan {
 }
 
 export class RangeCursor {
-  /** Versions that are visible from this revision on stay in memory while the cursor is open. */
+  /** Versions that are visible at this revision stay in memory while the cursor is open. */
   readonly oldestRevision: number;
+  readonly newestRevision: number;
   readonly #headerRevision: number;
   readonly #scan: Scan;
   readonly #onClose: (cursor: RangeCursor) => void;
@@ -62,7 +64,7 @@ export class RangeCursor {
   ) {
     const { progress } = range;
     const revision = asOf === NEWEST ? keyspace.revision : asOf;
-    this.oldestRevision = revision;
+    this.oldestRevision = this.newestRevision = revision;
     this.#headerRevision = progress?.revision ?? keyspace.revision;
     this.#partCount = progress?.messages ?? 0;
     this.#onClose = onClose;
@@ -92,8 +94,10 @@ export class RangeCursor {
   /**
    * Returns the next part, which may have no pairs. After the last part, `isOpen` is false. Only the last part has a
    * valid `count`, or sets `more`: the parts are joined as protobuf messages, where a later false can't replace a true.
+   * Throws if the cursor is closed, because its versions may be freed.
    */
   next(keysPerPart = KEYS_PER_PART, pairsPerPass = PAIRS_PER_PASS): RangeResult {
+    if (!this.#isOpen) throw new Error(READER_CLOSED.message);
     const { pairs, more, count, isLast } = this.#scan.next(keysPerPart, pairsPerPass);
     this.#partCount++;
     if (isLast) this.close();

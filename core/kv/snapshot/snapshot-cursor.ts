@@ -93,9 +93,13 @@ export class SnapshotCursor {
     this.#onClose = onClose;
   }
 
-  /** Versions that are visible from this revision on stay in memory while the cursor is open. */
+  /** Versions that are visible from this revision to `newestRevision` stay in memory while the cursor is open. */
   get oldestRevision(): number {
     return this.#head.compacted;
+  }
+
+  get newestRevision(): number {
+    return this.#head.revision;
   }
 
   /**

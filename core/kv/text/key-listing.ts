@@ -26,6 +26,7 @@ export class KeyListing {
   readonly #cursor: RangeCursor;
   readonly #text = new ReadableBytes();
   #keyCount = 0;
+  #hasEnded = false;
 
   private constructor(cursor: RangeCursor, revision: number) {
     this.#cursor = cursor;
@@ -43,11 +44,15 @@ export class KeyListing {
     return this.#keyCount;
   }
 
-  /** Returns the next lines as UTF-8, or null at the end. They may be empty, and are valid until the next call. */
+  /**
+   * Returns the next lines as UTF-8, or null at the end. They may be empty, and are valid until the next call. Throws if
+   * the node has ended the listing to free memory.
+   */
   next(keysMax = KEYS_PER_SLICE): Uint8Array | null {
-    if (!this.#cursor.isOpen) return null;
+    if (this.#hasEnded) return null;
     const text = this.#text;
     const { pairs } = this.#cursor.next(keysMax);
+    this.#hasEnded = !this.#cursor.isOpen;
     for (const pair of pairs) {
       if (!(pair instanceof StoredPair))
         throw new TypeError('a range with values has only stored pairs.');

@@ -196,6 +196,11 @@ export class LogCache {
     this.#bytesInMemory = 0;
   }
 
+  /** The size of the lines after `evicted`. After a start, it includes those that are still only on the disk. */
+  get bytes(): number {
+    return this.#bytesInMemory;
+  }
+
   /** The lines up to this entry are not in memory. */
   get evicted(): number {
     return this.#base.index;

@@ -36,7 +36,7 @@ interface Flow {
 const FREE_DEBT_FRACTION = 1 / 2;
 /** The highest and the lowest limit, per second, as fractions of the maximum debt. */
 const RATE_FRACTION_MAX = 1 / 8;
-const RATE_FRACTION_MIN = 1 / 256;
+const RATE_FRACTION_MIN = 1 / 4_096;
 const TIMEOUT_CHECK_INTERVAL_MS = 100;
 
 /**

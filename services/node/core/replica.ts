@@ -7,6 +7,7 @@
  * proposes new entries, applies committed ones, and answers reads. `#endEvent` sends the replies in batches.
  */
 import { SnapshotRestorer, type Store } from '../../../core/kv/index.js';
+import type { MemoryBudget } from '../../../core/memory/budget.js';
 import {
   logIndex,
   type NodeId,
@@ -32,6 +33,7 @@ import { PROBE_ID } from '../../follower/core/leader-contact.js';
 import { SnapshotInstall } from '../../follower/core/snapshot-install.js';
 import { Leadership } from '../../leader/core/leadership.js';
 import { MemberRecords } from '../../leader/core/member-records.js';
+import type { WriteThrottle } from '../../leader/core/write-throttle.js';
 import { Applier } from './apply/applier.js';
 import { EventWork, totalWork, type WorkDone } from './apply/event-work.js';
 import { Snapshots } from './apply/snapshots.js';
@@ -50,7 +52,12 @@ import {
   restoreStore,
   type RecoveredReplica,
 } from './recovery.js';
-import { clientUnitsPerEvent, unitsPerSlice, type ReplicaConfig } from './replica-config.js';
+import {
+  clientUnitsPerEvent,
+  memoryOf,
+  unitsPerSlice,
+  type ReplicaConfig,
+} from './replica-config.js';
 import { ReplicaCounters, type ReplicaLoad } from './replica-counters.js';
 import { Backlog, unitsToParse } from './requests/backlog.js';
 import type { RequestContext } from './requests/request-context.js';
@@ -231,6 +238,18 @@ export class Replica {
     return { sessions, waitingReads: counts.reads, openRanges, watches: watches.size };
   }
 
+  /** The bytes that are in use of three parts of the memory budget. */
+  get memoryUsed(): Pick<MemoryBudget, 'data' | 'snapshots' | 'log'> {
+    const { store } = this;
+    const snapshots = this.#applier.memory.excessBytes(store);
+    const log = this.storage.cachedLogBytes + this.#requests.writes.proposals.bytes;
+    return { data: store.memory + store.history.overheadBytes - snapshots, snapshots, log };
+  }
+
+  get throttle(): Pick<WriteThrottle, 'size' | 'rates'> {
+    return this.#requests.writes.throttle;
+  }
+
   /** The proposals for clients that are in the log, and not applied yet. */
   get pendingProposals(): number {
     return this.#requests.writes.proposals.countInLog;
@@ -384,6 +403,9 @@ export class Replica {
       caughtUp: this.caughtUp,
       completeness: this.completeness,
       unapplied: this.raft.lastIndex - store.appliedIndex,
+      isDiskBehind:
+        this.raft.durableIndex < store.appliedIndex &&
+        this.storage.cachedLogBytes > memoryOf(this.#config).log / 2,
       stopping: this.#health.isStopping,
       failure: this.#health.failure,
       divergence: this.#health.divergence,
@@ -549,18 +571,19 @@ export class Replica {
 
     const { store } = this;
     reads.watches.hold(store, this.#now);
-    // An incoming snapshot is restored next to the current state, so downloads that pin too much memory end.
-    if (this.#snapshotInstall.hasSecondState) store.history.makeRoomForSnapshot();
-    const isCompacting = store.history.hasWork && store.freeCompacted(unitsPerSlice(this.#config));
+    const { memory } = this.#applier;
+    const isCompacting = memory.free(store, unitsPerSlice(this.#config));
+    const writeRate = memory.writeRate(store);
+    writes.throttle.setRate('snapshot', writeRate);
     this.#work.countAs('applied');
 
     if (reads.counts.reads > 0 || !this.#health.contact.isSettled) this.#requestReadIndex();
     const isReading = reads.isActive && this.#answerReads();
     if (this.#now >= this.#snapshots.deadline) {
-      this.#snapshots.writeSlice(store.appliedIndex, this.#now);
+      this.#snapshots.writeSlice(store.appliedIndex, this.#now, writeRate < Infinity);
       this.#work.countAs('saved');
     }
-    const isApplying = this.raft.commitIndex > store.appliedIndex;
+    const isApplying = this.raft.commitIndex > store.appliedIndex && !memory.blocksApplying(store);
     const isProposing = writes.proposals.queued.length > 0;
     this.#hasMoreWork = isCompacting || isReading || isApplying || isProposing;
   }

@@ -22,18 +22,20 @@ import {
 } from '../../../../core/raft/index.js';
 import type { Storage } from '../../../../core/storage/index.js';
 import { entryBytes } from './event-work.js';
-import { unitsPerSlice, type ReplicaConfig } from '../replica-config.js';
+import { memoryOf, unitsPerSlice, type ReplicaConfig } from '../replica-config.js';
 import type { LeaderDuties } from '../../../leader/core/duties.js';
 import type { Writes } from '../../../leader/core/writes.js';
 import { checkFormatLevel, type Failure } from '../health/problems.js';
 import type { ReplicaCounters } from '../replica-counters.js';
 import { NODE_RULES } from '../rules.js';
 import type { Snapshots } from './snapshots.js';
+import { StateMemory } from './state-memory.js';
 
 /** The most entries that one event applies, however small they are: about 1 ms of work. */
 const ENTRIES_PER_EVENT_MAX = 250;
-/** The size of the cache of the newest log entries: twice the bytes that can be in flight to a follower. */
-const CACHED_LOG_BYTES = 16 * 1024 * 1024;
+/** The size of the cache of the newest log entries. More than the maximum does not make replication faster. */
+const CACHE_FRACTION_OF_LOG = 1 / 4;
+const CACHE_BYTES_MAX = 16 * 1024 * 1024;
 
 export interface ApplyDependencies {
   readonly config: ReplicaConfig;
@@ -45,14 +47,21 @@ export interface ApplyDependencies {
 }
 
 export class Applier {
+  readonly memory: StateMemory;
   readonly #dependencies: ApplyDependencies;
+  readonly #cacheBytes: number;
   #store: Store;
   /** The membership at the applied index. A snapshot contains it. */
   #membership: Membership;
   #sinceMarker: ReturnType<typeof createGrowthCounters>;
 
   constructor(dependencies: ApplyDependencies, store: Store, membership: Membership) {
+    const { config } = dependencies;
+    this.memory = new StateMemory(config);
     this.#dependencies = dependencies;
+    this.#cacheBytes =
+      config.cachedLogBytes ??
+      Math.min(CACHE_BYTES_MAX, memoryOf(config).log * CACHE_FRACTION_OF_LOG);
     this.#store = store;
     this.#membership = membership;
     this.#sinceMarker = createGrowthCounters(store.appliedIndex);
@@ -90,7 +99,7 @@ export class Applier {
       raft.entriesBetween(logIndex(applied), logIndex(lastIndexToApply)),
       duties,
     );
-    storage.evictLog(store.appliedIndex, config.cachedLogBytes ?? CACHED_LOG_BYTES);
+    storage.evictLog(store.appliedIndex, this.#cacheBytes);
     counters.applied += store.appliedIndex - applied;
     return failure;
   }
@@ -100,6 +109,7 @@ export class Applier {
     const store = this.#store;
     let workBudget = unitsPerSlice(config);
     for (const entry of entries) {
+      if (this.memory.blocksApplying(store)) break;
       const workBefore = store.workDone;
       const proposal = writes.proposals.get(entry.index);
       let result: Applied | null;

@@ -22,6 +22,7 @@ type Marker = Pick<SnapshotMeta, 'index' | 'term' | 'membership'>;
 /** The number of snapshot lines written at a time: about 2 ms of work. The pauses in between keep other work fast. */
 const SLICE_LINES = 500;
 const SLICE_EVERY_MS = 4;
+const URGENT_SLICE_EVERY_MS = 1;
 /** For this time after an entry is applied, slices are halved to leave more CPU time for clients. */
 const BUSY_PERIOD_MS = 100;
 
@@ -78,16 +79,19 @@ export class Snapshots {
     this.#waitingSnapshot = { marker, cursor };
   }
 
-  /** Writes the next lines of the snapshot. Call it at the deadline, with the applied `index`. */
-  writeSlice(index: number, now: number): void {
+  /**
+   * Writes the next lines of the snapshot. Call it at the deadline, with the applied `index`. A snapshot `isUrgent` if
+   * writes wait for it, so that sparing the CPU would not help the clients.
+   */
+  writeSlice(index: number, now: number, isUrgent = false): void {
     const { config, storage, counters, ports } = this.#dependencies;
     this.#firstSliceAt ??= now;
     if (index !== this.#lastApplied.index) this.#lastApplied = { index, at: now };
     const lines = now < this.#lastApplied.at + BUSY_PERIOD_MS ? SLICE_LINES / 2 : SLICE_LINES;
-    this.#nextSliceAt = now + SLICE_EVERY_MS;
+    this.#nextSliceAt = now + (isUrgent ? URGENT_SLICE_EVERY_MS : SLICE_EVERY_MS);
     this.#deadline = this.#nextSliceAt;
     try {
-      storage.writeSnapshotSlice(Math.min(lines, unitsPerSlice(config)));
+      storage.writeSnapshotSlice(Math.min(isUrgent ? Infinity : lines, unitsPerSlice(config)));
     } catch (error) {
       if (!(error instanceof LineTooLong || error instanceof SnapshotMalformed)) throw error;
       // Every node would get this error, so throwing would stop the cluster. The log still has all the data.

@@ -8,6 +8,7 @@
  */
 import {
   dataBytesOf,
+  READER_CLOSED,
   type DatabaseCursor,
   type DatabasePart,
   type Range,
@@ -36,7 +37,7 @@ export const OPEN_MAX = 128;
 export const OPEN_PER_CONNECTION_MAX = 32;
 /** A range is ended if no part could be sent for this long. */
 export const STALLED_MS = 15_000;
-/** A snapshot may stall for longer, because it cannot be resumed, and it limits its own memory. */
+/** A snapshot may stall for longer, because it cannot be resumed. */
 const SNAPSHOT_STALLED_MS = 600_000;
 
 export interface LongRead extends WaitingRead {
@@ -224,7 +225,9 @@ export class LongRanges {
     const [range] = queue.open.splice(openIndex, 1) as [OpenRange];
     const { read, cursor } = range;
     const number = cursor.parts;
-    const result = catchError(() => cursor.next(this.#keysPerPartMax));
+    const result = cursor.isOpen
+      ? catchError(() => cursor.next(this.#keysPerPartMax))
+      : READER_CLOSED;
     if (result.kind === 'crash') cursor.close();
     range.credit -= 1;
     range.lastSentAt = now;

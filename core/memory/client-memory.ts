@@ -41,6 +41,8 @@ export interface Reservation {
   wait(bytes: number, granted: () => void): void;
   /** Sets the size without asking. Growth may evict any reservation, also this one. */
   resize(bytes: number): void;
+  /** Makes the pool evict the other reservations of this connection and use first. */
+  evictLast(): void;
   /** Frees the memory and ends a wait. The reservation then ignores all calls, and `tryGrow` returns false. */
   release(): void;
 }
@@ -87,6 +89,7 @@ interface Entry {
   grantedBytes: number;
   waiter: { readonly bytes: number; readonly granted: () => void } | null;
   accounts: readonly [pool: Account, address: Account, connection: Account] | null;
+  isEvictedLast: boolean;
   isReleased: boolean;
 }
 
@@ -99,7 +102,8 @@ export class ClientMemory {
   #bytes = 0;
   /** The largest growth that was refused since the last tick. */
   #refusedBytes = 0;
-  #wasRefusing = false;
+  #tickCount = 0;
+  readonly #refusedAtTick: Partial<Record<MemoryUse, number>> = {};
   #isGranting = false;
 
   constructor(bytesMax: number) {
@@ -115,9 +119,9 @@ export class ClientMemory {
     return Math.floor(this.bytesMax * (1 - HEADROOM));
   }
 
-  /** True while callers wait or are refused. The ports then end the calls of clients that make no progress. */
-  get isScarce(): boolean {
-    return this.#queues.size > 0 || this.#refusedBytes > 0 || this.#wasRefusing;
+  /** True if callers wait for this use, or were refused lately. The ports then end calls that make no progress. */
+  isShortOf(use: MemoryUse): boolean {
+    return (this.#refusedAtTick[use] ?? -Infinity) >= this.#tickCount - 1;
   }
 
   /** The error text for a caller that is refused or evicted. */
@@ -144,7 +148,7 @@ export class ClientMemory {
   tick(): void {
     this.#grantWaiting(Infinity);
     const wantedBytes = Math.min(this.#refusedBytes, this.bytesMax * HEADROOM);
-    this.#wasRefusing = wantedBytes > 0;
+    this.#tickCount += 1;
     this.#refusedBytes = 0;
     this.#evictDownTo(this.bytesMax - wantedBytes);
   }
@@ -155,6 +159,7 @@ export class ClientMemory {
     grantedBytes = 0;
     waiter: Entry['waiter'] = null;
     accounts: Entry['accounts'] = null;
+    isEvictedLast = false;
     isReleased = false;
 
     constructor(
@@ -175,6 +180,10 @@ export class ClientMemory {
 
     resize(bytes: number): void {
       if (!this.isReleased && bytes !== this.bytes) this.pool.#resize(this, bytes);
+    }
+
+    evictLast(): void {
+      this.isEvictedLast = true;
     }
 
     release(): void {
@@ -201,7 +210,10 @@ export class ClientMemory {
     if (fits) {
       this.#dequeue(entry);
       this.#record(entry, bytes, bytes);
-    } else this.#refusedBytes = Math.max(this.#refusedBytes, growth);
+    } else {
+      this.#refusedBytes = Math.max(this.#refusedBytes, growth);
+      this.#refusedAtTick[use] = this.#tickCount;
+    }
     return fits;
   }
 
@@ -259,14 +271,14 @@ export class ClientMemory {
     return true;
   }
 
-  /** Each victim is the oldest reservation of the largest use of the largest connection of the largest address. */
+  /** Each victim is from the largest use of the largest connection of the largest address. */
   #evictDownTo(bytesMax: number): void {
     if (this.#bytes <= bytesMax) return;
     const largestChild = (account?: Account): Account | undefined =>
       findLargest(account?.children.values() ?? [], (child) => child.evictableBytes);
     while (this.#bytes > bytesMax) {
       const uses = Object.values(largestChild(largestChild(this.#root))?.evictable ?? {});
-      const [victim] = findLargest(uses, ({ bytes }) => bytes)?.entries ?? [];
+      const victim = chooseVictim(findLargest(uses, ({ bytes }) => bytes)?.entries ?? []);
       if (victim === undefined) break;
       victim.isReleased = true;
       this.#dequeue(victim);
@@ -311,6 +323,19 @@ export class ClientMemory {
     for (const account of entry.accounts) account.entryCount += 1;
     return entry.accounts;
   }
+}
+
+/** Returns the oldest entry that has only waited so far, or else the oldest that may go first, or else the oldest. */
+function chooseVictim(entries: Iterable<Entry>): Entry | undefined {
+  let victim: Entry | undefined;
+  for (const entry of entries) {
+    if (entry.waiter !== null) return entry;
+    if (victim === undefined || (victim.isEvictedLast && !entry.isEvictedLast)) victim = entry;
+    // Without a waiter, the rest of a long set cannot change the choice.
+    const waiterCount = entry.accounts?.[2].queues[entry.use]?.size ?? 0;
+    if (waiterCount === 0 && !victim.isEvictedLast) break;
+  }
+  return victim;
 }
 
 function findLargest<Item>(

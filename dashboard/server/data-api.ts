@@ -9,10 +9,7 @@ import { AlarmAction, AlarmRequest } from '../../proto/generated/messages.js';
 import type { Endpoint } from '../../services/proxy/api/dispatch.js';
 import { apiError } from '../../services/proxy/api/errors.js';
 import { answerCall, type Exchange } from '../../services/proxy/api/gateway/calls.js';
-import {
-  GatewayResponse,
-  type StalledReaders,
-} from '../../services/proxy/api/gateway/responses.js';
+import { GatewayResponse } from '../../services/proxy/api/gateway/responses.js';
 import type { UnaryHandler } from '../../services/proxy/api/handler.js';
 
 export const DATA_PATH = '/api/v3/';
@@ -35,7 +32,6 @@ const WRITE_METHODS: ReadonlySet<MethodName> = new Set(['Txn']);
 /** The methods and limits of the proxy's client port. Calls from the dashboard share them. */
 export interface ClientPort extends Pick<Exchange, 'limits' | 'bodyBytesMax'> {
   readonly endpoints: readonly Endpoint[];
-  readonly stalled: StalledReaders;
 }
 
 export class DataApi {
@@ -61,7 +57,7 @@ export class DataApi {
   answer(path: string, request: IncomingMessage, response: ServerResponse): boolean {
     const endpoint = this.#endpointsByPath.get(path);
     if (endpoint === undefined) return false;
-    const output = new GatewayResponse(response, this.#clientPort.stalled);
+    const output = new GatewayResponse(response, this.#clientPort.limits);
     answerCall({
       ...this.#clientPort,
       origins: [], // No cross-origin (CORS) requests.

@@ -37,6 +37,8 @@ import { readBuiltDashboard } from './static-files.js';
 import { ClusterWatch, type ClusterAccess } from './status/cluster-watch.js';
 import { EventStreams, VIEWERS_MAX } from './status/event-streams.js';
 import { Supervisor, type ProcessListener } from './supervisor.js';
+import { TextBuffer } from '../../services/proxy/api/gateway/text-buffer.js';
+import { peerOf, reserveFor, type PortMemory } from '../../runtime/rpc/limits/port-memory.js';
 
 /** `URL` needs a base to parse a path. Nothing connects to this one. */
 const BASE_URL = 'http://dashboard.invalid';
@@ -276,7 +278,7 @@ export class DashboardServer {
     let body: string | undefined;
     let action: LiveAction;
     try {
-      body = await readBody(request);
+      body = await readBody(request, this.#options.clientPort.limits);
       action = parseAction(body);
     } catch (error) {
       // If `body` is unset, `readBody` has failed (413, too large). Otherwise the action is invalid (400).
@@ -345,16 +347,25 @@ export class DashboardServer {
   }
 }
 
-function readBody(request: IncomingMessage): Promise<string> {
+function readBody(request: IncomingMessage, { memory }: PortMemory): Promise<string> {
   return new Promise((resolve, reject) => {
-    const chunks: Buffer[] = [];
-    let bytes = 0;
-    request.on('data', (chunk: Buffer) => {
-      bytes += chunk.length;
-      if (bytes <= BODY_BYTES_MAX) chunks.push(chunk);
-      else reject(new Error(`the request is larger than ${BODY_BYTES_MAX} bytes`));
+    const reservation = reserveFor(memory, peerOf(request.socket), 'requests', () =>
+      request.socket.destroy(),
+    );
+    const body = new TextBuffer();
+    request.setEncoding('latin1').on('data', (part: string) => {
+      if (body.length + part.length <= BODY_BYTES_MAX) {
+        body.add(part);
+        reservation.resize(body.length);
+        return;
+      }
+      request.removeAllListeners('data').resume();
+      body.clear();
+      reservation.release();
+      reject(new Error(`the request is larger than ${BODY_BYTES_MAX} bytes`));
     });
-    request.on('end', () => resolve(Buffer.concat(chunks).toString('utf8')));
+    request.on('end', () => resolve(Buffer.from(body.take(), 'latin1').toString('utf8')));
+    request.on('close', () => reservation.release());
     request.on('error', reject);
   });
 }

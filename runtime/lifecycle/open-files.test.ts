@@ -2,11 +2,12 @@
 import fc from 'fast-check';
 import { NO_CONNECTIONS, budgetDescriptors, type PortLimits } from './open-files.js';
 
-const ASKED: PortLimits = {
+const PORTS: PortLimits = {
   clients: { connectionsMax: 4_096 },
   peers: { connectionsMax: 128 },
   http: { connectionsMax: 256 },
 };
+const ASKED = { ...PORTS, memoryBytes: 2 ** 30 };
 
 test('the ports leave files for the process itself, whatever its limit', () => {
   fc.assert(
@@ -23,7 +24,7 @@ test('the ports leave files for the process itself, whatever its limit', () => {
 
 test('a limit that is high enough changes nothing', () => {
   for (const openFiles of [5_200, Infinity]) {
-    expect(budgetDescriptors(ASKED, openFiles)).toEqual({ ...ASKED, warning: null });
+    expect(budgetDescriptors(ASKED, openFiles)).toEqual({ ...PORTS, warning: null });
   }
 });
 

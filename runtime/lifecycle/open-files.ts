@@ -4,7 +4,6 @@
  */
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
-import { getHeapStatistics } from 'node:v8';
 import { rejectedMaxFor, type ConnectionLimits } from '../rpc/limits/connection-limit.js';
 import { StartRefused } from './exit.js';
 
@@ -18,6 +17,8 @@ export interface PortLimits {
 export interface RequestedLimits extends Omit<PortLimits, 'clients'> {
   /** If `connectionsMax` is null, the descriptors and the memory of the process determine it. */
   readonly clients: { readonly connectionsMax: number | null };
+  /** The clients' part of the memory budget. */
+  readonly memoryBytes: number;
 }
 
 export interface DescriptorBudget extends PortLimits {
@@ -44,8 +45,10 @@ const OPEN_FILES_MIN = 128;
 /** The peer port and the HTTP port (side ports) may each use an eighth of the available descriptors, but at least 16. */
 const SIDE_PORT_MIN = 16;
 const SIDE_PORT_FRACTION = 1 / 8;
-/** The default connection limit is the heap limit divided by this size. A TLS connection really uses about 64 KiB. */
-const HEAP_BYTES_PER_CONNECTION = 128 * 1024;
+/** The default connection limit is the clients' memory divided by this size, so TLS connections leave room for calls. */
+const MEMORY_BYTES_PER_CONNECTION = 112 * 1024;
+/** The HTTP port may have this fraction of that number. */
+const HTTP_PORT_FRACTION = 1 / 4;
 /** Without MAX_CONNECTIONS, there is a warning if the descriptors allow fewer connections than this. */
 const ENOUGH_CONNECTIONS = 4_096;
 
@@ -69,10 +72,14 @@ export function budgetDescriptors(
   const available = openFilesMax - RESERVED_DESCRIPTORS;
   const perSidePort = Math.max(SIDE_PORT_MIN, Math.floor(available * SIDE_PORT_FRACTION));
   const peers = fitToDescriptors(requested.peers, perSidePort);
-  const http = fitToDescriptors(requested.http, perSidePort);
+  const fitInMemory = Math.floor(requested.memoryBytes / MEMORY_BYTES_PER_CONNECTION);
+  const httpMax = Math.min(
+    requested.http.connectionsMax,
+    Math.ceil(fitInMemory * HTTP_PORT_FRACTION),
+  );
+  const http = fitToDescriptors({ connectionsMax: httpMax }, perSidePort);
   const configured = requested.clients.connectionsMax;
-  const connectionsMax =
-    configured ?? Math.floor(getHeapStatistics().heap_size_limit / HEAP_BYTES_PER_CONNECTION);
+  const connectionsMax = configured ?? fitInMemory;
   const clients = fitToDescriptors(
     { connectionsMax },
     available - countDescriptors(peers) - countDescriptors(http),

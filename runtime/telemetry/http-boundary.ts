@@ -7,12 +7,13 @@ import type { IncomingMessage, RequestListener, ServerOptions, ServerResponse } 
 import type { Socket } from 'node:net';
 import { guardListeners, INTERNAL_ERROR, requestErrors } from '../rpc/request-errors.js';
 import { findSlot } from '../rpc/limits/connection-limit.js';
-import { RequestMemory } from '../rpc/limits/request-memory.js';
+import { ClientMemory } from '../../core/memory/client-memory.js';
+import { CALL_BYTES, peerOf, reserveFor } from '../rpc/limits/port-memory.js';
 
 /** How many requests of one connection may wait for the answers to earlier ones. */
 const PIPELINED_MAX = 1_024;
-/** How much memory the waiting requests of one port may hold together. */
-const PIPELINED_BYTES_MAX = 32 * 1024 * 1024;
+/** The pool of a server that is not part of a node or a proxy, and so has no memory budget. */
+const OWN_POOL_BYTES = 32 * 1024 * 1024;
 /** The estimated overhead of a request with its response, of a body chunk, and of a header name or value. */
 const REQUEST_OVERHEAD_BYTES = 4_096;
 const CHUNK_OVERHEAD_BYTES = 256;
@@ -36,16 +37,20 @@ export const HTTP_OPTIONS: ServerOptions = {
 export function guardedHttp(
   logLabel: string,
   handle: (request: IncomingMessage, response: ServerResponse) => unknown,
+  memory = new ClientMemory(OWN_POOL_BYTES),
   pipelinedMax = PIPELINED_MAX,
 ): RequestListener {
   const waitingCounts = new WeakMap<Socket, number>();
-  const memory = new RequestMemory(PIPELINED_BYTES_MAX);
   return (request, response) => {
     const fail = failResponse(response, logLabel);
     const runHandler = (): void => {
       const slot = findSlot(request.socket);
       slot?.setIdle(false);
-      response.once('close', () => slot?.setIdle(true));
+      const release = countHttpCall(request, memory);
+      response.once('close', () => {
+        slot?.setIdle(true);
+        release();
+      });
       guardListeners(request, fail);
       guardListeners(response, fail);
       try {
@@ -77,20 +82,24 @@ export function guardedHttp(
   };
 }
 
+/** Counts a running request without its body, until the returned function is called. It may close the connection. */
+export function countHttpCall(
+  { socket, url = '', rawHeaders }: IncomingMessage,
+  memory: ClientMemory,
+): () => void {
+  const reservation = reserveFor(memory, peerOf(socket), 'calls', () => socket.destroy());
+  reservation.resize(CALL_BYTES + url.length + estimateBytes(rawHeaders));
+  return () => reservation.release();
+}
+
 /** Counts the memory of a waiting request, whose body Node continues to buffer. Returns a function that releases the count. */
-function trackWaitingMemory(request: IncomingMessage, memory: RequestMemory): () => void {
+function trackWaitingMemory(request: IncomingMessage, memory: ClientMemory): () => void {
   const { socket } = request;
-  const evict = (): void => void socket.destroy();
-  const holder = { address: socket.remoteAddress ?? '', isUnfinished: true, evict };
-  let bytes = 0;
-  let isWaiting = true;
-  const add = (addedBytes: number): void => {
-    if (isWaiting && !socket.destroyed) memory.set(holder, (bytes += addedBytes));
+  const reservation = reserveFor(memory, peerOf(socket), 'waiting', () => socket.destroy());
+  const add = (bytes: number): void => {
+    if (!socket.destroyed) reservation.resize(reservation.bytes + bytes);
   };
-  const release = (): void => {
-    isWaiting = false;
-    memory.set(holder, 0);
-  };
+  const release = (): void => reservation.release();
   // Node passes each body chunk to `push`, and null at the end. Wrapping it counts the body without consuming it.
   const push = request.push.bind(request);
   request.push = (chunk: Buffer | null): boolean => {

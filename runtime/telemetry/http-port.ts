@@ -11,6 +11,8 @@ import { admit, type ConnectionLimit } from '../rpc/limits/connection-limit.js';
 import { failResponse, guardedHttp, HTTP_OPTIONS } from './http-boundary.js';
 import type { TlsIdentity } from '../tls/index.js';
 import type { Metrics } from './metrics.js';
+import type { ClientMemory } from '../../core/memory/client-memory.js';
+import { countConnection } from '../rpc/limits/port-memory.js';
 
 export interface HttpPortOptions {
   readonly host: string;
@@ -20,6 +22,8 @@ export interface HttpPortOptions {
   readonly notReady: () => string | null;
   readonly metrics: Metrics;
   readonly limit?: ConnectionLimit;
+  /** The pool in which the connections and requests count. */
+  readonly memory?: ClientMemory;
   /** The certificates for HTTPS. Without them, the port uses plain HTTP. */
   readonly secure?: TlsIdentity | undefined;
   /** Handles other paths, for example the dashboard's pages. Returns false for an unknown path. */
@@ -58,21 +62,24 @@ export async function startHttpPort(options: HttpPortOptions): Promise<HttpPort>
       response.once('close', () => socket.setTimeout(0));
       route(options, request, response, (ms) => socket.setTimeout(ms === Infinity ? 0 : ms));
     },
+    options.memory,
     PIPELINED_MAX,
   );
   const server = create(HTTP_OPTIONS, listener);
-  if (options.limit !== undefined) limitConnections(server, options.limit);
+  limitConnections(server, options);
   const { host, port } = options;
   const boundPort = await listen(server, { host, port, exclusive: true });
   return { port: boundPort, close: () => closeServer(server) };
 }
 
-function limitConnections(server: Server, limit: ConnectionLimit): void {
+function limitConnections(server: Server, { limit, memory, secure }: HttpPortOptions): void {
+  if (limit === undefined) return;
   // Runs before Node's own listener, which would start to read.
   server.prependListener('connection', (socket: Socket) => {
     const refusal = admit(limit, socket);
-    if (refusal === null) return;
-    socket.end(http1Refusal(refusal, '503 Service Unavailable'), () => socket.destroy());
+    if (refusal !== null)
+      socket.end(http1Refusal(refusal, '503 Service Unavailable'), () => socket.destroy());
+    else if (memory !== undefined) countConnection(memory, socket, secure !== undefined);
   });
 }
 

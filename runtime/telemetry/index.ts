@@ -9,7 +9,7 @@ export {
   send,
   startHttpPort,
 } from './http-port.js';
-export { failResponse, guardedHttp, HTTP_OPTIONS } from './http-boundary.js';
+export { countHttpCall, failResponse, guardedHttp, HTTP_OPTIONS } from './http-boundary.js';
 export { escapeControl } from '../../core/text/safe-text.js';
 export { type Log, Logger, type LoggerOptions } from './logger.js';
 export { type BucketReading, Metrics, type MetricValue } from './metrics.js';

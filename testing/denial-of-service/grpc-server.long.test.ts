@@ -34,7 +34,7 @@ import { RawConnection } from './wire/raw-connection.js';
 const SESSION = '/relevo.v1.Session/Connect';
 const LIMITS: GrpcServerLimits = {
   ...SESSION_LIMITS,
-  stalledReaderMs: 400,
+  stallTimeoutMs: 400,
   connectionsMax: 4,
 };
 const WELCOME = {

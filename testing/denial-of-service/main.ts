@@ -33,7 +33,7 @@ const OPEN_FILES = 1_024;
 const LAUNCHER = ['/bin/sh', '-c', `ulimit -n ${OPEN_FILES}; exec "$0" "$@"`];
 const SETTINGS = {
   /** The ports take their limits from the memory of the process, so these are the same on every machine. */
-  NODE_OPTIONS: '--max-old-space-size=1024',
+  MAX_MEMORY: '384MiB',
   /** Short, so that these time limits take effect during the run. */
   REQUEST_TIMEOUT: '5s',
   SESSION_TIMEOUT: '5s',

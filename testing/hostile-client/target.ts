@@ -82,6 +82,7 @@ export class Target {
           FAST_HTTP2: String((at + seed) % 2 === 0),
           // As on a small host, so that a request that takes too much memory ends the process.
           NODE_OPTIONS: '--max-old-space-size=512',
+          MAX_MEMORY: '768MiB',
         },
       };
     }

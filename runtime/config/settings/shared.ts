@@ -67,7 +67,7 @@ export const SERVICE_SETTINGS = {
   connectionsMax: optionalSetting('MAX_CONNECTIONS', {
     unit: 'number of connections',
     default:
-      'what the limit on open files (ulimit -n) allows, but at most one for each 128KiB of the heap limit',
+      'what the limit on open files (ulimit -n) allows, but at most one for each 112KiB of the memory for clients',
     description:
       'The maximum number of connections on the port for clients. One address may have all of ' +
       'them. At the limit, a new connection replaces an idle one of the address that has the most.',

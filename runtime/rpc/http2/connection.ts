@@ -68,6 +68,8 @@ export abstract class Connection implements StreamConnection {
   protected lastStreamId = 0;
   /** Frames of streams up to this one may have been sent before the other side knew that we reset them. */
   protected lastResetId = 0;
+  /** A stream may exceed its window by this much, because it may begin before our SETTINGS arrive (RFC 9113, 6.9.3). */
+  protected windowSlackBytes = 0;
   protected hasSettings = false;
   protected theirStreamsMax = Infinity;
   readonly #reader = new FrameReader();
@@ -248,7 +250,8 @@ export abstract class Connection implements StreamConnection {
     // Without a `content-length` header this value is NaN, so both comparisons with it below are false.
     stream.contentBytesLeft -= end - start;
     if (stream.hasReceivedEnd) this.reset(stream.id, ErrorCode.streamClosed);
-    else if (stream.receiveWindow < 0) this.reset(stream.id, ErrorCode.flowControl);
+    else if (stream.receiveWindow < -this.windowSlackBytes)
+      this.reset(stream.id, ErrorCode.flowControl);
     else if (stream.contentBytesLeft < 0 || (isLast && stream.contentBytesLeft > 0))
       this.reset(stream.id, ErrorCode.protocol);
     else if (stream.listener !== null) {

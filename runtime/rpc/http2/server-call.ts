@@ -37,7 +37,8 @@ export interface CallOrigin extends Pick<StreamConnection, 'sendHeaders'> {
   /** The `host:port` of the client. */
   readonly peer: string;
   readonly services: Services;
-  /** `StreamingCall` documents this method and the next. */
+  /** `StreamingCall` documents these three methods. */
+  abort(stream: Stream): void;
   refuse(stream: Stream): boolean;
   sendAway(): void;
 }
@@ -61,6 +62,7 @@ export class ServerCall implements StreamListener {
   #streamingCall: StreamingCall | null = null;
   /** This is created only when the call holds enough memory to count. */
   #memory: CallMemory | null = null;
+  #upload: 'small' | 'waiting' | 'granted' = 'small';
   #deadline = Infinity;
   #deadlineTimer: NodeJS.Timeout | undefined;
   #hasSentHeaders = false;
@@ -121,9 +123,27 @@ export class ServerCall implements StreamListener {
     return this.#deadline;
   }
 
-  /** True if the client sends only one request, and its handler has not begun. */
-  get awaitsRequest(): boolean {
-    return this.#streamingCall === null && !this.#isEnded;
+  /** A client interleaves the frames of its requests. So a large one must stay in the client until it has its memory. */
+  mayOpenWindow(): boolean {
+    const stream = this.#stream;
+    if (this.#streamingCall !== null || this.#isEnded || this.#upload === 'granted') return true;
+    // While more than half of the first window is left, the request may be small.
+    if (this.#upload === 'small' && stream.receiveWindow <= stream.firstWindowBytes / 2) {
+      this.#upload = 'waiting';
+      this.reserve(stream.incomingBytes, () => {
+        this.#upload = 'granted';
+        // The whole request has its memory, so its buffer need not grow in steps.
+        stream.bufferFactor = Infinity;
+        if (!stream.hasReceivedEnd) stream.openWindow();
+      });
+    }
+    return false;
+  }
+
+  /** A stream of requests never waits, because it may carry keep-alives. */
+  reserve(bytes: number, proceed: () => void): void {
+    if (this.#streamingCall !== null) proceed();
+    else this.#ensureMemory().expect(bytes, () => this.#stream.undeliveredBytes, proceed);
   }
 
   buffered(bytes: number): void {
@@ -132,15 +152,17 @@ export class ServerCall implements StreamListener {
 
   received(message: Buffer): void {
     if (message.length > UNCHECKED_BYTES_MAX && !this.#isEnded) {
-      const problem = this.#ensureMemory().admit(message);
+      const problem = this.#ensureMemory().admit(message, this.#streamingCall?.readableLength);
       // A status with metadata is already one of Relevo's errors. `unreadable` may replace others with a clearer one.
       if (problem?.metadata) this.end(problem);
       else if (problem !== null) this.unreadable(problem);
     }
     if (this.#isEnded) return;
+    // A view would keep all bytes that arrived with the message, and those are not counted.
+    const keepsOtherBytes = message.buffer.byteLength - message.length > Buffer.poolSize;
     let request: unknown;
     try {
-      request = this.#method?.deserialize(message);
+      request = this.#method?.deserialize(keepsOtherBytes ? Buffer.from(message) : message);
     } catch {
       this.unreadable({ code: status.INTERNAL, details: 'Error deserializing request' });
       return;
@@ -216,6 +238,10 @@ export class ServerCall implements StreamListener {
     );
   }
 
+  abort(): void {
+    this.#connection.abort(this.#stream);
+  }
+
   /** See `StreamingCall.refuse`. */
   refuse(): boolean {
     return !this.#isEnded && !this.#hasSentHeaders && this.#connection.refuse(this.#stream);
@@ -228,7 +254,7 @@ export class ServerCall implements StreamListener {
   #runHandler({ requestStream, responseStream, handle }: Method): void {
     if (requestStream || responseStream)
       this.#streamingCall = new StreamingCall(this, this.#stream);
-    if (!requestStream && this.#memory !== null) this.#memory.isUnfinished = false;
+    if (!requestStream) this.#memory?.markRunning();
     handle(this.#streamingCall ?? this, (error, response, metadata) => {
       if (error === null) this.send(response, null);
       const end = error === null ? OK : toCallStatus(error);
@@ -314,6 +340,11 @@ export class StreamingCall extends Duplex {
   /** Makes the client use its other addresses for some seconds (`ReconnectDelay`). The open calls of its connection continue. */
   sendAway(): void {
     this.#call.sendAway();
+  }
+
+  /** Resets the stream, and drops its unsent responses. A status would wait behind them. */
+  abort(): void {
+    this.#call.abort();
   }
 
   cancel(): void {

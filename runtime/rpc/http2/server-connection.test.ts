@@ -2,12 +2,12 @@ import { once } from 'node:events';
 import { performance } from 'node:perf_hooks';
 import { setImmediate as turn } from 'node:timers/promises';
 import { jest } from '@jest/globals';
-import { CALL_BYTES, ConnectionMemory } from '../limits/connection-memory.js';
 import { ErrorCode, Flag, FrameType } from './frames.js';
 import { encodeRequest } from './headers.js';
 import { StreamingCall, type Method } from './server-call.js';
 import { frame, prefixed, serveInMemory, uint32 } from './testing/memory-socket.js';
-import { UPLOAD_BYTES_MAX } from './uploads.js';
+import { ClientMemory } from '../../../core/memory/client-memory.js';
+import { CALL_BYTES } from '../limits/port-memory.js';
 
 const SETTINGS = frame(FrameType.settings, 0, 0);
 const BLOCK = encodeRequest('/unary', 'test', false);
@@ -83,7 +83,7 @@ test('a client may open 5,000 calls, and cancel all of them', async () => {
 });
 
 test('when open calls fill the memory of the port, the connection with the most is closed', async () => {
-  const memory = new ConnectionMemory(100 * CALL_BYTES);
+  const memory = new ClientMemory(100 * CALL_BYTES);
   const [small, large] = [1, 2].map(() => serve(() => undefined, {}, { memory }));
   await small?.send(...ids(10).map((id) => call(id)));
   await large?.send(...ids(85).map((id) => call(id)));
@@ -93,56 +93,99 @@ test('when open calls fill the memory of the port, the connection with the most 
   expect(memory.bytes).toBe(0);
 });
 
-test('large requests get their windows one group after the other, and small ones pass them', async () => {
-  const { socket, send } = serve(echo, { messageBytesMax: UPLOAD_BYTES_MAX });
+describe('large requests', () => {
+  const MIB = 1024 * 1024;
   const part = Buffer.alloc(16_384);
-  const first = Buffer.concat([Buffer.of(0), uint32(UPLOAD_BYTES_MAX / 2)], part.length);
   const begin = (id: number) => [
     frame(FrameType.headers, Flag.endHeaders, id, BLOCK),
-    ...[first, part, part].map((bytes) => frame(FrameType.data, 0, id, bytes)),
+    frame(FrameType.data, 0, id, Buffer.concat([Buffer.of(0), uint32(MIB)], part.length)),
   ];
-  const streamsOf = (type: number) => socket.frames(type).flatMap(({ stream }) => stream || []);
-  await send(...ids(4).flatMap(begin), call(9));
-  expect([streamsOf(FrameType.windowUpdate), streamsOf(FrameType.data)]).toEqual([[1, 3], [9]]);
-  await send(cancel(3));
-  expect(streamsOf(FrameType.windowUpdate)).toEqual([1, 3, 5]);
+
+  /** The share of one connection is two such requests. */
+  function serveUploads() {
+    const memory = new ClientMemory(8 * MIB);
+    const served = serve(echo, { keepaliveMs: Infinity }, { memory });
+    const streamsOf = (type: number) =>
+      served.socket.frames(type).flatMap(({ stream }) => stream || []);
+    return { ...served, memory, streamsOf };
+  }
+
+  test('get their windows one group after the other, and small ones pass them', async () => {
+    const { send, streamsOf, memory, connection } = serveUploads();
+    await send(...ids(4).flatMap(begin), call(9));
+    expect([streamsOf(FrameType.windowUpdate), streamsOf(FrameType.data)]).toEqual([[1, 3], [9]]);
+    expect(memory.bytesOf('requests')).toBe(2 * MIB + 2 * part.length);
+    await send(cancel(3));
+    expect(streamsOf(FrameType.windowUpdate)).toEqual([1, 3, 5]);
+    connection.destroy('the client is gone');
+    expect(memory.bytes).toBe(0);
+  });
+
+  test('may use the default window, as before the SETTINGS arrive, but no more', async () => {
+    const { send, resets } = serveUploads();
+    const more = frame(FrameType.data, 0, 5, part);
+    await send(...ids(3).flatMap(begin), more, more);
+    expect(resets()).toEqual([]);
+    await send(more);
+    expect(resets()).toEqual([[5, ErrorCode.flowControl]]);
+  });
+
+  test('lose their memory only if they make no progress while another one waits', async () => {
+    jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] });
+    const { send, streamsOf } = serveUploads();
+    await send(...ids(2).flatMap(begin));
+    jest.advanceTimersByTime(600_000);
+    await send(...begin(5), ...ids(4).map(() => frame(FrameType.data, 0, 1, part)));
+    expect(streamsOf(FrameType.headers)).toEqual([]);
+    jest.advanceTimersByTime(15_000);
+    await turn();
+    expect(streamsOf(FrameType.headers)).toEqual([3]);
+    expect(streamsOf(FrameType.windowUpdate)).toEqual([1, 3, 5]);
+  });
+});
+
+test('a stream is not charged for the requests that its handler has taken', async () => {
+  const memory = new ClientMemory(2 ** 30);
+  const { send } = serve((open) => (open as StreamingCall).resume(), {}, { memory });
+  await send(frame(FrameType.headers, Flag.endHeaders, 1, encodeRequest('/stream', 'test', false)));
+  for (let count = 0; count < 5; count += 1)
+    await send(frame(FrameType.data, 0, 1, prefixed(Buffer.alloc(10_000))));
+  expect(memory.bytesOf('requests')).toBe(10_000);
 });
 
 test('a reader that has stalled keeps its stream until the memory is needed', async () => {
   jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] });
-  let isShort = false;
+  const memory = new ClientMemory(2 ** 30);
   const { send, resets } = serve(
     (_call, respond) => respond(null, Buffer.alloc(200_000)),
-    { keepaliveMs: Infinity },
-    { isShortOfMemory: () => isShort },
+    { keepaliveMs: Infinity, keepsStalledReaders: true },
+    { memory },
   );
   await send(call(1));
   jest.advanceTimersByTime(600_000);
   await turn();
   expect(resets()).toEqual([]);
-  isShort = true;
+  memory.open({ address: 'other' }, 'responses').tryGrow(memory.bytesMax);
   jest.advanceTimersByTime(1_000);
   await turn();
   expect(resets()).toEqual([[1, ErrorCode.enhanceYourCalm]]);
 });
 
-test('when stalled readers leave too much unread, those of large responses lose their streams', async () => {
-  jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] });
-  const large = Buffer.alloc(40 * 1024 * 1024);
-  const responses = [large.subarray(0, 100_000), large, large];
-  const { send, resets } = serve(
-    (_call, respond) => respond(null, responses.shift()),
-    { keepaliveMs: Infinity },
-    { isShortOfMemory: () => false },
+test('when unread responses fill the memory, their connection is closed', async () => {
+  jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate', 'queueMicrotask'] });
+  const { send, connection } = serve(
+    (_call, respond) => respond(null, Buffer.alloc(200_000)),
+    { keepaliveMs: Infinity, keepsStalledReaders: true },
+    { memory: new ClientMemory(500_000) },
   );
-  const resetsAfter = async (...calls: Buffer[]) => {
+  const isClosedAfter = async (...calls: Buffer[]) => {
     await send(...calls);
     jest.advanceTimersByTime(60_000);
     await turn();
-    return resets().map(([id]) => id);
+    return connection.isClosed;
   };
-  expect(await resetsAfter(call(1), call(3))).toEqual([]);
-  expect(await resetsAfter(call(5))).toEqual([3, 5]);
+  expect(await isClosedAfter(call(1), call(3))).toBe(false);
+  expect(await isClosedAfter(call(5))).toBe(true);
 });
 
 test('short blocks that expand to long headers do not hold the event loop (CVE-2016-6581)', async () => {

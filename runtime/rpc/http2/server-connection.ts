@@ -6,18 +6,11 @@
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import type { Metadata } from '@grpc/grpc-js';
-import { hostOf } from '../caller.js';
 import { TokenBucket } from '../limits/token-bucket.js';
 import { findSlot, type Slot } from '../limits/connection-limit.js';
 import {
-  CALL_BYTES,
-  UNSENT_BYTES_COUNTED_MAX,
-  type HoldingConnection,
-} from '../limits/connection-memory.js';
-import {
   ControlFrameLimiter,
   HALF_CLOSED_TIMEOUT_MS,
-  StalledStreams,
   TOO_MANY_PINGS,
   type SessionLimits,
   type ServerContext,
@@ -31,6 +24,7 @@ import {
   DEFAULT_WINDOW_BYTES,
   ErrorCode,
   Flag,
+  FRAME_BYTES_MAX,
   FrameType,
   INT31_MAX,
   NO_BYTES,
@@ -41,7 +35,14 @@ import { HeaderDecoder } from './hpack.js';
 import { httpExchange } from './http-stream.js';
 import { ServerCall, type CallOrigin, type Services } from './server-call.js';
 import { Stream, type CallStatus } from './stream.js';
-import { Uploads } from './uploads.js';
+import type { Reservation } from '../../../core/memory/client-memory.js';
+import {
+  CALL_BYTES,
+  mustEndStalledReaders,
+  peerOf,
+  reserveFor,
+  UNSENT_BYTES_COUNTED_MAX,
+} from '../limits/port-memory.js';
 
 export interface ServerLimits extends Http2Limits, SessionLimits {
   readonly streamsMax: number;
@@ -70,28 +71,29 @@ const RESETS_PER_SECOND = 2_000;
 const RESET_DELAY_MS = 10;
 /** Starting or aborting a call counts as this many frames towards the work limit of one event loop turn. */
 const CALL_COST_FRAMES = 8;
+/** A request waits for memory with the bytes of its first window. On a small host, the window shrinks so that this many fit. */
+const FIRST_WINDOWS_IN_POOL = 8_192;
 
 class ServerStream extends Stream {
   /** The memory of its call, without messages. */
   callBytes = CALL_BYTES;
 }
 
-export class ServerConnection extends Connection implements CallOrigin, HoldingConnection {
+export class ServerConnection extends Connection implements CallOrigin {
   readonly peer: string;
-  readonly address: string;
   readonly services: Services;
   readonly #limits: ServerLimits;
   readonly #events: ServerEvents;
   readonly #decoder: HeaderDecoder<RequestHead>;
   readonly #controlFrameLimiter = new ControlFrameLimiter();
   readonly #resetLimiter = new TokenBucket(RESET_BURST, RESETS_PER_SECOND, performance.now());
-  readonly #uploads = new Uploads();
-  readonly #stalledStreams: StalledStreams;
+  readonly #firstWindowBytes: number;
+  /** It shrinks only at a tick, so most calls don't change it. */
+  readonly #callMemory: Reservation;
+  readonly #unsentMemory: Reservation;
   readonly #slot: Slot | undefined;
   #isIdle = true;
-  /** The memory of the open calls, and the part of the port's memory that is reserved for this connection. */
   #totalCallBytes = 0;
-  #reservedBytes = 0;
   /** The newest stream at the last tick, and at the tick before it. */
   #newestAtLastTick = 0;
   #newestTwoTicksAgo = 0;
@@ -102,12 +104,16 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
 
   /** The client's preface must have been read from `socket`. */
   constructor(socket: Socket, limits: ServerLimits, services: Services, events: ServerEvents) {
-    // Streams begin with HTTP/2's small window, so that `Uploads` can hold large requests back.
-    super(socket, limits, Math.min(TICK_MS_MAX, limits.stalledReaderMs / CHECKS_PER_TIMEOUT), [
+    const { memory } = events;
+    const windowBytes = Math.floor(memory.bytesMax / FIRST_WINDOWS_IN_POOL);
+    const firstWindowBytes = Math.max(FRAME_BYTES_MAX, Math.min(windowBytes, DEFAULT_WINDOW_BYTES));
+    super(socket, limits, Math.min(TICK_MS_MAX, limits.stallTimeoutMs / CHECKS_PER_TIMEOUT), [
       [Setting.maxConcurrentStreams, limits.streamsMax],
+      [Setting.initialWindowSize, firstWindowBytes],
     ]);
-    this.peer = `${socket.remoteAddress}:${socket.remotePort}`;
-    this.address = hostOf(this.peer);
+    this.peer = peerOf(socket);
+    this.#firstWindowBytes = firstWindowBytes;
+    this.windowSlackBytes = DEFAULT_WINDOW_BYTES - firstWindowBytes;
     this.services = services;
     this.#limits = limits;
     this.#events = events;
@@ -118,15 +124,17 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
       events.sanitizeMetadata(head.metadata);
       return head;
     });
-    this.#stalledStreams = new StalledStreams(events);
+    const evict = (reason: string): void => this.goAway(ErrorCode.enhanceYourCalm, reason);
+    this.#callMemory = reserveFor(memory, this.peer, 'calls', evict);
+    this.#unsentMemory = reserveFor(memory, this.peer, 'responses', evict);
     this.#slot = findSlot(socket);
     if (this.#slot !== undefined)
       this.#slot.close = (reason) => this.#closeForNewConnection(reason);
     socket.resume();
   }
 
-  evict(reason: string): void {
-    this.goAway(ErrorCode.enhanceYourCalm, reason);
+  abort({ id }: Stream): void {
+    if (this.streams.get(id) !== undefined) this.reset(id, ErrorCode.enhanceYourCalm, null);
   }
 
   /** Frees the file descriptor for a new connection. The GOAWAY lets the client retry the calls that have not arrived. */
@@ -159,25 +167,18 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
     return this.#refusedLastTime;
   }
 
-  mayOpenWindow(stream: Stream): boolean {
-    const { listener } = stream;
-    return listener instanceof ServerCall && listener.awaitsRequest
-      ? this.#uploads.requestWindow(stream)
-      : true;
+  mayOpenWindow({ listener }: Stream): boolean {
+    return !(listener instanceof ServerCall) || listener.mayOpenWindow();
   }
 
   finished(stream: Stream): void {
     this.#controlFrameLimiter.addTokenForResponse();
     if (stream.hasReceivedEnd) this.remove(stream, null);
-    else {
-      stream.close(null);
-      this.#uploads.remove(stream);
-    }
+    else stream.close(null);
   }
 
   protected onStreamRemoved(stream: ServerStream, wasAborted: boolean): void {
     this.#totalCallBytes -= stream.callBytes;
-    this.#uploads.remove(stream);
     // Streams that the client makes us reset count like those that it resets (CVE-2025-8671).
     if (wasAborted) {
       this.charge(CALL_COST_FRAMES);
@@ -189,8 +190,8 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
 
   protected override close(reason: CallStatus): void {
     super.close(reason);
-    this.#stalledStreams.finishCheck();
-    this.#reserve(0);
+    this.#callMemory.release();
+    this.#unsentMemory.release();
   }
 
   /** Clients retry the calls after the last stream in a GOAWAY. So it names every stream that may have had an effect. */
@@ -241,12 +242,14 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
     const stream = new ServerStream(this);
     stream.encoding = head.encoding;
     stream.contentBytesLeft = head.contentLength;
-    stream.receiveWindow = DEFAULT_WINDOW_BYTES;
+    stream.receiveWindow = stream.firstWindowBytes = this.#firstWindowBytes;
     stream.callBytes += head.bytes;
     this.#totalCallBytes += stream.callBytes;
-    if (this.#totalCallBytes > this.#reservedBytes) this.#reserve(this.#totalCallBytes);
+    if (this.#totalCallBytes > this.#callMemory.bytes)
+      this.#callMemory.resize(this.#totalCallBytes);
     // The reservation may have evicted this connection.
-    if (this.isClosed) return;
+    if (this.#callMemory.bytes === 0)
+      throw new ConnectionError(ErrorCode.enhanceYourCalm, this.#events.memory.shortageText);
     if (this.#isIdle) this.#setIdle(false);
     this.charge(CALL_COST_FRAMES);
     this.add(stream, id);
@@ -257,12 +260,6 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
         httpExchange(this, stream, head.httpFields, () => this.reset(id, ErrorCode.internal, null)),
       );
     if (isLast) this.deliver(stream, NO_BYTES, 0, 0, true);
-  }
-
-  /** A reservation shrinks only at a tick, so most calls don't change it. */
-  #reserve(bytes: number): void {
-    this.#reservedBytes = bytes;
-    this.#events.memory.set(this, bytes);
   }
 
   #setIdle(isIdle: boolean): void {
@@ -286,8 +283,8 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
       this.#checkStream(stream, ms);
       unsentBytes += Math.min(stream.unsentBytes, UNSENT_BYTES_COUNTED_MAX);
     }
-    this.#stalledStreams.finishCheck();
-    if (!this.isClosed) this.#reserve(this.#totalCallBytes + unsentBytes);
+    this.#callMemory.resize(this.#totalCallBytes);
+    this.#unsentMemory.resize(unsentBytes);
     if (!this.#isIdle && this.streams.size === 0) this.#setIdle(true);
     this.#newestTwoTicksAgo = this.#newestAtLastTick;
     this.#newestAtLastTick = this.lastStreamId;
@@ -301,10 +298,10 @@ export class ServerConnection extends Connection implements CallOrigin, HoldingC
     if (hasSentEnd) {
       if (stream.stalledMs > HALF_CLOSED_TIMEOUT_MS) this.reset(id, ErrorCode.none, null);
     } else if (
-      stream.stalledMs > this.#limits.stalledReaderMs &&
-      this.#stalledStreams.countAndDecideReset(stream.unsentBytes)
+      stream.stalledMs > this.#limits.stallTimeoutMs &&
+      (!this.#limits.keepsStalledReaders || mustEndStalledReaders(this.#events.memory))
     ) {
-      this.reset(id, ErrorCode.enhanceYourCalm, null);
+      this.abort(stream);
     }
   }
 }

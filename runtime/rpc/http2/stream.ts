@@ -4,7 +4,7 @@
  * listener. Sources: RFC 9113, sections 5.1 and 5.2; "gRPC over HTTP2" (PROTOCOL-HTTP2.md of gRPC).
  */
 import { status, type Metadata } from '@grpc/grpc-js';
-import { decompress } from '../server/decompression.js';
+import { claimedSize, decompress } from '../server/decompression.js';
 import { LongMessage, type EncodedMessage } from '../transport/encoded-message.js';
 import { COMPRESSION_REFUSED } from '../transport/raw-messages.js';
 import {
@@ -33,6 +33,8 @@ export interface StreamListener {
   unreadable(problem: CallStatus): void;
   /** The memory of received bytes that are not delivered yet has changed. The listener may end the call. */
   buffered?(bytes: number): void;
+  /** A large message needs this much memory. Calls `proceed` when it has it, perhaps at once. */
+  reserve?(bytes: number, proceed: () => void): void;
   /** This is the last event. `reason` is null if this side has ended the call. */
   closed(reason: CallStatus | null): void;
 }
@@ -77,6 +79,8 @@ export class Stream {
   hasMessages = true;
   /** The receive buffer is at most this many times larger than the received part of the message. */
   bufferFactor = 8;
+  /** The first window of a server's stream, until it grows. A large request may wait with this much, so its buffer is no larger. */
+  firstWindowBytes = Infinity;
   sendWindow = 0;
   receiveWindow: number;
   hasSentEnd = false;
@@ -110,6 +114,11 @@ export class Stream {
 
   get hasUnsent(): boolean {
     return this.#firstUnsent !== null;
+  }
+
+  /** The received bytes that are not delivered yet. */
+  get undeliveredBytes(): number {
+    return this.#end - this.#start;
   }
 
   /** The size of the message that has begun to arrive, or 0 if there is none. */
@@ -262,9 +271,14 @@ export class Stream {
       const hasPrefix = keptBytes === 0 && neededBytes >= PREFIX_BYTES;
       const claimedBytes =
         PREFIX_BYTES + (hasPrefix ? bytes.readUInt32BE(start + 1) : this.incomingBytes);
+      const mayWait =
+        neededBytes <= this.firstWindowBytes && claimedBytes > 2 * this.firstWindowBytes;
       const larger = Buffer.allocUnsafe(
         claimedBytes >= neededBytes
-          ? Math.min(claimedBytes, this.bufferFactor * neededBytes)
+          ? Math.min(
+              mayWait ? this.firstWindowBytes : claimedBytes,
+              this.bufferFactor * neededBytes,
+            )
           : 2 * neededBytes,
       );
       this.#receiveBuffer.copy(larger, 0, this.#start, this.#end);
@@ -299,6 +313,7 @@ export class Stream {
       .output()
       .addNumber(FrameType.windowUpdate, this.id, windowBytes - this.receiveWindow);
     this.receiveWindow = windowBytes;
+    this.firstWindowBytes = Infinity;
   }
 
   /** Delivers the complete messages in these bytes. Returns the position of the rest. */
@@ -355,18 +370,24 @@ export class Stream {
       return;
     }
     this.#compressedBytes = bytes.length;
-    decompress(this.#connection, {
-      encoding: this.encoding,
-      bytes,
-      decompressedBytesMax: this.#connection.limits.messageBytesMax,
-      isWanted: () => this.#isActive,
-      done: (decompressed) => {
-        this.#compressedBytes = 0;
-        this.listener?.received(decompressed);
-        this.#resumeDelivery();
-      },
-      failed: (problem) => this.listener?.unreadable(problem),
-    });
+    const start = (): void =>
+      decompress(this.#connection, {
+        encoding: this.encoding,
+        bytes,
+        decompressedBytesMax: this.#connection.limits.messageBytesMax,
+        isWanted: () => this.#isActive,
+        done: (decompressed) => {
+          this.#compressedBytes = 0;
+          this.listener?.received(decompressed);
+          this.#resumeDelivery();
+        },
+        failed: (problem) => this.listener?.unreadable(problem),
+      });
+    const { messageBytesMax } = this.#connection.limits;
+    const claimedBytes = Math.min(claimedSize(this.encoding, bytes), messageBytesMax);
+    if (claimedBytes > FRAME_BYTES_MAX && this.listener?.reserve)
+      this.listener.reserve(claimedBytes, start);
+    else start();
   }
 
   #fail(code: number, details: string): void {

@@ -14,6 +14,7 @@ import { asInterceptor } from '../server/interceptors.js';
 /** grpc-js 1.14 shows an interceptor only decoded messages, so this uses private members of its call. */
 interface BaseCall {
   readonly stream: ServerHttp2Stream;
+  readonly readQueue: readonly unknown[];
   handleDataFrame(data: Buffer): void;
   /** `framed` begins with the prefix of the message. It may reject with a status. */
   decompressMessage(framed: Buffer, encoding: string): Promise<Buffer>;
@@ -26,10 +27,12 @@ const PREFIX_BYTES = 5;
 const FRAME_OVERHEAD_BYTES = 1_024;
 /** A frame keeps the socket's whole read buffer alive. Frames below this size are copied, so that the buffer can be freed. */
 const VIEW_BYTES_MIN = 16 * 1024 - PREFIX_BYTES;
+/** The stream that a handler reads buffers this many messages, as every stream of objects in Node.js does. */
+const HANDLER_QUEUE_LENGTH = 16;
 
-/** Calls `listener` for each DATA frame of a streaming call, which must be the object that grpc-js gave to the handler. */
-export function onDataFrame(handlerCall: object, listener: () => void): void {
-  (handlerCall as { call: BaseCall }).call.stream.on('data', listener);
+/** Returns the HTTP/2 stream of a streaming call, which must be the object that grpc-js gave to the handler. */
+export function http2StreamOf(handlerCall: object): ServerHttp2Stream {
+  return (handlerCall as { call: BaseCall }).call.stream;
 }
 
 /** Creates the interceptor. It must be the first one, because only the first gets the call object of grpc-js itself. */
@@ -66,7 +69,6 @@ export function limitInterceptor(
       if (bufferedBytes > 0) extraFrameCount += 1;
       bufferedBytes += data.length;
       reportBuffered();
-      // Reporting the memory may have evicted this call.
       if (isEnded) return;
       const shouldCopy = extraFrameCount > 0 && data.length < VIEW_BYTES_MIN;
       // `new Uint8Array` makes the copy, because `Buffer.from(data)` could return a view of Node's shared pool.
@@ -74,7 +76,7 @@ export function limitInterceptor(
     };
     const handleEndEvent = internalCall.handleEndEvent.bind(internalCall);
     internalCall.handleEndEvent = () => {
-      memory.isUnfinished = method.requestStream;
+      if (!method.requestStream) memory.markRunning();
       if (!isEnded) handleEndEvent();
     };
     // grpc-js calls this for every complete message, even an uncompressed one, just before decoding it.
@@ -84,8 +86,9 @@ export function limitInterceptor(
         const failed = (problem: CallStatus): void => reject(Object.assign(new Error(), problem));
         const done = (decompressed: Buffer): void => {
           bufferedBytes -= framed.length;
+          const unreadCount = internalCall.readQueue.length + HANDLER_QUEUE_LENGTH;
+          const problem = isRaw ? null : memory.admit(decompressed, unreadCount);
           reportBuffered();
-          const problem = isRaw ? null : memory.admit(decompressed);
           if (problem !== null) failed(problem);
           // If the call has ended, the promise stays pending, so that grpc-js never decodes the message.
           else if (!isEnded) resolve(decompressed);

@@ -9,18 +9,20 @@ import { performance } from 'node:perf_hooks';
 import { TokenBucket } from './token-bucket.js';
 import { findSlot, type Slot } from './connection-limit.js';
 import {
-  CALL_BYTES,
-  UNSENT_BYTES_COUNTED_MAX,
-  type HoldingConnection,
-} from './connection-memory.js';
-import {
   ControlFrameLimiter,
   HALF_CLOSED_TIMEOUT_MS,
-  StalledStreams,
   TOO_MANY_PINGS,
   type SessionLimits,
   type ServerContext,
 } from './session-limits.js';
+import type { Reservation } from '../../../core/memory/client-memory.js';
+import {
+  CALL_BYTES,
+  mustEndStalledReaders,
+  peerOf,
+  reserveFor,
+  UNSENT_BYTES_COUNTED_MAX,
+} from './port-memory.js';
 
 interface OpenStream {
   /** The estimated memory of the gRPC call on this stream, without its messages. */
@@ -31,7 +33,7 @@ interface OpenStream {
   lastProgressAt: number;
 }
 
-/** How often the streams are checked within `stalledReaderMs`. */
+/** How often the streams are checked within `stallTimeoutMs`. */
 const CHECKS_PER_TIMEOUT = 3;
 const CHECK_INTERVAL_MS_MAX = 1_000;
 /** The number of streams that Node may refuse between two checks. An honest client stays within the announced limits. */
@@ -47,8 +49,7 @@ const RESETS_PER_SECOND = 30;
 /** In a GOAWAY, Node replaces this stream id with that of the last stream it has processed. */
 const LAST_PROCESSED_STREAM = 0;
 
-export class SessionGuard implements HoldingConnection {
-  readonly address: string;
+export class SessionGuard {
   readonly #session: ServerHttp2Session;
   readonly #socket: Socket;
   readonly #limits: SessionLimits;
@@ -58,7 +59,7 @@ export class SessionGuard implements HoldingConnection {
   readonly #streams = new Map<ServerHttp2Stream, OpenStream>();
   readonly #controlFrameLimiter = new ControlFrameLimiter();
   readonly #resetLimiter = new TokenBucket(RESET_BURST, RESETS_PER_SECOND, performance.now());
-  readonly #stalledStreams: StalledStreams;
+  readonly #reservation: Reservation;
   /** All streams up to the last check, plus those accepted since. Any further stream that the client opened was refused. */
   #accountedStreamCount = 0;
   #callBytes = 0;
@@ -72,17 +73,18 @@ export class SessionGuard implements HoldingConnection {
     limits: SessionLimits,
     server: ServerContext,
   ) {
-    this.address = socket.remoteAddress ?? '';
     this.#session = session;
     this.#socket = socket;
     this.#limits = limits;
     this.#server = server;
-    this.#stalledStreams = new StalledStreams(server);
+    this.#reservation = reserveFor(server.memory, peerOf(socket), 'calls', (reason) =>
+      this.#closeForAbuse(reason),
+    );
     this.#slot = findSlot(socket);
     if (this.#slot !== undefined)
       this.#slot.close = (reason) => this.#close(constants.NGHTTP2_NO_ERROR, reason);
     // grpc-js has no options for these settings.
-    const { headerListBytesMax: maxHeaderListSize, windowBytes, stalledReaderMs } = limits;
+    const { headerListBytesMax: maxHeaderListSize, windowBytes, stallTimeoutMs } = limits;
     session.settings({ maxHeaderListSize, initialWindowSize: windowBytes });
     session.setLocalWindowSize(windowBytes);
     const checkTimer = setInterval(
@@ -90,7 +92,7 @@ export class SessionGuard implements HoldingConnection {
         this.#checkRefusedStreams();
         this.#checkStalledStreams(performance.now());
       },
-      Math.min(stalledReaderMs / CHECKS_PER_TIMEOUT, CHECK_INTERVAL_MS_MAX),
+      Math.min(stallTimeoutMs / CHECKS_PER_TIMEOUT, CHECK_INTERVAL_MS_MAX),
     ).unref();
     session.on('ping', this.#onControlFrame);
     session.on('remoteSettings', this.#onControlFrame);
@@ -98,18 +100,12 @@ export class SessionGuard implements HoldingConnection {
     session.once('close', () => {
       clearInterval(checkTimer);
       this.#isClosing = true;
-      // Both calls now report 0 bytes, which removes this connection from the totals of the port.
-      this.#stalledStreams.finishCheck();
-      this.#reportMemory();
+      this.#reservation.release();
     });
   }
 
-  evict(reason: string): void {
-    this.#closeForAbuse(reason);
-  }
-
   #reportMemory(): void {
-    this.#server.memory.set(this, this.#isClosing ? 0 : this.#callBytes + this.#unsentBytes);
+    this.#reservation.resize(this.#callBytes + this.#unsentBytes);
   }
 
   #onStreamOpened(stream: ServerHttp2Stream, headers: object): void {
@@ -161,13 +157,12 @@ export class SessionGuard implements HoldingConnection {
         state.unsentBytes = bytes;
         state.lastProgressAt = now;
       } else if (
-        now - state.lastProgressAt >= this.#limits.stalledReaderMs &&
-        this.#stalledStreams.countAndDecideReset(bytes)
+        now - state.lastProgressAt >= this.#limits.stallTimeoutMs &&
+        (!this.#limits.keepsStalledReaders || mustEndStalledReaders(this.#server.memory))
       ) {
         stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
       }
     }
-    this.#stalledStreams.finishCheck();
     this.#reportMemory();
   }
 

@@ -1,60 +1,29 @@
 /**
  * The limits of one HTTP/2 connection, which Node calls a session. They protect a server from clients that stop reading
  * or flood it with frames. Our own HTTP/2 (`ServerConnection`) and grpc-js (`SessionGuard`) both enforce them with the
- * classes here.
+ * code here.
  */
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { TokenBucket } from './token-bucket.js';
-import { UNSENT_BYTES_COUNTED_MAX, type ConnectionMemory } from './connection-memory.js';
+import type { ClientMemory } from '../../../core/memory/client-memory.js';
 
 export interface SessionLimits {
   /** Maximum size of a request's headers in bytes, counted as in RFC 9113, 6.5.2. */
   readonly headerListBytesMax: number;
   /** The flow-control window for received data, of a stream and of the connection. */
   readonly windowBytes: number;
-  /** A stream is stalled if its client reads none of the unsent response data for this time. */
-  readonly stalledReaderMs: number;
+  /** A stream is stalled if its client makes no progress with a request or a response for this time. */
+  readonly stallTimeoutMs: number;
+  /** Whether a client that reads nothing keeps its streams while there is enough memory. */
+  readonly keepsStalledReaders: boolean;
 }
 
 /** The state and the callbacks that a connection gets from the server that accepted it. */
 export interface ServerContext {
-  readonly memory: ConnectionMemory;
-  /** Returns true if stalled streams must be reset, because other calls need their memory. */
-  isShortOfMemory(): boolean;
+  readonly memory: ClientMemory;
   /** Reports that the connection was closed because the client broke a rule. */
   reportAbuse(reason: string): void;
-}
-
-/**
- * Decides which stalled streams of one connection must be reset. A client that is only paused also looks stalled, so its
- * streams stay open while there is enough memory. In each periodic check, the connection calls `countAndDecideReset` for every
- * stalled stream, and then `finishCheck`.
- */
-export class StalledStreams {
-  readonly #server: ServerContext;
-  #reportedBytes = 0;
-  #bytesInThisCheck = 0;
-
-  constructor(server: ServerContext) {
-    this.#server = server;
-  }
-
-  /** Adds a stalled stream to the total of this check. Returns true if the caller must reset the stream. */
-  countAndDecideReset(unsentBytes: number): boolean {
-    // The memory limit for connections already covers smaller responses in full. Only larger ones need this extra limit.
-    const isLarge = unsentBytes > UNSENT_BYTES_COUNTED_MAX;
-    if (isLarge) this.#bytesInThisCheck += unsentBytes;
-    return (
-      (isLarge && this.#server.memory.isStalledLimitExceeded) || this.#server.isShortOfMemory()
-    );
-  }
-
-  /** Replaces the previously reported total with that of this check. A last call when the connection closes reports 0. */
-  finishCheck(): void {
-    this.#server.memory.addStalledBytes(this.#bytesInThisCheck - this.#reportedBytes);
-    [this.#reportedBytes, this.#bytesInThisCheck] = [this.#bytesInThisCheck, 0];
-  }
 }
 
 /** How long a client may keep its half of a stream open after the response is complete. */

@@ -1,11 +1,12 @@
 /** The server's side of a `MessageStream`. The Session service and the Peer service make one for each incoming call. */
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { StreamingCall } from '../http2/server-call.js';
-import { onDataFrame } from '../limits/limit-interceptor.js';
+import { http2StreamOf } from '../limits/limit-interceptor.js';
 import { MessageStream, type StreamOwner } from '../transport/message-stream.js';
 import { passThrough } from '../transport/raw-messages.js';
 import { internalError } from './call-boundary.js';
 import { asBuffer, type EncodedMessage } from '../transport/encoded-message.js';
+import { ErrorCode } from '../http2/frames.js';
 
 export type IncomingCall = ServerDuplexStream<Buffer, EncodedMessage>;
 
@@ -35,7 +36,7 @@ export function answerStream<Item>(
   const underlyingCall = isFastPath
     ? call.takeStream({ received, halfClosed })
     : call.on('data', received).on('end', halfClosed);
-  if (!isFastPath) onDataFrame(call, () => stream.receivePart());
+  if (!isFastPath) http2StreamOf(call).on('data', () => stream.receivePart());
   const stream: MessageStream<Item> = new MessageStream(
     underlyingCall,
     call.getPeer(),
@@ -44,6 +45,7 @@ export function answerStream<Item>(
       encode: catchErrors((items, push) => owner.encode(items, push)),
       received: (message) => owner.received(message),
       receiving: catchErrors(() => owner.receiving?.()),
+      sent: () => owner.sent?.(),
       ended: catchErrors((reason) => owner.ended(reason)),
     },
     {
@@ -53,6 +55,12 @@ export function answerStream<Item>(
   );
   whenBroken(call, () => stream.lose(null));
   return stream;
+}
+
+/** Resets the stream of a call, which frees the messages that the client has not read. */
+export function abortCall(call: IncomingCall): void {
+  if (call instanceof StreamingCall) call.abort();
+  else http2StreamOf(call).close(ErrorCode.enhanceYourCalm);
 }
 
 /** Calls `listener`, perhaps several times, when the client can no longer be reached. */

@@ -10,7 +10,8 @@ import { INTERNAL_ERROR, requestErrors } from '../request-errors.js';
 import type { Handler } from './call-boundary.js';
 import { answerStream, streamService, type IncomingCall } from './answer-stream.js';
 import type { Shape } from '../limits/message-cost.js';
-import { RequestMemory } from '../limits/request-memory.js';
+import { ClientMemory } from '../../../core/memory/client-memory.js';
+import { SESSION_LIMITS } from './port-options.js';
 
 const MIB = 1024 * 1024;
 const GZIP = { 'grpc-encoding': 'gzip' };
@@ -55,13 +56,19 @@ const NESTED = new Map<number, Shape>();
 NESTED.set(1, NESTED);
 
 describe.each([true, false])('fastHttp2: %s', (fastHttp2) => {
-  const memory = new RequestMemory(10 * MIB);
+  const memory = new ClientMemory(10 * MIB);
   let echo: Echo;
   let session: ClientHttp2Session;
 
   beforeAll(async () => {
     const shapeOf = (path: string) => (path === '/nested' ? NESTED : undefined);
-    echo = await serveEcho({ fastHttp2, memory, shapeOf });
+    const limits = {
+      ...SESSION_LIMITS,
+      connectionsMax: 10,
+      stallTimeoutMs: 500,
+      keepsStalledReaders: true,
+    };
+    echo = await serveEcho({ fastHttp2, limits, memory, shapeOf });
     for (const [path, type, handle] of HANDLERS) add(path, type, handle);
     for (const step of ['received', 'encode'] as const) {
       echo.server.addService(streamService(`/raw-${step}`), {
@@ -174,12 +181,13 @@ describe.each([true, false])('fastHttp2: %s', (fastHttp2) => {
     ['incomplete messages', prefixed(Buffer.alloc(3 * MIB)).subarray(0, -1)],
   ])('unfinished calls with %s lose their memory to an honest call', async (_, body) => {
     const unfinished = [0, 1, 2].map(() => begin('/echo', body, GZIP));
-    await until(() => memory.bytes >= 9 * MIB);
+    // The fast path admits one after the other, and grpc-js reads all of them.
+    await until(() => memory.bytesOf('requests') >= (fastHttp2 ? 3 : 9) * MIB);
     expect((await call('/echo', prefixed(Buffer.alloc(2 * MIB)))).code).toBe(status.OK);
     const { code } = await Promise.race(unfinished.map(({ ended }) => ended));
     expect(code).toBe(status.RESOURCE_EXHAUSTED);
     for (const { stream } of unfinished) stream.destroy();
-    await until(() => memory.bytes === 0);
+    await until(() => memory.bytesOf('requests') === 0);
   });
 
   test('a stream with its own codec takes no compressed messages', async () => {
@@ -190,13 +198,13 @@ describe.each([true, false])('fastHttp2: %s', (fastHttp2) => {
   });
 
   test('a message in frames of one byte counts at the memory that it takes', async () => {
-    await until(() => memory.bytes === 0);
+    await until(() => memory.bytesOf('requests') === 0);
     const bytes = 200;
     const { stream, ended } = begin('/echo', prefixed('a'.repeat(bytes + 1)).subarray(0, 5));
     for (let sent = 0; sent < bytes; sent++) await new Promise((next) => stream.write('a', next));
     await call('/echo');
     // The fast path joins the frames, and grpc-js keeps an object for each.
-    expect(memory.bytes).toBeGreaterThan(fastHttp2 ? bytes : 100 * bytes);
+    expect(memory.bytesOf('requests')).toBeGreaterThan(fastHttp2 ? bytes : 100 * bytes);
     stream.end('a').resume();
     expect((await ended).code).toBe(status.OK);
   });

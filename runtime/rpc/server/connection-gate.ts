@@ -42,6 +42,8 @@ export function listen(server: Server, options: ListenOptions): Promise<number> 
 }
 
 export interface ConnectionGateEvents {
+  /** A new connection has got a slot, and its handshake begins. */
+  admitted(socket: Socket): void;
   /** Hands over a connection whose HTTP/2 preface has arrived. The socket will deliver the preface again. */
   accepted(socket: Socket): void;
   /** Hands over an HTTP/1.1 connection in the same way. Without this callback, such connections are rejected. */
@@ -109,7 +111,10 @@ export class ConnectionGate {
     if (rejectionReason !== null) {
       const answer = goAwayBytes(constants.NGHTTP2_ENHANCE_YOUR_CALM, rejectionReason);
       this.#reject(socket, address, rejectionReason, answer);
-    } else if (this.#tlsGate === null) this.#awaitPreface(socket, address);
+      return;
+    }
+    this.#events.admitted(socket);
+    if (this.#tlsGate === null) this.#awaitPreface(socket, address);
     else this.#awaitTls(socket, address, this.#tlsGate);
   }
 

@@ -6,7 +6,7 @@
  * serves them with the same handlers and limits.
  */
 import { Server, ServerCredentials, type ServerOptions } from '@grpc/grpc-js';
-import type { ClientMemory } from '../../../core/memory/client-memory.js';
+import { ClientMemory } from '../../../core/memory/client-memory.js';
 import type { Method, Services } from '../http2/server-call.js';
 import { ServerConnection, type ServerLimits } from '../http2/server-connection.js';
 import { sanitizeMetadata } from '../caller.js';
@@ -22,7 +22,6 @@ import type {
 import type { Socket } from 'node:net';
 import { ConnectionGate, type ConnectionGateEvents } from './connection-gate.js';
 import type { ConnectionLimits } from '../limits/connection-limit.js';
-import { ConnectionMemory } from '../limits/connection-memory.js';
 import { ReconnectDelay } from './reconnect-delay.js';
 import { SessionGuard } from '../limits/session-guard.js';
 import type { SessionLimits, ServerContext } from '../limits/session-limits.js';
@@ -32,8 +31,9 @@ import type { RequestLimits } from '../limits/call-memory.js';
 import { isGrpc } from '../http2/headers.js';
 import { wrapNodeStream, HttpBridge, type HttpExchange } from './http-bridge.js';
 import { limitInterceptor } from '../limits/limit-interceptor.js';
-import { RequestMemory } from '../limits/request-memory.js';
 import { requestErrors } from '../request-errors.js';
+import { countConnection } from '../limits/port-memory.js';
+import { SERVER_MESSAGE_BYTES_MAX } from '../transport/channel-options.js';
 
 export type GrpcServerLimits = ConnectionLimits & SessionLimits;
 
@@ -41,15 +41,12 @@ export interface GrpcServerOptions {
   readonly limits: GrpcServerLimits;
   /** Whether the fast path serves the connections, which is the default. Otherwise grpc-js does. */
   readonly fastHttp2?: boolean;
-  /** While this returns true, which is the default, streams are reset if their client has stopped reading. */
-  readonly isShortOfMemory?: () => boolean;
   /** Replaces the errors for unary requests that are too large or malformed. By default the texts of grpc-js are kept. */
   readonly explain?: Explain;
   /** Lets the server estimate the memory of a request before decoding it. By default only its length counts. */
   readonly shapeOf?: RequestLimits['shapeOf'];
-  /** Limits the memory of the requests. By default the server creates its own limit. */
-  readonly memory?: RequestMemory;
-  readonly clientMemory?: ClientMemory;
+  /** The pool for the callers of this port. By default the port has its own, so that clients cannot evict other nodes. */
+  readonly memory?: ClientMemory;
   /** The TLS identity of this server. Without one, connections are plaintext. */
   readonly identity?: TlsIdentity | null;
   /** The identity for callers that ask for CLUSTER_SERVER_NAME. The default is `identity`. */
@@ -67,9 +64,14 @@ type Serve = (socket: Socket, context: ServerContext) => void;
 
 type HttpHandler = (exchange: HttpExchange) => void;
 
+/** A port's own pool fits the largest message of a node, with the overhead of its frames. */
+const OWN_POOL_BYTES = 1.25 * SERVER_MESSAGE_BYTES_MAX;
+const MEMORY_TICK_MS = 1_000;
+
 export class GrpcServer extends Server {
-  readonly memory: RequestMemory;
+  readonly requestLimits: RequestLimits;
   readonly messageBytesMax: number;
+  readonly #memoryTimer: NodeJS.Timeout;
   readonly #gate: ConnectionGate;
   /** The names in each caller's certificate, by the `getPeer()` of its calls. */
   readonly #certificateNames: Map<string, CertificateNames>;
@@ -85,14 +87,12 @@ export class GrpcServer extends Server {
     const {
       acceptsForwarded = false,
       fastHttp2 = true,
-      isShortOfMemory = () => true,
       explain = () => null,
       shapeOf = () => undefined,
-      memory = new RequestMemory(),
+      memory = new ClientMemory(OWN_POOL_BYTES),
     } = options;
-    const connectionMemory = new ConnectionMemory();
     const { responseBytesMax, ...http2Limits } = readLimits(grpcOptions);
-    const requests = { shapeOf, memory };
+    const requests = { shapeOf, memory, stallTimeoutMs: limits.stallTimeoutMs };
     const certificateNames = new Map<string, CertificateNames>();
     const callers = callerInterceptor((peer) => certificateNames.get(peer), acceptsForwarded);
     super({
@@ -103,7 +103,8 @@ export class GrpcServer extends Server {
         errorInterceptor(explain),
       ],
     });
-    this.memory = memory;
+    this.requestLimits = requests;
+    this.#memoryTimer = setInterval(() => memory.tick(), MEMORY_TICK_MS).unref();
     this.messageBytesMax = http2Limits.messageBytesMax;
     this.#certificateNames = certificateNames;
     this.#bridge = http1 === undefined ? null : new HttpBridge(http1, limits);
@@ -113,12 +114,13 @@ export class GrpcServer extends Server {
       ? this.#createFastPath({ ...limits, ...http2Limits }, services, acceptsForwarded)
       : this.#createGrpcJsPath(limits);
     const events: ConnectionGateEvents = {
+      admitted: (socket) => countConnection(memory, socket, identity !== null),
       accepted: (socket) => {
         try {
           if (!this.#recordCertificate(socket)) return;
           const { remoteAddress = 'unknown' } = socket;
           const reportAbuse = (reason: string): void => rejectionLog.add(remoteAddress, reason);
-          serve(socket, { memory: connectionMemory, isShortOfMemory, reportAbuse });
+          serve(socket, { memory, reportAbuse });
         } catch (error) {
           requestErrors.add('grpc', 'a new connection', error);
           socket.destroy();
@@ -238,6 +240,7 @@ export class GrpcServer extends Server {
 
   override tryShutdown(callback: (error?: Error) => void): void {
     this.#gate.close();
+    clearInterval(this.#memoryTimer);
     this.#onDrained = () => super.tryShutdown(callback);
     if (this.#fastConnections.size === 0) this.#onDrained();
     for (const connection of this.#fastConnections) connection.drain();
@@ -245,6 +248,7 @@ export class GrpcServer extends Server {
 
   override forceShutdown(): void {
     this.#gate.close();
+    clearInterval(this.#memoryTimer);
     for (const connection of this.#fastConnections) connection.destroy('the server stops');
     super.forceShutdown();
     // grpc-js closes only its own half of each connection, and a frozen client never closes the other.

@@ -14,7 +14,7 @@ const RESPONSE_BYTES_MAX = 2 ** 31 - 1;
 
 /** The options that all ports start from. `SESSION_LIMITS` has the limits for which grpc-js has no option. */
 export const SERVER_OPTIONS: ServerOptions = {
-  // There is no limit, as in etcd. `ConnectionMemory` limits the memory of open calls.
+  // There is no limit, as in etcd. `ClientMemory` limits the memory of open calls.
   'grpc.max_concurrent_streams': 2 ** 31 - 1,
   'grpc.max_receive_message_length': MESSAGE_BYTES_MAX,
   'grpc.max_send_message_length': MESSAGE_BYTES_MAX,
@@ -57,7 +57,9 @@ export const SESSION_LIMITS: SessionLimits = {
   // Most gRPC implementations and load balancers allow 8 to 60 KiB. Headers have no flow control.
   headerListBytesMax: 64 * 1024,
   windowBytes: WINDOW_BYTES,
-  stalledReaderMs: 15_000,
+  stallTimeoutMs: 15_000,
+  // Proxies and our library continue their calls by themselves. etcd's clients do not, so a proxy overrides this.
+  keepsStalledReaders: false,
 };
 
 /** The limits of the peer port. Each peer needs one connection, and more only while it replaces one. */

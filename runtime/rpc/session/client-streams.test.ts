@@ -31,7 +31,7 @@ async function received(
       closed: () => undefined,
       refused: () => undefined,
     };
-    new ClientStreams(server, { ...events, requests: (_, all) => resolve(all) }, {});
+    new ClientStreams(server, { ...events, requests: (_, all) => resolve(all) });
   });
   const port = await server.listen('127.0.0.1', 0);
   dial(`127.0.0.1:${port}`, { ...GREETING, kind: as }).session.send(requests);

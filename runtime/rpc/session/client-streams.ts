@@ -3,7 +3,6 @@
  * back-pressure. If a client does not read its replies, or has too many requests in flight, its stream is paused until it
  * has caught up. Other clients are not delayed.
  */
-import type { Server } from '@grpc/grpc-js';
 import {
   awaitsReply,
   RequestKind,
@@ -16,15 +15,12 @@ import { RejectionLog, type RejectionReport } from '../server/rejection-log.js';
 import { hostOf } from '../caller.js';
 import { encodeState } from './codec.js';
 import { sanitizeCallers, type Sender } from './envelope.js';
-import {
-  serveSession,
-  type ServeLimits,
-  type SessionConnection,
-  type SessionHandler,
-} from './server.js';
+import { serveSession, type SessionConnection, type SessionHandler } from './server.js';
+import type { GrpcServer } from '../server/grpc-server.js';
 
-/** A stream is paused when its unsent replies exceed this size. */
+/** A stream is paused when its unsent replies exceed this size, or this fraction of the clients' memory. */
 const PENDING_BYTES_MAX = 8 * 1024 * 1024;
+const PENDING_FRACTION_MAX = 1 / 4;
 const RESUME_CHECK_INTERVAL_MS = 20;
 
 /**
@@ -55,8 +51,11 @@ interface ClientStream {
 
 export class ClientStreams {
   readonly #streams = new Map<number, ClientStream>();
+  readonly #pendingBytesMax: number;
 
-  constructor(server: Server, events: ClientEvents, limits: Partial<ServeLimits> = {}) {
+  constructor(server: GrpcServer, events: ClientEvents) {
+    const { bytesMax } = server.requestLimits.memory;
+    this.#pendingBytesMax = Math.min(PENDING_BYTES_MAX, bytesMax * PENDING_FRACTION_MAX);
     const rejectionLog = new RejectionLog((report) => events.refused(report));
     const handler: SessionHandler = {
       versions: events.versions,
@@ -91,7 +90,7 @@ export class ClientStreams {
         events.closed(id);
       },
     };
-    serveSession(server, handler, limits);
+    serveSession(server, handler);
   }
 
   get size(): number {
@@ -106,7 +105,7 @@ export class ClientStreams {
     // A reply without `more` is the last one for its request. It ends either a watch or a request that counts as in flight.
     for (const { id, more } of replies)
       if (!more && !stream.openWatchIds.delete(id)) stream.inFlight -= 1;
-    if (stream.connection.pendingBytes > PENDING_BYTES_MAX) this.#pause(stream);
+    if (stream.connection.pendingBytes > this.#pendingBytesMax) this.#pause(stream);
   }
 
   /** Returns the encoded bytes of replies that the client has not accepted yet. */
@@ -141,7 +140,7 @@ export class ClientStreams {
     const timer = setInterval(() => {
       const isOpen = this.#streams.has(connection.id);
       const isBehind =
-        stream.inFlight > requestsMax / 2 || connection.pendingBytes > PENDING_BYTES_MAX / 2;
+        stream.inFlight > requestsMax / 2 || connection.pendingBytes > this.#pendingBytesMax / 2;
       if (isOpen && isBehind) return;
       clearInterval(timer);
       stream.isPaused = false;

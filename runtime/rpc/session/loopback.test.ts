@@ -183,7 +183,7 @@ test('a request over the limit is refused here, and the stream goes on', async (
 });
 
 test('who leaves too much unread is ended, and others are served', async () => {
-  const { address, opened, journal } = await serve({ pendingBytesMax: 8 * 1024 * 1024 });
+  const { address, opened, journal } = await serve({ memoryBytes: 8 * 1024 * 1024 });
   const slow = dial(address);
   const connection = await opened();
   slow.session.pause();
@@ -203,11 +203,11 @@ test('who leaves too much unread is ended, and others are served', async () => {
   slow.session.resume();
   const end = await slow.lost();
   expect(end.code).toBe(status.RESOURCE_EXHAUSTED);
-  expect(end.message).toMatch(/left unread, over the limit of 8388608; read replies/);
+  expect(end.message).toMatch(/left unread; this server has 8388608 bytes/);
 });
 
 test('of many who leave little unread, the one with the most is ended once it is too much together', async () => {
-  const { address, journal } = await serve({ allPendingBytesMax: 24 * 1024 * 1024 });
+  const { address, journal } = await serve({ memoryBytes: 24 * 1024 * 1024 });
   const clients = Array.from({ length: 4 }, () => dial(address));
   for (const { session } of clients) session.pause();
   const all = await journal.until((entries) => entries.length === clients.length);

@@ -3,7 +3,7 @@
  * replies. This file checks the caller's `Greeting`, decodes its requests, and ends a stream that breaks a limit.
  * `ClientStreams` adds back-pressure on top of it.
  */
-import { type Server, status } from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
 import {
   type Greeting,
   PeerKind,
@@ -19,6 +19,7 @@ import { callerOf, certificateUser, type KnownCaller } from '../caller.js';
 import { GREETING_TIMEOUT_MS } from '../transport/channel-options.js';
 import type { MessageStream } from '../transport/message-stream.js';
 import {
+  abortCall,
   answerStream,
   type IncomingCall,
   streamService,
@@ -35,6 +36,9 @@ import {
 import { matchesCluster } from '../../../core/session/cluster-id.js';
 import { countsTowardRequestsMax, type Reply, type Request } from '../../../core/session/frames.js';
 import { SESSION_PATH } from './dial.js';
+import type { ClientMemory } from '../../../core/memory/client-memory.js';
+import type { GrpcServer } from '../server/grpc-server.js';
+import { reserveFor } from '../limits/port-memory.js';
 
 /** The stream of one caller. Ending it causes the handler's `closed` event. */
 export type SessionConnection = MessageStream<Reply>;
@@ -53,91 +57,45 @@ export interface SessionHandler {
   closed(connection: SessionConnection): void;
 }
 
-export interface ServeLimits {
-  /** Pending bytes are replies that the caller has not read yet. A connection with more of them is ended. */
-  readonly pendingBytesMax: number;
-  /** The limit for the pending bytes of all connections together. Above it, the connection with the most is ended. */
-  readonly allPendingBytesMax: number;
-  readonly greetingTimeoutMs: number;
-}
-
-const DEFAULT_LIMITS: ServeLimits = {
-  pendingBytesMax: 64 * 1024 * 1024,
-  allPendingBytesMax: 256 * 1024 * 1024,
-  greetingTimeoutMs: GREETING_TIMEOUT_MS,
-};
-
-/** The total is checked only when one connection has more pending bytes than this. */
-const TOTAL_CHECK_BYTES_MIN = 1024 * 1024;
 /** An error quotes at most this many characters of the caller's cluster id. */
 const QUOTED_LENGTH_MAX = 80;
 
 export function serveSession(
-  server: Server,
+  server: GrpcServer,
   handler: SessionHandler,
-  overrides: Partial<ServeLimits> = {},
+  greetingTimeoutMs = GREETING_TIMEOUT_MS,
 ): void {
-  const limits = { ...DEFAULT_LIMITS, ...overrides };
-  const connections = new Set<SessionConnection>();
-  const checkTotal = (): void => enforceTotalLimit(connections, limits.allPendingBytesMax);
   server.addService(streamService(SESSION_PATH), {
-    connect(call: IncomingCall): void {
-      const connection = serveCall(call, handler, limits, checkTotal);
-      connections.add(connection);
-      whenBroken(call, () => connections.delete(connection));
-    },
+    connect: (call: IncomingCall) =>
+      serveCall(call, handler, server.requestLimits.memory, greetingTimeoutMs),
   });
 }
 
-/** Ends the connection with the most pending bytes, if all connections together have more than `bytesMax`. */
-function enforceTotalLimit(connections: ReadonlySet<SessionConnection>, bytesMax: number): void {
-  let totalBytes = 0;
-  let slowest: SessionConnection | null = null;
-  for (const connection of connections) {
-    const { pendingBytes } = connection;
-    totalBytes += pendingBytes;
-    if (!connection.isOver && pendingBytes > (slowest?.pendingBytes ?? 0)) slowest = connection;
-  }
-  if (totalBytes <= bytesMax || slowest === null) return;
-  endSlowReader(slowest, `all connections together, ${totalBytes} of ${bytesMax}`);
-}
-
-/** Ends a connection that does not read its replies. `limitText` names the exceeded limit in the error text. */
-function endSlowReader(connection: SessionConnection, limitText: string): void {
-  const pending = connection.pendingBytes;
-  // Drop the pending replies, or else the error would wait behind them.
-  connection.drop();
-  connection.end({
-    code: status.RESOURCE_EXHAUSTED,
-    details:
-      `${pending} bytes of replies were left unread, over ${limitText}; ` +
-      'read replies as they come, or ask for less at a time',
-  });
-}
-
-/** Serves one call. It calls `checkTotal` when the caller has many pending bytes. */
 function serveCall(
   call: IncomingCall,
   handler: SessionHandler,
-  { greetingTimeoutMs, pendingBytesMax }: ServeLimits,
-  checkTotal: () => void,
-): SessionConnection {
+  memory: ClientMemory,
+  greetingTimeoutMs: number,
+): void {
   /** The limit for requests in flight, and so also for those in one message. It is set by the handshake. */
   let requestsMax = 0;
   let encode: typeof encodeSharedReplies = encodeReplies;
-  /** The largest message so far. It is added to the limit, so that a single large reply does not end the connection. */
-  let largestMessageBytes = 0;
+  let unread = reserveFor(memory, call.getPeer(), 'responses', (reason) => {
+    if (call.cancelled) return;
+    const details = `${connection.pendingBytes} bytes of replies were left unread; ${reason}`;
+    // The error waits behind the replies that the transport has already taken. Only a reset frees those.
+    unread = reserveFor(memory, connection.address, 'responses', () => abortCall(call));
+    connection.drop();
+    connection.end({ code: status.RESOURCE_EXHAUSTED, details });
+    countUnread();
+  });
+  const countUnread = (): void => unread.resize(connection.pendingBytes);
   const connection: SessionConnection = answerStream(call, greetingTimeoutMs, {
     encode: (replies, push) => {
-      encode(replies, (message) => {
-        largestMessageBytes = Math.max(largestMessageBytes, message.length);
-        push(message);
-      });
-      const { pendingBytes } = connection;
-      if (pendingBytes > pendingBytesMax + largestMessageBytes) {
-        endSlowReader(connection, `the limit of ${pendingBytesMax}`);
-      } else if (pendingBytes > TOTAL_CHECK_BYTES_MIN) checkTotal();
+      encode(replies, push);
+      countUnread();
     },
+    sent: countUnread,
     received: (message) => {
       const decoded = decodeOrEnd(connection, message);
       if (decoded === null) return;
@@ -163,7 +121,7 @@ function serveCall(
       if (connection.isGreeted) handler.closed(connection);
     },
   });
-  return connection;
+  whenBroken(call, () => unread.release());
 }
 
 /** Decodes a message. If it is malformed, this ends the connection and returns null. */

@@ -43,6 +43,8 @@ export interface StreamOwner<Item> {
   received(message: Buffer): void;
   /** A long message is arriving slowly, so the other side is alive. */
   receiving?(): void;
+  /** A message has left, so `pendingBytes` is lower. */
+  sent?(): void;
   /** Reports the end of the stream once, but not after `close()`. `reason` is null if there is no error status. */
   ended(reason: EndReason | null): void;
 }
@@ -244,6 +246,7 @@ export class MessageStream<Item> {
     this.#inFlightBytes += message.length;
     this.#call.write(message, () => {
       this.#inFlightBytes -= message.length;
+      this.#owner.sent?.();
       // This is deferred, because `#writeBacklog` may be the caller.
       if (this.#backlog.length > 0) queueMicrotask(() => this.#writeBacklog());
       if (this.#sendFinalStatus !== null) this.#endIfDrained();

@@ -26,7 +26,12 @@ export type Identities = Readonly<Record<keyof NodeProfiles, TlsIdentity | null>
 
 /** The maximum number of connections of each port. Throws `StartRefused` if the process may not open enough files. */
 export function connectionLimits(config: NodeConfig): DescriptorBudget {
-  return budgetDescriptors({ clients: config, peers: PEER_PORT_LIMITS, http: HTTP_CONNECTIONS });
+  return budgetDescriptors({
+    clients: config,
+    peers: PEER_PORT_LIMITS,
+    http: HTTP_CONNECTIONS,
+    memoryBytes: config.memory.clients,
+  });
 }
 
 /** Creates both servers. They have no services yet, and do not listen. */
@@ -46,7 +51,7 @@ export function createGrpcServers(
     clusterIdentity: identities.cluster,
     fastHttp2: config.fastHttp2,
     acceptsForwarded: true,
-    clientMemory,
+    memory: clientMemory,
     shapeOf: requestShape,
     connectionRejected: connectionRejected(config.port),
   });

@@ -138,13 +138,14 @@ async function serve(
   addNodeMetrics(metrics, node, config, identities);
   const { host, httpPort: port } = config;
   const notReady = (): string | null => notReadyReason(node);
+  const memory = node.clientMemory;
   const limit = new ConnectionLimit(connectionLimits(config).http);
   const secure = chooseHttpIdentity(
     identities.server ?? identities.cluster,
     host,
     config.plaintext,
   );
-  const http = await startHttpPort({ host, port, metrics, notReady, limit, secure }).catch(
+  const http = await startHttpPort({ host, port, metrics, notReady, limit, secure, memory }).catch(
     (error: unknown) => {
       throw listenError(error, 'HTTP_PORT', host, port);
     },

@@ -289,7 +289,7 @@ async function listen(config: NodeConfig, servers: GrpcServers): Promise<void> {
 }
 
 function serveClients(
-  server: Server,
+  server: GrpcServers['clients'],
   config: NodeConfig,
   versions: Program,
   log: Log,

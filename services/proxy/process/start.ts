@@ -121,10 +121,6 @@ export class RunningProxy {
   readonly #localStreams: Calls;
   readonly #endpoints: readonly Endpoint[];
   readonly #unread = new UnreadResponses();
-  readonly #stalledReaders = {
-    stalledReaderMs: SESSION_LIMITS.stalledReaderMs,
-    isShortOfMemory: () => this.#unread.isScarce,
-  };
   readonly #cutOff = new CutOffCalls(() => void this.#watchStreams.stop());
   /** The JSON gateway. It is created for the first HTTP/1.1 connection. */
   #gateway: HttpServer | null = null;
@@ -146,6 +142,7 @@ export class RunningProxy {
       clients: config,
       peers: NO_CONNECTIONS,
       http: HTTP_CONNECTIONS,
+      memoryBytes: config.memory.clients,
     });
     const { warning } = this.#connectionLimits;
     if (warning !== null) this.#log('warn', 'few open files', { message: warning });
@@ -210,6 +207,7 @@ export class RunningProxy {
         metrics,
         notReady: () => this.notReady(),
         limit: new ConnectionLimit(this.#connectionLimits.http),
+        memory: this.#clientMemory,
         secure: chooseHttpIdentity(this.#tlsIdentities.server, host, this.#config.plaintext),
         handleOtherPath: (request, response, keepOpen) =>
           answerMonitoring(request, response, this.#monitoring) ||
@@ -281,12 +279,11 @@ export class RunningProxy {
     const { port, requestBytesMax, fastHttp2 } = this.#config;
     const channelOptions = { ...clientPortOptions(requestBytesMax), ...PROXY_KEEPALIVE };
     return new GrpcServer(channelOptions, {
-      limits: { ...SESSION_LIMITS, ...this.#connectionLimits.clients },
+      limits: { ...SESSION_LIMITS, ...this.#connectionLimits.clients, keepsStalledReaders: true },
       identity: this.#tlsIdentities.server,
       http1: (socket) => this.#serveHttp1(socket),
-      isShortOfMemory: this.#stalledReaders.isShortOfMemory,
       fastHttp2,
-      clientMemory: this.#clientMemory,
+      memory: this.#clientMemory,
       shapeOf: requestShape,
       explain: (refusal) => explainRefusal(refusal, requestBytesMax),
       connectionRejected: (report) =>
@@ -370,9 +367,8 @@ export class RunningProxy {
       hasTls: this.#tlsIdentities.server !== null,
       clientPort: {
         endpoints: this.#endpoints,
-        limits: { memory: this.#server.memory, shapeOf: requestShape },
+        limits: this.#server.requestLimits,
         bodyBytesMax: this.#server.messageBytesMax,
-        stalled: this.#stalledReaders,
       },
     });
   }
@@ -382,7 +378,6 @@ export class RunningProxy {
       this.#endpoints,
       this.#server,
       (request, response) => answerMonitoring(request, response, this.#monitoring),
-      this.#stalledReaders,
       this.#config.corsOrigins ?? [],
     );
     this.#gateway.emit('connection', socket);

@@ -34,8 +34,8 @@ const PEER_STREAMS_MAX = 4;
 const REFUSED_STREAM = 7;
 const BODIES = 300;
 const BODY_BYTES = 1024 * 1024;
-/** The server lets 64 MiB of them arrive. */
-const BODIES_READ_MAX = 64;
+/** One connection gets a fifth of the memory for clients, which is 120 MiB at the proxy. */
+const BODIES_READ_MAX = 25;
 /** What stalled readers may leave unread at a proxy. Each of these streams holds at least 1 MiB. */
 const STALLED_MIB_MAX = 64;
 const READERS = 4;
@@ -88,7 +88,7 @@ const openCalls: Attack = {
     raw.reset();
     return finding(`${OPEN_CALLS} watch streams`, goAway?.text, {
       'the connection stays': !isClosed,
-      'it got no reason': goAway?.text.includes('open calls at this port') !== true,
+      'it got no reason': goAway?.text.includes('memory for its clients') !== true,
     });
   },
 };

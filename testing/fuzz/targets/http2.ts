@@ -19,10 +19,10 @@ import {
   serveInMemory,
   uint32,
 } from '../../../runtime/rpc/http2/testing/memory-socket.js';
-import { ConnectionMemory } from '../../../runtime/rpc/limits/connection-memory.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { joined, mutateBytes, noise, shuffleSome } from '../mutations/bytes.js';
 import { holds, type Input, type Target, type Verdict } from '../target.js';
+import { ClientMemory } from '../../../core/memory/client-memory.js';
 
 const STREAMS = [1, 3, 5];
 const NUMBERS = [0, 1, 2, 8, 100, 16_384, 2 ** 31 - 1, 2 ** 32 - 1];
@@ -136,7 +136,7 @@ export const http2Server: Target = {
     ]),
   async take(input) {
     let openCalls = 0;
-    const memory = new ConnectionMemory();
+    const memory = new ClientMemory(2 ** 30);
     const { connection, socket } = serveInMemory(
       (call, respond) => {
         openCalls += 1;

@@ -3,13 +3,12 @@ import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { CLIENT_LIMITS } from '../../transport/channel-options.js';
 import { SESSION_LIMITS } from '../../server/port-options.js';
-import { ConnectionMemory } from '../../limits/connection-memory.js';
 import type { ServerContext } from '../../limits/session-limits.js';
-import { RequestMemory } from '../../limits/request-memory.js';
 import { FrameReader } from '../frame-reader.js';
 import { FrameBuffer, INT31_MAX, NO_BYTES } from '../frames.js';
 import type { Method } from '../server-call.js';
 import { ServerConnection, type ServerLimits } from '../server-connection.js';
+import { ClientMemory } from '../../../../core/memory/client-memory.js';
 
 export interface Frame {
   readonly type: number;
@@ -83,7 +82,7 @@ export function prefixed(message: Uint8Array | string, isCompressed = false): Bu
 export function serveInMemory(
   handle: Method['handle'],
   limits: Partial<ServerLimits> = {},
-  port: Partial<ServerContext> = {},
+  { memory = new ClientMemory(2 ** 30) }: Partial<ServerContext> = {},
 ) {
   const socket = new MemorySocket();
   const methodOf = (isStream: boolean): Method => ({
@@ -109,14 +108,12 @@ export function serveInMemory(
       methods,
       responseBytesMax: Infinity,
       explain: () => null,
-      requests: { memory: new RequestMemory(), shapeOf: () => undefined },
+      requests: { memory, stallTimeoutMs: SESSION_LIMITS.stallTimeoutMs, shapeOf: () => undefined },
     },
     {
       sanitizeMetadata: () => undefined,
       reportAbuse: () => undefined,
-      memory: new ConnectionMemory(),
-      isShortOfMemory: () => true,
-      ...port,
+      memory,
     },
   );
   return { socket, connection };

@@ -16,7 +16,8 @@ import {
   RequestKind,
   type Welcome,
 } from '../../../../core/session/frames.js';
-import { serveSession, type ServeLimits, type SessionConnection } from '../server.js';
+import { serveSession, type SessionConnection } from '../server.js';
+import { ClientMemory } from '../../../../core/memory/client-memory.js';
 
 export const WELCOME: Welcome = {
   protocol: 1,
@@ -104,9 +105,13 @@ export function closeLater(close: () => void): void {
   cleanups.push(close);
 }
 
-export async function serve(limits: Partial<ServeLimits> = {}) {
+export async function serve({
+  memoryBytes = 2 ** 30,
+  greetingTimeoutMs,
+}: { memoryBytes?: number; greetingTimeoutMs?: number } = {}) {
   const server = new GrpcServer(SERVER_OPTIONS, {
     limits: { ...SESSION_LIMITS, connectionsMax: 100 },
+    memory: new ClientMemory(memoryBytes),
   });
   const journal = new Journal<ServerEntry>();
   serveSession(
@@ -117,7 +122,7 @@ export async function serve(limits: Partial<ServeLimits> = {}) {
       requests: (connection, requests) => journal.add({ type: 'requests', connection, requests }),
       closed: (connection) => journal.add({ type: 'closed', connection }),
     },
-    limits,
+    greetingTimeoutMs,
   );
   const port = await server.listen('127.0.0.1', 0);
   cleanups.push(() => server.forceShutdown());

@@ -22,6 +22,10 @@ import { readDeadline, readAuthorization, readMetadata, usesCertificate } from '
 import { encodeJson, InvalidJson, ObjectSplitter } from './json-requests.js';
 import { toJson, toJsonChunks, UNSPLIT_BYTES_MAX } from './json-responses.js';
 import type { Failure, Output } from './responses.js';
+import { peerOf } from '../../../../runtime/rpc/limits/port-memory.js';
+
+/** A larger body stays in the client and the kernel until it has its memory. */
+const SMALL_BODY_BYTES_MAX = 32 * 1024;
 
 /** The input, output and limits of one call. */
 export interface Exchange {
@@ -110,9 +114,12 @@ function answerStream(
     return;
   }
   const messages = new Readable({ objectMode: true, read: () => body.resume() });
-  reader.readMany((message) => {
-    if (!messages.push(message)) body.pause();
-  });
+  reader.readMany(
+    (message) => {
+      if (!messages.push(message)) body.pause();
+    },
+    () => messages.readableLength,
+  );
   endWhenSettled(endpoint.handle(readRequests(messages, responses, call), call, responses));
 }
 
@@ -132,8 +139,7 @@ export function createCallMemory(
   { request: { socket }, endpoint, limits }: Pick<Exchange, 'request' | 'endpoint' | 'limits'>,
   refuse: (status: CallStatus) => void,
 ): CallMemory {
-  const peer = `${socket.remoteAddress}:${socket.remotePort}`;
-  return new CallMemory(limits, endpoint.method.path, peer, refuse);
+  return new CallMemory(limits, endpoint.method.path, peerOf(socket), refuse);
 }
 
 /** Reads the messages in the body of a request, within the limits of the server. */
@@ -142,10 +148,15 @@ class RequestReader {
   readonly #bodyStream: Readable;
   readonly #memory: CallMemory;
   readonly #bodyBytesMax: number;
+  /** The header `content-length`, or NaN. */
+  readonly #declaredBytes: number;
   readonly #refuse: (failure: Failure) => void;
   readonly #splitter = new ObjectSplitter();
   readonly #bodyText = new TextBuffer();
   #isStopped = false;
+  #isWaiting = false;
+  /** Returns how many requests of a stream the handler has not taken. */
+  #countUnread = (): number => 0;
   /** Ends the stream of requests. It is null until the first request has arrived. */
   #endRequests: (() => void) | null = null;
 
@@ -154,6 +165,7 @@ class RequestReader {
     const { endpoint, body, response, bodyBytesMax } = exchange;
     this.#endpoint = endpoint;
     this.#bodyBytesMax = bodyBytesMax;
+    this.#declaredBytes = Number(exchange.request.headers['content-length']);
     // Latin-1 gives one character per byte, so lengths are byte counts. The parser decodes UTF-8 itself.
     this.#bodyStream = body.setEncoding('latin1');
     this.#refuse = (failure) => {
@@ -170,6 +182,7 @@ class RequestReader {
     this.#bodyText.clear();
     this.#splitter.rest.clear();
     this.#memory.release();
+    if (this.#isWaiting) this.#bodyStream.resume();
   }
 
   /** Reads the whole body as one request. */
@@ -177,13 +190,15 @@ class RequestReader {
     this.#bodyStream.on('data', (part: string) => {
       if (this.#isStopped) return;
       this.#bodyText.add(part);
+      if (this.#bodyText.length > SMALL_BODY_BYTES_MAX) this.#waitForMemory();
       this.#enforceBufferLimits(this.#bodyText.length);
     });
+    if (this.#declaredBytes > SMALL_BODY_BYTES_MAX) this.#waitForMemory();
     this.#bodyStream.on('end', () => {
       const text = this.#bodyText.take();
       this.#enforceBufferLimits(0);
       this.#parseAndDeliver([text], (message) => {
-        this.#memory.isUnfinished = false;
+        this.#memory.markRunning();
         deliver(message);
       });
     });
@@ -193,7 +208,8 @@ class RequestReader {
    * Reads a stream of requests. `onMessage` gets null after the last one. As in etcd, malformed JSON after the first
    * request ends only the requests, and not the call.
    */
-  readMany(onMessage: (message: Uint8Array | null) => void): void {
+  readMany(onMessage: (message: Uint8Array | null) => void, countUnread: () => number): void {
+    this.#countUnread = countUnread;
     const splitter = this.#splitter;
     const deliver = (message: Uint8Array | null): void => {
       this.#endRequests ??= () => onMessage(null);
@@ -207,6 +223,18 @@ class RequestReader {
       if (splitter.rest.length > 0) this.#parseAndDeliver([splitter.rest.take()], deliver);
       if (!this.#isStopped) deliver(null);
     });
+  }
+
+  /** Pauses the body until its memory is granted. A body of unknown length asks for the largest size. */
+  #waitForMemory(): void {
+    const bytes = Math.min(this.#declaredBytes || Infinity, this.#bodyBytesMax);
+    const proceed = (): void => {
+      this.#isWaiting = false;
+      this.#bodyStream.resume();
+    };
+    this.#isWaiting = true;
+    this.#bodyStream.pause();
+    this.#memory.expect(bytes, () => this.#bodyText.length, proceed);
   }
 
   #enforceBufferLimits(bytes: number): void {
@@ -236,7 +264,7 @@ class RequestReader {
 
   /** Counts a message toward the limits of the server. Returns false if the call has ended. */
   #reserveMemory(message: Buffer): boolean {
-    const problem = this.#memory.admit(message);
+    const problem = this.#memory.admit(message, this.#countUnread());
     if (problem !== null) this.#refuse(statusToFailure(problem));
     return !this.#isStopped;
   }

@@ -45,11 +45,7 @@ needs('OpenSSL 3', hasOpenssl())('the gateway with certificates', () => {
         socket.resume();
       },
     });
-    const stalled = { stalledReaderMs: 30_000, isShortOfMemory: () => false };
-    const gateway = createJsonGateway([ENDPOINT], server, () => false, stalled, [
-      '*',
-      'https://listed',
-    ]);
+    const gateway = createJsonGateway([ENDPOINT], server, () => false, ['*', 'https://listed']);
     const url = `https://127.0.0.1:${await server.listen('127.0.0.1', 0)}/v3/auth/authenticate`;
     const ask = async (headers: Record<string, string>): Promise<unknown> => {
       const call = request(url, { ...identity.material.options, method: 'POST', headers }).end(

@@ -6,6 +6,7 @@ import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { status } from '@grpc/grpc-js';
 import { CODE_TRAILER, OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
 import type { ApiFailure } from '../errors.js';
+import { countUnsent, type PortMemory } from '../../../../runtime/rpc/limits/port-memory.js';
 
 export interface Failure extends ApiFailure {
   /** The HTTP status. By default it is the one that etcd has for the gRPC `status`. */
@@ -35,24 +36,18 @@ const CHUNK_BYTES = 64 * 1024;
 /** If a client still sends its request this long after the response, its connection is closed. */
 const CLOSE_DELAY_MS = 1_000;
 
-/** A connection is closed if its client reads nothing for `stalledReaderMs` while the proxy is short of memory. */
-export interface StalledReaders {
-  readonly stalledReaderMs: number;
-  isShortOfMemory(): boolean;
-}
-
 /** Where a call writes its responses: an HTTP response, or a WebSocket. */
 export type Output = Pick<GatewayResponse, keyof GatewayResponse>;
 
 /** Writes one HTTP response. Writes after its end are ignored. */
 export class GatewayResponse {
   readonly #response: ServerResponse;
-  readonly #stallPolicy: StalledReaders;
+  readonly #port: PortMemory;
   #isEnded = false;
 
-  constructor(response: ServerResponse, stallPolicy: StalledReaders) {
+  constructor(response: ServerResponse, port: PortMemory) {
     this.#response = response;
-    this.#stallPolicy = stallPolicy;
+    this.#port = port;
   }
 
   /** Sends the complete response to a unary call. */
@@ -123,7 +118,7 @@ export class GatewayResponse {
       for (let offset = start; offset < bytes.length; offset += CHUNK_BYTES) {
         if (response.destroyed || response.writableEnded) return;
         if (response.write(bytes.subarray(offset, offset + CHUNK_BYTES))) continue;
-        this.#afterDrain(() => writeFrom(offset + CHUNK_BYTES));
+        this.#afterDrain(bytes.length, () => writeFrom(offset + CHUNK_BYTES));
         return;
       }
       onSent();
@@ -131,15 +126,12 @@ export class GatewayResponse {
     writeFrom(0);
   }
 
-  #afterDrain(resume: () => void): void {
+  #afterDrain(heldBytes: number, resume: () => void): void {
     const response = this.#response;
-    const timer = setInterval(() => {
-      if (this.#stallPolicy.isShortOfMemory()) response.destroy();
-    }, this.#stallPolicy.stalledReaderMs).unref();
-    const stopTimer = (): void => clearInterval(timer);
-    response.once('close', stopTimer).once('drain', () => {
-      stopTimer();
-      response.off('close', stopTimer);
+    const release = countUnsent(this.#port, response.req.socket, heldBytes);
+    response.once('close', release).once('drain', () => {
+      release();
+      response.off('close', release);
       resume();
     });
   }

@@ -1,15 +1,21 @@
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
+import { setImmediate as turn } from 'node:timers/promises';
 import { METHODS } from '../../../../core/api/methods.js';
 import { encode } from '../../../../core/protobuf/index.js';
 import { listen } from '../../../../runtime/rpc/server/connection-gate.js';
 import { joined } from '../../../../runtime/rpc/transport/encoded-message.js';
-import { RequestMemory } from '../../../../runtime/rpc/limits/request-memory.js';
 import type { Endpoint } from '../dispatch.js';
 import type { UnaryHandler as Handler } from '../handler.js';
 import { createJsonGateway } from './server.js';
+import { ClientMemory } from '../../../../core/memory/client-memory.js';
 
 const silent: Handler = () => new Promise(() => undefined);
+
+let memory: ClientMemory;
+beforeEach(() => {
+  memory = new ClientMemory(2 ** 30);
+});
 
 /** Sends the text to a gateway whose puts and watches go to `handler`. */
 async function afterSending<Result>(
@@ -27,12 +33,11 @@ async function afterSending<Result>(
       },
     },
   ];
-  const stalled = { stalledReaderMs: 100, isShortOfMemory: () => true };
+  const requestLimits = { memory, stallTimeoutMs: 100, shapeOf: () => undefined };
   const gateway = createJsonGateway(
     endpoints,
-    { memory: new RequestMemory(1_000), messageBytesMax: 10_000 },
+    { requestLimits, messageBytesMax: 100_000 },
     () => false,
-    stalled,
   );
   const server = createServer((socket) => gateway.emit('connection', socket));
   const client = connect(await listen(server, { host: '127.0.0.1', port: 0 }), '127.0.0.1');
@@ -52,7 +57,7 @@ function answerTo(text: string, handler: Handler = silent): Promise<string> {
 }
 
 const post = (path: string): string =>
-  `POST /v3/${path} HTTP/1.1\r\nhost: a\r\ncontent-length: 9999\r\n`;
+  `POST /v3/${path} HTTP/1.1\r\nhost: a\r\ncontent-length: 29999\r\n`;
 
 test('a stream of lines that form no object is refused, and not parsed again with each line', async () => {
   expect(await answerTo(`${post('watch')}\r\n${'}\n'.repeat(100)}`)).toMatch(/^HTTP\/1.1 400/);
@@ -74,11 +79,24 @@ test('an error in a handler or in a response ends only that request', async () =
 test.each(['kv/put', 'watch'])(
   'an unfinished body of %s counts for the memory of the port',
   async (path) => {
-    expect(await answerTo(`${post(path)}\r\n{${' '.repeat(2_000)}`)).toMatch(/^HTTP\/1.1 429/);
+    memory = new ClientMemory(40_000);
+    expect(await answerTo(`${post(path)}\r\n{${' '.repeat(29_000)}`)).toMatch(/^HTTP\/1.1 429/);
   },
 );
 
+test('a large body waits for its memory', async () => {
+  const other = memory.open({ address: 'other' }, 'requests');
+  other.tryGrow(memory.grantBytesMax);
+  const text = PUT.replace('length: 2', 'length: 90002') + ' '.repeat(90_000);
+  const answer = answerTo(text, () => Promise.resolve(new Uint8Array(0)));
+  while (!memory.isShortOf('requests')) await turn();
+  expect(memory.bytesOf('requests')).toBe(other.bytes);
+  other.release();
+  expect(await answer).toMatch(/^HTTP\/1.1 200/);
+});
+
 test('a client that does not read its answer loses it', async () => {
+  memory.open({ address: 'other' }, 'responses').tryGrow(memory.bytesMax);
   const value = Buffer.alloc(8 * 1024 * 1024);
   let ended = (): void => undefined;
   const end = new Promise<void>((resolve) => (ended = resolve));

@@ -5,12 +5,11 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { WebSocketServer } from 'ws';
 import type { GrpcServer } from '../../../../runtime/rpc/server/grpc-server.js';
-import { requestShape } from '../../../../runtime/rpc/limits/shapes.js';
 import { guardedHttp, HTTP_OPTIONS, send } from '../../../../runtime/telemetry/index.js';
 import type { Endpoint } from '../dispatch.js';
 import { answerCall, refusal } from './calls.js';
 import { addCorsHeaders, checkOrigin } from './headers.js';
-import { GatewayResponse, type StalledReaders } from './responses.js';
+import { GatewayResponse } from './responses.js';
 import { answerWebSocket, restrictUpgrades } from './websocket.js';
 
 /**
@@ -20,23 +19,18 @@ import { answerWebSocket, restrictUpgrades } from './websocket.js';
  */
 export function createJsonGateway(
   endpoints: readonly Endpoint[],
-  { memory, messageBytesMax }: Pick<GrpcServer, 'memory' | 'messageBytesMax'>,
+  { requestLimits: limits, messageBytesMax }: Pick<GrpcServer, 'requestLimits' | 'messageBytesMax'>,
   handleOtherPath: (request: IncomingMessage, response: ServerResponse) => boolean,
-  stallPolicy: StalledReaders,
   origins: readonly string[] = [],
 ): Server {
   const byPath = new Map<string, Endpoint>(
     endpoints.flatMap((each) => (each.method.http ?? []).map((path) => [`/v3/${path}`, each])),
   );
-  const sharedSettings = {
-    limits: { memory, shapeOf: requestShape },
-    bodyBytesMax: messageBytesMax,
-    origins,
-  };
+  const sharedSettings = { limits, bodyBytesMax: messageBytesMax, origins };
   const handleRequest = (request: IncomingMessage, response: ServerResponse): void => {
     const path = normalizePath(request);
     const endpoint = byPath.get(path);
-    const output = new GatewayResponse(response, stallPolicy);
+    const output = new GatewayResponse(response, limits);
     addCorsHeaders(request, response, origins);
     const originError = checkOrigin(request, origins);
     if (request.method === 'OPTIONS' && originError === null) output.send('', 200, {});
@@ -53,7 +47,10 @@ export function createJsonGateway(
     byPath.has(normalizePath(request)) &&
     checkOrigin(request, origins) === null;
   const options = { ...HTTP_OPTIONS, IncomingMessage: restrictUpgrades(isWebSocket) };
-  const server = createServer(options, guardedHttp('the JSON gateway', handleRequest));
+  const server = createServer(
+    options,
+    guardedHttp('the JSON gateway', handleRequest, limits.memory),
+  );
   const webSockets = new WebSocketServer({
     noServer: true,
     maxPayload: messageBytesMax,
@@ -64,7 +61,7 @@ export function createJsonGateway(
   server.on('upgrade', (request, socket, head) => {
     const endpoint = byPath.get(normalizePath(request)) as Endpoint;
     webSockets.handleUpgrade(request, socket, head, (webSocket) =>
-      answerWebSocket(webSocket, { ...sharedSettings, endpoint, request }, stallPolicy),
+      answerWebSocket(webSocket, { ...sharedSettings, endpoint, request }),
     );
   });
   server.once('close', () => webSockets.clients.forEach((each) => each.terminate()));

@@ -6,10 +6,10 @@ import { METHODS } from '../../../../core/api/methods.js';
 import { decode, encode } from '../../../../core/protobuf/index.js';
 import { listen } from '../../../../runtime/rpc/server/connection-gate.js';
 import { admit, ConnectionLimit } from '../../../../runtime/rpc/limits/connection-limit.js';
-import { RequestMemory } from '../../../../runtime/rpc/limits/request-memory.js';
 import type { Endpoint } from '../dispatch.js';
 import { apiError } from '../errors.js';
 import { createJsonGateway } from './server.js';
+import { ClientMemory } from '../../../../core/memory/client-memory.js';
 
 const { LeaseKeepAlive, Authenticate } = METHODS;
 const ENDPOINTS: Endpoint[] = [
@@ -32,9 +32,10 @@ const ENDPOINTS: Endpoint[] = [
   },
 ];
 
-const stalled = { stalledReaderMs: 30_000, isShortOfMemory: () => false };
-const limits = { memory: new RequestMemory(20_000), messageBytesMax: 100_000 };
-const gateway = createJsonGateway(ENDPOINTS, limits, () => false, stalled, ['http://allowed']);
+const memory = new ClientMemory(80_000);
+const requestLimits = { memory, stallTimeoutMs: 30_000, shapeOf: () => undefined };
+const limits = { requestLimits, messageBytesMax: 100_000 };
+const gateway = createJsonGateway(ENDPOINTS, limits, () => false, ['http://allowed']);
 const server = createServer((socket) => gateway.emit('connection', socket));
 let url = '';
 
@@ -82,8 +83,19 @@ test('a page of another origin is refused', async () => {
 test('an unfinished message counts for the memory of the port', async () => {
   const socket = new WebSocket(`${url}/lease/keepalive`);
   await once(socket, 'open');
-  socket.send(' '.repeat(30_000), { fin: false });
+  socket.send(' '.repeat(90_000), { fin: false });
   expect(await once(socket, 'close')).toContain(1006);
+});
+
+test('pings do not count as an unfinished message', async () => {
+  const socket = new WebSocket(`${url}/lease/keepalive`);
+  await once(socket, 'open');
+  for (let count = 0; count < 20; count += 1) {
+    socket.ping();
+    await once(socket, 'pong');
+  }
+  expect(memory.bytesOf('requests')).toBeLessThan(1_000);
+  socket.terminate();
 });
 
 test('a request that offers HTTP/2 gets a usual response, with the headers of CORS', async () => {

@@ -8,7 +8,9 @@ import type { WebSocket } from 'ws';
 import { guardListeners, requestErrors } from '../../../../runtime/rpc/request-errors.js';
 import { findSlot } from '../../../../runtime/rpc/limits/connection-limit.js';
 import { answerCall, createCallMemory, type Exchange } from './calls.js';
-import { toErrorBody, writeChunks, type Output, type StalledReaders } from './responses.js';
+import { toErrorBody, writeChunks, type Output } from './responses.js';
+import { countUnsent } from '../../../../runtime/rpc/limits/port-memory.js';
+import { countHttpCall } from '../../../../runtime/telemetry/index.js';
 
 /** The approximate memory that a chunk from the socket takes in addition to its bytes. */
 const CHUNK_OVERHEAD_BYTES = 256;
@@ -38,11 +40,7 @@ export function restrictUpgrades(
 }
 
 /** Runs the call of a WebSocket whose handshake is complete. */
-export function answerWebSocket(
-  socket: WebSocket,
-  handshake: Handshake,
-  stallPolicy: StalledReaders,
-): void {
+export function answerWebSocket(socket: WebSocket, handshake: Handshake): void {
   const { endpoint, request } = handshake;
   const fail = (error: unknown): void => {
     requestErrors.add('http', 'a WebSocket', error);
@@ -50,6 +48,7 @@ export function answerWebSocket(
   };
   // Mark the connection as busy, so that the server does not close it as idle.
   findSlot(request.socket)?.setIdle(false);
+  socket.once('close', countHttpCall(request, handshake.limits.memory));
   const body = new Readable({ read: () => socket.resume() });
   guardListeners(socket, fail);
   guardListeners(body, fail);
@@ -70,7 +69,7 @@ export function answerWebSocket(
     if (socket.bufferedAmount === 0) socket.pong(data);
   });
   request.headers.authorization ??= readBearerToken(request);
-  answerCall({ ...handshake, body, response: socket, output: createOutput(socket, stallPolicy) });
+  answerCall({ ...handshake, body, response: socket, output: createOutput(socket, handshake) });
 }
 
 /** Counts a partly received message toward the memory limit. Call the returned function when it is complete. */
@@ -84,7 +83,15 @@ function trackPartialMessage(socket: WebSocket, handshake: Handshake): () => voi
   });
   socket.once('close', () => memory.release());
   // The last chunk may have the beginning of the next message.
-  return () => memory.buffered((bytes = lastChunkBytes));
+  const restart = (): void => memory.buffered((bytes = lastChunkBytes));
+  // A ping or a pong is complete too. But between the fragments of a message, those keep their chunks in memory.
+  // `ws` shows the fragments only in a private field.
+  const { _receiver: receiver } = socket as unknown as { _receiver: { _fragments: unknown[] } };
+  const onControlFrame = (): void => {
+    if (receiver._fragments.length === 0) restart();
+  };
+  socket.on('ping', onControlFrame).on('pong', onControlFrame);
+  return restart;
 }
 
 /** A browser can set no header, so it gives its token as the subprotocols `Bearer, TOKEN`. */
@@ -92,14 +99,12 @@ function readBearerToken({ headers }: IncomingMessage): string | undefined {
   return /^Bearer, *(.+)$/.exec(headers['sec-websocket-protocol'] ?? '')?.[1];
 }
 
-function createOutput(socket: WebSocket, stallPolicy: StalledReaders): Output {
+function createOutput(socket: WebSocket, { limits, request }: Handshake): Output {
   // `fin` marks the last frame of a message. A client that does not read is dropped if memory is scarce.
   const write = (text: string, done: () => void, fin = true): void => {
-    const timer = setInterval(() => {
-      if (stallPolicy.isShortOfMemory()) socket.terminate();
-    }, stallPolicy.stalledReaderMs).unref();
+    const release = countUnsent(limits, request.socket, text.length);
     socket.send(text, { fin }, (error) => {
-      clearInterval(timer);
+      release();
       if (!error) done();
     });
   };

@@ -18,6 +18,12 @@ import { RelevoError, type Link, type Transport } from '../../../client/index.js
 const IDLE_TIMEOUT_MS = 300_000;
 /** With more addresses than this, the oldest connection is closed. */
 const ADDRESSES_MAX = 1_000;
+/** The error codes and texts for the requests of a connection that is closed. */
+const CLOSE_REASONS = {
+  stopping: 'the proxy is stopping',
+  timeout: `no session was opened within ${IDLE_TIMEOUT_MS} ms; try again`,
+  overloaded: `more than ${ADDRESSES_MAX} addresses open sessions at this proxy; try again`,
+} as const;
 
 interface Connection {
   readonly link: Link;
@@ -54,7 +60,7 @@ export class ClientSessions {
   }
 
   close(): void {
-    for (const address of [...this.#connections.keys()]) this.#closeConnection(address);
+    for (const address of [...this.#connections.keys()]) this.#closeConnection(address, 'stopping');
   }
 
   #connect(address: string): Connection {
@@ -70,22 +76,25 @@ export class ClientSessions {
         }
       },
     });
-    const idleTimer = setTimeout(() => this.#closeConnection(address), IDLE_TIMEOUT_MS).unref();
+    const idleTimer = setTimeout(
+      () => this.#closeConnection(address, 'timeout'),
+      IDLE_TIMEOUT_MS,
+    ).unref();
     const connection = { link, replyCallbacks, lastRequestId: 0, idleTimer };
     this.#connections.set(address, connection);
     const [oldestAddress = address] = this.#connections.keys();
-    if (this.#connections.size > ADDRESSES_MAX) this.#closeConnection(oldestAddress);
+    if (this.#connections.size > ADDRESSES_MAX) this.#closeConnection(oldestAddress, 'overloaded');
     return connection;
   }
 
-  #closeConnection(address: string): void {
+  #closeConnection(address: string, code: keyof typeof CLOSE_REASONS): void {
     const connection = this.#connections.get(address);
     if (connection === undefined) return;
     this.#connections.delete(address);
     clearTimeout(connection.idleTimer);
     connection.link.close();
     for (const [id, settle] of connection.replyCallbacks) {
-      settle(failure(id, Outcome.notDone, 'stopping', 'the proxy is stopping'));
+      settle(failure(id, Outcome.notDone, code, CLOSE_REASONS[code]));
     }
   }
 }

@@ -56,6 +56,8 @@ const ADDRESS_SHARE = 1 / 2;
 const CONNECTION_SHARE = 1 / 4;
 /** The share of an address for a connection without a grant, so that busy connections cannot block their neighbours. */
 const NEWCOMER_SHARE = 2 / 3;
+/** An address may have this much even if others have taken the whole share of the use. */
+const LIGHT_SHARE = 1 / 16;
 /** One grant leaves this fraction of the pool to the others, and `tick` evicts to free at most as much. */
 const HEADROOM = 1 / 8;
 /** Freed memory is offered to this many queues, so that thousands of ending calls do not block the process. */
@@ -202,9 +204,10 @@ export class ClientMemory {
     const freeBytes = this.bytesMax - this.#bytes - growth;
     const others = (account?: Account): number => (account?.grantedBytes[use] ?? 0) - grantedBytes;
     const ofConnection = owner.connection === undefined ? 0 : others(connection);
+    const isLight = others(address) + bytes <= freeBytes * LIGHT_SHARE;
     const fits =
       bytes <= this.grantBytesMax &&
-      others(this.#root) <= freeBytes * USE_SHARE &&
+      (isLight || others(this.#root) <= freeBytes * USE_SHARE) &&
       others(address) <= freeBytes * (ofConnection === 0 ? NEWCOMER_SHARE : ADDRESS_SHARE) &&
       ofConnection <= freeBytes * CONNECTION_SHARE;
     if (fits) {

@@ -5,6 +5,7 @@ import type { Metrics } from '../telemetry/index.js';
 import type { TlsIdentity } from '../tls/index.js';
 import type { EventDurations } from './event-durations.js';
 import { afterFullCollections } from './heap-growth.js';
+import { MEMORY_USES, type ClientMemory } from '../../core/memory/client-memory.js';
 
 /** Call it once at the start. `identities` has the TLS identity of each role, or null for a role without TLS. */
 export function addProcessMetrics(
@@ -35,6 +36,15 @@ export function addProcessMetrics(
         return expiresAt === null ? [] : [{ labels: { role }, value: expiresAt / 1_000 }];
       }),
     ['role'],
+  );
+}
+
+export function addClientMemoryMetric(metrics: Metrics, memory: ClientMemory): void {
+  metrics.gauge(
+    'relevo_client_memory_bytes',
+    'The memory that clients make this process hold, by its use. The part "clients" of the budget limits the sum.',
+    () => MEMORY_USES.map((use) => ({ labels: { use }, value: memory.bytesOf(use) })),
+    ['use'],
   );
 }
 

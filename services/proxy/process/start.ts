@@ -9,6 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Calls } from '../../client/index.js';
 import { listenError, proxyEndpoint, type ProxyConfig } from '../../../runtime/config/index.js';
 import {
+  addClientMemoryMetric,
   addProcessMetrics,
   EventLoop,
   watchReadiness,
@@ -197,6 +198,7 @@ export class RunningProxy {
       throw listenError(error, 'PROXY_PORT', host, this.#config.port);
     });
     const { metrics } = this.#monitoring;
+    addClientMemoryMetric(metrics, this.#clientMemory);
     addEtcdServerMetrics(metrics, this.#backend, { proxy: this.#config.name });
     addProxyMetrics(metrics, () => this.view(), this.#clusterView, this.#nodeName);
     addProcessMetrics(metrics, this.#eventLoop.durations, this.#tlsIdentities);

@@ -6,7 +6,11 @@ import { isHalted } from '../../../../runtime/rpc/admin/cluster-health.js';
 import { statfsSync } from 'node:fs';
 import type { LeaderTimeout } from '../../../../core/session/frames.js';
 import type { NodeConfig } from '../../../../runtime/config/index.js';
-import { addProcessMetrics, bucketReading } from '../../../../runtime/lifecycle/index.js';
+import {
+  addClientMemoryMetric,
+  addProcessMetrics,
+  bucketReading,
+} from '../../../../runtime/lifecycle/index.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { Metrics } from '../../../../runtime/telemetry/index.js';
 import { allMembers } from '../../../../core/raft/index.js';
@@ -20,6 +24,7 @@ export function addNodeMetrics(
   config: NodeConfig,
   identities: Readonly<Record<string, TlsIdentity | null>>,
 ): void {
+  addClientMemoryMetric(metrics, node.clientMemory);
   addProcessMetrics(metrics, node.durations, identities);
   metrics.gauge('relevo_disk_free_bytes', 'Free space on the disk of the data directory.', () =>
     freeBytes(config.dataDirectory),

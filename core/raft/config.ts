@@ -6,7 +6,7 @@ import { DETECTOR_RULES, type DetectorRules } from '../failure-detector/index.js
 import { RULES, type Rules } from './rules.js';
 import type {
   SnapshotMeta,
-  Entry,
+  RecoveredEntry,
   LogIndex,
   LogPosition,
   Membership,
@@ -62,7 +62,7 @@ export interface RaftStart {
   readonly vote: Vote;
   /** The position before the first of `entries`. */
   readonly base: LogPosition;
-  readonly entries: readonly Entry[];
+  readonly entries: readonly RecoveredEntry[];
   /** Entries up to here are known to be committed. At least the index of the snapshot. */
   readonly commitIndex: LogIndex;
   /** The membership at the snapshot, or the first membership of the cluster if there is no snapshot. */

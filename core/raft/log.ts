@@ -2,13 +2,21 @@
  * Raft's log as it is in memory: the newest entries, how far they are durable, and the memberships in them. The
  * algorithm reads only this copy, so it never waits for the disk. `core/storage` keeps the files.
  */
-import type { Entry, EntrySource, LogIndex, LogPosition, Membership, Term } from './types.js';
+import type {
+  Entry,
+  EntrySource,
+  LogIndex,
+  LogPosition,
+  Membership,
+  RecoveredEntry,
+  Term,
+} from './types.js';
 import { logIndex } from './types.js';
 
 /** The log as plain data. `RaftLog` describes the fields. */
 export interface LogState {
   readonly base: LogPosition;
-  readonly entries: readonly Entry[];
+  readonly entries: readonly RecoveredEntry[];
   readonly durableIndex: LogIndex;
 }
 
@@ -65,7 +73,13 @@ export class RaftLog {
     this.membership = newest.membership;
     this.membershipIndex = newest.index;
     this.base = state.base;
-    this.entries = state.entries.slice();
+    this.entries = [];
+    for (const entry of state.entries) {
+      const { index, omittedBefore } = entry;
+      while (omittedBefore !== undefined && this.base.index + this.entries.length + 1 < index)
+        this.entries.push(omittedBefore);
+      this.entries.push(entry);
+    }
     this.lastIndex = logIndex(this.base.index + this.entries.length);
     this.lastTerm = this.entries.at(-1)?.term ?? this.base.term;
     this.durableIndex = state.durableIndex;

@@ -223,7 +223,8 @@ export function initialState(config: RaftConfig, start: RaftStart): RaftState {
 function checkStart({ base, entries, snapshot, commitIndex }: RaftStart): void {
   let { index, term: previousTerm } = base;
   for (const entry of entries) {
-    if (entry.index !== index + 1 || entry.term < previousTerm) {
+    const follows = entry.omittedBefore ? entry.index > index : entry.index === index + 1;
+    if (!follows || entry.term < previousTerm) {
       throw new RangeError(
         `the log has entry ${entry.index} of term ${entry.term} after entry ` +
           `${index} of term ${previousTerm}: recover the log again`,

@@ -53,6 +53,12 @@ export interface EntrySource {
   entryAt(index: LogIndex): Entry;
 }
 
+/** An entry that a node has read at its start. To save memory, the commands of its term right before it may be omitted. */
+export interface RecoveredEntry extends Entry {
+  /** Creates the omitted commands, if there are any. */
+  readonly omittedBefore?: EntrySource;
+}
+
 /** A position in a log. Two logs are compared by their last positions (paper, 5.4.1). */
 export interface LogPosition {
   readonly index: LogIndex;

@@ -2,7 +2,14 @@
  * The interfaces between the storage and the node: the `Disk` that executes its requests, the result of recovery, and
  * the events that it reports. Production, the simulator and the power-cut tests each implement their own `Disk`.
  */
-import type { SnapshotMeta, Entry, LogIndex, LogPosition, NodeId, Vote } from '../raft/index.js';
+import type {
+  SnapshotMeta,
+  RecoveredEntry,
+  LogIndex,
+  LogPosition,
+  NodeId,
+  Vote,
+} from '../raft/index.js';
 import type { LogState } from './log/log-state.js';
 
 /**
@@ -83,6 +90,8 @@ export interface StateReader {
   finish?(): boolean;
   /** After `finish`, this says why the lines are not a valid state, or is null. An invalid snapshot is rejected. */
   readonly fault?: string | null;
+  /** Whether the caller reads this command of the log before it applies it. Recovery may omit the others. */
+  readonly isReadEarly?: (text: string) => boolean;
 }
 
 /** Identifies the content of a snapshot. It is the same on all nodes whose states are equal at that index. */
@@ -116,8 +125,8 @@ export type Owner = Pick<Identity, 'clusterId' | 'storeId'>;
 export interface Recovered {
   readonly identity: Identity;
   readonly vote: Vote;
-  /** The entries after `base`, contiguous. Some of them may be covered by the snapshot. */
-  readonly entries: readonly Entry[];
+  /** The entries after `base`. Some may be covered by the snapshot. A long log omits commands (`StateReader`). */
+  readonly entries: readonly RecoveredEntry[];
   /** The position before the first entry. */
   readonly base: LogPosition;
   /** The log records that entries up to here are committed. It is at least the index of the snapshot. */

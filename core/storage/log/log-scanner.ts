@@ -5,7 +5,7 @@
  * A segment has a header line, entries, and notes: lines that record up to which entry the log was synced. An invalid
  * line in the synced part is corruption. After that part it is a torn write, which recovery may remove.
  */
-import type { Entry } from '../../raft/index.js';
+import type { Entry, RecoveredEntry } from '../../raft/index.js';
 import type { ChainPosition, Segment } from './log-state.js';
 import {
   BEGINNING,
@@ -19,7 +19,7 @@ import { segmentPath } from '../paths.js';
 import { readEntry, skipLine, type LineCursor } from './entry-line.js';
 import { LINE_FEED, startsWith, TAIL_BYTES, TAIL_START } from '../sealed-line.js';
 import type { StorageRules } from '../rules.js';
-import { StoredEntry, withLazyText } from './stored-entry.js';
+import { createLazyEntry, StoredEntry, withLazyText } from './stored-entry.js';
 
 export interface SegmentFile {
   /** The index of its first entry, from the file name. */
@@ -54,7 +54,7 @@ export class Scan {
   segments: Segment[] = [];
   /** The bytes of the entries. A piece is one buffer with consecutive lines. */
   pieces: RecoveredPiece[] = [];
-  entries: Entry[] = [];
+  entries: RecoveredEntry[] = [];
   bad: BadLine | null = null;
   /** The highest indexes that valid notes or headers record as synced (`confirmed`) and as committed. */
   confirmed = 0;
@@ -69,6 +69,10 @@ export const isDamaged = ({ bad, confirmed }: Scan, rules: StorageRules): boolea
 
 /** How many bytes are decoded, and kept as one piece, at a time. */
 const BLOCK_BYTES = 256 * 1024;
+/** An entry takes about 300 bytes of the heap. After this many, commands are omitted, so that any log fits. */
+const COMPLETE_ENTRIES_MAX = 50_000;
+/** Only pieces with short lines omit commands. Creating a batch of long ones would read too much from the disk. */
+const OMITTING_LINES_MIN = 128;
 const LINE_AFTER_HEADER = 2;
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
@@ -78,12 +82,19 @@ export function readSegmentHeader(bytes: Uint8Array): SegmentHeader | null {
   return lineEnd < 0 ? null : readHeader(bytes, 0, lineEnd);
 }
 
+/** What a scanner needs to keep only a part of the log in memory. */
+interface LazyReader {
+  readonly pieces: PieceReader;
+  readonly isReadEarly: ((text: string) => boolean) | undefined;
+}
+
 /** Reads the files of a log one by one, in the order of their names. It keeps only their entries. */
 export class LogScanner {
   readonly #snapshot: ChainPosition | null;
   readonly #truncationFrom: number | null;
   readonly scan = new Scan();
   readonly #pieceReader: PieceReader | null;
+  readonly #isReadEarly: LazyReader['isReadEarly'];
   /** How many files come before the current one. The first `add` raises it to 0. */
   #fileNumber = -1;
   #evictedPieceCount = 0;
@@ -95,9 +106,10 @@ export class LogScanner {
   constructor(
     snapshot: ChainPosition | null,
     truncationFrom: number | null,
-    reader: PieceReader | null = null,
+    reader: LazyReader | null = null,
   ) {
-    this.#pieceReader = reader;
+    this.#pieceReader = reader?.pieces ?? null;
+    this.#isReadEarly = reader?.isReadEarly;
     this.#snapshot = snapshot;
     this.#truncationFrom = truncationFrom;
   }
@@ -247,10 +259,10 @@ export class LogScanner {
   #addPiece(piece: RecoveredPiece): void {
     const { entries, pieces } = this.scan;
     pieces.push(piece);
-    for (let at = entries.length - piece.starts.length + 1; at < entries.length; at++) {
-      const entry = entries[at];
-      if (entry !== undefined) entries[at] = withLazyText(entry, piece);
-    }
+    const added = entries.splice(entries.length - piece.starts.length + 1);
+    const isLong = entries.length >= COMPLETE_ENTRIES_MAX && added.length >= OMITTING_LINES_MIN;
+    if (isLong && this.#isReadEarly) entries.push(...omitCommands(added, piece, this.#isReadEarly));
+    else for (const entry of added) entries.push(withLazyText(entry, piece));
     // Committed lines are never truncated, so they can be read again. The newest piece always stays in memory.
     while (
       this.#pieceReader !== null &&
@@ -311,6 +323,25 @@ export class LogScanner {
       this.scan.confirmed = Math.max(this.scan.confirmed, synced ?? 0);
     }
   }
+}
+
+/** Returns the entries of the piece that must stay objects. The last entry of each term is always one of them. */
+function omitCommands(
+  entries: readonly Entry[],
+  piece: RecoveredPiece,
+  isReadEarly: (text: string) => boolean,
+): RecoveredEntry[] {
+  const kept: RecoveredEntry[] = [];
+  for (let at = 0; at < entries.length; at++) {
+    const { index, term, body } = entries[at] as Entry;
+    if (body.kind === 'command' && entries[at + 1]?.term === term && !isReadEarly(body.text))
+      continue;
+    const entryAt = (wanted: Entry['index']): Entry => createLazyEntry(piece, wanted, term);
+    // A decoded command would keep the text of the whole piece in memory.
+    const entry = body.kind === 'command' ? entryAt(index) : { index, term, body };
+    kept.push(Object.assign(entry, { omittedBefore: { term, entryAt } }));
+  }
+  return kept;
 }
 
 /** Returns the end of the last line that fits completely into a block. A longer line forms its own block. */

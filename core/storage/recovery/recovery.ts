@@ -105,7 +105,7 @@ function* recoverOrThrow(
   const scanner = new LogScanner(
     snapshotPosition,
     truncation?.from ?? null,
-    disk && new PieceReader(disk),
+    disk && { pieces: new PieceReader(disk), isReadEarly: reader.isReadEarly },
   );
   const files = yield* readSegments(names.log, scanner, identity);
   yield* checkSnapshotOwners(identity, snapshots);

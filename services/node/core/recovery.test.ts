@@ -1,8 +1,8 @@
 /** What a node is when it starts: by its log first, then by its vote, then by its settings. */
 import { logIndex, nodeId, term, type Vote } from '../../../core/raft/index.js';
-import { SnapshotRestorer } from '../../../core/kv/index.js';
-import { commands, StorageHarness } from '../../../simulator/cluster/index.js';
-import { Replica } from './replica.js';
+import { encodeCommand, SnapshotRestorer } from '../../../core/kv/index.js';
+import { commandBody, commands, StorageHarness } from '../../../simulator/cluster/index.js';
+import { highestFormatLevel, Replica } from './replica.js';
 import type { Ports } from './ports.js';
 import type { ReplicaConfig } from './replica-config.js';
 import { digest } from '../process/digest.js';
@@ -74,4 +74,25 @@ describe('a blank node', () => {
     expect([mutedAfter(learnt, 3, false), mutedAfter(learnt, 3, true)]).toEqual([false, false]);
     expect([mutedAfter(voted, 0, false), mutedAfter(voted, 0, true)]).toEqual([false, false]);
   });
+});
+
+test('a start keeps few objects of a long log, and still has every entry', () => {
+  const bench = new StorageHarness(3);
+  const { identity } = bench.start();
+  const raise = commandBody(encodeCommand({ kind: 'raise-format', level: 9 }));
+  const log = [...commands(1, 60_000), ...commands(60_001, 10_000, 2)].map((entry) =>
+    entry.index === 65_000 ? { ...entry, body: raise } : entry,
+  );
+  bench.storage.append(log);
+  bench.storage.noteCommit(logIndex(66_000));
+  bench.settle();
+  bench.kill();
+  const recovered = bench.disk.runStart(Replica.recover(identity, undefined, bench.disk));
+  if ('code' in recovered) throw new Error(recovered.message);
+  expect(recovered.entries.length).toBeLessThan(55_000);
+  expect(highestFormatLevel(recovered)).toBe(9);
+  const { raft } = new Replica(configOf(false), recovered, ports);
+  const textOf = (entries: typeof log): string =>
+    entries.map((each) => [each.index, each.term, 'text' in each.body && each.body.text]).join();
+  expect(textOf([...raft.entriesBetween(logIndex(0), raft.lastIndex)]) === textOf(log)).toBe(true);
 });

@@ -157,6 +157,8 @@ export interface NodeState {
   connectionProblems?: ConnectionProblems | undefined;
   /** Identifies the history of the data, to tell a wiped cluster from the earlier one. It is 0 until it is known. */
   origin?: number | undefined;
+  /** This leader limits the rate of writes, so a write that waits long is no sign of a failure. */
+  isThrottling?: boolean | undefined;
   /** How long an election may take. */
   electionTimeoutMs?: number | undefined;
   /** How long the node waits for a silent leader. Members of etcd do not report it. */

@@ -76,6 +76,11 @@ export class WriteThrottle {
     return this.#bytes > 0 || this.#bytesPerMs < Infinity;
   }
 
+  /** Whether writes wait under a limited rate. */
+  get isDelaying(): boolean {
+    return this.#bytes > 0 && this.#bytesPerMs < Infinity;
+  }
+
   /** When `take` returns the next write, in ms, if no flow and no rate changes until then. */
   get nextTurnAt(): number {
     const { first } = this.#turns;

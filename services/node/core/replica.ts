@@ -425,6 +425,7 @@ export class Replica {
       health: this.#health,
       members: this.#members,
       difference: this.#stateCheck.difference,
+      isThrottling: this.#requests.writes.throttle.isDelaying,
     };
   }
 

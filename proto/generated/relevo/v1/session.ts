@@ -318,6 +318,8 @@ export interface NodeState {
   timeout?: LeaderTimeout | undefined;
   /** The first epoch of its data (core/kv/epoch.ts), or 0 if it has none yet. It tells a wiped cluster from the earlier one with the same id. */
   origin?: number | undefined;
+  /** This leader limits the rate of writes, so a write that waits long is no sign of a failure. */
+  isThrottling?: boolean | undefined;
 }
 
 /** Why a process cannot connect to nodes. */
@@ -1232,6 +1234,7 @@ function createBaseNodeState(): NodeState {
     electionTimeoutMs: undefined,
     timeout: undefined,
     origin: undefined,
+    isThrottling: undefined,
   };
 }
 
@@ -1329,6 +1332,9 @@ export const NodeState: MessageFns<NodeState> = {
     }
     if (message.origin !== undefined) {
       writer.uint32(320).uint64(message.origin);
+    }
+    if (message.isThrottling !== undefined) {
+      writer.uint32(328).bool(message.isThrottling);
     }
     return writer;
   },
@@ -1592,6 +1598,14 @@ export const NodeState: MessageFns<NodeState> = {
             }
 
             message.origin = longToNumber(reader.uint64());
+            continue;
+          }
+          case 41: {
+            if (tag !== 328) {
+              break;
+            }
+
+            message.isThrottling = reader.bool();
             continue;
           }
         }

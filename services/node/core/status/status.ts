@@ -45,6 +45,7 @@ export interface StatusView {
   readonly health: Pick<NodeHealth, 'problem' | 'failure' | 'completeness'>;
   readonly members: Pick<Members, 'addressesOf'>;
   readonly difference: Difference | null;
+  readonly isThrottling?: boolean;
 }
 
 export function buildState(view: StatusView): NodeState {
@@ -83,6 +84,7 @@ export function buildState(view: StatusView): NodeState {
     dataLimitBytes: Number.isFinite(store.quota) ? store.quota : 0,
     timeout: describeTimeout(view),
     electionTimeoutMs: Math.ceil(estimateElectionMs(view)),
+    ...(view.isThrottling === true && { isThrottling: true }),
     ...(difference && { stateDifference: describeDifference(difference) }),
   };
 }

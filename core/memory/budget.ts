@@ -29,19 +29,26 @@ const FRACTIONS = {
 /** Keys and log entries also take some of the JavaScript heap, which does not grow with a large host. */
 const BYTES_MAX = { clients: Infinity, data: 16 * 1024 * MIB, snapshots: Infinity, log: 256 * MIB };
 
+/** Calls and watches are in the JavaScript heap, so all of the part `clients` must fit there. */
+const CLIENTS_FRACTION_OF_HEAP = 3 / 4;
+
 /** Returns the memory of a node whose part `data` has this size, or null if no node has such a large one. */
 export function memoryForData(dataBytes: number): number | null {
   if (dataBytes > BYTES_MAX.data) return null;
   return PROGRAM_BYTES.node + Math.ceil(dataBytes / FRACTIONS.node.data);
 }
 
-/** Returns parts whose sum is `totalBytes`. */
-export function divideMemory(totalBytes: number, service: keyof typeof FRACTIONS): MemoryBudget {
+/** Returns parts whose sum is `totalBytes`. `heapBytes` is V8's limit for the JavaScript heap. */
+export function divideMemory(
+  totalBytes: number,
+  service: keyof typeof FRACTIONS,
+  heapBytes = Infinity,
+): MemoryBudget {
   const available = Math.max(totalBytes - PROGRAM_BYTES[service], totalBytes / 4);
   const part = (name: keyof typeof FRACTIONS.node): number =>
     Math.min(BYTES_MAX[name], Math.floor(available * FRACTIONS[service][name]));
   const parts = {
-    clients: part('clients'),
+    clients: Math.min(part('clients'), Math.floor(heapBytes * CLIENTS_FRACTION_OF_HEAP)),
     data: part('data'),
     snapshots: part('snapshots'),
     log: part('log'),

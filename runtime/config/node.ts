@@ -30,8 +30,8 @@ import type { ValuesOf } from './setting.js';
 import type { Environment } from './sources/names.js';
 import { openSources, type Sources } from './sources/sources.js';
 import { checkNodeTls, resolveTlsPaths } from './tls-check.js';
-import { divideMemory, type MemoryBudget } from '../../core/memory/budget.js';
-import { hostMemory } from './host/capacity.js';
+import type { MemoryBudget } from '../../core/memory/budget.js';
+import { budgetMemory } from './host/capacity.js';
 
 /** If one of these is set, the node does not belong to the cluster that `npm start` keeps in the directory. */
 const CLUSTER_SELECTORS = ['NODES', 'CLUSTER_NAME', 'DATA_DIR'];
@@ -106,7 +106,7 @@ export function loadNodeConfig(
   const config: NodeConfig = {
     ...values,
     ...deriveNodeLimits(values),
-    memory: divideMemory(values.memoryBytesMax ?? hostMemory(), 'node'),
+    memory: budgetMemory(values.memoryBytesMax, 'node'),
     ...resolveTlsPaths(values, directory),
     nodeId,
     name,

@@ -17,8 +17,8 @@ import type { Environment } from './sources/names.js';
 import type { ValuesOf } from './setting.js';
 import { openSources } from './sources/sources.js';
 import { checkProxyTls, resolveTlsPaths } from './tls-check.js';
-import { divideMemory, type MemoryBudget } from '../../core/memory/budget.js';
-import { hostMemory } from './host/capacity.js';
+import type { MemoryBudget } from '../../core/memory/budget.js';
+import { budgetMemory } from './host/capacity.js';
 
 /** etcd splits a watch response that exceeds its maximum request size by more than this. */
 const GRPC_OVERHEAD_BYTES = 512 * 1024;
@@ -100,7 +100,7 @@ export function loadProxyConfig(
   return deepFreeze({
     ...(proxyValues as Omit<ProxyValues, keyof BackendValues>),
     ...deriveConnectionLimits(values.sessionsMax),
-    memory: divideMemory(values.memoryBytesMax ?? hostMemory(), 'proxy'),
+    memory: budgetMemory(values.memoryBytesMax, 'proxy'),
     requestBytesMax: leavesLimitToEtcd ? REQUEST_BYTES_CEILING : values.requestBytesMax,
     fragmentBytesMax: values.requestBytesMax + GRPC_OVERHEAD_BYTES,
     name: values.name ?? `proxy-${values.port}`,

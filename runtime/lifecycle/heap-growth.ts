@@ -1,6 +1,12 @@
-/** Tunes V8's garbage collector for large heaps. By default a heap may grow to four times its live size, which wastes memory. */
+/**
+ * Keeps garbage within the part `runtime` of the memory budget. By default V8 lets a heap grow to four times its live size, and it
+ * does not know how much memory is left for buffers, which are outside the heap.
+ */
 import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import process from 'node:process';
+import { runInNewContext } from 'node:vm';
+import type { MemoryBudget } from '../../core/memory/budget.js';
 
 /** The heap may grow by this much between full collections, clamped to the following percentages of its live size. */
 const GARBAGE_BYTES = 128 * 1024 * 1024;
@@ -11,6 +17,13 @@ const PERCENT_MAX = 300;
  * allocations must do its work, which stalls the process for seconds. Without the task, the work is spread evenly.
  */
 const MARKING_TASK_BYTES_MAX = 512 * 1024 * 1024;
+
+/** Memory is scarce when less than this fraction of the part `runtime` is free. Then garbage may take the second fraction. */
+const SCARCE_FRACTION = 1 / 3;
+const SCARCE_GARBAGE_FRACTION = 1 / 10;
+/** The time between two checks, while the process allocates and while it does not. */
+const CHECK_MS_MIN = 10;
+const CHECK_MS_MAX = 320;
 
 /** Calls back with the size of the heap after each full collection, in bytes. */
 export function afterFullCollections(collected: (liveBytes: number) => void): void {
@@ -29,6 +42,39 @@ export function limitHeapGrowth(): void {
   };
   adjust(getHeapStatistics().used_heap_size);
   afterFullCollections(adjust);
+}
+
+/** Forces full collections while the process is near the end of its memory. They pause it, so V8 decides at all other times. */
+export function collectWhenScarce({ runtime, clients, data, snapshots, log }: MemoryBudget): void {
+  const residentBytesMax = clients + data + snapshots + log + runtime * (1 - SCARCE_FRACTION);
+  const garbageBytesMax = runtime * SCARCE_GARBAGE_FRACTION;
+  let [previousBytes, lowestBytes] = [0, Infinity];
+  const check = (waitedMs: number): void => {
+    const { total_physical_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
+    const bytes = heapBytes + bufferBytes;
+    lowestBytes = Math.min(lowestBytes, bytes);
+    if (bytes - lowestBytes > garbageBytesMax && process.memoryUsage.rss() > residentBytesMax) {
+      collectGarbage();
+      // Buffers are freed in the background, so only the next checks see the result.
+      lowestBytes = bytes;
+    }
+    const isBusy = Math.abs(bytes - previousBytes) > garbageBytesMax / 16;
+    const nextMs = isBusy ? CHECK_MS_MIN : Math.min(CHECK_MS_MAX, 2 * waitedMs);
+    previousBytes = bytes;
+    setTimeout(check, nextMs, nextMs).unref();
+  };
+  check(CHECK_MS_MIN);
+}
+
+let exposedCollector: (() => void) | undefined;
+
+function collectGarbage(): void {
+  if (exposedCollector === undefined) {
+    // The flag adds the function `gc` only to contexts that are created after it.
+    setFlagsFromString('--expose-gc');
+    exposedCollector = runInNewContext('gc') as () => void;
+  }
+  exposedCollector();
 }
 
 const isFullCollection = (entry: object): boolean =>

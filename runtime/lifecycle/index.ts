@@ -1,6 +1,6 @@
 /** The public interface for running a node or a proxy as a process: the event loop, start and stop, and the directory lock. */
 export { bucketReading, type EventDurations } from './event-durations.js';
-export { addClientMemoryMetric, addProcessMetrics } from './process-metrics.js';
+export { addClientMemoryMetric, addMemoryMetrics, addProcessMetrics } from './process-metrics.js';
 export { loadIdentities, loadIdentity, chooseHttpIdentity } from './tls-identities.js';
 export { EventLoop, type StateMachine } from './event-loop.js';
 export { watchReadiness } from './readiness.js';

@@ -1,5 +1,7 @@
 /** Registers the metrics of both nodes and proxies: heap sizes, event durations, internal errors, and certificate expiry. */
+import process from 'node:process';
 import { getHeapStatistics } from 'node:v8';
+import type { MemoryBudget } from '../../core/memory/budget.js';
 import { ERROR_SOURCES, requestErrors } from '../rpc/request-errors.js';
 import type { Metrics } from '../telemetry/index.js';
 import type { TlsIdentity } from '../tls/index.js';
@@ -45,6 +47,32 @@ export function addClientMemoryMetric(metrics: Metrics, memory: ClientMemory): v
     'The memory that clients make this process hold, by its use. The part "clients" of the budget limits the sum.',
     () => MEMORY_USES.map((use) => ({ labels: { use }, value: memory.bytesOf(use) })),
     ['use'],
+  );
+}
+
+/** Adds the size and the use of each part of the memory. `runtime` is what `readUsed` leaves of the resident memory. */
+export function addMemoryMetrics(
+  metrics: Metrics,
+  budget: MemoryBudget,
+  readUsed: () => Readonly<Record<string, number>>,
+): void {
+  const toSamples = (parts: Readonly<Record<string, number>>) =>
+    Object.entries(parts).map(([part, value]) => ({ labels: { part }, value }));
+  metrics.gauge(
+    'relevo_memory_budget_bytes',
+    'The size of this part of MAX_MEMORY.',
+    () => toSamples({ ...budget }).filter(({ value }) => value > 0),
+    ['part'],
+  );
+  metrics.gauge(
+    'relevo_memory_used_bytes',
+    'The estimated use of this part. The part runtime is the rest of the resident memory, and may use what others leave free.',
+    () => {
+      const used = readUsed();
+      const countedBytes = Object.values(used).reduce((sum, bytes) => sum + bytes, 0);
+      return toSamples({ ...used, runtime: Math.max(0, process.memoryUsage.rss() - countedBytes) });
+    },
+    ['part'],
   );
 }
 

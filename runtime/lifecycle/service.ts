@@ -4,6 +4,7 @@
  */
 import { basename, dirname } from 'node:path';
 import process from 'node:process';
+import type { MemoryBudget } from '../../core/memory/budget.js';
 import { escapeLines } from '../../core/text/safe-text.js';
 import { asksForHelp, ConfigError } from '../config/index.js';
 import { requestErrors } from '../rpc/request-errors.js';
@@ -11,6 +12,7 @@ import { Logger, type LoggerOptions } from '../telemetry/logger.js';
 import { TlsProblem } from '../tls/index.js';
 import { optimiseEarlier } from './compiler.js';
 import { EXIT, StartRefused } from './exit.js';
+import { collectWhenScarce } from './heap-growth.js';
 import { DirectoryHeld } from './lock/acquire.js';
 import { watchReadiness } from './readiness.js';
 import { SystemdNotifier } from './systemd.js';
@@ -18,6 +20,7 @@ import { onSignals } from './signals.js';
 
 interface ServiceConfig {
   readonly name: string;
+  readonly memory: MemoryBudget;
   readonly logLevel: LoggerOptions['level'];
   readonly logFormat: LoggerOptions['format'];
   /** Sentences for the log about settings that are ignored or probably wrong. */
@@ -65,6 +68,8 @@ export async function runService<Config extends ServiceConfig>(
     process.exitCode = EXIT.wrongSettings;
     return;
   }
+  // The configurations differ only in the node that they describe.
+  if (configs[0] !== undefined) collectWhenScarce(configs[0].memory);
   for (const config of configs) {
     if (await tryStart(config, start, configs.length > 1)) return;
   }

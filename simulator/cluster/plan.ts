@@ -2,6 +2,7 @@
  * The plan of a run: everything that is drawn from the seed before the start. It is serializable, so that the run can
  * be repeated with fewer faults or calls.
  */
+import type { MemoryBudget } from '../../core/memory/budget.js';
 import {
   FIRST_KINDS,
   LATER_KINDS,
@@ -61,6 +62,8 @@ export interface Plan {
   readonly snapshotBytes: number;
   /** How much data the first node can hold, in bytes of memory; the others can hold more. 0: any amount. */
   readonly capacity: number;
+  /** The memory of each node. Default: more than any run needs. */
+  readonly memory?: MemoryBudget;
   /** The size of some values in bytes; 0: there are no large values. */
   readonly largeValueBytes: number;
   readonly historyRevisions: number;

@@ -2,11 +2,30 @@
 import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import { getHeapStatistics } from 'node:v8';
+import { divideMemory, type MemoryBudget } from '../../../core/memory/budget.js';
 import { readSystemFile } from './machine.js';
 
-/** Returns the memory of the host, or the limit of the container or the service if that is lower. */
-export function hostMemory(): number {
-  return Math.min(totalmem(), process.constrainedMemory() || Infinity, cgroupLimit());
+/** The operating system and its services keep this much of a host, but at most the given fraction. */
+const SYSTEM_BYTES = 160 * 1024 * 1024;
+const SYSTEM_FRACTION_MAX = 1 / 6;
+
+/** Returns the memory budget of this process. `configuredBytes` is MAX_MEMORY, or null if it is not set. */
+export function budgetMemory(
+  configuredBytes: number | null,
+  service: 'node' | 'proxy',
+): MemoryBudget {
+  return divideMemory(
+    configuredBytes ?? hostMemory(),
+    service,
+    getHeapStatistics().heap_size_limit,
+  );
+}
+
+/** Returns what the system leaves of the host's memory, or the limit of the container or the service if that is lower. */
+function hostMemory(): number {
+  const systemBytes = Math.min(SYSTEM_BYTES, Math.floor(totalmem() * SYSTEM_FRACTION_MAX));
+  return Math.min(totalmem() - systemBytes, process.constrainedMemory() || Infinity, cgroupLimit());
 }
 
 /**

@@ -58,7 +58,7 @@ export const SERVICE_SETTINGS = {
   ...SECURITY_SETTINGS,
   ...TLS_SETTINGS,
   memoryBytesMax: optionalSetting('MAX_MEMORY', {
-    default: 'the memory of the host, or the limit of the container',
+    default: 'the memory of the host less 160MiB for the system, or the limit of the container',
     description:
       'The memory that this process may use. The limits for data, requests, responses and watches ' +
       'derive from it. Set it if the process shares its host with other programs.',

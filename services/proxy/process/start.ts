@@ -10,6 +10,7 @@ import { Calls } from '../../client/index.js';
 import { listenError, proxyEndpoint, type ProxyConfig } from '../../../runtime/config/index.js';
 import {
   addClientMemoryMetric,
+  addMemoryMetrics,
   addProcessMetrics,
   EventLoop,
   watchReadiness,
@@ -201,6 +202,7 @@ export class RunningProxy {
     addClientMemoryMetric(metrics, this.#clientMemory);
     addEtcdServerMetrics(metrics, this.#backend, { proxy: this.#config.name });
     addProxyMetrics(metrics, () => this.view(), this.#clusterView, this.#nodeName);
+    addMemoryMetrics(metrics, this.#config.memory, () => ({ clients: this.#clientMemory.bytes }));
     addProcessMetrics(metrics, this.#eventLoop.durations, this.#tlsIdentities);
     try {
       this.#httpServer = await startHttpPort({

@@ -58,6 +58,7 @@ export function replicaConfigOf(
     incarnation: node.incarnationName,
     nodes: new Map(),
     capacity: capacityOf(plan, node.id),
+    ...(plan.memory && { memory: plan.memory }),
     ...timeouts,
     heartbeatMs: plan.heartbeatMs,
     adaptive:

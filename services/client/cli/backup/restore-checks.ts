@@ -44,7 +44,7 @@ export function checkSize(size: DataSize, limits: Limits, print: Printer): void 
   const hostBytes = memoryForData(suggestedQuota);
   const remedy =
     limits.dataBytesMax === null && hostBytes !== null
-      ? `Use hosts with ${toMib(hostBytes)} MiB of memory`
+      ? `Use hosts with ${toMib(hostBytes)} MiB of free memory`
       : `Set MAX_DATA_BYTES=${toMib(suggestedQuota)}MiB for this command and for the nodes`;
   const problem = `the data need ${toMib(neededBytes)} MiB of memory${history}, and the quota of this node is ${toMib(quota)} MiB`;
   if (neededBytes > quota * QUOTA_TOLERANCE) throw new UsageError(`${problem}. ${remedy}`);

@@ -8,6 +8,7 @@ import type { LeaderTimeout } from '../../../../core/session/frames.js';
 import type { NodeConfig } from '../../../../runtime/config/index.js';
 import {
   addClientMemoryMetric,
+  addMemoryMetrics,
   addProcessMetrics,
   bucketReading,
 } from '../../../../runtime/lifecycle/index.js';
@@ -35,6 +36,11 @@ export function addNodeMetrics(
     () => node.keysFile.failures,
   );
   addEtcdMetrics(metrics, node, config.nodeId);
+  addMemoryMetrics(metrics, config.memory, () => ({
+    ...node.replica.memoryUsed,
+    clients: node.clientMemory.bytes,
+  }));
+  addThrottleMetrics(metrics, node);
   addRaftMetrics(metrics, node);
   addTimeoutMetrics(metrics, node);
   addWorkMetrics(metrics, node);
@@ -56,6 +62,29 @@ export function addNodeMetrics(
     bounds,
     [],
     () => [bucketReading(syncs)],
+  );
+}
+
+function addThrottleMetrics(metrics: Metrics, { replica }: RunningNode): void {
+  metrics.counter(
+    'relevo_throttled_writes_total',
+    'Writes that had to wait at this leader, because background work or earlier writes were behind.',
+    () => replica.counters.writesThrottled,
+  );
+  metrics.gauge(
+    'relevo_throttle_waiting_writes',
+    'Writes that wait at this leader now.',
+    () => replica.throttle.size,
+  );
+  metrics.gauge(
+    'relevo_throttle_bytes_per_second',
+    'The rate of writes that this cause allows while this node leads, or 0 if it sets no limit.',
+    () =>
+      Object.entries(replica.throttle.rates).map(([cause, rate]) => ({
+        labels: { cause },
+        value: rate === Infinity ? 0 : rate,
+      })),
+    ['cause'],
   );
 }
 

@@ -1,0 +1,41 @@
+/** Runs with faults on nodes with a few KiB for old versions and for the log, so that every remedy is needed. */
+import { sized } from '../../testing/jest/size.js';
+import { run } from './run.js';
+import { Replica } from './state-machines.js';
+
+const MEMORY = { runtime: 0, clients: 1 << 26, data: 0, snapshots: 4_000, log: 8_000 };
+const FIXED = {
+  memory: MEMORY,
+  capacity: 0,
+  large: false,
+  largeValueBytes: 0,
+  historyRevisions: 3,
+  sliceUnits: 10,
+};
+
+test('writes wait, applying pauses, and no promise of the cluster breaks', () => {
+  const seen = new Set<string>();
+  class Observed extends Replica {
+    override handle(...parameters: Parameters<Replica['handle']>): void {
+      const { store } = this;
+      const { appliedIndex, isApplying } = store;
+      const debt = store.history.snapshotOverheadBytes;
+      super.handle(...parameters);
+      if (this.throttle.size > 0 && this.caughtUp)
+        seen.add(this.throttle.rates.snapshot < Infinity ? 'rate' : 'window');
+      const isFull = Math.min(debt, store.history.snapshotOverheadBytes) > MEMORY.snapshots;
+      if (!isFull || isApplying) return;
+      if (store.appliedIndex > appliedIndex)
+        throw new Error(`it applies with a debt of ${debt} bytes`);
+      if (this.raft.commitIndex > appliedIndex) seen.add('pause');
+    }
+  }
+  for (let seed = 1; seed <= sized(12, 12); seed++) {
+    const { failure } = run(seed, {
+      fixed: FIXED,
+      makeReplica: (...parameters) => new Observed(...parameters),
+    });
+    expect([seed, failure?.reason]).toEqual([seed, undefined]);
+  }
+  expect(seen).toEqual(new Set(['rate', 'window', 'pause']));
+});

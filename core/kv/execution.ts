@@ -143,6 +143,8 @@ export function* chooseBranches(
   if (operation.kind !== 'txn') return branches;
   let succeeded = true;
   for (const compare of operation.compares) {
+    // A read may pause here too, because no limit on work has refused it.
+    if (keyspace.counter.left <= 0 && asOf !== NEWEST) yield;
     succeeded = yield* evaluateCompare(compare, keyspace, asOf);
     if (!succeeded) break;
   }
@@ -228,14 +230,19 @@ function* evaluateCompare(compare: Compare, keyspace: Keyspace, asOf: number): S
     counter.total += 1 + unitsOf(compare.key.length);
     return pair === undefined ? matchesMissingKey(compare) : matchesPair(compare, pair, counter);
   }
-  const walk = keyspace.iterate(compare.key, exclusiveEnd(compare), asOf === NEWEST);
+  // A seek in an empty range is work too.
+  counter.total++;
+  let walk = keyspace.iterate(compare.key, exclusiveEnd(compare), asOf === NEWEST);
   let isFound = false;
   for (let item = walk.next(); item !== null; item = walk.next()) {
-    if (counter.left <= 0) yield;
     const pair = visibleVersion(item, asOf);
-    if (pair === undefined) continue;
-    isFound = true;
-    if (!matchesPair(compare, pair, counter)) return false;
+    if (pair !== undefined && !matchesPair(compare, pair, counter)) return false;
+    isFound ||= pair !== undefined;
+    if (counter.left > 0) continue;
+    // A write during the pause of a read invalidates the iterator, so a new one starts after this key.
+    const resumeKey = `${item.key}\0`;
+    yield;
+    walk = keyspace.iterate(resumeKey, exclusiveEnd(compare), asOf === NEWEST);
   }
   return isFound || matchesMissingKey(compare);
 }

@@ -47,7 +47,8 @@ export { FIRST_RELEASE_FORMAT } from './format-level.js';
 export { KeyListing } from './text/key-listing.js';
 export type { Member } from './members.js';
 export { RangeMap } from './ranges/range-map.js';
-export type { RangeCursor } from './ranges/range-cursor.js';
+export { bytesToSelect, type RangeCursor } from './ranges/range-cursor.js';
+export type { TxnCursor, TxnPart } from './txn-cursor.js';
 export { productionRules, type StateRules } from './rules.js';
 export {
   READER_CLOSED,

@@ -2,20 +2,20 @@
  * Executes ranges and read-only transactions for `Store.read`, without a log entry. Such a read never pauses, so it
  * blocks the node. Therefore a transaction has three limits:
  *
- * 1. Its compares cover more than `TXN_READ_KEYS_MAX` keys: it is refused. The client resends it as a write, which can
- *    pause.
+ * 1. Its compares cover more than `TXN_READ_KEYS_MAX` keys: it is long (`Store.isLong`), and the node reads it with a
+ *    `TxnCursor` instead.
  * 2. Its compares and ranges together visit more keys than that: the result has the chosen branches, but no pairs.
  * 3. Its ranges exceed the size or the work that `AnswerReader` allows: the result omits the pairs that do not fit.
  *
- * In cases 2 and 3, the result has the flag `pairsOmitted`. The client or the proxy then fetches the omitted pairs with
+ * In these cases, the result has the flag `pairsOmitted`. The client or the proxy then fetches the omitted pairs with
  * separate ranges. A range outside a transaction has no limit here: the node reads a long one with a `RangeCursor`.
  */
 import type { Operation, OperationResult, Refused, Range } from './types.js';
 import type { State } from './state.js';
 import { validateOperation, isReadOnly } from './validation.js';
-import { writeSentAsRead, comparesTooManyKeys } from './refusal.js';
+import { writeSentAsRead } from './refusal.js';
 import { READ_BYTES_MAX, TXN_READ_KEYS_MAX, rangeResult } from './ranges/answer-reader.js';
-import { finish } from './work.js';
+import { finish, unitsOf } from './work.js';
 import {
   chooseBranches,
   listSteps,
@@ -43,7 +43,6 @@ export function executeRead(
   if (invalid !== null) return invalid;
   if (!isReadOnly(operation)) return writeSentAsRead(operation.kind);
   const comparedKeys = countComparedKeys(operation, keyspace);
-  if (comparedKeys > TXN_READ_KEYS_MAX) return comparesTooManyKeys(comparedKeys, TXN_READ_KEYS_MAX);
 
   // An unlimited work budget keeps the generators below from pausing.
   keyspace.counter.beginSlice(Infinity);
@@ -76,13 +75,25 @@ function readKey(range: Range, keyspace: Keyspace, asOf: number): OperationResul
   return { kind: 'range', revision, pairs: [], more: false, count: 1 };
 }
 
-/** Counts the keys in the compares of a transaction, and of the nested transactions in both its branches. */
-function countComparedKeys(operation: Operation, keyspace: Keyspace): number {
+/**
+ * Counts the keys in the compares of a transaction, and of the nested transactions in both its branches. A long value
+ * counts as several keys. Counting is work too, so it stops above `keysMax`.
+ */
+export function countComparedKeys(
+  operation: Operation,
+  keyspace: Keyspace,
+  keysMax = TXN_READ_KEYS_MAX,
+): number {
   if (operation.kind !== 'txn') return 0;
   let keys = 0;
-  for (const compare of operation.compares) keys += keyspace.countWithDeleted(compare);
+  for (const compare of operation.compares) {
+    if (keys > keysMax) return keys;
+    const weight =
+      compare.target === 'value' && compare.end !== null ? unitsOf(compare.value.length) || 1 : 1;
+    keys += Math.max(1, weight * keyspace.countWithDeleted(compare));
+  }
   for (const step of [...operation.success, ...operation.failure])
-    keys += countComparedKeys(step, keyspace);
+    keys += countComparedKeys(step, keyspace, keysMax - keys);
   return keys;
 }
 

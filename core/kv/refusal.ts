@@ -110,13 +110,6 @@ export function writeSentAsRead(kind: string): Refused {
   );
 }
 
-export function comparesTooManyKeys(keys: number, max: number): Refused {
-  const message =
-    `the transaction's compares span ${keys} keys, the limit for a read is ${max}; ` +
-    'send it as a write, which may take several steps.';
-  return refused('response-too-large', message);
-}
-
 export function comparesTooExpensive(passesMax: number): Refused {
   const message = `the transaction's compares would read more than ${passesMax} times the data of the cluster; compare each range once.`;
   return refused('too-many-operations', message);

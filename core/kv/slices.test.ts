@@ -153,7 +153,7 @@ describe('what is read in a transaction', () => {
       result: 'greater',
       number: 0,
     } as const;
-    expect(store.read(txn([compare], []))).toMatchObject({ code: 'response-too-large' });
+    expect(store.isLong(txn([compare], []))).toBe(true);
     expect(store.read(txn([], [range('k', 'l', { limit: 5 })]))).toMatchObject({ kind: 'txn' });
 
     const driver = new Driver();

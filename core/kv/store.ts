@@ -29,8 +29,9 @@ import type {
   Range,
   Refused,
   SessionView,
+  Txn,
 } from './types.js';
-import { validateOperation } from './validation.js';
+import { isReadOnly, validateOperation } from './validation.js';
 import type { Steps, WorkCounter } from './work.js';
 import {
   applyPut,
@@ -40,10 +41,13 @@ import {
 } from './sessions/deduplication.js';
 import { History } from './history.js';
 import { applyBookkeeping, expireLease } from './commands/bookkeeping.js';
-import { executeRead, countVisitedKeys } from './reads.js';
+import { executeRead, countComparedKeys, countVisitedKeys } from './reads.js';
 import type { NodeContext } from './operations/definition.js';
 import type { LeasePosition } from './lease-table.js';
 import { hashLines } from './snapshot/state-hash.js';
+import { TXN_READ_KEYS_MAX } from './ranges/answer-reader.js';
+import { writeSentAsRead } from './refusal.js';
+import { TxnCursor } from './txn-cursor.js';
 
 interface EntryInProgress {
   readonly index: number;
@@ -241,7 +245,7 @@ export class Store {
   }
 
   /**
-   * Reads the newest state. Refuses operations that would change it, and transactions that compare too many keys. If
+   * Reads the newest state. It never pauses, so ask `isLong` first. Refuses operations that would change the state. If
    * the ranges of a transaction are too large, the result omits their pairs, and the caller reads them separately
    * (core/api/omitted-pairs.ts).
    */
@@ -266,12 +270,21 @@ export class Store {
     return this.#entryInProgress === null ? NEWEST : this.#state.keyspace.revision;
   }
 
-  /** Returns whether `read` would visit more than `keysMax` keys. Then use `beginRange`, which reads in slices. */
-  isLong(operation: Operation, keysMax = LONG_RANGE_KEYS): operation is Range {
-    return (
-      operation.kind === 'range' &&
-      countVisitedKeys(operation, this.#state.keyspace, this.#readRevision, keysMax) > keysMax
-    );
+  /**
+   * Returns whether `read` would visit too many keys; for a range, more than `keysMax`. Then use `beginRange` or
+   * `beginTxn`, which read in slices.
+   */
+  isLong(operation: Operation, keysMax = LONG_RANGE_KEYS): boolean {
+    const { keyspace } = this.#state;
+    return operation.kind === 'range'
+      ? countVisitedKeys(operation, keyspace, this.#readRevision, keysMax) > keysMax
+      : countComparedKeys(operation, keyspace) > TXN_READ_KEYS_MAX;
+  }
+
+  /** Starts to evaluate a read-only transaction in slices, while writes continue. Close the cursor to stop early. */
+  beginTxn(txn: Txn): TxnCursor | Refused {
+    const refused = validateOperation(txn) ?? (isReadOnly(txn) ? null : writeSentAsRead(txn.kind));
+    return refused ?? this.history.pin(new TxnCursor(this.#state, txn, this.history.unpin));
   }
 
   /**

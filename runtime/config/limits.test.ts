@@ -12,8 +12,6 @@ test('the default limits', () => {
   expect(loadProxyConfig([], {}, directory)).toMatchObject(connection);
   expect(loadNodeConfig([], {}, directory)).toMatchObject({
     ...connection,
-    waitingReadsMax: 100_000,
-    waitingReadBytesMax: 64 * MIB,
     trailingEntries: 10_000,
     trailingBytes: 64 * MIB,
   });
@@ -22,8 +20,6 @@ test('the default limits', () => {
 test.each([
   [{ SNAPSHOT_ENTRIES: '105' }, { trailingEntries: 10 }],
   [{ SNAPSHOT_BYTES: '1MiB' }, { trailingBytes: MIB }],
-  [{ QUEUE_REQUESTS: '7' }, { waitingReadsMax: 7 }],
-  [{ QUEUE_BYTES: '2MiB' }, { waitingReadBytesMax: 2 * MIB }],
 ])('with %j, a node has %j', (environment, limits) => {
   expect(loadNodeConfig([], environment, directory)).toMatchObject(limits);
 });

@@ -26,10 +26,6 @@ export interface ConnectionLimits {
 }
 
 export interface NodeLimits extends ConnectionLimits {
-  /** The maximum number of reads that wait for the leader or for a future revision. */
-  readonly waitingReadsMax: number;
-  /** The maximum total size of their requests, in bytes. */
-  readonly waitingReadBytesMax: number;
   /** How many entries before a snapshot stay in the log, so that a follower that is a little behind needs no snapshot. */
   readonly trailingEntries: number;
   /** The maximum total size of these entries, in bytes. */
@@ -49,8 +45,6 @@ export function deriveConnectionLimits(sessionsMax: number): ConnectionLimits {
 export function deriveNodeLimits(values: ValuesOf<typeof NODE_SETTINGS>): NodeLimits {
   return {
     ...deriveConnectionLimits(values.sessionsMax),
-    waitingReadsMax: values.queueRequestsMax,
-    waitingReadBytesMax: values.queueBytesMax,
     trailingEntries: Math.floor(values.snapshotEntries / TRAILING_DIVISOR),
     trailingBytes: values.snapshotBytes,
   };

@@ -172,6 +172,7 @@ function live(world: World): void {
   if (!settled) throw new NotConverged(standing(world));
   mustDeliver(world, DELIVERED_WITHIN_MS);
   mustEndWatches(world);
+  mustFreeMemory(world);
 }
 
 /** Runs a healed cluster until `isDone`. Returns false if that takes too long. */
@@ -261,6 +262,22 @@ function mustEndWatches(world: World): void {
   if (world.run(world.now + ENDED_WITHIN_MS, () => ++looks % 16 === 0 && open() === 0)) return;
   const text = `the nodes have ${String(open())} watches open, and their clients have ended them`;
   throw new PropertyBroken('watch', text);
+}
+
+/**
+ * The pool of each node becomes empty when all callers have left. The proxies stay connected, because the end of a
+ * connection would hide a request that never got its last reply.
+ */
+function mustFreeMemory(world: World): void {
+  if (world.flooder?.isUp === true) world.flooder.crash('the run ends');
+  let holders = world.nodes;
+  const isFree = (): boolean => {
+    holders = holders.filter(({ replica }) => (replica?.load.clientBytes ?? 0) > 0);
+    return holders.length === 0;
+  };
+  if (isFree() || runUntil(world, isFree)) return;
+  const names = holders.map(({ name }) => name).join(', ');
+  throw new PropertyBroken('bounded load', `${names} still hold memory for callers that have left`);
 }
 
 function isSettled(world: World): boolean {

@@ -22,8 +22,15 @@ const KEYS_PER_PART = 1_000;
 const BYTES_PER_PART = 256 * 1024;
 /** A step that only filters and sorts (`SelectingScan`) encodes nothing. So it visits this many times as many keys. */
 export const SELECTING_FACTOR = 10;
-/** The most pairs that one pass through a range selects. They take 16 bytes each, so 2 MiB in all. */
+/** The most pairs that one pass through a range selects. They take 2 MiB in all. */
 const PAIRS_PER_PASS = 128 * 1024;
+const BYTES_PER_SELECTED_PAIR = 16;
+
+/** Returns the most memory that a cursor needs to sort or filter this range, in bytes. */
+export function bytesToSelect(range: Range): number {
+  if (!needsSelection(range)) return 0;
+  return BYTES_PER_SELECTED_PAIR * Math.min(range.limit || Infinity, PAIRS_PER_PASS);
+}
 
 /** A range with at most this many keys is read in one piece. */
 export const LONG_RANGE_KEYS = KEYS_PER_PART;

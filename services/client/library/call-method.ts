@@ -9,7 +9,6 @@ import type { MessageType, ViewsOf } from '../../../core/protobuf/index.js';
 import { DEFAULT_CALL, type Calls, type CallSettings } from './calls.js';
 import { encodeRequest } from '../core/encoded-request.js';
 import { ONCE } from '../core/session-types.js';
-import { hasCode } from './error.js';
 import { completeResponse, type Read } from './large-responses.js';
 import {
   decodeResponse,
@@ -65,13 +64,7 @@ export async function callWithPairs<Name extends PairsMethod>(
 ): Promise<MethodResult<ViewsOf<(typeof METHODS)[Name]['response']>>> {
   const encoded = encodeRequest(name, request, options.consistency === 'stale');
   const isWrite = encoded.kind === RequestKind.write;
-  const send = (kind: RequestKind): Promise<Done> =>
-    calls.call({ ...encoded, kind }, toCallSettings(kind, options), (reply) => reply);
-  let reply = await send(encoded.kind).catch((error: unknown) => {
-    // A node refuses a read-only transaction with very large compares, but can run it in steps as a write.
-    if (!isWrite && hasCode(error, 'response-too-large')) return send(RequestKind.write);
-    throw error;
-  });
+  let reply = await calls.call(encoded, toCallSettings(encoded.kind, options), (done) => done);
   if (reply.pairsOmitted) {
     const completion = completeResponse(name, encoded.payload, reply, createReader(calls, options));
     // The write has succeeded, so a failure to fetch its pairs must not fail the call.

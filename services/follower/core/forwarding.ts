@@ -7,7 +7,7 @@
  */
 import type { NodeId } from '../../../core/raft/index.js';
 import { effectiveTimeoutMs, type Reply, type Request } from '../../../core/session/frames.js';
-import { isFromPeer, type Network } from '../../node/core/ports.js';
+import { isFromPeer, type ConnectionId, type Network } from '../../node/core/ports.js';
 import type { ReplicaConfig } from '../../node/core/replica-config.js';
 import type { Origin, Replies } from '../../node/core/requests/replies.js';
 
@@ -87,6 +87,13 @@ export class Forwarding {
   onPeerBroken(peer: NodeId): void {
     const reason = `the connection to node ${peer} broke before the answer came.`;
     this.#abandon(({ to }) => to === peer, reason);
+  }
+
+  /** Drops the requests of a closed connection. The leader may still execute them. */
+  forget(connection: ConnectionId): void {
+    for (const [id, { origin }] of this.#pending) {
+      if (origin.connection === connection) this.#pending.delete(id);
+    }
   }
 
   /** `reason` is the error message for the clients. */

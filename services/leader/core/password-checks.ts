@@ -82,6 +82,7 @@ export class PasswordChecks {
     else if (!auth.enabled) replies.refused(origin, authDisabled());
     else if (login.user === '')
       this.#refuseLogin(origin, '', request.caller?.address, loginFailed());
+    else if (!replies.open.countDecoded(origin, login)) replies.overloaded(origin);
     else this.#enqueue(origin, request, { ...login, write: null }, auth, now);
   }
 
@@ -134,13 +135,16 @@ export class PasswordChecks {
     this.#dependencies.replies.response(proposal, encode(AuthenticateResponse, response), true);
   }
 
-  /** Rejects the requests that have timed out, and starts the jobs that the queue has delayed. */
+  /** Rejects the requests that have timed out or were cancelled, and starts the jobs that the queue has delayed. */
   tick(auth: Auth, now: number): void {
     if (now >= this.#timeoutCheckAt) {
       this.#timeoutCheckAt = Infinity;
+      const { replies } = this.#dependencies;
+      const cancelled = this.#queue.take(({ origin }) => replies.open.isCancelled(origin));
+      for (const { origin } of cancelled) replies.cancelled(origin);
       for (const { origin } of this.#queue.take(({ expiresAt }) => expiresAt <= now)) {
         const message = 'too many passwords were to be checked before this one; send it again.';
-        this.#dependencies.replies.notDone(origin, 'timeout', message);
+        replies.notDone(origin, 'timeout', message);
       }
     }
     this.#startJobs(auth, now);

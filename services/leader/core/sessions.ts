@@ -9,7 +9,6 @@ import type { Ports } from '../../node/core/ports.js';
 import { CLIENT_BOUNDS, type ReplicaConfig } from '../../node/core/replica-config.js';
 import type { Origin, Replies } from '../../node/core/requests/replies.js';
 import type { RequestContext } from '../../node/core/requests/request-context.js';
-import { NODE_RULES } from '../../node/core/rules.js';
 import type { Proposals } from './proposals.js';
 import {
   checkSessionAccess,
@@ -95,12 +94,11 @@ export class Sessions {
     { store, caughtUp, unapplied }: RequestContext,
   ): string | null {
     const { config, proposals } = this.#dependencies;
-    const rules = config.rules?.node ?? NODE_RULES;
     const { sessionsMax } = config.bounds ?? CLIENT_BOUNDS;
     // Any entry of an earlier term that is not applied yet may open a session, so all of them count.
     const sessionCount =
       store.sessionCount + proposals.openingSessions + (caughtUp ? 0 : unapplied);
-    if (!rules.hasRoom(sessionCount, sessionsMax)) {
+    if (sessionCount >= sessionsMax) {
       return `the cluster has MAX_SESSIONS ${sessionsMax} sessions open`;
     }
     if (owner === undefined) return null;

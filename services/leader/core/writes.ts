@@ -12,12 +12,15 @@
  */
 import {
   FIRST_RELEASE_FORMAT,
+  isReadOnly,
   isWrite,
   LOGIN_ENDED,
+  refused,
   unitsOf,
   writeDefinition,
   type Applied,
   type RequestLimits,
+  type Store,
   type Write,
   type WriteOperation,
 } from '../../../core/kv/index.js';
@@ -37,6 +40,7 @@ import {
   type ReplicaConfig,
 } from '../../node/core/replica-config.js';
 import type { ReplicaCounters } from '../../node/core/replica-counters.js';
+import { detachRequest } from '../../node/core/requests/open-requests.js';
 import { validateRequest, wrongKindRefusal } from '../../node/core/requests/validation.js';
 import type { Origin, Replies } from '../../node/core/requests/replies.js';
 import type { RequestContext } from '../../node/core/requests/request-context.js';
@@ -49,6 +53,7 @@ import { Sessions } from './sessions.js';
 import { WriteThrottle, type WaitingWrite } from './write-throttle.js';
 
 const NO_SESSION = 0;
+const LONG_READ_REFUSAL = refused('invalid', 'this request changes nothing and visits many keys; send it as a read.');
 /** A proposed write is in memory several times: as a request, a command, a text, and a line of the log. */
 const WINDOW_FRACTION_OF_LOG = 1 / 8;
 /** Even a full store has this window, so that deletes still go out in batches. */
@@ -248,17 +253,21 @@ export class Writes {
     // while unapplied entries may change the permissions, or contain an earlier attempt of this write. A new password
     // is always checked early: it may wait minutes for its hash, and block the session of a proxy meanwhile.
     if (context.unapplied === 0 || password !== null) refusal ??= store.authorizeWrite(write);
+    // The permissions come first, because the other refusal reveals that a range has many keys.
+    if (isLongRead(operation, store)) refusal ??= store.authorizeWrite(write) ?? LONG_READ_REFUSAL;
     if (refusal !== null) {
       auditWrite(this.#ports, write, caller?.address, refusal);
       this.#replies.refused(origin, refusal);
     } else if (password !== null && hash === undefined) {
-      this.passwords.hash(origin, request, password, store.auth, now);
+      this.passwords.hash(origin, detachRequest(request), password, store.auth, now);
     } else if (password === null && this.#mustWait(request, context)) {
       this.#counters.writesThrottled += 1;
       // A refusal is not final yet (see above). All writes that expect one share a flow, so they take only one share.
       const flow = store.authorizeWrite(write) === null ? flowOf(origin, request) : 'forbidden';
       this.#postpone(origin, request, now, flow);
-    } else this.proposals.add(write, origin, caller?.address);
+    } else if (this.#replies.open.countDecoded(origin, operation)) {
+      this.proposals.add(write, origin, caller?.address);
+    } else this.#replies.overloaded(origin);
   }
 
   #mustWait(request: Request, context: RequestContext): boolean {
@@ -312,7 +321,7 @@ export class Writes {
     const { kind, payload } = request;
     const bytes = kind === RequestKind.write ? payload.length + PROPOSAL_OVERHEAD_BYTES : 0;
     const expiresAt = now + effectiveTimeoutMs(request, this.#config.readTimeoutMs);
-    this.throttle.add({ origin, request, flow, bytes, expiresAt }, now);
+    this.throttle.add({ origin, request: detachRequest(request), flow, bytes, expiresAt }, now);
   }
 
   #takeUnproposed(): Origin[] {
@@ -330,6 +339,12 @@ function flowOf({ connection }: Origin, request: Request): string {
   if (kind === RequestKind.keepAlive) return 'keep-alive';
   const sizeClass = inProxySession === true ? Math.clz32(payload.length) >> 2 : 0;
   return [connection, session, caller.address, caller.certificate, sizeClass].join();
+}
+
+/** In the log, a long read would delay the writes on all nodes, although it needs only the permission to read. */
+function isLongRead(operation: WriteOperation, store: Store): boolean {
+  if (operation.kind !== 'range' && operation.kind !== 'txn') return false;
+  return isReadOnly(operation) && store.isLong(operation);
 }
 
 /** The log omits the sequence numbers of a write without a session. They are 0 here, as followers decode them. */

@@ -9,6 +9,7 @@ import type { MoreRequests } from '../../../core/diagnostics/request-log.js';
 import type { NodeState, Reply, Request } from '../../../core/session/frames.js';
 import type { Disk, DiskCompletion, SnapshotHash } from '../../../core/storage/index.js';
 import type { Phrase } from '../../../core/events/phrase.js';
+import type { ClientMemory } from '../../../core/memory/client-memory.js';
 
 /**
  * Identifies the source of a request. The streams of clients and proxies have positive ids, which the process
@@ -141,6 +142,8 @@ export type Report =
 export interface Ports {
   readonly disk: Disk;
   readonly network: Network;
+  /** The pool for the memory that clients hold, which the gRPC server uses too. Without it, there is no limit. */
+  readonly clientMemory?: ClientMemory;
   /** Hashes a login token. The replicated state stores only this hash. */
   readonly digest: (token: string) => string;
   /** Returns a secure random number below 2^48, for ids. Without it, as in some simulations, ids are log indexes. */

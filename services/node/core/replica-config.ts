@@ -21,30 +21,17 @@ export interface ReplicaRules {
   readonly node?: NodeRules;
 }
 
-/** Limits on the resources that clients may use, per connection and in total. */
+/** Limits on sessions. They are part of the replicated state, so the pool for clients does not cover them. */
 export interface ClientBounds {
   /** Open sessions in the cluster. The leader enforces it. */
   readonly sessionsMax: number;
   /** Open sessions of one client that is connected directly to this node. */
   readonly sessionsPerConnection: number;
-  /** Pending reads on this node, and the bytes of their requests. */
-  readonly waitingReadsMax: number;
-  readonly waitingReadBytesMax: number;
-  /** Open watches on this node. */
-  readonly watchesMax: number;
-  /** The pending requests of one connection, and their bytes. The client learns these limits when it connects. */
-  readonly requestsPerConnection: number;
-  readonly bytesPerConnection: number;
 }
 
 export const CLIENT_BOUNDS: ClientBounds = Object.freeze({
   sessionsMax: 100_000,
   sessionsPerConnection: 100,
-  waitingReadsMax: 100_000,
-  waitingReadBytesMax: 64 * 1024 * 1024,
-  watchesMax: 100_000,
-  requestsPerConnection: 8_192,
-  bytesPerConnection: 16 * 1024 * 1024,
 });
 
 /** The configuration of a replica. It does not change while the process runs. */

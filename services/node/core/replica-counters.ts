@@ -37,6 +37,8 @@ export class ReplicaCounters {
 export interface ReplicaLoad {
   readonly sessions: number;
   readonly waitingReads: number;
+  /** The used bytes of the pool for clients. */
+  readonly clientBytes: number;
   /** Ranges that are being read. Each keeps the old versions of the keys that it shows. */
   readonly openRanges: number;
   readonly watches: number;

@@ -233,9 +233,10 @@ export class Replica {
   }
 
   get load(): ReplicaLoad {
-    const { counts, openRanges, watches } = this.#requests.reads;
+    const { waiting, openRanges, watches } = this.#requests.reads;
     const sessions = this.store.sessionCount;
-    return { sessions, waitingReads: counts.reads, openRanges, watches: watches.size };
+    const clientBytes = this.#requests.replies.open.memory.bytes;
+    return { sessions, waitingReads: waiting, openRanges, watches: watches.size, clientBytes };
   }
 
   /** The bytes that are in use of three parts of the memory budget. */
@@ -328,9 +329,12 @@ export class Replica {
       case 'peer':
         for (const message of event.messages) this.#onPeerMessage(event.from, message);
         return;
-      case 'requests':
-        this.#backlog.add(event);
+      case 'requests': {
+        const context = this.#requestContext();
+        const requests = this.#requests.admit(event.connection, event.requests, context, this.#now);
+        this.#backlog.add({ ...event, requests });
         return;
+      }
       case 'connection-closed':
         this.#backlog.forget(event.connection);
         this.#requests.onConnectionClosed(event.connection);
@@ -447,7 +451,10 @@ export class Replica {
         this.#work.countBytes(message.request.payload.length);
         const request = { ...message.request, id: message.id };
         // The connection id of a forwarded request is the negated id of its sender (`ConnectionId`).
-        this.#requests.handle(0 - from, request, this.#requestContext(), this.#now);
+        const connection = 0 - from;
+        const context = this.#requestContext();
+        for (const admitted of this.#requests.admit(connection, [request], context, this.#now))
+          this.#requests.handle(connection, admitted, context, this.#now);
         return;
       }
       case 'forward-reply':
@@ -578,7 +585,7 @@ export class Replica {
     writes.throttle.setRate('snapshot', writeRate);
     this.#work.countAs('applied');
 
-    if (reads.counts.reads > 0 || !this.#health.contact.isSettled) this.#requestReadIndex();
+    if (reads.waiting > 0 || !this.#health.contact.isSettled) this.#requestReadIndex();
     const isReading = reads.isActive && this.#answerReads();
     if (this.#now >= this.#snapshots.deadline) {
       this.#snapshots.writeSlice(store.appliedIndex, this.#now, writeRate < Infinity);
@@ -620,7 +627,7 @@ export class Replica {
   #requestReadIndex(): void {
     const { contact } = this.#health;
     const { reads } = this.#requests;
-    const batchId = reads.counts.reads > 0 ? reads.closeBatch() : null;
+    const batchId = reads.waiting > 0 ? reads.closeBatch() : null;
     if (batchId !== null) this.#step({ type: 'read', id: batchId });
     if (contact.beginProbe(batchId !== null, this.raft.lastIndex, this.#now))
       this.#step({ type: 'read', id: PROBE_ID });

@@ -19,8 +19,8 @@ export interface NodeRules {
   readonly forgetsProposals: () => boolean;
   /** A known node id with a different data directory has lost its vote and its log, so its messages are ignored. */
   readonly isOtherDirectory: (known: string, storeId: string) => boolean;
-  /** A request is rejected if the resources that clients use have reached their limit. */
-  readonly hasRoom: (used: number, max: number) => boolean;
+  /** A request is rejected if its caller has no room for it in the pool for clients. */
+  readonly admits: (hasRoom: boolean) => boolean;
   /**
    * A new leader does not know when a lease was last kept alive, so the lifetime is the full TTL. `isInherited` says that the
    * lease is from before its election.
@@ -50,7 +50,7 @@ export const NODE_RULES: NodeRules = Object.freeze<NodeRules>({
   hasRevision: (minRevision, revision) => minRevision <= revision,
   forgetsProposals: () => true,
   isOtherDirectory: (known, storeId) => known !== storeId,
-  hasRoom: (used, max) => used < max,
+  admits: (hasRoom) => hasRoom,
   leaseTermMs: (ttlMs) => ttlMs,
   mayRenewLease: (isEnding) => !isEnding,
   watchAsksLeader: () => true,

@@ -160,6 +160,7 @@ async function startLocked(
 
   const ports: Ports = {
     disk,
+    clientMemory,
     passwords,
     secret: () => randomInt(2 ** 48 - 1),
     wallClockMs: Date.now,

@@ -6,6 +6,7 @@ import { PROXY_OWNER } from '../../../core/kv/index.js';
 import { BOUNDS } from '../node/config.js';
 import { PropertyBroken } from './broken.js';
 import type { NodeView, Property } from './view.js';
+import { REQUEST_BYTES } from '../../../services/node/core/requests/open-requests.js';
 
 /** The maximum in one event. */
 const EXPIRIES_MAX = 200;
@@ -21,7 +22,7 @@ export class BoundedLoad implements Property {
   }
 
   stepped({ id, name, replica }: NodeView): void {
-    const { sessions, waitingReads, openRanges, watches } = replica.load;
+    const { sessions, waitingReads, openRanges, watches, clientBytes } = replica.load;
     const { sessionsExpired } = replica.counters;
     const check = (what: string, count: number, max: number): void => {
       if (count <= max) return;
@@ -30,8 +31,8 @@ export class BoundedLoad implements Property {
     };
     // A proxy gets its own session even if the clients have used up all others.
     check('sessions', sessions - replica.store.countSessions(PROXY_OWNER), BOUNDS.sessionsMax);
-    check('reads waiting', waitingReads, BOUNDS.waitingReadsMax);
-    check('watches open', watches, BOUNDS.watchesMax);
+    // Nothing may wait without a reservation.
+    check('reads and watches', waitingReads + watches, Math.floor(clientBytes / REQUEST_BYTES));
     check('ranges open', openRanges, OPEN_RANGES_MAX);
     const expired = sessionsExpired - (this.expired.get(id) ?? 0);
     check('sessions expired in one event', expired, EXPIRIES_MAX);

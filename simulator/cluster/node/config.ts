@@ -34,12 +34,12 @@ interface Configured extends Named {
 export const BOUNDS: NonNullable<ReplicaConfig['bounds']> = {
   sessionsMax: 500,
   sessionsPerConnection: 100,
-  waitingReadsMax: 1_000,
-  waitingReadBytesMax: 1 << 24,
-  watchesMax: 1_000,
-  requestsPerConnection: 8_192,
-  bytesPerConnection: 1 << 24,
 };
+
+/** Returns the size of each node's pool for clients. In a flood, a caller may have about 1,000 small reads waiting. */
+export function clientBytesOf(plan: Plan): number {
+  return (kindsOf(plan).has('flood') ? 4 : 128) * 1024 * 1024;
+}
 
 export function replicaConfigOf(
   plan: Plan,

@@ -10,7 +10,7 @@ import type { PeerMessage, RecoveredReplica, Replica, Report } from '../state-ma
 import type { Stream } from '../network.js';
 import { listed, showReply, showRequest } from './descriptions.js';
 import type { Named } from './config.js';
-import { capacityOf, replicaConfigOf, welcomeOf } from './config.js';
+import { clientBytesOf, capacityOf, replicaConfigOf, welcomeOf } from './config.js';
 import { NodeSessions } from './sessions.js';
 import { NodeStart } from './start.js';
 import type { Greeting } from './peer-links.js';
@@ -20,6 +20,7 @@ import { PropertyBroken } from '../invariants/index.js';
 import { Process } from '../process.js';
 import type { WireMessage, Signal, Environment } from '../process.js';
 import { drawDamage } from '../faults/rot.js';
+import { ClientMemory } from '../../../core/memory/client-memory.js';
 
 /** When each world begins, in ms since 1970. */
 const WALL_CLOCK_MS = 1.8e12;
@@ -323,6 +324,7 @@ export class SimulatedNode extends Process implements PeersOwner {
           this.sessions.publish(this.stateOnWire(state));
         },
       },
+      clientMemory: new ClientMemory(clientBytesOf(plan)),
       digest: (token) => token,
       ...(plan.hasEpochs === true && { secret: () => this.random.bits() }),
       wallClockMs: () => WALL_CLOCK_MS + Math.floor(this.world.now),

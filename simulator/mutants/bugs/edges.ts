@@ -13,11 +13,11 @@ export const EDGE_BUGS: readonly Mutant[] = [
   {
     name: 'everybody-let-in',
     what: 'A node accepts every request of its clients, until its memory is full.',
-    rule: 'node hasRoom',
+    rule: 'node admits',
     source: 'CWE-770, allocation of resources without limits or throttling',
     hunt: {
       by: 'simulator',
-      rules: worldRules({ node: { hasRoom: () => true } }),
+      rules: worldRules({ node: { admits: () => true } }),
       course: { nodes: 3, kinds: ['flood'], fixed: { clients: 1, thinkMs: 100 } },
     },
   },

@@ -51,10 +51,10 @@ export enum RequestKind {
   REQUEST_KIND_CLOSE_SESSION = 6,
   /**
    * REQUEST_KIND_GRANT - Grants request `id` `credit` further messages. It has no reply of its own. `credit` 0 asks a watch for a message that
-   * tells how far it is, unless others follow anyway. A node ignores GRANT and CANCEL until it has sent a message for `id`.
+   * tells how far it is, unless others follow anyway. A node ignores GRANT until it has sent a message for `id`.
    */
   REQUEST_KIND_GRANT = 7,
-  /** REQUEST_KIND_CANCEL - Ends request `id` early. If its result is not sent yet, it gets the error `cancelled`. There is no other reply. */
+  /** REQUEST_KIND_CANCEL - Ends a read, a watch or a login early. Request `id` gets its result or the error `cancelled`. There is no other reply. */
   REQUEST_KIND_CANCEL = 8,
   /**
    * REQUEST_KIND_LEADER_READ - A request that only the leader can answer, such as one that keeps a lease alive. The leader answers it, after a majority has

@@ -1,13 +1,12 @@
 import { compaction, encodeCommand, Store, type Range } from '../../../../core/kv/index.js';
 import {
   LongRanges,
-  OPEN_MAX,
-  OPEN_PER_CONNECTION_MAX,
+  OPEN_PER_CALLER_MAX,
   STALLED_MS,
   type LongRead,
   type Part,
 } from './long-ranges.js';
-import { ReadLimits } from './read-limits.js';
+import { ClientMemory } from '../../../../core/memory/client-memory.js';
 
 const KEYS = 2_500;
 const ALL: Range = {
@@ -39,7 +38,6 @@ const readOf = (connection: number, id: number, more: Partial<LongRead> = {}): L
   id,
   operation: ALL,
   caller: {},
-  bytes: 10,
   linearizable: true,
   minRevision: 0,
   dueAt: 100_000,
@@ -64,12 +62,11 @@ describe('LongRanges', () => {
 
   test('parts come one in each event, in turn', () => {
     const store = filled();
-    const counts = new ReadLimits();
-    const ranges = new LongRanges(() => 0, counts);
+    const ranges = new LongRanges(() => 0);
     ranges.add(readOf(1, 1));
     ranges.add(readOf(2, 2));
     const order: string[] = [];
-    for (let now = 0; counts.reads > 0; now = ranges.deadline) {
+    for (let now = 0; ranges.size > 0; now = ranges.deadline) {
       const slice = ranges.next(store, now);
       expect(slice).toHaveLength(1);
       for (const { read, result, number, more } of slice) {
@@ -113,15 +110,15 @@ describe('LongRanges', () => {
 
   test('one that is given up holds nothing any more', () => {
     const store = filled();
-    const counts = new ReadLimits();
-    const ranges = new LongRanges(() => 0, counts);
+    const memory = new ClientMemory(2 ** 30);
+    const ranges = new LongRanges(() => 0, memory);
     for (const id of [1, 2, 3]) ranges.add(readOf(id, id, { dueAt: id * 100 }));
     for (const now of [0, 10, 20]) ranges.next(store, now);
     expect(ranges.open).toBe(3);
     ranges.forget(3);
     expect(ranges.expire(100).map(({ id }) => id)).toEqual([1]);
     expect(ranges.expire(Infinity).map(({ id }) => id)).toEqual([2]);
-    expect([ranges.open, counts.reads, counts.bytes]).toEqual([0, 0, 0]);
+    expect([ranges.open, ranges.size, memory.bytes]).toEqual([0, 0, 0]);
   });
 
   test('one whose parts nobody takes is ended, and lets the history go', () => {
@@ -146,7 +143,7 @@ describe('LongRanges', () => {
 
   test('few are read at a time, for each connection and in all; the others wait without holding anything', () => {
     const store = filled();
-    const ranges = new LongRanges(() => 0);
+    const ranges = new LongRanges(() => 0, new ClientMemory(32 * 2 ** 20));
     const connections = [1, 2, 3, 4, 5, 6];
     for (const connection of connections) {
       for (let id = 1; id <= 100; id++) ranges.add(readOf(connection, id, { credit: 1 }));
@@ -156,12 +153,32 @@ describe('LongRanges', () => {
     for (; now < 5_000; now += 4) {
       for (const { read } of ranges.next(store, now)) served.add(read.connection);
     }
-    expect(ranges.open).toBe(OPEN_MAX);
-    expect(served.size).toBeGreaterThanOrEqual(OPEN_MAX / OPEN_PER_CONNECTION_MAX);
+    // They take about half of the pool.
+    const { open } = ranges;
+    expect(open).toBeGreaterThan(48);
+    expect(open).toBeLessThan(80);
+    expect(served.size).toBe(connections.length);
     // They are ended, and others follow.
-    expect(ranges.expire(now + STALLED_MS)).toHaveLength(OPEN_MAX);
+    expect(ranges.expire(now + STALLED_MS)).toHaveLength(open);
     expect(ranges.next(store, now + STALLED_MS)).toHaveLength(1);
   });
+
+  test.each([
+    ['plain', ALL, OPEN_PER_CALLER_MAX],
+    ['sorted', { ...ALL, sortOrder: 'descend' }, 6],
+  ] as const)(
+    'stalled %s ranges do not block another client of the same proxy',
+    (_, operation, openMax) => {
+      const store = filled();
+      const ranges = new LongRanges(() => 0, new ClientMemory(64 * 2 ** 20), 10);
+      const stalled = { operation, credit: 1, caller: { address: '10.0.0.1' } };
+      for (let id = 1; id <= 40; id++) ranges.add(readOf(1, id, stalled));
+      while (ranges.next(store, 0).length > 0);
+      expect(ranges.open).toBe(openMax);
+      ranges.add(readOf(1, 41, { operation, caller: { address: '10.0.0.2' } }));
+      expect(idsOf(ranges.next(store, 0))).toEqual([41]);
+    },
+  );
 
   test('no more parts go out than were granted, until others are', () => {
     const store = filled();
@@ -207,7 +224,7 @@ describe('LongRanges', () => {
 
   test('a range that is being sorted sends a part in each turn, so it does not count as stalled', () => {
     const store = filled();
-    const ranges = new LongRanges(() => 0, new ReadLimits(), 10);
+    const ranges = new LongRanges(() => 0, undefined, 10);
     const operation: Range = { ...ALL, sortOrder: 'descend', sortTarget: 'mod', limit: 1 };
     ranges.add(readOf(1, 1, { operation, dueAt: Infinity }));
     const pairs: number[] = [];

@@ -1,12 +1,13 @@
 /**
- * Sends large ranges and snapshots to clients in parts, for `ReadHandler`. Each event sends one slice: one part of
- * a long answer, or several short answers. Connections take turns, so a large read delays neither other clients
- * nor heartbeats.
+ * Sends large ranges, long transactions and snapshots to clients in parts, for `ReadHandler`. Each event sends one
+ * slice: one part of a long answer, or several short answers. Callers take turns, also behind a proxy, so a large read
+ * delays neither other clients nor heartbeats.
  *
- * An open range keeps the old versions of its keys in memory. Therefore only a few ranges are open at a time, and
- * one whose client stops reading is ended. The other ranges wait, and keep nothing.
+ * An open range takes memory from the pool for clients, and keeps the old versions of its keys. Therefore a caller has
+ * only a few ranges open at a time, and one that it stops reading is ended. Its other ranges wait.
  */
 import {
+  bytesToSelect,
   dataBytesOf,
   READER_CLOSED,
   type DatabaseCursor,
@@ -18,9 +19,14 @@ import {
   type Refused,
   type SaveSnapshot,
   type Store,
+  type Txn,
+  type TxnCursor,
+  type TxnPart,
 } from '../../../../core/kv/index.js';
+import { ClientMemory, type Reservation } from '../../../../core/memory/client-memory.js';
+import { RequestKind } from '../../../../core/session/frames.js';
 import type { ConnectionId } from '../ports.js';
-import { ReadLimits } from './read-limits.js';
+import { ownerOf } from '../requests/open-requests.js';
 import { type WaitingRead, hasCredit } from './pending-reads.js';
 
 /** If no range could continue, the next attempt comes after this time. */
@@ -32,37 +38,50 @@ const SLICE_ANSWERS_MAX = 1_000;
 const SLICE_BYTES_MAX = 1024 * 1024;
 /** In units of work (about one per visited key). Even a short answer, such as a count, may visit many keys. */
 const SLICE_UNITS_MAX = 10_000;
-/** The maximum number of open ranges, on the node and for one connection. */
-export const OPEN_MAX = 128;
-export const OPEN_PER_CONNECTION_MAX = 32;
+/** The maximum number of open ranges of one caller. */
+export const OPEN_PER_CALLER_MAX = 32;
+/** An open range reserves this much for its parts, besides its memory for sorting. */
+const OPEN_RANGE_BYTES = 256 * 1024;
 /** A range is ended if no part could be sent for this long. */
 export const STALLED_MS = 15_000;
 /** A snapshot may stall for longer, because it cannot be resumed. */
 const SNAPSHOT_STALLED_MS = 600_000;
 
 export interface LongRead extends WaitingRead {
-  readonly operation: Range | SaveSnapshot;
+  readonly operation: Range | Txn | SaveSnapshot;
 }
 
-interface OpenRange {
+interface ReservedRange {
   readonly read: LongRead;
-  readonly cursor: RangeCursor | DatabaseCursor;
+  readonly reservation: Reservation;
+}
+
+interface OpenRange extends ReservedRange {
+  readonly cursor: RangeCursor | TxnCursor | DatabaseCursor;
   /** Flow control: how many more parts the client accepts. It is ignored if `read.credit` is 0. */
   credit: number;
   lastSentAt: number;
 }
 
-/** The ranges of one connection. */
+/** The ranges of one caller. */
 class RangeQueue {
   /** Ranges that are being read; the first is next. */
-  open: OpenRange[] = [];
-  waiting: LongRead[] = [];
+  readonly open: OpenRange[] = [];
+  /** The other ranges by their id, oldest first. */
+  readonly waiting = new Map<number, LongRead>();
   /** Open and waiting ranges alternate, so that neither group starves. */
   isWaitingRangesTurn = true;
-  /** No range of this connection times out before this, in ms. */
+  /** No range of this caller times out before this, in ms. */
   expiresAt = Infinity;
 
-  constructor(readonly connection: ConnectionId) {}
+  constructor(
+    readonly connection: ConnectionId,
+    readonly owner: ReturnType<typeof ownerOf>,
+  ) {}
+
+  listRanges(): Pick<OpenRange, 'read'>[] {
+    return [...this.open, ...[...this.waiting.values()].map((read) => ({ read }))];
+  }
 }
 
 interface Crash {
@@ -73,20 +92,21 @@ interface Crash {
 export interface Part {
   readonly read: LongRead;
   /** A refusal or an unexpected error ends the answer. */
-  readonly result: RangeResult | DatabasePart | Refused | Crash;
+  readonly result: RangeResult | TxnPart | DatabasePart | Refused | Crash;
   /** The number of parts before this one. */
   readonly number: number;
   readonly more: boolean;
-  /** The position from which another node can resume. It is null after the last part, and for a snapshot. */
+  /** The position from which another node can resume. Only a range has one, until its last part. */
   readonly position: RangeProgress | null;
 }
 
 export class LongRanges {
   readonly #unsentBytes: (connection: ConnectionId) => number;
-  readonly #readLimits: ReadLimits;
+  readonly #memory: ClientMemory;
   readonly #keysPerPartMax: number | undefined;
   /** The queues, in the order of their turns. */
-  readonly #queues = new Map<ConnectionId, RangeQueue>();
+  readonly #queues = new Map<string, RangeQueue>();
+  readonly #queueOfRead = new Map<string, RangeQueue>();
   #openCount = 0;
   /** When the next slice is due. -Infinity means at once, and Infinity only after the next `add` or `grant`. */
   #nextSliceAt = 0;
@@ -97,14 +117,19 @@ export class LongRanges {
   /** `unsentBytes` returns the bytes of replies in the send buffer of a connection. */
   constructor(
     unsentBytes: (connection: ConnectionId) => number,
-    readLimits = new ReadLimits(),
+    memory = new ClientMemory(Infinity),
     keysPerPartMax?: number,
     pauseMs = 0,
   ) {
     this.#pauseMs = pauseMs;
     this.#unsentBytes = unsentBytes;
-    this.#readLimits = readLimits;
+    this.#memory = memory;
     this.#keysPerPartMax = keysPerPartMax;
+  }
+
+  /** The number of open and waiting ranges. */
+  get size(): number {
+    return this.#queueOfRead.size;
   }
 
   get open(): number {
@@ -116,18 +141,19 @@ export class LongRanges {
   }
 
   add(read: LongRead): void {
-    this.#readLimits.enter(read);
-    const { connection, dueAt } = read;
-    const queue = this.#queues.get(connection) ?? new RangeQueue(connection);
-    queue.waiting.push(read);
+    const { connection, id, dueAt } = read;
+    const owner = ownerOf(connection, RequestKind.read, read.caller);
+    const queue = this.#queues.get(owner.connection) ?? new RangeQueue(connection, owner);
+    queue.waiting.set(id, read);
+    this.#queueOfRead.set(readKey(connection, id), queue);
     queue.expiresAt = Math.min(queue.expiresAt, dueAt);
-    this.#queues.set(connection, queue);
+    this.#queues.set(owner.connection, queue);
     this.#nextSliceAt = -Infinity;
   }
 
   /** Allows this many further messages. Does nothing if the range is not open. */
   grant(connection: ConnectionId, id: number, credit: number): void {
-    for (const range of this.#queues.get(connection)?.open ?? []) {
+    for (const range of this.#queueOfRead.get(readKey(connection, id))?.open ?? []) {
       if (range.read.id !== id) continue;
       range.credit += credit;
       this.#nextSliceAt = -Infinity;
@@ -136,8 +162,8 @@ export class LongRanges {
 
   /** Cancels the range. Returns its read, or null if there is no such range. */
   cancel(connection: ConnectionId, id: number): WaitingRead | null {
-    const [dropped] = this.#drop(this.#queues.get(connection), ({ read }) => read.id === id);
-    return dropped ?? null;
+    const queue = this.#queueOfRead.get(readKey(connection, id));
+    return queue === undefined ? null : this.#remove(queue, id);
   }
 
   /** Returns the next slice if it is due: one part of a long answer, or several short answers. */
@@ -168,55 +194,78 @@ export class LongRanges {
     const expired: WaitingRead[] = [];
     for (const queue of [...this.#queues.values()]) {
       if (now < queue.expiresAt) continue;
-      expired.push(...this.#drop(queue, (range) => timeoutAt(range) <= now));
-      const timeouts = [...queue.open, ...queue.waiting.map((read) => ({ read }))].map(timeoutAt);
-      queue.expiresAt = timeouts.reduce((least, end) => Math.min(least, end), Infinity);
+      queue.expiresAt = Infinity;
+      for (const range of queue.listRanges()) {
+        if (timeoutAt(range) <= now) expired.push(this.#remove(queue, range.read.id));
+        else queue.expiresAt = Math.min(queue.expiresAt, timeoutAt(range));
+      }
     }
     return expired;
   }
 
   /** Drops the reads of a closed connection. */
   forget(connection: ConnectionId): void {
-    this.#drop(this.#queues.get(connection), () => true);
+    for (const queue of this.#queues.values()) {
+      if (queue.connection !== connection) continue;
+      for (const { read } of queue.listRanges()) this.#remove(queue, read.id);
+    }
   }
 
   /** A range without credit continues at the next `grant`. A full send buffer is polled: it has no drain event. */
   #nextAttemptAt(now: number): number {
     const mayContinue = ({ open, waiting }: RangeQueue): boolean =>
-      waiting.length > 0 || open.some(hasCredit);
+      waiting.size > 0 || open.some(hasCredit);
     return [...this.#queues.values()].some(mayContinue) ? now + BLOCKED_RETRY_MS : Infinity;
   }
 
-  /** Returns the next part for this connection, or null if none can be sent now. */
+  /** Returns the next part for this caller, or null if none can be sent now. */
   #nextPart(queue: RangeQueue, store: Store, now: number): Part | null {
     if (this.#unsentBytes(queue.connection) > UNSENT_BYTES_MAX) return null;
     const openIndex = queue.open.findIndex(hasCredit);
-    const hasRoom = this.#openCount < OPEN_MAX && queue.open.length < OPEN_PER_CONNECTION_MAX;
-    const opensNewRange =
-      queue.waiting.length > 0 && hasRoom && (queue.isWaitingRangesTurn || openIndex < 0);
-    if (!opensNewRange && openIndex < 0) return null;
-    queue.isWaitingRangesTurn = !opensNewRange;
-    // A Map keeps the order of insertion, so this moves the connection to the end of the round.
-    this.#queues.delete(queue.connection);
-    this.#queues.set(queue.connection, queue);
-    const part = opensNewRange
-      ? this.#openNextRange(queue, store, now)
-      : this.#readPart(queue, openIndex, now);
-    if (!part.more) this.#readLimits.leave(part.read);
-    this.#forgetIfEmpty(queue);
+    const mayOpen = queue.isWaitingRangesTurn || openIndex < 0;
+    const newRange = mayOpen ? this.#reserveNextRange(queue) : null;
+    if (newRange === null && openIndex < 0) return null;
+    queue.isWaitingRangesTurn = newRange === null;
+    // A Map keeps the order of insertion, so this moves the caller to the end of the round.
+    this.#queues.delete(queue.owner.connection);
+    this.#queues.set(queue.owner.connection, queue);
+    const part =
+      newRange === null
+        ? this.#readPart(queue, openIndex, now)
+        : this.#openRange(queue, newRange, store, now);
+    if (!part.more) this.#remove(queue, part.read.id);
     return part;
   }
 
-  #openNextRange(queue: RangeQueue, store: Store, now: number): Part {
-    const read = queue.waiting.shift() as LongRead;
+  /** Reserves the memory for the oldest waiting range. Returns null if there is none, or if it must wait. */
+  #reserveNextRange({ waiting, open, owner }: RangeQueue): ReservedRange | null {
+    const [read] = waiting.values();
+    if (read === undefined || open.length >= OPEN_PER_CALLER_MAX) return null;
     const { operation } = read;
-    const cursor = catchError(() =>
-      operation.kind === 'range' ? store.beginRange(operation) : store.beginDatabase(),
-    );
+    const bytes = OPEN_RANGE_BYTES + (operation.kind === 'range' ? bytesToSelect(operation) : 0);
+    const reservation = this.#memory.open(owner, 'responses');
+    return reservation.tryGrow(bytes) ? { read, reservation } : null;
+  }
+
+  #openRange(
+    queue: RangeQueue,
+    { read, reservation }: ReservedRange,
+    store: Store,
+    now: number,
+  ): Part {
+    const { operation } = read;
+    const cursor = catchError(() => {
+      if (operation.kind === 'range') return store.beginRange(operation);
+      return operation.kind === 'txn' ? store.beginTxn(operation) : store.beginDatabase();
+    });
     // Only a refusal or a crash has a `kind`.
-    if ('kind' in cursor) return { read, result: cursor, number: 0, more: false, position: null };
+    if ('kind' in cursor) {
+      reservation.release();
+      return { read, result: cursor, number: 0, more: false, position: null };
+    }
     this.#openCount += 1;
-    queue.open.push({ read, cursor, credit: read.credit, lastSentAt: now });
+    queue.waiting.delete(read.id);
+    queue.open.push({ read, reservation, cursor, credit: read.credit, lastSentAt: now });
     queue.expiresAt = Math.min(queue.expiresAt, now + STALLED_MS);
     return this.#readPart(queue, queue.open.length - 1, now);
   }
@@ -231,33 +280,31 @@ export class LongRanges {
     if (result.kind === 'crash') cursor.close();
     range.credit -= 1;
     range.lastSentAt = now;
-    if (cursor.isOpen) queue.open.push(range);
-    else this.#openCount -= 1;
+    queue.open.push(range);
     const position = cursor.isOpen ? cursor.progress : null;
     return { read, result, number, more: cursor.isOpen, position };
   }
 
-  #drop(
-    queue: RangeQueue | undefined,
-    shouldDrop: (range: Pick<OpenRange, 'read'>) => boolean,
-  ): WaitingRead[] {
-    if (queue === undefined) return [];
-    const open = queue.open.filter(shouldDrop);
-    const waiting = queue.waiting.filter((read) => shouldDrop({ read }));
-    if (open.length > 0) queue.open = queue.open.filter((range) => !open.includes(range));
-    if (waiting.length > 0) queue.waiting = queue.waiting.filter((read) => !shouldDrop({ read }));
-    for (const { cursor } of open) cursor.close();
-    this.#openCount -= open.length;
-    this.#forgetIfEmpty(queue);
-    const dropped = [...open.map(({ read }) => read), ...waiting];
-    for (const read of dropped) this.#readLimits.leave(read);
-    return dropped;
-  }
-
-  #forgetIfEmpty({ connection, open, waiting }: RangeQueue): void {
-    if (open.length === 0 && waiting.length === 0) this.#queues.delete(connection);
+  /** Removes a waiting or open range of the queue, and frees what it holds. Returns its read. */
+  #remove(queue: RangeQueue, id: number): LongRead {
+    const { connection, open, waiting, owner } = queue;
+    let read = waiting.get(id);
+    if (read === undefined) {
+      const index = open.findIndex((range) => range.read.id === id);
+      const [range] = open.splice(index, 1) as [OpenRange];
+      range.cursor.close();
+      range.reservation.release();
+      this.#openCount -= 1;
+      read = range.read;
+    }
+    waiting.delete(id);
+    this.#queueOfRead.delete(readKey(connection, id));
+    if (open.length === 0 && waiting.size === 0) this.#queues.delete(owner.connection);
+    return read;
   }
 }
+
+const readKey = (connection: ConnectionId, id: number): string => `${connection} ${id}`;
 
 /** The error of one range must not end those that share its slice. */
 function catchError<Result>(read: () => Result): Result | Crash {

@@ -1,5 +1,3 @@
-import { ReadLimits } from './read-limits.js';
-import { NODE_RULES } from '../rules.js';
 import { PendingReads, type WaitingRead } from './pending-reads.js';
 
 const read = (id: number, more: Partial<WaitingRead> = {}): WaitingRead => ({
@@ -15,7 +13,6 @@ const read = (id: number, more: Partial<WaitingRead> = {}): WaitingRead => ({
     countOnly: false,
   },
   caller: {},
-  bytes: 10,
   linearizable: true,
   minRevision: 0,
   dueAt: 1_000,
@@ -35,8 +32,7 @@ const ids = (reads: readonly WaitingRead[]): number[] => reads.map(({ id }) => i
 
 describe('rule 30: a read waits until its index is applied', () => {
   test('rule 30: not before, at once then, and once', () => {
-    const counts = new ReadLimits();
-    const reads = new PendingReads(NODE_RULES, counts);
+    const reads = new PendingReads();
     reads.collect(read(1));
     reads.collect(read(2));
     const question = reads.closeBatch() ?? 0;
@@ -46,7 +42,7 @@ describe('rule 30: a read waits until its index is applied', () => {
     expect(answerable(reads, 6, 99)).toEqual([]);
     expect(ids(answerable(reads, 7, 3))).toEqual([1, 2]);
     expect(answerable(reads, 8, 9)).toEqual([]);
-    expect(counts.reads).toBe(0);
+    expect(reads.size).toBe(0);
   });
 
   test('rule 30: each question has an index of its own, and the later one does not hold up the other', () => {
@@ -60,19 +56,10 @@ describe('rule 30: a read waits until its index is applied', () => {
     expect(ids(answerable(reads, 8, 1))).toEqual([1]);
     expect(ids(answerable(reads, 9, 1))).toEqual([2]);
   });
-
-  test('rule 30: a least revision is waited for as well', () => {
-    const reads = new PendingReads();
-    reads.collect(read(1, { minRevision: 5 }));
-    reads.confirmBatch(reads.closeBatch() ?? 0, 7);
-    expect(answerable(reads, 7, 4)).toEqual([]);
-    expect(ids(answerable(reads, 8, 5))).toEqual([1]);
-  });
 });
 
 test('reads that wait for revisions are each looked at when theirs comes, or their time is up', () => {
-  const counts = new ReadLimits();
-  const reads = new PendingReads(NODE_RULES, counts);
+  const reads = new PendingReads();
   for (const [id, minRevision, dueAt] of [
     [1, 9, 50],
     [2, 5, 900],
@@ -85,12 +72,11 @@ test('reads that wait for revisions are each looked at when theirs comes, or the
   expect(ids(answerable(reads, 1, 5))).toEqual([2, 4]);
   expect(ids(reads.expire(100))).toEqual([1]);
   expect(ids(answerable(reads, 1, 8))).toEqual([3]);
-  expect(counts.reads).toBe(0);
+  expect(reads.size).toBe(0);
 });
 
 test('a connection that is gone is answered nothing, wherever its reads wait', () => {
-  const counts = new ReadLimits();
-  const reads = new PendingReads(NODE_RULES, counts);
+  const reads = new PendingReads();
   const other = { connection: 2 };
   reads.collect(read(1));
   reads.collect(read(2, other));
@@ -99,15 +85,13 @@ test('a connection that is gone is answered nothing, wherever its reads wait', (
   reads.collect(read(4, other));
   const failing = reads.closeBatch() ?? 0;
   reads.awaitRevision(read(5, { minRevision: 5 }));
-  // The same id again is the client's mistake, and harms nobody.
-  reads.awaitRevision(read(5, { minRevision: 6 }));
   reads.awaitRevision(read(6, { minRevision: 5, ...other }));
   reads.forget(1);
-  expect(counts.reads).toBe(3);
+  expect(reads.size).toBe(3);
   reads.confirmBatch(asked, 7);
   expect(ids(answerable(reads, 7, 9)).sort()).toEqual([2, 6]);
   expect(ids(reads.failBatch(failing))).toEqual([4]);
-  expect([counts.reads, counts.bytes]).toEqual([0, 0]);
+  expect(reads.size).toBe(0);
 });
 
 test('an event does not check the reads that wait for a later revision', () => {

@@ -9,7 +9,6 @@ import type { Caller } from '../../../../core/session/frames.js';
 import { Heap, type HeapEntry } from '../../../../core/collections/heap.js';
 import { IdMap } from '../../../../core/collections/id-map.js';
 import type { ConnectionId } from '../ports.js';
-import { ReadLimits } from './read-limits.js';
 import { NODE_RULES, type NodeRules } from '../rules.js';
 
 export interface WaitingRead {
@@ -18,8 +17,6 @@ export interface WaitingRead {
   readonly id: number;
   readonly operation: Operation | Query | Watch | SaveSnapshot;
   readonly caller: Caller;
-  /** The size of the request. */
-  readonly bytes: number;
   readonly linearizable: boolean;
   /** The state must have at least this revision to answer. */
   readonly minRevision: number;
@@ -58,18 +55,21 @@ export class PendingReads {
   /** Reads that only wait for a revision. */
   readonly #byRevision = new Heap<WaitingRead>();
   readonly #byTimeout = new Heap<WaitingRead>();
-  readonly #revisionWaiters = new Map<ConnectionId, Map<WaitingRead, HeapEntries>>();
-  readonly #readLimits: ReadLimits;
+  readonly #revisionWaiters = new Map<ConnectionId, Map<number, HeapEntries>>();
+  #size = 0;
   #nextReadIndexId = 1;
 
-  constructor(rules: NodeRules = NODE_RULES, readLimits = new ReadLimits()) {
+  constructor(rules: NodeRules = NODE_RULES) {
     this.#rules = rules;
-    this.#readLimits = readLimits;
+  }
+
+  get size(): number {
+    return this.#size;
   }
 
   /** Adds the read to the next batch. */
   collect(read: WaitingRead): void {
-    this.#readLimits.enter(read);
+    this.#size += 1;
     this.#openBatch.reads.push(read);
     this.#openBatch.dueAt = Math.min(this.#openBatch.dueAt, read.dueAt);
   }
@@ -96,19 +96,22 @@ export class PendingReads {
     const batch = this.#unconfirmed.get(batchId);
     if (batch === undefined) return [];
     this.#unconfirmed.delete(batchId);
-    return this.#release(batch.reads);
+    return this.#takeFromBatch(batch, () => true);
   }
 
   awaitRevision(read: WaitingRead): void {
-    this.#readLimits.enter(read);
+    this.#size += 1;
     const { connection, minRevision, dueAt } = read;
-    const waiters = this.#revisionWaiters.get(connection) ?? new Map<WaitingRead, HeapEntries>();
+    const waiters = this.#revisionWaiters.get(connection) ?? new Map<number, HeapEntries>();
     this.#revisionWaiters.set(connection, waiters);
     const byRevision = this.#byRevision.add(minRevision, read);
-    waiters.set(read, { byRevision, byTimeout: this.#byTimeout.add(dueAt, read) });
+    waiters.set(read.id, { byRevision, byTimeout: this.#byTimeout.add(dueAt, read) });
   }
 
-  /** Removes and returns a read that the state can answer at this index and revision, or null if there is none. */
+  /**
+   * Removes and returns a read whose wait has ended at this index and revision, or null if there is none. A read of a
+   * batch may still need `awaitRevision`.
+   */
   next(appliedIndex: number, revision: number): WaitingRead | null {
     const { first } = this.#byRevision;
     if (first !== undefined && first.key <= revision) return this.#takeRevisionWaiter(first.item);
@@ -116,22 +119,12 @@ export class PendingReads {
       const batch = this.#confirmed[batchIndex] as ConfirmedBatch;
       if (!this.#rules.mayAnswerRead(batch.index, appliedIndex)) batchIndex++;
       else {
-        const read = this.#takeFromBatch(batch, revision);
-        if (read !== null) return read;
-        this.#confirmed.splice(batchIndex, 1);
+        const read = batch.reads[batch.takenCount++];
+        if (batch.takenCount >= batch.reads.length) this.#confirmed.splice(batchIndex, 1);
+        if (read === undefined) continue;
+        this.#size -= 1;
+        return read;
       }
-    }
-    return null;
-  }
-
-  /** Returns the next read of the batch. Reads whose revision does not exist here yet are moved to `awaitRevision`. */
-  #takeFromBatch(batch: ConfirmedBatch, revision: number): WaitingRead | null {
-    while (batch.takenCount < batch.reads.length) {
-      const read = batch.reads[batch.takenCount++] as WaitingRead;
-      // `leave` returns false if the connection is closed. The read then needs no answer.
-      if (!this.#readLimits.leave(read)) continue;
-      if (read.minRevision <= revision) return read;
-      this.awaitRevision(read);
     }
     return null;
   }
@@ -141,8 +134,8 @@ export class PendingReads {
     const expired: WaitingRead[] = [];
     for (const batch of this.#trimBatches()) {
       if (batch.dueAt > now) continue;
-      expired.push(...this.#release(batch.reads.filter(({ dueAt }) => dueAt <= now)));
-      batch.reads = batch.reads.filter(({ dueAt }) => dueAt > now);
+      for (const read of this.#takeFromBatch(batch, ({ dueAt }) => dueAt <= now))
+        expired.push(read);
       batch.dueAt = batch.reads.reduce((least, { dueAt }) => Math.min(least, dueAt), Infinity);
     }
     for (let { first } = this.#byTimeout; first !== undefined && first.key <= now;) {
@@ -152,12 +145,19 @@ export class PendingReads {
     return expired;
   }
 
-  /** Drops the reads of a closed connection. Reads in a batch stay there, and are skipped later. */
+  /** Drops a read that waits for a revision. Returns false if there is none. */
+  cancel(connection: ConnectionId, id: number): boolean {
+    const entries = this.#revisionWaiters.get(connection)?.get(id);
+    if (entries !== undefined) this.#takeRevisionWaiter(entries.byRevision.item);
+    return entries !== undefined;
+  }
+
+  /** Drops the reads of a closed connection. */
   forget(connection: ConnectionId): void {
-    for (const read of [...(this.#revisionWaiters.get(connection)?.keys() ?? [])]) {
-      this.#takeRevisionWaiter(read);
-    }
-    this.#readLimits.forget(connection);
+    for (const id of this.#revisionWaiters.get(connection)?.keys() ?? [])
+      this.cancel(connection, id);
+    for (const batch of this.#trimBatches())
+      this.#takeFromBatch(batch, (read) => read.connection === connection);
   }
 
   /** Drops the reads that `next` has taken from the confirmed batches, and returns all batches. */
@@ -169,23 +169,25 @@ export class PendingReads {
     return [this.#openBatch, ...this.#unconfirmed.values(), ...this.#confirmed];
   }
 
-  /** Stops counting these reads towards the limits. Returns those whose connection is still open. */
-  #release(reads: readonly WaitingRead[]): WaitingRead[] {
-    return reads.filter((read) => this.#readLimits.leave(read));
+  #takeFromBatch(batch: Batch, matches: (read: WaitingRead) => boolean): WaitingRead[] {
+    const taken = batch.reads.filter(matches);
+    if (taken.length > 0) batch.reads = batch.reads.filter((read) => !matches(read));
+    this.#size -= taken.length;
+    return taken;
   }
 
   #takeRevisionWaiter(read: WaitingRead): WaitingRead {
     const { connection } = read;
     const waiters = this.#revisionWaiters.get(connection);
-    const entries = waiters?.get(read);
+    const entries = waiters?.get(read.id);
     if (waiters === undefined || entries === undefined) {
       throw new Error('a read waits for a revision on no connection');
     }
     this.#byRevision.remove(entries.byRevision);
     this.#byTimeout.remove(entries.byTimeout);
-    waiters.delete(read);
+    waiters.delete(read.id);
     if (waiters.size === 0) this.#revisionWaiters.delete(connection);
-    this.#readLimits.leave(read);
+    this.#size -= 1;
     return read;
   }
 }
@@ -193,9 +195,6 @@ export class PendingReads {
 function emptyBatch(): Batch {
   return { reads: [], dueAt: Infinity };
 }
-
-/** A connection with more unsent bytes of replies than this gets no further large answer, and no message of a watch. */
-export const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Whether flow control allows another message. `read.credit` is the initial credit, and `credit` what remains. */
 export function hasCredit(open: { readonly read: WaitingRead; readonly credit: number }): boolean {

@@ -5,9 +5,11 @@
  * (ReadIndex: Raft dissertation, section 6.4). A stale read needs no leader. `PendingReads` keeps the waiting
  * reads, `LongRanges` sends large answers in parts, and `Watches` sends changes. Each read gets exactly one final
  * answer, unless its connection is closed.
+ *
+ * Permissions are checked after the short wait for the leader, when this node knows all earlier logins and grants.
+ * Only then may a read wait for a revision.
  */
 import { CLUSTER_REPLACED } from '../../../../core/api/errors.js';
-import { TOO_MANY_LONG_WATCHES } from '../../../../core/api/sizes.js';
 import {
   isQuery,
   LOGIN_ENDED,
@@ -21,13 +23,13 @@ import {
   type RangeResult,
   type Refused,
   type Store,
+  type Txn,
   type AnyOperation,
 } from '../../../../core/kv/index.js';
 import type { NodeId } from '../../../../core/raft/index.js';
 import {
   ANONYMOUS,
   NO_BYTES,
-  countedRequestBytes,
   effectiveTimeoutMs,
   type Request,
 } from '../../../../core/session/frames.js';
@@ -35,7 +37,7 @@ import { leaseDeadlines } from '../../../leader/core/lease-deadlines.js';
 import { auditRecord } from '../auth/audit.js';
 import { findUser } from '../auth/users.js';
 import type { ConnectionId, Ports } from '../ports.js';
-import { CLIENT_BOUNDS, clientUnitsPerEvent, type ReplicaConfig } from '../replica-config.js';
+import { clientUnitsPerEvent, type ReplicaConfig } from '../replica-config.js';
 import type { ReplicaCounters } from '../replica-counters.js';
 import { validateRequest, wrongKindRefusal } from '../requests/validation.js';
 import { SMALL_BYTES_MAX, type Replies } from '../requests/replies.js';
@@ -44,9 +46,8 @@ import { type NodeRules, NODE_RULES } from '../rules.js';
 import type { WatchMessage, WatchRead } from '../watches/watch-feed.js';
 import { Watches } from '../watches/watches.js';
 import { bytesOfPairs, isRange, LongRanges, stallTimeoutMs, type LongRead } from './long-ranges.js';
-import { PendingReads, UNREAD_BYTES_MAX, type WaitingRead } from './pending-reads.js';
+import { PendingReads, type WaitingRead } from './pending-reads.js';
 import { encodePosition, isFromOtherHistory, resume, seenAt } from './positions.js';
-import { ReadLimits } from './read-limits.js';
 
 const RETRY_MS = 20;
 /** A larger answer is sent in parts, in turn with others. */
@@ -62,8 +63,6 @@ export class ReadHandler {
   readonly #counters: ReplicaCounters;
   readonly #replies: Replies;
   readonly #rules: NodeRules;
-  /** Counts all pending reads, in total and for each connection. */
-  readonly counts = new ReadLimits();
   readonly #pending: PendingReads;
   readonly #longRanges: LongRanges;
   readonly watches: Watches;
@@ -81,10 +80,22 @@ export class ReadHandler {
     this.#counters = counters;
     this.#replies = replies;
     this.#rules = rules;
-    this.#pending = new PendingReads(rules, this.counts);
+    this.#pending = new PendingReads(rules);
     const unread = (connection: ConnectionId): number => ports.network.unread(connection);
-    this.#longRanges = new LongRanges(unread, this.counts, config.partKeys, config.partPauseMs);
-    this.watches = new Watches(unread, rules, config.watchUnits, config.heldMs);
+    this.#longRanges = new LongRanges(
+      unread,
+      replies.open.memory,
+      config.partKeys,
+      config.partPauseMs,
+    );
+    const bufferUsage = (connection: ConnectionId): number =>
+      unread(connection) / replies.unreadBytesMax;
+    this.watches = new Watches(bufferUsage, rules, config.watchUnits, config.heldMs);
+  }
+
+  /** The number of reads that wait or are being sent, without the open watches. */
+  get waiting(): number {
+    return this.#pending.size + this.#postponed.length + this.#longRanges.size;
   }
 
   /** The number of long ranges that are being sent. */
@@ -94,7 +105,7 @@ export class ReadHandler {
 
   /** Whether `answer` may have something to do. */
   get isActive(): boolean {
-    return this.counts.reads > 0 || this.watches.size > 0;
+    return this.waiting > 0 || this.watches.size > 0;
   }
 
   get deadline(): number {
@@ -121,7 +132,7 @@ export class ReadHandler {
     const neededRevision = Math.max(linearizable ? 0 : revision, progress?.revision ?? 0);
     const minRevision = Math.max(request.minRevision, neededRevision);
     const read = this.#createRead(connection, request, operation, now, linearizable, minRevision);
-    if (!this.#enforceLimits(read)) return;
+    if (!this.#countDecoded(read)) return;
     const hasRevision = this.#rules.hasRevision(read.minRevision, store.revision);
     const { auth } = store;
     // A login that this node does not know may be newer than its state, so even a stale read then asks the leader.
@@ -133,7 +144,7 @@ export class ReadHandler {
       this.#replies.notDone(read, 'no-follower', message);
     } else if (this.#rules.asksLeader(linearizable) || isUserUnknown) this.#pending.collect(read);
     else if (hasRevision) this.#dispatch(read, context, now);
-    else this.#pending.awaitRevision(read);
+    else this.#awaitRevision(read);
   }
 
   /**
@@ -147,7 +158,7 @@ export class ReadHandler {
       return;
     }
     const read = this.#createRead(connection, request, operation, now);
-    if (this.#enforceLimits(read)) this.#pending.collect(read);
+    if (this.#countDecoded(read)) this.#pending.collect(read);
   }
 
   /**
@@ -176,9 +187,11 @@ export class ReadHandler {
     const minRevision = skipsLeader ? seen?.seenRevision : 0;
     const watch = { ...operation, from, seen };
     const read = this.#createRead(connection, request, watch, now, true, minRevision);
-    if (!this.#enforceLimits(read)) return;
-    if (!skipsLeader && this.#rules.watchAsksLeader()) this.#pending.collect(read);
-    else this.#pending.awaitRevision(read);
+    // A login or a grant may be newer than the state of this node. So a watch that must not wait asks the leader.
+    const mustNotWait =
+      read.minRevision > store.revision && this.#checkPermissions(read, store) !== null;
+    if (mustNotWait || (!skipsLeader && this.#rules.watchAsksLeader())) this.#pending.collect(read);
+    else this.#awaitRevision(read);
   }
 
   #createRead(
@@ -191,21 +204,20 @@ export class ReadHandler {
   ): WaitingRead {
     const { id, credit, caller = ANONYMOUS } = request;
     const dueAt = now + effectiveTimeoutMs(request, this.#config.readTimeoutMs);
-    const bytes = countedRequestBytes(request);
-    return { connection, id, operation, caller, bytes, linearizable, minRevision, dueAt, credit };
+    return { connection, id, operation, caller, linearizable, minRevision, dueAt, credit };
   }
 
-  /** Returns true if the read may wait. If too many wait already, it rejects the read and returns false. */
-  #enforceLimits(read: WaitingRead): boolean {
-    const limitMessage = this.counts.checkLimits(
-      read,
-      this.#config.bounds ?? CLIENT_BOUNDS,
-      this.#rules,
-    );
-    if (limitMessage === null) return true;
-    const message = `${limitMessage}, and accepts no more until some are answered.`;
-    this.#replies.notDone(read, 'overloaded', message);
-    return false;
+  /** Counts the read in its decoded size. If its caller has no room for that, it rejects the read and returns false. */
+  #countDecoded(read: WaitingRead): boolean {
+    const hasRoom = this.#replies.open.countDecoded(read, read.operation);
+    if (!hasRoom) this.#replies.overloaded(read);
+    return hasRoom;
+  }
+
+  /** The client chooses how long this wait is, so the permissions must have been checked. */
+  #awaitRevision(read: WaitingRead): void {
+    if (this.#replies.open.isCancelled(read)) this.#replies.cancelled(read);
+    else this.#pending.awaitRevision(read);
   }
 
   /** Allows this many further messages of a long answer. */
@@ -214,11 +226,13 @@ export class ReadHandler {
     this.watches.grant(connection, id, credit);
   }
 
+  /** Ends a read that waits for a revision or is being sent. In a ReadIndex batch, it ends after the leader's answer. */
   cancel(connection: ConnectionId, id: number): void {
-    const isOpen =
-      this.#longRanges.cancel(connection, id) !== null || this.watches.cancel(connection, id);
-    if (!isOpen) return;
-    this.#replies.notDone({ connection, id }, 'cancelled', 'the client cancelled the request.');
+    const isEnded =
+      this.#longRanges.cancel(connection, id) !== null ||
+      this.watches.cancel(connection, id) ||
+      this.#pending.cancel(connection, id);
+    if (isEnded) this.#replies.cancelled({ connection, id });
   }
 
   /** Returns the id for one ReadIndex request for all reads since the last one, or null if there are none. */
@@ -236,7 +250,6 @@ export class ReadHandler {
       if (reason === 'leader-changed' && leader !== null) {
         // Without a pause, a leader that cannot confirm reads yet would get retries in a tight loop.
         this.#postponed.push(read);
-        this.counts.enter(read);
         continue;
       }
       const message = 'there is no leader to confirm the read; wait, or use a stale read.';
@@ -254,6 +267,7 @@ export class ReadHandler {
       try {
         const denial = this.#checkPermissions(read, store);
         if (denial !== null) this.#refuse(read, denial, store);
+        else if (read.minRevision > store.revision) this.#awaitRevision(read);
         else this.#dispatch(read, context, now);
       } catch (error) {
         this.#failUnexpectedly(read, error);
@@ -280,7 +294,6 @@ export class ReadHandler {
     // A read may be postponed again in this same event, and then needs a new pause.
     this.#retryAt = Infinity;
     for (const read of this.#postponed.splice(0)) {
-      this.counts.leave(read);
       this.#pending.collect(read);
     }
   }
@@ -312,7 +325,6 @@ export class ReadHandler {
   abandonAll(message: string): void {
     this.endWatches(message);
     const postponed = this.#postponed.splice(0);
-    for (const read of postponed) this.counts.leave(read);
     const reads = [...this.#pending.expire(Infinity), ...this.#longRanges.expire(Infinity)];
     for (const read of [...reads, ...postponed]) {
       this.#replies.notDone(read, 'stopping', message);
@@ -342,26 +354,14 @@ export class ReadHandler {
       duties && !caughtUp ? null : store.answer(query, { user, deadlines, members, audit });
     if (answer === null) {
       this.#postponed.push(read);
-      this.counts.enter(read);
     } else if ('kind' in answer) this.#refuse(read, answer, store);
     else this.#replies.response(read, answer, read.linearizable);
   }
 
   #beginWatch(read: WatchRead, store: Store, now: number): void {
-    const { watchesMax } = this.#config.bounds ?? CLIENT_BOUNDS;
-    const { size } = this.watches;
-    if (!this.watches.hasRoomForKeys(read)) {
-      this.#replies.notDone(read, 'overloaded', TOO_MANY_LONG_WATCHES);
-      return;
-    }
-    if (size < watchesMax) {
+    if (this.#replies.open.isCancelled(read)) this.#replies.cancelled(read);
+    else
       this.#replies.watchMessage(this.watches.add(read, store, now), seenAt(store, store.revision));
-      return;
-    }
-    const message =
-      `this node has ${size} watches open; MAX_WATCHES is ${watchesMax}. ` +
-      'End some, watch a range instead of single keys, or use another node.';
-    this.#replies.notDone(read, 'overloaded', message);
   }
 
   /** Checks the permissions again, because they may have been revoked. All watches of a message have the same user. */
@@ -406,7 +406,10 @@ export class ReadHandler {
     else if (operation.kind === 'save-snapshot') this.#beginSnapshot({ ...read, operation }, store);
     else if (isWatch(read)) this.#beginWatch(read, store, now);
     else if (isQuery(operation)) this.#answerQuery(read, operation, context, now);
-    else if (operation.kind === 'txn') this.#reply(read, operation, store.read(operation));
+    else if (operation.kind === 'txn') {
+      if (store.isLong(operation)) this.#queueLongRead({ ...read, operation });
+      else this.#reply(read, operation, store.read(operation));
+    }
   }
 
   #beginSnapshot(read: LongRead, store: Store): void {
@@ -433,12 +436,13 @@ export class ReadHandler {
     const bytes = bytesOfPairs(result);
     if (bytes <= SMALL_BYTES_MAX) return false;
     if (result.pairs.length > 1 && bytes > ANSWER_BYTES_MAX) return true;
-    return this.#ports.network.unread(connection) > UNREAD_BYTES_MAX;
+    return this.#ports.network.unread(connection) > this.#replies.unreadBytesMax;
   }
 
   #queueLongRead(read: LongRead): void {
     this.#countServed(read);
-    this.#longRanges.add(read);
+    if (this.#replies.open.isCancelled(read)) this.#replies.cancelled(read);
+    else this.#longRanges.add(read);
   }
 
   #reply(read: WaitingRead, operation: Operation, result: OperationResult | Refused): void {
@@ -454,7 +458,8 @@ export class ReadHandler {
   #sendDueParts(store: Store, now: number): void {
     for (const { read, result, ...part } of this.#longRanges.next(store, now)) {
       try {
-        // Permissions may change between parts. A snapshot is checked only once, because it may outlast a login.
+        // Permissions may change between parts. A snapshot is checked only once, because it may outlast a login. So is
+        // a transaction, whose parts have no pairs.
         const { operation } = read;
         const needsPermissionCheck = operation.kind === 'range' || part.number === 0;
         const denial = needsPermissionCheck ? this.#checkPermissions(read, store) : null;
@@ -464,6 +469,8 @@ export class ReadHandler {
         } else if (result.kind === 'refused') this.#replies.refused(read, result);
         else if (result.kind === 'crash') this.#replies.crashed(read, result.error);
         else if (result.kind === 'database-part') this.#replies.databasePart(read, result, part);
+        else if (result.kind === 'txn-part')
+          this.#replies.txnPart(read, operation as Txn, result, part.number);
         else if (operation.kind === 'range') {
           const { position: next } = part;
           const position =

@@ -1,7 +1,7 @@
 /**
  * Builds the replies of a node, and collects those of one event, so that each connection gets them in one batch.
  * The handlers of reads, writes and forwarded requests share one instance, which `RequestHandler` empties after
- * each event.
+ * each event. The last reply of a request frees its memory.
  *
  * A failed request has one of three outcomes: `refused` (a retry would fail too), `notDone` (a retry is safe), or
  * `unknown`.
@@ -23,12 +23,16 @@ import {
   type RangeResult,
   type Refused,
   type SeenRevision,
+  type Txn,
+  type TxnPart,
   type WriteOperation,
   type WriteResult,
 } from '../../../../core/kv/index.js';
+import { ClientMemory } from '../../../../core/memory/client-memory.js';
 import { encode } from '../../../../core/protobuf/index.js';
 import {
   emptyReply,
+  NO_BYTES,
   Outcome,
   type Reply,
   type ErrorCode,
@@ -40,22 +44,20 @@ import {
   WatchResponse,
 } from '../../../../proto/generated/messages.js';
 import { type ConnectionId, type Ports, isFromPeer, type Report } from '../ports.js';
-import { UNREAD_BYTES_MAX } from '../reads/pending-reads.js';
 import { encodePosition, positionOfWatch } from '../reads/positions.js';
 import type { WatchMessage } from '../watches/watch-feed.js';
+import { OpenRequests, type Requester } from './open-requests.js';
 
 /** A response up to this size is always sent at once. The limit of requests in flight bounds their total. */
 export const SMALL_BYTES_MAX = 4 * 1024;
-/** While a connection has more unread bytes than this, larger responses omit their key-value pairs. */
-const SLOW_READER_BYTES = 4 * UNREAD_BYTES_MAX;
+/** A connection may leave this fraction of the pool for clients unread, up to a size that keeps any network busy. */
+const UNREAD_FRACTION = 1 / 32;
+const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
+/** While a connection has this many times as much unread, larger responses omit their key-value pairs. */
+const SLOW_READER_FACTOR = 4;
 
 /** The units of work for a new watch. They are charged when the request is parsed, and when the watch begins. */
 export const NEW_WATCH_UNITS = 50;
-
-interface Requester {
-  readonly connection: ConnectionId;
-  readonly id: number;
-}
 
 /** The source of a write. The session and the sequence number are 0 if it has no session. */
 export interface Origin extends Requester {
@@ -78,13 +80,20 @@ interface AnswerPart {
 }
 
 export class Replies {
+  /** The requests that still need their last reply. */
+  readonly open: OpenRequests;
+  /** A connection with more unread bytes gets no further large answer, and no message of a watch. */
+  readonly unreadBytesMax: number;
   readonly #nodeId: number;
   readonly #ports: Pick<Ports, 'report' | 'network'>;
   readonly #failedWriteLog: RequestLog<Extract<Report, { readonly type: 'request' }>>;
   #byConnection = new Map<ConnectionId, Reply[]>();
   #units = 0;
 
-  constructor(nodeId: number, ports: Pick<Ports, 'report' | 'network'>) {
+  constructor(nodeId: number, ports: Pick<Ports, 'report' | 'network' | 'clientMemory'>) {
+    const { clientMemory = new ClientMemory(Infinity) } = ports;
+    this.open = new OpenRequests(clientMemory);
+    this.unreadBytesMax = Math.min(UNREAD_BYTES_MAX, clientMemory.bytesMax * UNREAD_FRACTION);
     this.#nodeId = nodeId;
     this.#ports = ports;
     this.#failedWriteLog = new RequestLog((report) => ports.report(report));
@@ -137,6 +146,16 @@ export class Replies {
     reply.more = more;
   }
 
+  /** Adds one part of a long transaction. The parts before the last one are empty; they show that the node works. */
+  txnPart(to: Reader, txn: Txn, { result }: TxnPart, number: number): void {
+    const reply =
+      result === null
+        ? this.response(to, NO_BYTES, to.linearizable)
+        : this.#addResult(to, txn, result, to.linearizable);
+    reply.number = number;
+    reply.more = result === null;
+  }
+
   /** Adds one part of a snapshot. It has no position, so no other node can continue. */
   databasePart(
     to: Reader,
@@ -186,6 +205,15 @@ export class Replies {
     this.#fail(to, Outcome.notDone, code, message).leader = leader;
   }
 
+  /** Rejects a request whose caller has used up its share of the memory. */
+  overloaded(to: Requester): void {
+    this.notDone(to, 'overloaded', this.open.memory.shortageText);
+  }
+
+  cancelled(to: Requester): void {
+    this.notDone(to, 'cancelled', 'the client cancelled the request.');
+  }
+
   /** Answers a write that may or may not take effect, and logs it. `reason` is the start of the message. */
   unknown(to: Origin, reason: string): void {
     const { session, sequence } = to;
@@ -217,10 +245,14 @@ export class Replies {
     this.#add(connection, { ...reply, id }, reply.servedBy);
   }
 
+  /** Returns the collected replies, and closes the requests that they end. */
   take(): ReadonlyMap<ConnectionId, Reply[]> {
     const replies = this.#byConnection;
     this.#byConnection = new Map();
     this.#units = 0;
+    for (const [connection, batch] of replies) {
+      for (const { id, more } of batch) if (!more) this.open.close(connection, id);
+    }
     return replies;
   }
 
@@ -241,20 +273,21 @@ export class Replies {
     operation: WriteOperation,
     result: WriteResult,
     linearizable: boolean,
-  ): void {
+  ): Reply {
     let resultToSend = result;
     let payload = encodeResponse(operation, resultToSend);
     if (payload.length > SMALL_BYTES_MAX && hasPairs(result) && this.#isSlowReader(to)) {
       resultToSend = withoutPairs(result);
       payload = encodeResponse(operation, resultToSend);
     }
-    this.response(to, payload, linearizable).pairsOmitted =
-      'pairsOmitted' in resultToSend ? resultToSend.pairsOmitted : undefined;
+    const reply = this.response(to, payload, linearizable);
+    reply.pairsOmitted = 'pairsOmitted' in resultToSend ? resultToSend.pairsOmitted : undefined;
+    return reply;
   }
 
   #isSlowReader({ connection }: Requester): boolean {
     const unread = isFromPeer(connection) ? 0 : this.#ports.network.unread(connection);
-    return unread + this.#units * BYTES_OF_UNIT > SLOW_READER_BYTES;
+    return unread + this.#units * BYTES_OF_UNIT > SLOW_READER_FACTOR * this.unreadBytesMax;
   }
 
   #add(connection: ConnectionId, reply: Reply, servedBy = this.#nodeId): Reply {

@@ -230,49 +230,6 @@ describe('what clients make a node hold is bounded, and one more is told which b
     expect(bench.replies[0]?.message).toContain('2 sessions, its share of MAX_SESSIONS');
   });
 
-  test.each([
-    [{ requestsPerConnection: 2 }, 'its maximum of 2 reads'],
-    [{ bytesPerConnection: 2 * READ.payload.length }, 'bytes of reads'],
-    [{ waitingReadsMax: 2 }, 'QUEUE_REQUESTS 2'],
-    [{ waitingReadBytesMax: 2 * READ.payload.length }, 'QUEUE_BYTES'],
-  ])('reads that wait: %j', (bounds, told) => {
-    const bench = new Bench(bounds, { store: begun() });
-    const far = { ...READ, minRevision: 1e12 };
-    for (const id of [1, 2, 3]) bench.ask(RequestKind.staleRead, id, far);
-    bench.settle(0);
-    expect(bench.refused).toEqual([[3, 'overloaded']]);
-    expect(bench.replies[0]?.message).toContain(told);
-    bench.handler.onConnectionClosed(CLIENT);
-    expect(bench.handler.waiting).toBe(0);
-    bench.ask(RequestKind.staleRead, 4, far);
-    expect(bench.handler.waiting).toBe(1);
-  });
-
-  test('watches, also if many arrive at once', () => {
-    const bench = new Bench({ watchesMax: 2 }, { ...leads, store: begun() });
-    const message = messageOf('Watch', { createRequest: { key: 'a' } });
-    for (const id of [1, 2, 3]) bench.ask(RequestKind.watch, id, message);
-    bench.handler.reads.confirmBatch(bench.handler.reads.closeBatch() ?? 0, 1);
-    bench.settle(0);
-    expect(bench.refused).toEqual([[3, 'overloaded']]);
-    expect(bench.replies.find(({ id }) => id === 3)?.message).toContain('MAX_WATCHES is 2');
-  });
-
-  test('watches with long keys', () => {
-    const bench = new Bench({}, { ...leads, store: begun() });
-    const begin = (id: number, key: string): void => {
-      bench.ask(RequestKind.watch, id, messageOf('Watch', { createRequest: { key } }));
-      bench.handler.reads.confirmBatch(bench.handler.reads.closeBatch() ?? 0, 1);
-      bench.settle(0);
-    };
-    const long = 'k'.repeat(2 ** 19);
-    for (let id = 1; id <= 65; id++) begin(id, long);
-    begin(66, 'short');
-    bench.handler.reads.watches.cancel(CLIENT, 1);
-    begin(67, long);
-    expect(bench.refused).toEqual([[65, 'overloaded']]);
-  });
-
   test('no read waits for longer than ten minutes', () => {
     const bench = new Bench({}, { store: begun() });
     bench.ask(RequestKind.staleRead, 1, { ...READ, minRevision: 9, timeoutMs: 2 ** 32 - 1 });

@@ -3,11 +3,18 @@
  * (`ReadHandler`). A leader executes the other requests (`Writes`), and a follower sends them to the leader
  * (`Forwarding`). Each request that awaits an answer gets exactly one, unless its connection is closed.
  *
+ * Each request takes the same way: `admit` reserves its memory, its handler decodes it and checks its permissions, and
+ * its last reply frees the memory (`open-requests.ts`).
+ *
  * An unexpected error ends only its request. That is safe because nothing here changes the replicated state.
  */
 import type { NodeId } from '../../../../core/raft/index.js';
 import {
   awaitsReply,
+  countsTowardRequestsMax,
+  failure as failureReply,
+  Outcome,
+  type Reply,
   RequestKind,
   type Request,
   type ErrorCode,
@@ -19,12 +26,15 @@ import { type ConnectionId, type Ports, isFromPeer, type PasswordResult } from '
 import { ReadHandler } from '../reads/read-handler.js';
 import { type ReplicaConfig, CLIENT_BOUNDS } from '../replica-config.js';
 import type { ReplicaCounters } from '../replica-counters.js';
+import { NODE_RULES, type NodeRules } from '../rules.js';
 import type { RequestBatch } from './backlog.js';
 import { type Origin, Replies } from './replies.js';
 import type { RequestContext } from './request-context.js';
 import { SessionLimit } from './session-limit.js';
 
 const TIMEOUT_CHECK_INTERVAL_MS = 100;
+const DUPLICATE_ID =
+  'another open request of this stream has the same id; use a new id for each request.';
 
 export class RequestHandler {
   readonly replies: Replies;
@@ -33,6 +43,7 @@ export class RequestHandler {
   readonly forwarding: Forwarding;
   readonly logins: LoginUses;
   readonly #sessionLimit: SessionLimit;
+  readonly #rules: NodeRules;
   readonly #name: string;
   readonly #ports: Ports;
   readonly #counters: ReplicaCounters;
@@ -40,6 +51,7 @@ export class RequestHandler {
   #timeoutCheckAt = Infinity;
 
   constructor(config: ReplicaConfig, ports: Ports, counters: ReplicaCounters) {
+    this.#rules = config.rules?.node ?? NODE_RULES;
     this.#name = config.name;
     this.#ports = ports;
     this.#counters = counters;
@@ -53,7 +65,7 @@ export class RequestHandler {
 
   /** The number of requests that the node should finish before it stops. */
   get waiting(): number {
-    return this.writes.size + this.reads.counts.reads + this.forwarding.size;
+    return this.writes.size + this.reads.waiting + this.forwarding.size;
   }
 
   /** When the next tick is due, in ms. */
@@ -67,7 +79,38 @@ export class RequestHandler {
     return this.reads.isActive ? Math.min(deadline, this.reads.deadline) : deadline;
   }
 
-  /** Handles a new request from a client or a proxy that is connected to this node. */
+  /**
+   * Reserves memory for requests that have just arrived, and returns those that must be handled. It rejects the others.
+   * Pings, grants and cancellations take no memory, so it handles them at once.
+   */
+  admit(
+    connection: ConnectionId,
+    requests: readonly Request[],
+    context: RequestContext,
+    now: number,
+  ): Request[] {
+    const { open } = this.replies;
+    const admitted: Request[] = [];
+    const duplicates: Reply[] = [];
+    for (const request of requests) {
+      const { id, kind } = request;
+      if (!awaitsReply(kind) || isLoginReport(connection, request))
+        this.handle(connection, request, context, now);
+      else if (open.has(connection, id))
+        duplicates.push(failureReply(id, Outcome.refused, 'malformed', DUPLICATE_ID));
+      else if (!this.#rules.admits(open.add(connection, request)))
+        this.replies.overloaded({ connection, id });
+      else if (countsTowardRequestsMax(kind)) admitted.push(request);
+      else this.handle(connection, request, context, now);
+    }
+    // These refusals bypass `replies`, which would close the first request with that id. A peer never reuses an id, so
+    // its duplicate is a repeated message.
+    if (duplicates.length > 0 && !isFromPeer(connection))
+      this.#ports.network.reply(connection, duplicates);
+    return admitted;
+  }
+
+  /** Handles an admitted request from a client or a proxy that is connected to this node. */
   handleFromClient(
     sender: Pick<RequestBatch, 'connection' | 'isProxy' | 'address'>,
     request: Request,
@@ -81,7 +124,7 @@ export class RequestHandler {
     else this.replies.notDone({ connection, id: request.id }, 'too-many-sessions', limitMessage);
   }
 
-  /** Handles a new, forwarded or postponed request. It never throws. */
+  /** Handles an admitted request, also again after it was postponed. It never throws. */
   handle(connection: ConnectionId, request: Request, context: RequestContext, now: number): void {
     try {
       this.#route(connection, request, context, now);
@@ -104,17 +147,20 @@ export class RequestHandler {
     if (write !== null) this.handle(write.connection, write.request, context, now);
   }
 
+  /** Drops the requests of a closed connection. Writes that are proposed still take effect. */
   onConnectionClosed(connection: ConnectionId): void {
+    this.#sessionLimit.forget(connection);
+    if (!this.replies.open.closeAll(connection)) return;
     this.reads.forget(connection);
     this.writes.throttle.takeIf(({ origin }) => origin.connection === connection);
     this.writes.passwords.forget(connection);
-    this.#sessionLimit.forget(connection);
+    this.forwarding.forget(connection);
   }
 
   /** Retries reads, and rejects the reads and forwarded requests that have timed out. */
   tick(now: number): void {
     this.replies.tick(now);
-    if (this.reads.counts.reads > 0) this.reads.tick(now);
+    if (this.reads.waiting > 0) this.reads.tick(now);
     if (now < this.#timeoutCheckAt) return;
     this.#timeoutCheckAt = Infinity;
     this.reads.expire(now);
@@ -130,7 +176,7 @@ export class RequestHandler {
 
   /** Sends the replies of this event, and plans the next check for timeouts. */
   endEvent(now: number): void {
-    if (this.reads.counts.reads + this.forwarding.size === 0) this.#timeoutCheckAt = Infinity;
+    if (this.reads.waiting + this.forwarding.size === 0) this.#timeoutCheckAt = Infinity;
     else if (this.#timeoutCheckAt === Infinity)
       this.#timeoutCheckAt = now + TIMEOUT_CHECK_INTERVAL_MS;
     if (this.replies.isEmpty) return;
@@ -150,13 +196,14 @@ export class RequestHandler {
     const { id, kind, session, sequence, caller } = request;
     if (caller?.token !== undefined) {
       if (kind !== RequestKind.login) this.logins.recordUse(caller.token, context, now);
-      // With this id, a follower only reports that the token is in use. There is nothing to execute or answer.
-      if (isFromPeer(connection) && id === LOGIN_REPORT_ID) return;
+      if (isLoginReport(connection, request)) return;
     }
     // `grant` (flow control) and `cancel` refer to an open range or watch, so even an unhealthy node handles them.
     if (kind === RequestKind.grant) this.reads.grant(connection, id, request.credit);
-    else if (kind === RequestKind.cancel) this.reads.cancel(connection, id);
-    else this.#serve({ connection, id, session, sequence }, request, context, now);
+    else if (kind === RequestKind.cancel) {
+      this.replies.open.markCancelled(connection, id);
+      this.reads.cancel(connection, id);
+    } else this.#serve({ connection, id, session, sequence }, request, context, now);
   }
 
   #serve(origin: Origin, request: Request, context: RequestContext, now: number): void {
@@ -204,4 +251,9 @@ export class RequestHandler {
     if (!stopping) return null;
     return { code: 'stopping', message: `${this.#name} is stopping; ask another node.` };
   }
+}
+
+/** Whether a follower only reports that a token is in use. There is nothing to execute or answer. */
+function isLoginReport(connection: ConnectionId, { id, caller }: Request): boolean {
+  return isFromPeer(connection) && id === LOGIN_REPORT_ID && caller?.token !== undefined;
 }

@@ -30,7 +30,7 @@ export class LoneLeader {
   #lastId = 0;
   #now = 0;
 
-  constructor(sessionsMax = 100) {
+  constructor(sessionsMax = 100, otherPorts: Partial<Ports> = {}) {
     const ports: Ports = {
       digest: (token) => token,
       disk: { submit: () => undefined },
@@ -43,6 +43,7 @@ export class LoneLeader {
       },
       report: (report) => void this.reports.push(report),
       audit: (record) => void this.audited.push(record),
+      ...otherPorts,
     };
     const config = {
       nodeId: nodeId(1),
@@ -96,9 +97,20 @@ export class LoneLeader {
 
   /** Handles a request of a proxy, and returns all replies that follow. */
   askAll(kind: number, more: Partial<Request> = {}): Reply[] {
+    this.send(kind, more);
+    return this.settle();
+  }
+
+  /** Handles a request of a proxy, but commits and confirms nothing yet. */
+  send(kind: number, more: Partial<Request> = {}): void {
     const request = { ...emptyRequest(++this.#lastId, kind), ...more };
     const connection = { connection: 1, isProxy: true };
-    this.handler.handleFromClient(connection, request, this.#context, this.#now);
+    for (const admitted of this.handler.admit(1, [request], this.#context, this.#now))
+      this.handler.handleFromClient(connection, admitted, this.#context, this.#now);
+  }
+
+  /** Commits the writes, confirms the reads, and returns the replies of the next ten events. */
+  settle(): Reply[] {
     this.#commit();
     const question = this.handler.reads.closeBatch();
     if (question !== null) this.handler.reads.confirmBatch(question, this.store.appliedIndex);

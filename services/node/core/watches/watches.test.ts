@@ -22,7 +22,7 @@ const wanting = (wants: Partial<Watch> = {}): Watch => ({
 });
 
 function read(id: number, operation: Watch, credit = 0, connection = 1): WatchRead {
-  const rest = { caller: {}, bytes: 9, linearizable: true, minRevision: 0, dueAt: Infinity };
+  const rest = { caller: {}, linearizable: true, minRevision: 0, dueAt: Infinity };
   return { ...rest, connection, id, operation, credit };
 }
 
@@ -161,7 +161,7 @@ test('each watch gets each change once and in order, over slow clients, full con
             watches.grant(1, each.who, 1);
             break;
           case 'fill':
-            unread = each.bytes * 5 * 1024 * 1024;
+            unread = each.bytes * 1.25;
             break;
           case 'fail-over':
             watches = new Watches(() => unread, NODE_RULES, SMALL_READ_UNITS);

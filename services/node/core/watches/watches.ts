@@ -8,7 +8,6 @@
  *
  * A compaction ends no watch that keeps up, even after a failover, because each node holds the recent changes (`hold`).
  */
-import { countedBytesOfWatch, LONG_WATCHES_BYTES_MAX } from '../../../../core/api/sizes.js';
 import { isBefore, startOf, type HistoryPosition, type Store } from '../../../../core/kv/index.js';
 import { RecentRevisions } from '../recent-revisions.js';
 import type { ConnectionId } from '../ports.js';
@@ -22,7 +21,7 @@ import {
   type WatchMessage,
   type WatchRead,
 } from './watch-feed.js';
-import { hasCredit, UNREAD_BYTES_MAX } from '../reads/pending-reads.js';
+import { hasCredit } from '../reads/pending-reads.js';
 
 /** An idle watch gets its new position at this interval, so that another node can still resume from it. */
 export const PROGRESS_EVERY_MS = 5_000;
@@ -38,13 +37,11 @@ const GATHER_RECIPIENTS_MIN = 100;
 const GATHER_MS_PER_MESSAGE = 0.06;
 
 export class Watches {
-  readonly #unsentBytes: (connection: ConnectionId) => number;
+  readonly #bufferUsage: (connection: ConnectionId) => number;
   readonly #rules: NodeRules;
   readonly #readUnits: number;
   readonly #open = new Map<ConnectionId, Map<number, OpenWatch>>();
   #size = 0;
-  /** The total size of the watches that have long keys. */
-  #longKeyBytes = 0;
   #liveFeed: WatchFeed;
   #catchUpFeed: WatchFeed | null = null;
   /** The watches that are behind both feeds. They form the next `#catchUpFeed`. */
@@ -63,16 +60,16 @@ export class Watches {
   /** When unfinished work is due, in ms. -Infinity means at once, and Infinity that there is none. */
   #workAt = Infinity;
 
-  /** `unsentBytes` returns the bytes of replies in the send buffer of a connection. `hold` explains `heldMs`. */
+  /** `bufferUsage` returns how full the send buffer of a connection is, where 1 is full. `hold` explains `heldMs`. */
   constructor(
-    unsentBytes: (connection: ConnectionId) => number,
+    bufferUsage: (connection: ConnectionId) => number,
     rules: NodeRules = NODE_RULES,
     readUnits = READ_UNITS,
     heldMs = 0,
   ) {
     this.#recent = new RecentRevisions(heldMs);
     this.#readUnits = readUnits;
-    this.#unsentBytes = unsentBytes;
+    this.#bufferUsage = bufferUsage;
     this.#rules = rules;
     this.#liveFeed = new WatchFeed(startOf(0), rules);
   }
@@ -83,11 +80,6 @@ export class Watches {
 
   sizeOf(connection: ConnectionId): number {
     return this.#open.get(connection)?.size ?? 0;
-  }
-
-  /** False if this watch has long keys, and the memory for such keys is used up. */
-  hasRoomForKeys(read: WatchRead): boolean {
-    return this.#longKeyBytes < LONG_WATCHES_BYTES_MAX || countLongKeyBytes(read) === 0;
   }
 
   tokens(): string[] {
@@ -126,7 +118,6 @@ export class Watches {
     const open = this.#open.get(connection) ?? new Map<number, OpenWatch>();
     this.#open.set(connection, open.set(id, watch));
     this.#size += 1;
-    this.#longKeyBytes += countLongKeyBytes(read);
     const oldest = isResumed ? store.history.oldestHeldChange : compactedRevision;
     if (next.revision < oldest) this.#compacted.add(watch);
     else this.#assignToFeed(watch);
@@ -162,7 +153,6 @@ export class Watches {
     open.delete(id);
     if (open.size === 0) this.#open.delete(connection);
     this.#size -= 1;
-    this.#longKeyBytes -= countLongKeyBytes(watch.read);
     return true;
   }
 
@@ -276,7 +266,7 @@ export class Watches {
   /** Takes one credit if the watch can get a message now. Otherwise `grant` or `#retryBlocked` serves it later. */
   #tryTakeCredit(watch: OpenWatch, now: number): boolean {
     if (!hasCredit(watch)) return false;
-    if (this.#unsentBytes(watch.read.connection) > UNREAD_BYTES_MAX) {
+    if (this.#bufferUsage(watch.read.connection) > 1) {
       this.#blocked.add(watch);
       this.#retryAt = Math.min(this.#retryAt, now + BLOCKED_RETRY_MS);
       return false;
@@ -289,7 +279,7 @@ export class Watches {
     if (now < this.#retryAt) return;
     this.#retryAt = Infinity;
     for (const watch of [...this.#blocked]) {
-      if (this.#unsentBytes(watch.read.connection) > UNREAD_BYTES_MAX / 2) {
+      if (this.#bufferUsage(watch.read.connection) > 1 / 2) {
         this.#retryAt = now + BLOCKED_RETRY_MS;
       } else {
         this.#blocked.delete(watch);
@@ -297,10 +287,6 @@ export class Watches {
       }
     }
   }
-}
-
-function countLongKeyBytes({ operation: { key, end, from } }: WatchRead): number {
-  return countedBytesOfWatch(key.length + (end?.length ?? 0) + (from?.key.length ?? 0));
 }
 
 function findEarliestPosition(watches: Iterable<OpenWatch>): HistoryPosition {

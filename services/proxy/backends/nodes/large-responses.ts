@@ -8,7 +8,6 @@
 import { Status } from '../../../../core/api/errors.js';
 import { METHODS } from '../../../../core/api/methods.js';
 import { withoutPairs, type PairsMethod } from '../../../../core/api/omitted-pairs.js';
-import { RequestKind } from '../../../../core/session/frames.js';
 import { decodeViews, encode } from '../../../../core/protobuf/index.js';
 import {
   LeaseTimeToLiveRequest,
@@ -59,7 +58,7 @@ export class LargeResponses {
     return this.#upstream.unread.read(call, async (reserve) => {
       // If its revision is compacted before all pairs are read, the transaction starts again.
       for (;;) {
-        const done = await this.#sendRead(request, call);
+        const done = await this.#upstream.send(request, call, identity);
         const response = await this.#fillInPairs('Txn', request, done, call, reserve);
         if (response !== null) return response;
       }
@@ -88,18 +87,6 @@ export class LargeResponses {
       );
       // A negative TTL means that the lease no longer exists.
       return encode(LeaseTimeToLiveResponse, { ...lease, keys: lease.TTL < 0 ? [] : keys });
-    });
-  }
-
-  /**
-   * If the node refuses a transaction for comparing too many keys, this resends it as a write. A node can spread the
-   * work of a write over several steps, but must finish a read in one.
-   */
-  #sendRead(request: EncodedRequest, call: ApiCall): Promise<Done> {
-    return this.#upstream.send(request, call, identity).catch((error: unknown) => {
-      if (!hasCode(error, 'response-too-large')) throw error;
-      const write = { ...request, kind: RequestKind.write };
-      return this.#upstream.send(write, { ...call, requestId: null }, identity);
     });
   }
 

@@ -94,8 +94,8 @@ export const AVAILABILITY: readonly SourceBug[] = [
     file: 'services/leader/core/sessions.ts',
     edits: [
       {
-        text: 'hasRoom(sessionCount, sessionsMax)',
-        replacement: 'hasRoom(sessionCount, Infinity)',
+        text: 'sessionCount >= sessionsMax',
+        replacement: 'sessionCount >= Infinity',
       },
     ],
     test: {

@@ -50,7 +50,7 @@ export const MEMORY: readonly SourceBug[] = [
       {
         text: 'if (first !== undefined && first.key <= revision) return this.#takeRevisionWaiter(first.item);',
         replacement: `for (const waiters of this.#revisionWaiters.values()) {
-            for (const read of waiters.keys()) if (read.minRevision <= revision) return this.#takeRevisionWaiter(read);
+            for (const { byRevision: { item: read } } of waiters.values()) if (read.minRevision <= revision) return this.#takeRevisionWaiter(read);
           }`,
       },
     ],

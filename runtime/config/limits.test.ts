@@ -10,7 +10,7 @@ test('the default limits', () => {
     sessionsPerConnection: 100,
   };
   expect(loadProxyConfig([], {}, directory)).toMatchObject(connection);
-  expect(loadNodeConfig([], {}, directory)).toMatchObject({
+  expect(loadNodeConfig([], { MAX_MEMORY: '2GiB' }, directory)).toMatchObject({
     ...connection,
     trailingEntries: 10_000,
     trailingBytes: 64 * MIB,
@@ -20,6 +20,9 @@ test('the default limits', () => {
 test.each([
   [{ SNAPSHOT_ENTRIES: '105' }, { trailingEntries: 10 }],
   [{ SNAPSHOT_BYTES: '1MiB' }, { trailingBytes: MIB }],
+  [{ MAX_MEMORY: '320MiB' }, { sessionsMax: 20_000, bytesPerConnection: 8 * MIB }],
+  [{ MAX_MEMORY: '2GiB' }, { sessionsMax: 100_000 }],
+  [{ MAX_SESSIONS: '7' }, { sessionsMax: 7 }],
 ])('with %j, a node has %j', (environment, limits) => {
   expect(loadNodeConfig([], environment, directory)).toMatchObject(limits);
 });

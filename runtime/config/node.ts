@@ -55,7 +55,7 @@ const WELL_KNOWN_NAMES: ReadonlyMap<number, string> = new Map([
 type NodeValues = ValuesOf<typeof NODE_SETTINGS>;
 
 /** The settings (settings/node.ts) with their defaults, and what follows from them. Times are in milliseconds, sizes in bytes. */
-export interface NodeConfig extends NodeValues, NodeLimits {
+export interface NodeConfig extends Omit<NodeValues, keyof NodeLimits>, NodeLimits {
   readonly memory: MemoryBudget;
   readonly nodeId: number;
   readonly host: string;
@@ -103,10 +103,11 @@ export function loadNodeConfig(
   // Without `ownEntry`, some values are placeholders. They are never used, because `checkEntry` then reports an error.
   const nodeId = ownEntry?.id ?? 0;
   const name = values.name ?? WELL_KNOWN_NAMES.get(nodeId) ?? `node-${nodeId}`;
+  const memory = budgetMemory(values.memoryBytesMax, 'node');
   const config: NodeConfig = {
     ...values,
-    ...deriveNodeLimits(values),
-    memory: budgetMemory(values.memoryBytesMax, 'node'),
+    ...deriveNodeLimits(values, memory),
+    memory,
     ...resolveTlsPaths(values, directory),
     nodeId,
     name,

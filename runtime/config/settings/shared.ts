@@ -88,12 +88,12 @@ export const SERVICE_SETTINGS = {
       'The maximum total size of the waiting requests. It limits memory during an election.',
     parser: parsers.byteCount(64 * KIB, 16 * GIB),
   }),
-  sessionsMax: setting('MAX_SESSIONS', {
+  sessionsMax: optionalSetting('MAX_SESSIONS', {
     unit: 'number of sessions',
-    default: '100000',
+    default: '20000 to 100000, by the memory of the leader',
     description:
       'The maximum number of open sessions in the cluster. The client library needs one session. ' +
-      'A connection may open a thousandth of this number (at least 10), and an IP address 100 ' +
+      'A connection may open a thousandth of this number (at least 10; 100 by default), and an IP address 100 ' +
       'times as many as a connection. Set the same value on all nodes and proxies.',
     parser: parsers.integer(1, 10_000_000),
   }),

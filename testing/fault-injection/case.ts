@@ -19,6 +19,13 @@ export interface Case<Fault extends string = string, Check extends string = stri
   readonly settings: Settings;
   /** The heap limit of Relevo's processes, in MiB; 0: the default of Node. */
   readonly heap: number;
+  /** With the need `limits`: the memory of each of Relevo's processes in MiB, and its share of a processor. */
+  readonly memory: number;
+  readonly cores: number;
+  /** Relevo has TLS and users (`systems/users.ts`). */
+  readonly isSecure: boolean;
+  /** The program of Node for Relevo's processes; empty: that of the harness. */
+  readonly node: string;
   /** The program of etcd. */
   readonly etcd: string;
   /** In addition to what the faults need. */
@@ -35,10 +42,14 @@ export interface Case<Fault extends string = string, Check extends string = stri
   readonly faults: readonly Fault[];
   /** 0: the faults occur one after the other, `runs` times. Otherwise this many occur at once, at random, for `seconds`. */
   readonly lanes: number;
+  /** Random faults continue after `seconds` until each has occurred. */
+  readonly needsEveryFault: boolean;
+  /** These occur in turn after the random faults. */
+  readonly lastFaults: readonly Fault[];
   readonly runs: number;
   readonly seconds: number;
   readonly seed: number;
-  /** For `delete-many` and `busy`: how many keys are written first. */
+  /** For `delete-many`, `busy` and `small-host`: how many small keys are written first. */
   readonly keys: number;
   /** For `busy`: how many processes. */
   readonly busy: number;

@@ -2,7 +2,13 @@
 import process from 'node:process';
 import type { Case } from './case.js';
 import type { CheckName } from './checks/index.js';
-import { AIMED_FAULTS, RANDOM_FAULTS, VANISHING, type FaultName } from './faults/index.js';
+import {
+  AIMED_FAULTS,
+  OVERLOADS,
+  RANDOM_FAULTS,
+  VANISHING,
+  type FaultName,
+} from './faults/index.js';
 import type { Mix } from './load/plan.js';
 
 export type Row = Case<FaultName, CheckName>;
@@ -39,6 +45,10 @@ const DEFAULTS: Omit<Row, 'about' | 'faults'> = {
   proxies: [{}],
   settings: {},
   heap: 0,
+  memory: 768,
+  cores: 0.4,
+  isSecure: false,
+  node: '',
   etcd: process.env['ETCD'] ?? 'etcd',
   needs: [],
   clients: ['relevo'],
@@ -46,6 +56,8 @@ const DEFAULTS: Omit<Row, 'about' | 'faults'> = {
   rate: 1_200,
   warmUp: 0,
   lanes: 0,
+  needsEveryFault: false,
+  lastFaults: [],
   runs: 1,
   seconds: 60,
   seed: 1,
@@ -190,6 +202,22 @@ export const CASES = {
     clients: [],
     faults: ['fill-quota'],
     checks: [],
+  },
+  'small-host': {
+    ...DEFAULTS,
+    about:
+      'overload with little memory: no process is killed, and polite clients are always served',
+    needs: ['limits'],
+    isSecure: true,
+    clients: ['relevo', 'etcd-api'],
+    mix: { ...WRITERS, connections: 1, slots: { once: 2, counter: 3, register: 3, pair: 0 } },
+    rate: 40,
+    faults: Object.keys(OVERLOADS) as FaultName[],
+    lanes: 3,
+    needsEveryFault: true,
+    lastFaults: ['restart-full-nodes'],
+    seconds: 1_200,
+    checks: [...CORRECT, 'revisions', 'no-other-keys', 'always-served', 'within-limits'],
   },
   'long-life': {
     ...DEFAULTS,

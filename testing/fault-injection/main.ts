@@ -27,11 +27,13 @@ for (const [name, row] of Object.entries<Row>(CASES)) {
     .option('--faults <list>', 'which faults', listOf(Object.keys(FAULTS)), row.faults)
     .option('--runs <n>', 'how often, for faults that occur in turn', whole, row.runs)
     .option('--seconds <n>', 'how long, for random or lasting faults', whole, row.seconds)
-    .option('--keys <n>', 'how many keys delete-many and busy write first', whole, row.keys)
+    .option('--keys <n>', 'how many small keys some faults write first', whole, row.keys)
     .option('--busy <n>', 'how many processes the fault busy starts', whole, row.busy)
     .option('--rest <seconds>', 'without any call, before a host vanishes', whole, row.rest)
     .option('--value <bytes>', 'the size of the values of fill-quota', whole, row.value)
     .option('--heap <mib>', "the heap limit of Relevo's processes", whole, row.heap)
+    .option('--memory <mib>', 'of each process of small-host', whole, row.memory)
+    .option('--node <path>', "the program of Node for Relevo's processes", row.node)
     .option('--etcd <path>', 'the program of etcd', row.etcd)
     .action(async (options: Partial<Row>) => {
       const chosen = { ...row, ...options };

@@ -10,6 +10,7 @@ import { injectFaults } from './faults/schedule.js';
 import { Hardware } from './hosts/hardware.js';
 import { Load } from './load/load.js';
 import { monotonicMs } from './load/record.js';
+import { MemoryMonitor } from './report/memory-monitor.js';
 import { report } from './report/statistics.js';
 import { REPOSITORY } from './repository.js';
 import { startSystem } from './systems/index.js';
@@ -25,15 +26,23 @@ export async function runCase(name: string, row: Row, replay: string): Promise<b
   mkdirSync(directory, { recursive: true });
   const size = { nodes: row.nodes, proxies: row.proxies.length, clients: row.clients.length };
   const hardware = await Hardware.build(size, needsOf(row), directory);
+  if (hardware.needs.has('limits')) hardware.limit(row);
+  let monitor: MemoryMonitor | null = null;
   let system: System | null = null;
   let isPassed = false;
   try {
     system = await startSystem(row, hardware);
-    const evidence = await exercise(row, system);
+    monitor = hardware.groups.size === 0 ? null : new MemoryMonitor(system);
+    const deaths = monitor === null ? [] : [firstDeath(system)];
+    const evidence = await Promise.race([exercise(row, system), ...deaths]);
     const violations = await violationsOf(evidence, row.checks);
-    report({ name, replay, directory, evidence, violations });
+    report({ name, replay, directory, evidence, violations, memory: monitor?.table() });
     isPassed = violations.length === 0;
+  } catch (error) {
+    if (monitor !== null) console.error(monitor.table());
+    throw error;
   } finally {
+    monitor?.stop();
     await system?.stop();
     await hardware.remove(!isPassed);
     if (isPassed) {
@@ -47,15 +56,21 @@ export async function runCase(name: string, row: Row, replay: string): Promise<b
   return isPassed;
 }
 
+/** Rejects when a process ends by itself. A node that lacks memory may never start again, so waiting would not help. */
+function firstDeath({ cluster }: System): Promise<never> {
+  return new Promise((_, reject) => cluster.onDeath((text) => reject(new Error(text))));
+}
+
 async function exercise(row: Row, system: System): Promise<Evidence> {
   const random = new Random(row.seed);
   const load = new Load(row, system, random);
   const problems: string[] = [];
-  for (const fault of new Set(row.faults)) await FAULTS[fault].prepare?.(system, row);
+  for (const fault of new Set([...row.faults, ...row.lastFaults]))
+    await FAULTS[fault].prepare?.(system, row);
   const startMs = monotonicMs();
   await load.start();
   await pause(row.warmUp * 1_000);
-  const events = await injectFaults({ row, system, load, problems }, row.faults, random.fork());
+  const events = await injectFaults({ row, system, load, problems }, row, random.fork());
   const healedMs = monotonicMs();
   await system.recover();
   const recoveredMs = monotonicMs() - healedMs;

@@ -20,7 +20,7 @@ import { countsOf, summaryOf, verdictText } from './summary.js';
  * These limits end what hangs, and leave room for a machine that is three times as slow as usual. Idle stages have only
  * the limit of the whole run, because they may wait long for a processor.
  */
-const MINUTES_MAX = { short: { stage: 35, run: 85 }, long: { stage: 60, run: 360 } };
+const MINUTES_MAX = { short: { stage: 35, run: 85 }, long: { stage: 70, run: 450 } };
 const IS_CI = process.env['CI'] === 'true';
 const MINUTE_MS = 60_000;
 const SEED_MAX = 1_000_000_000;

@@ -153,6 +153,22 @@ const ALONE: readonly Stage[] = [
     short: run('faults', 'quota --value 100000'),
     long: all(run('faults', 'quota'), run('faults', 'quota --value 100000')),
   },
+  // The three long forms take 20 minutes each. With few tiny values, large ones fill the quota.
+  {
+    name: 'small-host',
+    lane: 'alone',
+    short: run('faults', 'small-host --seconds 10 --keys 50000'),
+    long: `bash scripts/on-node.sh 20 10 ${run('faults', 'small-host --seed $SEED --keys 300000')}`,
+  },
+  {
+    name: 'small-host-24',
+    lane: 'alone',
+    short: null,
+    long: all(
+      `${ON_NODE_24} ${run('faults', 'small-host --seed $((SEED + 1))')}`,
+      `${ON_NODE_24} ${run('faults', 'small-host --seed $((SEED + 2)) --memory 384')}`,
+    ),
+  },
   script('cost', 'alone', 'cost', ''),
   script(
     'bench',

@@ -7,6 +7,8 @@ import type { Evidence } from './evidence.js';
 
 /** 1.5 times the largest election timeout. No failure of a node makes writes wait longer. */
 const PAUSE_MS_MAX = 3_000;
+/** In this time, an overloaded cluster deletes what filled its quota, and compacts its history. */
+const FULL_MS_MAX = 60_000;
 
 /** A client without an acknowledged write would pass all other checks. */
 export function everyClientWrote({ row, calls }: Pick<Evidence, 'row' | 'calls'>): string[] {
@@ -37,6 +39,25 @@ export function failedCalls(evidence: Run & Pick<Evidence, 'calls'>): string[] {
     .map(
       ({ action, code, message = '' }) => `${action.kind} ${action.subject}: ${code} ${message}`,
     );
+}
+
+/**
+ * No call fails, except for writes at the quota. That refusal is the right answer only for a while: each client must have
+ * an acknowledged write at least once in `FULL_MS_MAX`.
+ */
+export function unservedCalls(evidence: Run & Pick<Evidence, 'calls'>): string[] {
+  const { row, calls } = evidence;
+  const starved = row.clients.flatMap((kind, at) => {
+    const own = calls.filter(({ caller }) => clientOf(caller) === at);
+    const fromMs = own.reduce((first, call) => Math.min(first, call.invokedAt), Infinity);
+    const toMs = own.reduce((last, call) => Math.max(last, call.returnedAt), 0);
+    const [ms = 0] = longestPausesMs(own, [{ fromMs, toMs }]);
+    return ms > FULL_MS_MAX
+      ? [`${kind}: no write for ${Math.round(ms)} ms (limit ${FULL_MS_MAX})`]
+      : [];
+  });
+  const others = calls.filter(({ code }) => code !== 'no-space');
+  return [...starved, ...failedCalls({ ...evidence, calls: others })];
 }
 
 export function longPauses({ calls, events }: Pick<Evidence, 'calls' | 'events'>): string[] {

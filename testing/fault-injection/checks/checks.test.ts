@@ -41,7 +41,10 @@ const replica = (keys: Record<string, typeof A>) => ({
 });
 const COMPLETE = replica({ 'once-a': A, 'once-b': B });
 const KILL = { kind: 'kill-proxy', text: 'proxy', fromMs: 500, toMs: 1_000, terms: 1 } as const;
+const withGroup = (kills: number, throttledShare: number) =>
+  ({ system: { hardware: { groups: new Map([['ada', { kills, throttledShare }]]) } } }) as Evidence;
 const GOOD: Partial<Evidence> = {
+  ...withGroup(0, 0.5),
   row: CASES.vanish,
   calls: CALLS,
   events: [KILL],
@@ -86,11 +89,19 @@ test.each<[CheckName, string, Partial<Evidence>]>([
     'a long pause',
     { calls: CALLS.with(3, call(put('b'), 3_200, { revision: 3 })) },
   ],
+  ['always-served', 'a call that is refused for overload', failed('RESOURCE_EXHAUSTED', 600)],
+  ['always-served', 'a quota that stays full', failed('no-space', 70_000)],
+  ['within-limits', 'a kill for memory', withGroup(1, 0.5)],
+  ['within-limits', 'a process outside of its group', withGroup(0, NaN)],
   ['steady-leader', 'a second new term', { events: [KILL, KILL] }],
   ['followers-read', 'reads from only one node', { calls: CALLS.slice(0, 2) }],
 ])('%s finds %s', async (name, _mistake, changes) => {
   expect(await check(name, {})).toEqual([]);
   expect(await check(name, changes)).toHaveLength(1);
+});
+
+test('a write may be refused while the quota is full', async () => {
+  expect(await check('always-served', failed('no-space', 600))).toEqual([]);
 });
 
 test('a call may lose its connection to a killed proxy', async () => {

@@ -8,6 +8,7 @@ import {
   followersRead,
   leaderChanges,
   longPauses,
+  unservedCalls,
 } from './availability.js';
 import { compareWithEtcdHistory } from './etcd-history.js';
 import { finalKeys, historyOf, type Check, type Evidence } from './evidence.js';
@@ -37,6 +38,13 @@ export const CHECKS = {
   'committed-log': compareWithCommittedLog,
   'etcd-history': compareWithEtcdHistory,
   'no-failed-call': failedCalls,
+  'always-served': unservedCalls,
+  /** Each process ran in its control group, and the kernel killed none, also no command of the operator. */
+  'within-limits': ({ system }) =>
+    [...system.hardware.groups].flatMap(([name, { kills, throttledShare }]) => {
+      if (Number.isNaN(throttledShare)) return [`${name} did not run in its control group`];
+      return kills > 0 ? [`${name} was killed for memory`] : [];
+    }),
   'short-pauses': longPauses,
   'steady-leader': leaderChanges,
   'followers-read': followersRead,

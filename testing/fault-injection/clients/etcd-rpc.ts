@@ -7,6 +7,7 @@ import {
   type ServiceError,
 } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPOSITORY } from '../repository.js';
 
@@ -85,6 +86,8 @@ const OPTIONS = {
   'grpc.max_reconnect_backoff_ms': 500,
   'grpc.max_receive_message_length': -1,
   'grpc.enable_retries': 0,
+  // TLS does not allow an IP address as the name of a server.
+  'grpc.ssl_target_name_override': 'localhost',
   // Each client has its own connection.
   'grpc.use_local_subchannel_pool': 1,
 };
@@ -104,13 +107,15 @@ export class EtcdRpc {
   readonly #kv: Client;
   readonly #maintenance: Client;
 
-  constructor(address: string) {
-    this.#kv = new etcdserverpb.KV(address, credentials.createInsecure(), OPTIONS);
-    this.#maintenance = new etcdserverpb.Maintenance(
-      address,
-      credentials.createInsecure(),
-      OPTIONS,
-    );
+  /** `tlsDirectory`: the folder with the client's certificate. Without it, there is no TLS. */
+  constructor(address: string, tlsDirectory?: string) {
+    const read = (file: string): Buffer => readFileSync(join(tlsDirectory ?? '', file));
+    const security =
+      tlsDirectory === undefined
+        ? credentials.createInsecure()
+        : credentials.createSsl(read('client-ca.pem'), read('client.key'), read('client.pem'));
+    this.#kv = new etcdserverpb.KV(address, security, OPTIONS);
+    this.#maintenance = new etcdserverpb.Maintenance(address, security, OPTIONS);
   }
 
   /** If there is no connection, this also starts to make one. */

@@ -19,8 +19,9 @@ export class EtcdStore implements Store {
   constructor(
     addresses: readonly string[],
     private readonly serializable: boolean,
+    tlsDirectory?: string,
   ) {
-    this.#endpoints = addresses.map((address) => new EtcdRpc(address));
+    this.#endpoints = addresses.map((address) => new EtcdRpc(address, tlsDirectory));
   }
 
   async perform(action: Action, timeoutMs: number): Promise<StoreAnswer> {
@@ -34,7 +35,8 @@ export class EtcdStore implements Store {
     } catch (error) {
       const { code, details = '' } = error as Partial<ServiceError>;
       if (code === undefined) throw error;
-      // After any error, a write may have been proposed.
+      if (isNoSpace(error)) throw new CallFailed('no-space', 'none', '', details);
+      // After any other error, a write may have been proposed.
       throw new CallFailed(
         BROKEN.test(details) ? CONNECTION_LOST : status[code],
         'unknown',
@@ -118,6 +120,11 @@ export class EtcdStore implements Store {
     const status = succeeded ? null : statusOf(responses[0]?.response_range?.kvs[0]);
     return { ...by(header), succeeded, status };
   }
+}
+
+/** Whether a write of etcd's API was refused at the quota. */
+export function isNoSpace(error: unknown): boolean {
+  return String(error).includes('database space exceeded');
 }
 
 /** Every key before `end` in the member's state, by a linearizable read. */

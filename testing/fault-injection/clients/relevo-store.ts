@@ -16,9 +16,15 @@ export class RelevoStore implements Store {
 
   constructor(private readonly client: Relevo) {}
 
-  static async connect(endpoints: readonly string[], name: string): Promise<RelevoStore> {
+  static async connect(
+    endpoints: readonly string[],
+    name: string,
+    tlsDirectory?: string,
+  ): Promise<RelevoStore> {
+    const security =
+      tlsDirectory === undefined ? { plaintext: true } : { tls: { directory: tlsDirectory } };
     return new RelevoStore(
-      await Relevo.connect(endpoints, { name, timeoutMs: 60_000, plaintext: true }),
+      await Relevo.connect(endpoints, { name, timeoutMs: 60_000, ...security }),
     );
   }
 

@@ -10,6 +10,7 @@ import { liveLong } from '../procedures/long-life.js';
 import { loseMajority } from '../procedures/majority-lost.js';
 import { grow, moveNodes, replaceWipedNode, shrink } from '../procedures/members.js';
 import { fillQuota } from '../procedures/quota.js';
+import { OVERLOADS, restartFullNodes } from '../small-host/index.js';
 import { AIMED_FAULTS, isolateLeader, resetEtcd } from './aimed-faults.js';
 import { clockJump } from './clock-faults.js';
 import { failingDisk, fullDisk, slowDisk, stalledDisk } from './disk-faults.js';
@@ -18,7 +19,7 @@ import { clog, cutNetwork, delay, loss, narrow, reset } from './network-faults.j
 import { blackout, freeze, kill, powerCut, restart } from './process-faults.js';
 import { VANISHING } from './vanishing.js';
 
-export { AIMED_FAULTS, VANISHING };
+export { AIMED_FAULTS, OVERLOADS, VANISHING };
 
 /** These choose their victims and their strength at random, and can overlap. */
 export const RANDOM_FAULTS = {
@@ -44,6 +45,8 @@ const ALL = {
   ...RANDOM_FAULTS,
   ...AIMED_FAULTS,
   ...VANISHING,
+  ...OVERLOADS,
+  'restart-full-nodes': restartFullNodes,
   busy: busyProcessors,
   'cut-off-proxy': cutOffProxy,
   'compete-for-lock': competeForLock,

@@ -1,6 +1,7 @@
 /** When the faults of a case occur: one after the other, or at random and several at a time. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Random } from '../../../simulator/cluster/random.js';
+import type { Case } from '../case.js';
 import { shapesFor } from '../hosts/partitions.js';
 import { monotonicMs } from '../load/record.js';
 import { Deck } from './deck.js';
@@ -27,7 +28,7 @@ const RATE_SHARE_MIN = 2 / 3;
 /** Resolves when all faults have occurred and are healed. */
 export async function injectFaults(
   run: Run,
-  faults: readonly FaultName[],
+  { faults, lastFaults }: Case<FaultName>,
   random: Random,
 ): Promise<FaultEvent[]> {
   const { row, system } = run;
@@ -37,8 +38,10 @@ export async function injectFaults(
   const newWorld = (): World => ({ ...run, random: random.fork(), budget, shapes });
   if (row.lanes === 0) return inTurn(newWorld(), faults);
   const endMs = monotonicMs() + row.seconds * 1_000;
-  const lanes = Array.from({ length: row.lanes }, () => atRandom(newWorld(), deck, endMs));
-  return (await Promise.all(lanes)).flat();
+  const missing = new Set(row.needsEveryFault ? faults : []);
+  const lanes = Array.from({ length: row.lanes }, () => atRandom(newWorld(), deck, missing, endMs));
+  const events = (await Promise.all(lanes)).flat();
+  return lastFaults.length === 0 ? events : [...events, ...(await inTurn(newWorld(), lastFaults))];
 }
 
 /** Each fault meets a healthy system under load. */
@@ -67,16 +70,23 @@ async function warmUp({ row, load, problems }: World, kind: FaultName): Promise<
   problems.push(`before ${kind}, fewer than ${Math.round(rateMin)} calls per second succeeded`);
 }
 
-/** The faults come from a shuffled deck, so each occurs once before any occurs twice. */
-async function atRandom(world: World, deck: Deck<FaultName>, endMs: number): Promise<FaultEvent[]> {
+/** The faults come from a shuffled deck, so each occurs once before any occurs twice. Those in `missing` also occur after `endMs`. */
+async function atRandom(
+  world: World,
+  deck: Deck<FaultName>,
+  missing: Set<FaultName>,
+  endMs: number,
+): Promise<FaultEvent[]> {
   const { random, budget } = world;
   const events: FaultEvent[] = [];
   for (;;) {
-    await pauseAtMostUntil(random.between(0, REST_MS_MAX), endMs);
-    if (monotonicMs() >= endMs) return events;
-    const kind = deck.deal();
+    await pauseAtMostUntil(random.between(0, REST_MS_MAX), missing.size > 0 ? Infinity : endMs);
+    const [kind] = monotonicMs() < endMs ? [deck.deal()] : random.shuffle([...missing]);
+    if (kind === undefined) return events;
+    const wasMissing = missing.delete(kind);
     budget.storm = random.chance(STORM_CHANCE);
     const event = await inject(world, kind, endMs);
+    if (event === null && wasMissing) missing.add(kind);
     if (event === null) deck.putBack(kind);
     else events.push(event);
   }

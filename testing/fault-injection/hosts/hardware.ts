@@ -1,7 +1,9 @@
 /** The hosts of a case. They have their own networks, disks and clocks only if the case needs that. */
 import { cpSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import process from 'node:process';
 import type { Placement } from '../../../tools/cluster/index.js';
+import { ControlGroup, type Limits } from './control-group.js';
 import { planHosts, type Host, type Size } from './hosts.js';
 import { LogArchive } from './log-archive.js';
 import type { Disk } from './machine.js';
@@ -13,10 +15,15 @@ import { findLibrary, WallClock } from './wall-clock.js';
 
 const ARCHIVE_MS = 250;
 
+/** The control group for an operator's commands. It has the memory that a node with 768 MiB leaves of 1 GiB. */
+export const OPERATOR = 'operator';
+const OPERATOR_LIMITS = { memory: 256, cores: 1 };
+
 export class Hardware {
   /** By the name of the host. */
   readonly disks = new Map<string, Disk>();
   readonly clocks = new Map<string, WallClock>();
+  readonly groups = new Map<string, ControlGroup>();
   readonly #archiving = setInterval(() => this.archiveLogs(), ARCHIVE_MS).unref();
 
   private constructor(
@@ -42,6 +49,18 @@ export class Hardware {
     return hardware;
   }
 
+  /** Gives each node and proxy its own control group. The groups are removed when this process exits. */
+  limit(limits: Limits): void {
+    process.once('exit', () => {
+      for (const group of this.groups.values()) group.remove();
+    });
+    for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(130));
+    for (const { name, role } of this.hosts) {
+      if (role !== 'client') this.groups.set(name, new ControlGroup(name, limits));
+    }
+    this.groups.set(OPERATOR, new ControlGroup(OPERATOR, OPERATOR_LIMITS));
+  }
+
   hostsOf(role: Host['role']): readonly Host[] {
     return this.hosts.filter((host) => host.role === role);
   }
@@ -51,7 +70,7 @@ export class Hardware {
     const hasNetwork = this.network !== null;
     return {
       address: hasNetwork ? address : '127.0.0.1',
-      launcher: hasNetwork ? enter(name) : [],
+      launcher: [...(this.groups.get(name)?.launcher ?? []), ...(hasNetwork ? enter(name) : [])],
       environment: this.clocks.get(name)?.environment(findLibrary() ?? '') ?? {},
       dataDirectory: this.disks.get(name)?.dataDirectory ?? null,
     };

@@ -1,6 +1,7 @@
 /** What a case needs besides plain processes, and whether this machine has it. */
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';
+import { findEnforcementProblem } from './control-group.js';
 import { allowsNamespaces } from './namespaces.js';
 import { findLibrary } from './wall-clock.js';
 
@@ -18,6 +19,8 @@ const PROGRAMS = {
   clock: {},
   /** The nodes accept requests to inject faults. Otherwise they are the programs that are deployed. */
   breakable: {},
+  /** The kernel limits the memory and the processor time of each process. */
+  limits: {},
   /** Linux's /proc. */
   proc: {},
   /** The program with etcd's Go client. `main.ts` builds it, and says what is missing for that. */
@@ -34,7 +37,7 @@ export function needsNamespaces(needs: ReadonlySet<Need>): boolean {
 /** What this machine lacks, for people. `etcd`: its program, or null if the case needs none. */
 export function missingFor(needs: ReadonlySet<Need>, etcd: string | null): string[] {
   const hasNamespaces = needsNamespaces(needs);
-  if ((hasNamespaces || needs.has('proc')) && process.platform !== 'linux') {
+  if ((hasNamespaces || needs.has('proc') || needs.has('limits')) && process.platform !== 'linux') {
     return [`it needs Linux; this is ${process.platform}`];
   }
   const missing = [
@@ -47,6 +50,10 @@ export function missingFor(needs: ReadonlySet<Need>, etcd: string | null): strin
     .map(([program, debianPackage]) => `${program} is missing: apt-get install ${debianPackage}`);
   if (needs.has('clock') && findLibrary() === null) {
     missing.push('libfaketime is missing: apt-get install libfaketime');
+  }
+  const problem = needs.has('limits') ? findEnforcementProblem() : null;
+  if (problem !== null) {
+    missing.push(`it needs root, and control groups that enforce limits (${problem})`);
   }
   if (!hasNamespaces || missing.length > 0) return missing;
   if (process.getuid?.() !== 0) return ['it needs root, for namespaces: run it with sudo'];

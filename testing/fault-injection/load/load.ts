@@ -8,6 +8,7 @@ import { ClusterProcess, until } from '../../../tools/cluster/index.js';
 import type { Case } from '../case.js';
 import { REPOSITORY } from '../repository.js';
 import type { System } from '../systems/system.js';
+import { tlsDirectoryOf } from '../systems/users.js';
 import { PLAN, REST_SIGNAL, type ClientPlan } from './plan.js';
 import { FLUSH_MS, isAcknowledgedWrite, monotonicMs, type RecordedCall } from './record.js';
 
@@ -31,7 +32,8 @@ export class Load {
   readonly #buffer = Buffer.alloc(READ_BYTES);
   #calls: RecordedCall[] = [];
 
-  constructor({ clients, mix, rate }: Case, { hardware, endpoints }: System, random: Random) {
+  constructor({ clients, mix, rate, isSecure }: Case, system: System, random: Random) {
+    const { hardware, endpoints } = system;
     const folder = join(hardware.directory, 'calls');
     mkdirSync(folder);
     const slots = Object.values(mix.slots).reduce((sum, count) => sum + count);
@@ -45,6 +47,7 @@ export class Load {
         kind: clients[at] ?? 'relevo',
         // Our client prefers its first endpoint. Every second pair of clients begins at the other end.
         endpoints: at % 4 < 2 ? endpoints : endpoints.toReversed(),
+        tlsDirectory: isSecure ? tlsDirectoryOf(system.cluster, 'polite') : undefined,
         mix,
         turnMs,
         seed: random.bits(),

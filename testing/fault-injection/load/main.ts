@@ -42,9 +42,9 @@ process.exit(0);
 /** Our client prefers its first endpoint, so every second connection begins at the other end. */
 async function connect(at: number): Promise<Store> {
   const endpoints = at % 2 === 0 ? plan.endpoints : plan.endpoints.toReversed();
-  if (plan.kind === 'relevo') return RelevoStore.connect(endpoints, plan.name);
+  if (plan.kind === 'relevo') return RelevoStore.connect(endpoints, plan.name, plan.tlsDirectory);
   if (plan.kind === 'etcd-go') return new GoStore(endpoints);
-  return new EtcdStore(endpoints, plan.kind === 'etcd-serializable');
+  return new EtcdStore(endpoints, plan.kind === 'etcd-serializable', plan.tlsDirectory);
 }
 
 async function mayCall(): Promise<boolean> {

@@ -7,10 +7,15 @@ import { REPOSITORY } from '../repository.js';
 
 const RELEVO = join(REPOSITORY, 'services/client/bin/relevo.js');
 
-/** Returns both outputs. Rejects if the exit status is not the expected one. */
-export function relevo(args: readonly string[], expectedStatus = 0): Promise<string> {
+/** Returns both outputs. Rejects if the exit status is not the expected one. For `launcher`, see `ProcessSettings`. */
+export function relevo(
+  args: readonly string[],
+  expectedStatus = 0,
+  launcher: readonly string[] = [],
+): Promise<string> {
+  const [program = '', ...words] = [...launcher, process.execPath, RELEVO, ...args];
   return new Promise((resolve, reject) => {
-    const child = execFile(process.execPath, [RELEVO, ...args], (_error, stdout, stderr) => {
+    const child = execFile(program, words, (_error, stdout, stderr) => {
       const [status, output] = [child.exitCode, stdout + stderr];
       if (status === expectedStatus) resolve(output);
       else reject(new Error(`relevo ${args.join(' ')} ended with ${String(status)}: ${output}`));
@@ -21,8 +26,17 @@ export function relevo(args: readonly string[], expectedStatus = 0): Promise<str
 export const endpointsOf = (cluster: Cluster): string =>
   `--endpoints=${cluster.endpoints.join(',')}`;
 
+/** The options with which `relevo` reaches the cluster, as root if it has users. */
+export function connectionOf(cluster: Cluster): string[] {
+  const { tlsDirectory } = cluster;
+  return [
+    endpointsOf(cluster),
+    ...(tlsDirectory === undefined ? [] : [`--tls-dir=${tlsDirectory}`]),
+  ];
+}
+
 export async function member(cluster: Cluster, ...args: readonly string[]): Promise<void> {
-  await relevo(['member', ...args, endpointsOf(cluster)]);
+  await relevo(['member', ...args, ...connectionOf(cluster)]);
 }
 
 /** Adds a node that does not run yet, starts it, and makes it a voter. */

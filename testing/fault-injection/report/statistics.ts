@@ -17,10 +17,12 @@ interface Result {
   readonly directory: string;
   readonly evidence: Evidence;
   readonly violations: readonly string[];
+  /** The table of peak memory, if the processes had limits. */
+  readonly memory: string | undefined;
 }
 
 export function report(result: Result): void {
-  const { name, replay, directory, evidence, violations } = result;
+  const { name, replay, directory, evidence, violations, memory } = result;
   const { row, calls, events, startMs, endMs } = evidence;
   const title = `${name}, seed ${row.seed}`;
   const slices = slicesOf(calls, startMs, endMs, SLICE_MS);
@@ -31,16 +33,22 @@ export function report(result: Result): void {
     summary,
     '![Timeline](timeline.svg)',
     `\`${replay}\` repeats the faults in the same order. The elections differ from run to run.`,
-    `Machine: ${cpus().length} x ${cpus()[0]?.model ?? 'unknown'}, Node ${process.versions.node}`,
+    `Machine: ${cpus().length} x ${cpus()[0]?.model ?? 'unknown'}, Node ${row.node || process.versions.node}`,
     ...violations.map((text) => `## Violation\n\n~~~\n${text}\n~~~`),
     `## Latency of answered calls, ms\n\n${latencyTable(calls).join('\n')}`,
     `## Failed calls\n\n${failureTable(calls).join('\n')}`,
     `## Faults\n\n${faults}`,
+    ...(memory === undefined
+      ? []
+      : [
+          `## Memory\n\nEach node and proxy had ${row.memory} MiB and ${row.cores} cores.\n\n${memory}`,
+        ]),
     `## In order\n\n${eventTable(evidence).join('\n')}`,
   ];
   writeFileSync(join(directory, 'statistics.md'), `${sections.join('\n\n')}\n`);
   const picture = timelineSvg({ title, slices, sliceMs: SLICE_MS, events, startMs });
   writeFileSync(join(directory, 'timeline.svg'), picture);
+  if (memory !== undefined) console.log(`${memory}\n`);
   console.log([faults, ...violations, `The report is in ${directory}`, summary].join('\n'));
 }
 

@@ -1,5 +1,5 @@
 /** Relevo's nodes and proxies, started as `npm start` starts them. */
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { Status } from '../../../simulator/cluster/oracle/index.js';
 import { Cluster } from '../../../tools/cluster/index.js';
 import type { Case } from '../case.js';
@@ -7,6 +7,7 @@ import { statusOfPair } from '../clients/relevo-store.js';
 import type { Hardware } from '../hosts/hardware.js';
 import type { Machine } from '../hosts/machine.js';
 import { BALLAST, READ_MS_MAX, READY_MS_MAX, System, type Replica } from './system.js';
+import { addUsers } from './users.js';
 
 /** The last write of a run. Files that contain it also contain all earlier writes. */
 export const LAST_KEY = 'the-last-write';
@@ -22,16 +23,26 @@ export class RelevoSystem extends System {
   }
 
   static async start(
-    { nodes, proxies, settings, heap }: Case,
+    { nodes, proxies, settings, heap, isSecure, node }: Case,
     hardware: Hardware,
   ): Promise<System> {
+    // This launcher drops its first argument, which is the Node of the harness.
+    const otherNode = node === '' ? [] : ['/bin/sh', '-c', 'shift; exec "$0" "$@"', resolve(node)];
+    const placements = hardware.hosts.map((host) => {
+      const placement = hardware.placementOf(host);
+      return [
+        host.name,
+        { ...placement, launcher: [...placement.launcher, ...otherNode] },
+      ] as const;
+    });
     const cluster = await Cluster.create({
       dataDirectory: join(hardware.directory, 'data'),
       nodes,
       proxies: proxies.length,
       ports: 'random',
       breakable: hardware.needs.has('breakable'),
-      placements: new Map(hardware.hosts.map((host) => [host.name, hardware.placementOf(host)])),
+      placements: new Map(placements),
+      tls: isSecure,
       environment: {
         ...settings,
         PLAINTEXT: hardware.network === null ? undefined : 'all',
@@ -39,6 +50,10 @@ export class RelevoSystem extends System {
       },
     });
     await cluster.startAll();
+    if (isSecure) {
+      await cluster.waitUntilReady(READY_MS_MAX);
+      await addUsers(cluster);
+    }
     return new RelevoSystem(hardware, cluster);
   }
 

@@ -2,7 +2,7 @@
  * Compares the data directories of several nodes, for `relevo inspect --cluster`. Committed entries and snapshots must
  * have the same bytes on all nodes, so a difference in them shows damage or a bug.
  */
-import type { Inspection } from './inspect.js';
+import type { InspectedEntry, Inspection } from './inspect.js';
 
 export interface NamedInspection {
   readonly name: string;
@@ -30,11 +30,20 @@ export interface Comparison {
   readonly differences: readonly Difference[];
 }
 
-/** Finds differences between directories of one cluster in data that must be the same. One log may be shorter. */
-export function compare(inspections: readonly NamedInspection[]): Comparison {
+/** Yields the entries of a log in order. */
+type LogReader = (directory: NamedInspection) => Iterable<InspectedEntry>;
+
+/**
+ * Finds differences between directories of one cluster in data that must be the same. One log may be shorter. Pass
+ * `readLog` if the inspections have only the newest entries.
+ */
+export function compare(
+  inspections: readonly NamedInspection[],
+  readLog: LogReader = ({ inspection }) => inspection.entries,
+): Comparison {
   const positions = inspections.map(({ name, inspection }) => ({
     name,
-    last: inspection.entries.at(-1)?.index ?? inspection.base,
+    last: inspection.last,
     committed: inspection.committed,
     snapshot: inspection.snapshots[0]?.index ?? 0,
   }));
@@ -43,7 +52,7 @@ export function compare(inspections: readonly NamedInspection[]): Comparison {
     for (const right of inspections.slice(at + 1)) {
       differences.push(
         ...compareIdentities(left, right),
-        ...compareEntries(left, right),
+        ...compareEntries(left, right, readLog),
         ...compareSnapshots(left, right),
       );
     }
@@ -66,11 +75,18 @@ function compareIdentities(left: NamedInspection, right: NamedInspection): Diffe
 }
 
 /** Returns only the first different entry. All entries after it differ too, because their checksums form a chain. */
-function compareEntries(left: NamedInspection, right: NamedInspection): Difference[] {
-  const rightEntries = new Map(right.inspection.entries.map((entry) => [entry.index, entry]));
-  for (const entry of left.inspection.entries) {
-    const counterpart = rightEntries.get(entry.index);
-    if (counterpart === undefined || counterpart.text === entry.text) continue;
+function compareEntries(
+  left: NamedInspection,
+  right: NamedInspection,
+  readLog: LogReader,
+): Difference[] {
+  const rightEntries = readLog(right)[Symbol.iterator]();
+  let next = rightEntries.next();
+  for (const entry of readLog(left)) {
+    while (next.done !== true && next.value.index < entry.index) next = rightEntries.next();
+    if (next.done === true) break;
+    const counterpart = next.value;
+    if (counterpart.index > entry.index || counterpart.text === entry.text) continue;
     const values = [labelValue(left, entry.text), labelValue(right, counterpart.text)];
     const areBothCommitted = entry.status === 'committed' && counterpart.status === 'committed';
     const message = areBothCommitted

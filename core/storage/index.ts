@@ -37,6 +37,13 @@ export {
 export { LineTooLong, type LineFileReader, type LineFileWriter } from './snapshot/line-file.js';
 export { Refused, type Steps } from './disk/steps.js';
 export { compare, type Comparison, type NamedInspection } from './comparison.js';
-export { inspect, readState, type EntryStatus, type Inspection } from './inspect.js';
+export {
+  inspect,
+  readEntries,
+  readState,
+  type EntryStatus,
+  type InspectedEntry,
+  type Inspection,
+} from './inspect.js';
 export { crc32, useNativeCrc32 } from './crc32.js';
 export type { LineReader } from './log/evicted-lines.js';

@@ -1,7 +1,7 @@
 import { logIndex, nodeId, term } from '../raft/index.js';
 import { commands, StorageHarness } from '../../simulator/cluster/index.js';
 import { encodeVote } from './metadata-files.js';
-import { inspect, type Inspection } from './inspect.js';
+import { inspect, readEntries, type Inspection } from './inspect.js';
 import { segmentPath } from './paths.js';
 import { compare } from './comparison.js';
 
@@ -127,4 +127,61 @@ test('the first entry that differs is named, and whether both call it committed'
       values: [{ name: 'a' }, { name: 'b', value: expect.stringContaining('"term":2') as unknown }],
     },
   ]);
+});
+
+describe('a log in many files', () => {
+  /** The entries from `newTermFrom` on have the term 2. */
+  function longLog(newTermFrom: number): StorageHarness {
+    const bench = new StorageHarness(1, { segmentBytes: 600 });
+    bench.start();
+    for (let index = 1; index <= 40; index++) {
+      bench.storage.append(commands(index, 1, index < newTermFrom ? 1 : 2));
+      bench.settle();
+    }
+    return bench;
+  }
+
+  function* readLog(bench: StorageHarness, inspection: Inspection) {
+    for (const segment of inspection.segments)
+      yield* bench.disk.runStart(readEntries(inspection, segment)) ?? [];
+  }
+
+  test.each([0, 1, 17, 40])('keeps only %i entries, and the others can be read again', (count) => {
+    const bench = longLog(5);
+    const { entries, segments } = inspected(bench);
+    expect(segments.length).toBeGreaterThan(3);
+
+    const found = bench.disk.runStart(inspect(count));
+
+    expect(found).toMatchObject({ last: 40, entries: entries.slice(40 - count) });
+    expect(found.notes.length).toBeLessThanOrEqual(count);
+    expect([...readLog(bench, found)]).toEqual(entries);
+  });
+
+  test('a file that has changed since the inspection gives no entries', () => {
+    const bench = longLog(5);
+    const found = inspected(bench);
+    const changed = bench.text(segmentPath(1)).replace('v1.2', 'v1.X');
+    bench.disk.plant(segmentPath(1), new TextEncoder().encode(changed));
+
+    expect([...readLog(bench, found)][0]?.index).toBe(found.segments[1]?.first);
+  });
+
+  test('a comparison reads both logs only as far as their first difference', () => {
+    const [a, b] = [longLog(20), longLog(30)];
+    const directories = Object.entries({ a, b }).map(([name, bench]) => {
+      return { name, inspection: bench.disk.runStart(inspect(1)) };
+    });
+    let read = 0;
+
+    const { differences } = compare(directories, function* ({ name, inspection }) {
+      for (const entry of readLog(name === 'a' ? a : b, inspection)) {
+        read += 1;
+        yield entry;
+      }
+    });
+
+    expect(differences.at(-1)).toMatchObject({ kind: 'entry', index: 20 });
+    expect(read).toBe(2 * 20);
+  });
 });

@@ -1,12 +1,15 @@
 /**
  * Describes a data directory for `relevo inspect`: its entries, its snapshots, and whether a node would start with it.
  * It uses the same checks as recovery, but changes nothing. So it also works on the directory of a running node.
+ * It holds one file of the log at a time.
  */
 import { nodeId, type Membership } from '../raft/index.js';
 import { SnapshotReader, NO_READER } from './snapshot/snapshot-file.js';
 import { crc32, hex, CHECKSUM_DIGITS } from './crc32.js';
 import { readTruncation, readIdentity, readVote } from './metadata-files.js';
 import type { ChainPosition, Note } from './log/log-state.js';
+import { extractContent, parseBody } from './log/entry-line.js';
+import { LINE_FEED, startsWith } from './sealed-line.js';
 import { readNote } from './log/notes-and-headers.js';
 import {
   snapshotPath,
@@ -25,7 +28,6 @@ import {
   LogScanner,
   type BadLine,
   type Scan,
-  type SegmentFile,
   isDamaged,
 } from './log/log-scanner.js';
 import { listDirectory, readFile, readParts, type Steps } from './disk/steps.js';
@@ -70,18 +72,27 @@ export interface InspectedSnapshot {
   readonly fault: string | null;
 }
 
+export interface InspectedSegment {
+  readonly path: string;
+  readonly size: number;
+  readonly checksum: string;
+  /** The ids of the cluster and the directory that wrote this log file. It is null if the header is damaged. */
+  readonly owner: Owner | null;
+  /** The index of its first entry. */
+  readonly first: number;
+  /** How many of its bytes are valid lines of the log. It is 0 after an invalid line, or if a snapshot has replaced the file. */
+  readonly validBytes: number;
+}
+
 export interface Inspection {
   readonly identity: Identity | null;
   readonly vote: Recovered['vote'] | null;
-  readonly segments: readonly {
-    readonly path: string;
-    readonly size: number;
-    readonly checksum: string;
-    /** The ids of the cluster and the directory that wrote this log file. It is null if the header is damaged. */
-    readonly owner: Owner | null;
-  }[];
+  readonly segments: readonly InspectedSegment[];
   /** The index before the first entry of the log. */
   readonly base: number;
+  /** The index of the last valid entry, or `base` if there is none. */
+  readonly last: number;
+  /** The newest entries and notes. `readEntries` has the others. */
   readonly entries: readonly InspectedEntry[];
   readonly notes: readonly InspectedNote[];
   /** The highest indexes that the log records as synced and as committed. */
@@ -98,8 +109,8 @@ export interface Inspection {
   };
 }
 
-/** Inspects a directory. It yields only `list` and `read` operations. */
-export function* inspect(): Steps<Inspection> {
+/** Inspects a directory, and returns at most `linesMax` entries and as many notes. It yields only `list` and `read` operations. */
+export function* inspect(linesMax = Infinity): Steps<Inspection> {
   const identityBytes = yield* readFile(IDENTITY);
   const voteBytes = yield* readFile(VOTE);
   const identity = identityBytes === null ? null : readIdentity(identityBytes);
@@ -107,27 +118,21 @@ export function* inspect(): Steps<Inspection> {
   for (const index of parseFileNumbers(yield* listDirectory(DATA)).reverse()) {
     snapshots.push(yield* inspectSnapshot(index));
   }
-  const files = yield* readSegmentFiles(yield* listDirectory(LOG));
   const newestValid = snapshots.find(({ fault }) => fault === null);
   const truncationBytes = yield* readFile(CUT);
   const truncationFrom =
     truncationBytes === null ? null : (readTruncation(truncationBytes)?.from ?? null);
-  const scanner = new LogScanner(snapshotPosition(newestValid), truncationFrom);
-  for (const file of files) scanner.add(file);
+  const scanner = new LogScanner(snapshotPosition(newestValid), truncationFrom, null, false);
+  const log = yield* inspectLog(scanner, linesMax);
   const { scan } = scanner;
   // A number is the version of another file format.
   const validIdentity = identity === null || typeof identity === 'number' ? null : identity;
   return {
     identity: validIdentity,
     vote: voteBytes === null ? null : (readVote(voteBytes)?.vote ?? null),
-    segments: files.map(({ first, bytes }) => ({
-      path: segmentPath(first),
-      size: bytes.length,
-      checksum: hex(crc32(bytes)),
-      owner: readSegmentHeader(bytes)?.owner ?? null,
-    })),
     base: scan.base.index,
-    ...inspectLines(files, scan),
+    last: scan.last.index,
+    ...log,
     confirmed: scan.confirmed,
     committed: scan.committed,
     bad: scan.bad ? { ...scan.bad, isDamage: isDamaged(scan, RULES) } : null,
@@ -166,50 +171,94 @@ function* inspectSnapshot(index: number): Steps<InspectedSnapshot> {
   return { ...file, clusterId, term: at.term, chain, membership, fault: null };
 }
 
-function* readSegmentFiles(names: readonly string[]): Steps<SegmentFile[]> {
-  const files: SegmentFile[] = [];
-  for (const first of parseFileNumbers(names)) {
-    const bytes = yield* readFile(segmentPath(first));
-    if (bytes !== null) files.push({ first, bytes });
+function* inspectLog(
+  scanner: LogScanner,
+  linesMax: number,
+): Steps<Pick<Inspection, 'segments' | 'entries' | 'notes'>> {
+  const { scan } = scanner;
+  let segments: InspectedSegment[] = [];
+  let entries: InspectedEntry[] = [];
+  let notes: InspectedNote[] = [];
+  for (const first of parseFileNumbers(yield* listDirectory(LOG))) {
+    const path = segmentPath(first);
+    const bytes = yield* readFile(path);
+    if (bytes === null) continue;
+    scanner.add({ first, bytes });
+    if (scan.segments[0]?.first === first) {
+      // The log begins here, so a snapshot has replaced the earlier files.
+      segments = segments.map((segment) => ({ ...segment, validBytes: 0 }));
+      [entries, notes] = [[], []];
+    }
+    const validBytes = scan.segments.findLast((each) => each.first === first)?.size ?? 0;
+    const owner = readSegmentHeader(bytes)?.owner ?? null;
+    const segment = {
+      path,
+      size: bytes.length,
+      checksum: hex(crc32(bytes)),
+      owner,
+      first,
+      validBytes,
+    };
+    segments.push(segment);
+    for (const line of parseLines(segment, bytes, scan, scan.last.index - linesMax)) {
+      if ('index' in line) entries.push(line);
+      else notes.push(line);
+    }
+    for (const lines of [entries, notes]) lines.splice(0, lines.length - linesMax);
   }
-  return files;
+  // A later file may have confirmed or committed these entries.
+  entries = entries.map((entry) => ({ ...entry, status: classifyEntry(entry.index, scan) }));
+  return { segments, entries, notes };
+}
+
+/**
+ * Reads the valid entries of one segment again. They are decoded while the caller iterates. Returns null if a running
+ * node has removed or truncated the file since the inspection.
+ */
+export function* readEntries(
+  inspection: Inspection,
+  segment: InspectedSegment,
+): Steps<Iterable<InspectedEntry> | null> {
+  if (segment.validBytes === 0) return [];
+  const bytes = (yield* readFile(segment.path))?.subarray(0, segment.size);
+  if (bytes === undefined || hex(crc32(bytes)) !== segment.checksum) return null;
+  return withoutNotes(parseLines(segment, bytes, inspection, 0));
+}
+
+function* withoutNotes(lines: Iterable<InspectedEntry | InspectedNote>): Iterable<InspectedEntry> {
+  for (const line of lines) if ('index' in line) yield line;
 }
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+const ENTRY_START = new TextEncoder().encode('{"index"');
 
-function inspectLines(
-  files: readonly SegmentFile[],
-  scan: Scan,
-): Pick<Inspection, 'entries' | 'notes'> {
-  const entries: InspectedEntry[] = [];
-  const notes: InspectedNote[] = [];
-  for (const segment of scan.segments) {
-    const bytes = files
-      .find(({ first }) => first === segment.first)
-      ?.bytes.subarray(0, segment.size);
-    const lines = decoder.decode(bytes).split('\n').slice(0, -1);
-    for (const [at, text] of lines.entries()) {
-      const location = { path: segmentPath(segment.first), line: at + 1 };
-      const note = text.startsWith('{"note"') ? parseNote(text) : null;
-      if (note !== null) notes.push({ ...note, ...location });
-      // The scan has the parsed entries in the order of their lines, so this is the next one.
-      const entry = scan.entries[entries.length];
-      if (!text.startsWith('{"index"') || entry === undefined) continue;
-      const { index, term, body } = entry;
+type Progress = Pick<Scan, 'committed' | 'confirmed'>;
+
+/** Yields the lines that follow the entry `after`. The scanner has verified them. */
+function* parseLines(
+  { path, first, validBytes }: InspectedSegment,
+  bytes: Uint8Array,
+  progress: Progress,
+  after: number,
+): Iterable<InspectedEntry | InspectedNote> {
+  let index = first - 1;
+  for (let start = 0, line = 1; start < validBytes; line++) {
+    const end = bytes.indexOf(LINE_FEED, start);
+    if (!startsWith(bytes, start, ENTRY_START)) {
+      const note = line > 1 && index >= after ? readNote(bytes, start, end) : null;
+      if (note !== null) yield { ...note, path, line };
+    } else if (++index > after) {
+      const text = decoder.decode(bytes.subarray(start, end));
+      const term = Number(/"term":(\d+)/.exec(text)?.[1]);
+      const kind = parseBody(extractContent(text))?.kind ?? 'command';
       const chain = text.slice(0, -'"}'.length).slice(-CHECKSUM_DIGITS);
-      const status = classifyEntry(index, scan);
-      entries.push({ index, term, kind: body.kind, status, chain, ...location, text });
+      yield { index, term, kind, status: classifyEntry(index, progress), chain, path, line, text };
     }
+    start = end + 1;
   }
-  return { entries, notes };
 }
 
-function parseNote(text: string): Note | null {
-  const bytes = new TextEncoder().encode(text);
-  return readNote(bytes, 0, bytes.length);
-}
-
-function classifyEntry(index: number, { committed, confirmed }: Scan): EntryStatus {
+function classifyEntry(index: number, { committed, confirmed }: Progress): EntryStatus {
   if (index <= committed) return 'committed';
   return index <= confirmed ? 'confirmed' : 'unconfirmed';
 }
@@ -218,7 +267,7 @@ function classifyEntry(index: number, { committed, confirmed }: Scan): EntryStat
 function* dryRunRecovery(identity: Identity | null, scan: Scan): Steps<Inspection['verdict']> {
   // Without a valid identity, recovery ends before it compares these placeholders.
   const expected: ExpectedIdentity = identity ?? { clusterId: '', nodeId: nodeId(0), name: '' };
-  const steps = recover(expected, RULES, NO_READER);
+  const steps = recover(expected, RULES, NO_READER, undefined, true);
   let step = steps.next();
   while (step.done !== true) {
     const operation = step.value;

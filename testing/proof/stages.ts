@@ -256,7 +256,7 @@ const PAIRED: readonly Stage[] = [
   { ...script('etcd-behaviours', 'paired', 'etcd-behaviours', ''), needs: [NEWEST_ETCD] },
   fault('etcd-resets', 'paired', '--seconds 6 --rate 700', '--seed $SEED'),
   script('etcd-move', 'paired', 'etcd-move', ''),
-  script('backups', 'paired', 'backup-check', '--cluster 8 --file 32'),
+  script('backups', 'paired', 'backup-check', '--cluster 8 --file 192 --log 192'),
   script('power-cuts', 'paired', 'storage-proof', 'cuts --cycles 10', 'cuts --seed $SEED'),
 ];
 

@@ -101,12 +101,14 @@ export class LogScanner {
 
   /**
    * `snapshot` is the position of the newest valid snapshot. `truncationFrom` is the start of an interrupted truncation, or
-   * null. With a `reader`, most committed lines do not stay in memory.
+   * null. With a `reader`, most committed lines do not stay in memory. Without `keepsEntries`, the scanner only verifies,
+   * and its memory does not grow with the log.
    */
   constructor(
     snapshot: ChainPosition | null,
     truncationFrom: number | null,
     reader: LazyReader | null = null,
+    readonly keepsEntries = true,
   ) {
     this.#pieceReader = reader?.pieces ?? null;
     this.#isReadEarly = reader?.isReadEarly;
@@ -248,10 +250,11 @@ export class LogScanner {
     if (typeof entry === 'string') return entry;
     const { index, term, body } = entry;
     if (index !== expected) return `it is entry ${index}, but entry ${expected} was expected`;
+    this.scan.last = { index, term, chain: cursor.chain };
+    if (!this.keepsEntries) return null;
     const lineInPiece = piece.addLine(cursor.bytes.subarray(startInBlock, cursor.at));
     this.scan.entries.push(new StoredEntry(index, term, body, piece, lineInPiece));
     segment.offsets.push(start);
-    this.scan.last = { index, term, chain: cursor.chain };
     return null;
   }
 

@@ -42,7 +42,10 @@ export function* readSegments(
     const header = readSegmentHeader(bytes);
     if (header !== null) checkOwner(segmentPath(first), header.owner, identity);
     scanner.add({ first, bytes });
-    files.push({ first, bytes: scanner.scan.bad === null ? NO_BYTES : bytes });
+    files.push({
+      first,
+      bytes: scanner.scan.bad !== null && scanner.keepsEntries ? bytes : NO_BYTES,
+    });
   }
   return files;
 }

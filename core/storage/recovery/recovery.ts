@@ -61,16 +61,18 @@ const QUOTE = 0x22;
 
 /**
  * Recovers the directory, or returns why it cannot be used. `reader` receives the lines of the snapshot. With `disk`,
- * older lines of the log are read again when they are needed, instead of staying in memory.
+ * older lines of the log are read again when they are needed, instead of staying in memory. A dry run keeps no
+ * entries, so its caller must stop at the first operation that does not read.
  */
 export function* recover(
   expected: ExpectedIdentity,
   rules: StorageRules = RULES,
   reader: StateReader = NO_READER,
   disk?: LineReader,
+  isDryRun = false,
 ): Steps<Recovered | Refusal | Blank> {
   try {
-    return yield* recoverOrThrow(expected, rules, reader, disk);
+    return yield* recoverOrThrow(expected, rules, reader, disk, isDryRun);
   } catch (error) {
     if (error instanceof Refused) return error.refusal;
     throw error;
@@ -82,6 +84,7 @@ function* recoverOrThrow(
   rules: StorageRules,
   reader: StateReader,
   disk: LineReader | undefined,
+  isDryRun: boolean,
 ): Steps<Recovered | Blank> {
   const root = yield* listDirectory('.');
   // This file is read before the log, because both advance while `inspect` reads the directory of a running node.
@@ -106,6 +109,7 @@ function* recoverOrThrow(
     snapshotPosition,
     truncation?.from ?? null,
     disk && { pieces: new PieceReader(disk), isReadEarly: reader.isReadEarly },
+    !isDryRun,
   );
   const files = yield* readSegments(names.log, scanner, identity);
   yield* checkSnapshotOwners(identity, snapshots);

@@ -14,6 +14,8 @@ export interface Output {
   readonly isTerminal: boolean;
   /** The width of the terminal; 80 if there is none. */
   readonly columns: number;
+  /** Resolves when the reader has taken all bytes, or has left. */
+  flush?(): Promise<void>;
   /** Waits until the output is on the disk, if it is a file. */
   sync?(): void;
   /** Sets what happens when a write fails. It replaces the default, which for standard output ends the program. */

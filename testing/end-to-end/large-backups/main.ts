@@ -9,9 +9,10 @@ import { Command, InvalidArgumentError } from 'commander';
 import type { Report, Trip } from './measured.js';
 import { throughCluster } from './through-cluster.js';
 import { throughDirectory } from './through-directory.js';
+import { throughLog } from './through-log.js';
 
-/** The limit for each command, whatever the size of the data. Less than the default of `--file`. */
-const PEAK_MIB_MAX = 400;
+/** The limit for each command, whatever the size of the data. A node with 768 MiB leaves this much of 1 GiB. */
+const PEAK_MIB_MAX = 256;
 const ROOT = join('results', 'backups');
 const MIB = 1024 * 1024;
 /** Copies of the data that are on the disk at the same time: six directories, with logs, and two backups. */
@@ -31,23 +32,28 @@ const program = new Command('backup-check')
     'the size of a backup that goes through a data directory; 0: none',
     size,
     512,
-  );
+  )
+  .option('--log <mib>', 'the size of a log that is inspected and recovered; 0: none', size, 512);
 program.parse();
 process.exitCode = await check(program.opts());
 
-async function check(options: { cluster: number; file: number }): Promise<number> {
+async function check(options: { cluster: number; file: number; log: number }): Promise<number> {
   if (process.platform !== 'linux') {
     console.error('NOT RUN: only Linux reports how much memory a process has used.');
     return 77;
   }
   mkdirSync(ROOT, { recursive: true });
   const { bavail, bsize } = statfsSync(ROOT);
-  const needed = Math.max(options.cluster * COPIES_OF_CLUSTER, options.file * COPIES_OF_FILE);
+  const needed = Math.max(
+    options.cluster * COPIES_OF_CLUSTER,
+    options.file * COPIES_OF_FILE,
+    options.log,
+  );
   if ((bavail * bsize) / MIB < needed) {
     console.error(`NOT RUN: ${needed} MiB must be free in ${ROOT}.`);
     return 77;
   }
-  const { cluster, file } = options;
+  const { cluster, file, log } = options;
   const passed = [
     cluster === 0 ||
       (await tried(`${cluster} MiB through a cluster`, (folder, report) => {
@@ -57,6 +63,8 @@ async function check(options: { cluster: number; file: number }): Promise<number
       (await tried(`${file} MiB through a directory`, (folder, report) => {
         return throughDirectory(folder, file, report);
       })),
+    log === 0 ||
+      (await tried(`a log of ${log} MiB`, (folder, report) => throughLog(folder, log, report))),
   ];
   return passed.every(Boolean) ? 0 : 1;
 }

@@ -18,13 +18,14 @@ import {
   extractContent,
   readState,
   type Identity,
+  type InspectedEntry,
   type Inspection,
 } from '../../../../core/storage/index.js';
 import { BackupReader } from './backup-reader.js';
 import { readDirectory } from '../files/disk-operations.js';
 import { UsageError } from '../exit-code.js';
 import type { Progress } from '../output/progress.js';
-import { inspectDirectory } from '../files/data-directory.js';
+import { inspectDirectory, readLog } from '../files/data-directory.js';
 
 /** The state after all entries of the log. */
 interface RecoveredState extends BackupTables {
@@ -51,7 +52,7 @@ type SnapshotFile = Inspection['snapshots'][number];
  * leader may have acknowledged them to clients. Throws a UsageError if the directory has no complete state.
  */
 export function readSurvivor(directory: string, progress: Progress): Survivor {
-  const inspection = inspectDirectory(directory);
+  const inspection = inspectDirectory(directory, 1);
   const { identity, entries, base, snapshots } = inspection;
   if (identity === null) throw new UsageError(`${directory}: no node has used this directory`);
   // The snapshots are sorted newest first. The log begins after the index `base`, so the snapshot must cover `base`.
@@ -61,19 +62,39 @@ export function readSurvivor(directory: string, progress: Progress): Survivor {
       `${directory}: its log begins after entry ${base}, and no undamaged data file contains the earlier entries`,
     );
   }
+  let highestInLog = 0;
+  let hasLaterChanges = false;
+  for (const entry of readWholeLog(directory, inspection)) {
+    highestInLog = Math.max(highestInLog, ...listMemberIds(entry));
+    hasLaterChanges ||= entry.index > (snapshot?.index ?? 0) && mayChangeKeys(entry);
+  }
   const state =
-    snapshot !== undefined && hasCurrentKeys(snapshot, inspection)
+    snapshot !== undefined && !hasLaterChanges
       ? readSnapshotState(join(directory, snapshot.path), progress)
       : replayLog(directory, snapshot, inspection);
   const { index: last, term: lastTerm } = entries.at(-1) ?? {
     index: base,
     term: snapshot?.term ?? 0,
   };
-  const highestMember = Math.max(state.highestMember, ...entries.flatMap(listMemberIds));
+  const highestMember = Math.max(state.highestMember, highestInLog);
   return { ...state, highestMember, identity, inspection, last, lastTerm };
 }
 
-function listMemberIds({ kind, text }: Inspection['entries'][number]): readonly number[] {
+/** Throws a UsageError if an entry is missing, because skipping it would silently lose a write. */
+function* readWholeLog(directory: string, inspection: Inspection): Iterable<InspectedEntry> {
+  let last = inspection.base;
+  for (const entry of readLog(directory, inspection)) {
+    if (entry.index !== last + 1) break;
+    last = entry.index;
+    yield entry;
+  }
+  if (last === inspection.last) return;
+  throw new UsageError(
+    `${directory}: its log changed while it was read; stop the node, and try again`,
+  );
+}
+
+function listMemberIds({ kind, text }: InspectedEntry): readonly number[] {
   const body = kind === 'membership' ? parseBody(extractContent(text)) : null;
   return body?.kind === 'membership'
     ? [...body.membership.voters, ...body.membership.learners]
@@ -89,18 +110,15 @@ const KEYLESS_COMMANDS: ReadonlySet<Command['kind']> = new Set<Command['kind']>(
   'begin-epoch',
 ]);
 
-/** Whether the snapshot has all keys, because the entries after it changed none. */
-function hasCurrentKeys({ index }: SnapshotFile, { entries }: Inspection): boolean {
-  return entries.every((entry) => {
-    if (entry.index <= index || entry.kind !== 'command') return true;
-    const command = decodeEntry(entry);
-    if (command.kind === 'write') return command.operation.kind === 'compact';
-    return KEYLESS_COMMANDS.has(command.kind);
-  });
+function mayChangeKeys(entry: InspectedEntry): boolean {
+  if (entry.kind !== 'command') return false;
+  const command = decodeEntry(entry);
+  if (command.kind === 'write') return command.operation.kind !== 'compact';
+  return !KEYLESS_COMMANDS.has(command.kind);
 }
 
 /** Throws a UsageError if the entry cannot be decoded, because skipping it would silently lose a write. */
-function decodeEntry({ index, text }: Inspection['entries'][number]): Command {
+function decodeEntry({ index, text }: InspectedEntry): Command {
   try {
     return decodeCommand(extractContent(text));
   } catch (error) {
@@ -130,21 +148,22 @@ const ALL_KEYS: Range = {
   countOnly: false,
 };
 
-/** Applies the log, as the node would. This needs as much memory as the node. */
+/** Applies the log, as the node would. A transaction can depend on any key, so the data must fit into memory. The log need not. */
 function replayLog(
   directory: string,
   snapshot: SnapshotFile | undefined,
-  { entries }: Inspection,
+  inspection: Inspection,
 ): RecoveredState {
   const restorer = new SnapshotRestorer();
   if (snapshot !== undefined) readDirectory(directory, readState(snapshot.index, restorer));
   const store = snapshot === undefined ? new Store() : Store.restored(restorer, snapshot.index);
-  for (const entry of entries) {
+  for (const entry of readWholeLog(directory, inspection)) {
     const { index, kind } = entry;
     if (index <= store.appliedIndex) continue;
     // The text of the entry can be empty, because the store gets the decoded command.
     if (kind === 'command') store.apply(index, '', decodeEntry(entry));
     else store.skip(index);
+    store.freeCompacted(Infinity);
   }
   const { keyCount: keys, revision } = store;
   const leases = new Map(store.leases().map(({ lease, ttl }) => [lease, ttl]));
@@ -153,7 +172,7 @@ function replayLog(
 }
 
 function* encodeKeys(store: Store): Iterable<string> {
-  const found = store.read(ALL_KEYS);
-  if (found.kind !== 'range') throw new Error(`reading all keys gave ${found.kind}`);
-  for (const pair of found.pairs) yield keyLine(pair);
+  const cursor = store.beginRange(ALL_KEYS);
+  if ('kind' in cursor) throw new Error(`cannot read all keys: ${cursor.message}`);
+  while (cursor.isOpen) yield* cursor.next().pairs.map(keyLine);
 }

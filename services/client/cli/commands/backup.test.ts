@@ -28,6 +28,30 @@ test('a backup is not written to a terminal', async () => {
   expect([exit, out, err]).toEqual([ExitCode.usage, '', expect.stringContaining('ssh -T')]);
 });
 
+test('`backup -` and `inspect --snapshot` wait for a slow reader, and do not collect their output', async () => {
+  for (let key = 0; key < 12; key++) await world.run('set', `key-${key}`, 'x'.repeat(1_000_000));
+  await world.run('backup', at('backup'));
+  await restore();
+  for (const words of [
+    ['backup', '-'],
+    ['inspect', '--snapshot', at('node')],
+  ]) {
+    const bytes = { total: 0, unread: 0, unreadMax: 0 };
+    world.stdout.write = ({ length }) => {
+      bytes.total += length;
+      bytes.unread += length;
+      bytes.unreadMax = Math.max(bytes.unreadMax, bytes.unread);
+    };
+    world.stdout.flush = async () => {
+      await new Promise((resolve) => setImmediate(resolve));
+      bytes.unread = 0;
+    };
+    expect(await world.run(...words)).toMatchObject({ exit: ExitCode.ok });
+    expect(bytes.total).toBeGreaterThan(12_000_000);
+    expect(bytes.unreadMax).toBeLessThan(6_000_000);
+  }
+});
+
 test('a backup needs no count before the last part, which a node lacks during a large transaction', async () => {
   for (const key of ['a', 'b', 'c']) await world.run('set', key, 'x'.repeat(300_000));
   const { connect } = world;

@@ -123,13 +123,20 @@ async function copyKeys(invocation: Invocation, writer: BackupWriter): Promise<R
   const client = await invocation.client();
   const { timeoutMs } = invocation.settings;
   const stalled = new AbortController();
-  const timer = setTimeout(() => stalled.abort(), timeoutMs);
+  let isFlushing = false;
+  const timer = setTimeout(() => {
+    if (!isFlushing) stalled.abort();
+  }, timeoutMs);
   const progress = new Progress(invocation);
-  const onPart = ({ isFirst, revision, pairs }: RangePart): void => {
-    timer.refresh();
+  const onPart = async ({ isFirst, revision, pairs }: RangePart): Promise<void> => {
     if (isFirst) writer.begin(revision);
     writer.add(pairs.map(toStoredPair));
     progress.update('wrote', writer.bytes, null);
+    // A slow reader of standard output must slow the backup down, or the backup would collect in memory.
+    isFlushing = true;
+    await invocation.cli.stdout.flush?.();
+    isFlushing = false;
+    timer.refresh();
   };
   const signal = AbortSignal.any([invocation.signal, stalled.signal]);
   try {

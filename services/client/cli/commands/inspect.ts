@@ -15,12 +15,13 @@ import {
   type EntryStatus,
 } from '../../../../core/storage/index.js';
 import type { Invocation } from '../invocation.js';
-import { readDirectory } from '../files/disk-operations.js';
+import { streamDirectory } from '../files/disk-operations.js';
 import { compareNodes } from '../inspect/compare-nodes.js';
 import {
   inspectDirectory,
   describeKeysFile,
   findLocalDirectories,
+  readLog,
 } from '../files/data-directory.js';
 import { describeEntry } from '../inspect/entry-description.js';
 import { followLog } from '../inspect/follow-log.js';
@@ -91,14 +92,20 @@ export const inspect: Command<[string[]], InspectOptions> = {
   },
 };
 
-function printDirectories(
+async function printDirectories(
   invocation: Invocation,
   paths: readonly string[],
   options: InspectOptions,
   isJson: boolean,
-): ExitCode {
-  const directories = paths.map((name) => ({ name, inspection: inspectDirectory(name) }));
-  const comparison = directories.length > 1 ? compare(directories) : null;
+): Promise<ExitCode> {
+  const directories = paths.map((name) => ({
+    name,
+    inspection: inspectDirectory(name, options.entries),
+  }));
+  const comparison =
+    directories.length > 1
+      ? compare(directories, ({ name, inspection }) => readLog(name, inspection))
+      : null;
   const { print } = invocation;
   if (isJson) {
     const json = JSON.stringify(
@@ -108,7 +115,7 @@ function printDirectories(
     );
     print.line(escapeLines(json));
   } else {
-    for (const directory of directories) printDirectory(invocation, directory, options);
+    for (const directory of directories) await printDirectory(invocation, directory, options);
     if (comparison !== null) printComparison(print, comparison);
   }
   // The verdict `refused` means that a node would refuse to start with this directory.
@@ -117,18 +124,18 @@ function printDirectories(
   return isDamaged || hasDifferences ? ExitCode.negative : ExitCode.ok;
 }
 
-function printDirectory(
+async function printDirectory(
   invocation: Invocation,
   { name, inspection }: NamedInspection,
   options: InspectOptions,
-): void {
+): Promise<void> {
   const { print } = invocation;
   const { verdict } = inspection;
   print.line(`${print.colors.bold(name)}: ${verdict.message}`);
   const rows = [...identityRows(inspection), ...logRows(inspection), ...snapshotRows(inspection)];
   rows.push(['keys', `${KEYS}, ${describeKeysFile(name)}`]);
   for (const [title, text] of rows) print.line(`  ${title.padEnd(11)}${text}`);
-  printEntries(print, inspection, options.entries);
+  printEntries(print, inspection);
   if (options.snapshot !== true) return;
   const newest = inspection.snapshots.find(({ fault }) => fault === null);
   print.line(newest === undefined ? '  there is no snapshot yet' : `  lines of ${newest.path}:`);
@@ -137,7 +144,7 @@ function printDirectory(
     begin: () => undefined,
     add: (line: string) => print.line(`    ${escapeControl(line)}`),
   };
-  readDirectory(name, readState(newest.index, linePrinter));
+  await streamDirectory(name, readState(newest.index, linePrinter), invocation.cli.stdout);
 }
 
 type Row = readonly [title: string, text: string];
@@ -157,12 +164,11 @@ function identityRows({ identity, vote }: Inspection): readonly Row[] {
 
 function logRows(inspection: Inspection): readonly Row[] {
   // The log begins after the index `base`, and is synced up to `confirmed`. `bad` is its first invalid line.
-  const { entries, base, committed, confirmed, segments, bad } = inspection;
-  const last = entries.at(-1)?.index ?? base;
+  const { base, last, committed, confirmed, segments, bad } = inspection;
   const rows: Row[] = [
     [
       'log',
-      entries.length === 0
+      last === base
         ? `no entries after ${base}`
         : `entries ${base + 1} to ${last}; committed to ${committed}, synced to ${confirmed}`,
     ],
@@ -180,18 +186,16 @@ function snapshotRows({ snapshots }: Inspection): readonly Row[] {
   });
 }
 
-function printEntries(print: Printer, { entries }: Inspection, count: number): void {
-  // `slice(-0)` would return all entries.
-  const newest = count === 0 ? [] : entries.slice(-count);
-  if (newest.length === 0) return;
-  const rows = newest.map(({ index, term, status, text }) => {
+function printEntries(print: Printer, { entries }: Inspection): void {
+  if (entries.length === 0) return;
+  const rows = entries.map(({ index, term, status, text }) => {
     return [String(index), String(term), status, describeEntry(extractContent(text))];
   });
   for (const line of formatTable(['INDEX', 'TERM', 'STATE', 'ENTRY'], rows)) {
     print.line(`  ${line}`);
   }
   for (const status of ['confirmed', 'unconfirmed'] as const) {
-    if (newest.some((entry) => entry.status === status)) {
+    if (entries.some((entry) => entry.status === status)) {
       print.line(`  ${print.colors.dim(`${status}: ${STATUS_LEGEND[status]}`)}`);
     }
   }

@@ -11,7 +11,9 @@ import {
   inspect as inspectSteps,
   KEYS,
   LOG,
+  readEntries,
   Refused,
+  type InspectedEntry,
   type Inspection,
   type Steps,
 } from '../../../../core/storage/index.js';
@@ -79,22 +81,34 @@ export function readOrRefuse<Result>(directory: string, steps: Steps<Result>): R
   try {
     return readDirectory(directory, steps);
   } catch (error) {
-    if (!(error instanceof Error) || error instanceof TypeError) throw error;
-    if (error instanceof Refused && error.message.includes('EACCES'))
-      throw permissionError(directory);
-    throw new UsageError(`${directory}: ${error.message}`);
+    throw explainReadError(directory, error);
   }
 }
 
-/** Reads and verifies the whole directory. Throws a UsageError if it cannot be read. */
-export function inspectDirectory(directory: string): Inspection {
+/** Returns the error that `readOrRefuse` throws for this failure. */
+export function explainReadError(directory: string, error: unknown): unknown {
+  if (!(error instanceof Error) || error instanceof TypeError) return error;
+  if (error instanceof Refused && error.message.includes('EACCES'))
+    return permissionError(directory);
+  return new UsageError(`${directory}: ${error.message}`);
+}
+
+/** Reads and verifies the whole directory, and keeps only the newest entries. Throws a UsageError if it cannot be read. */
+export function inspectDirectory(directory: string, entriesMax: number): Inspection {
   for (let attempt = 1; ; attempt++) {
     checkReadable(directory);
     const namesBefore = joinFileNames(directory);
-    const inspection = readOrRefuse(directory, inspectSteps());
+    const inspection = readOrRefuse(directory, inspectSteps(entriesMax));
     // A running node may replace files during the read, which looks like damage. So retry if the file names changed.
     const isReliable = isIntact(inspection) || joinFileNames(directory) === namesBefore;
     if (isReliable || attempt === INSPECT_ATTEMPTS_MAX) return inspection;
+  }
+}
+
+/** Yields the entries of the log, with one file in memory at a time. It skips a file that has changed since the inspection. */
+export function* readLog(directory: string, inspection: Inspection): Iterable<InspectedEntry> {
+  for (const segment of inspection.segments) {
+    yield* readOrRefuse(directory, readEntries(inspection, segment)) ?? [];
   }
 }
 

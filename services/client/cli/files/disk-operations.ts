@@ -17,27 +17,50 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import zlib from 'node:zlib';
 import { DIRECTORY_MODE, FILE_MODE } from '../../../../runtime/config/index.js';
 import { syncDirectory } from '../../../../runtime/lifecycle/atomic-file.js';
-import type { DiskOperation, DiskResult, Steps } from '../../../../core/storage/index.js';
+import {
+  useNativeCrc32,
+  type DiskOperation,
+  type DiskResult,
+  type Steps,
+} from '../../../../core/storage/index.js';
+import type { Output } from '../environment.js';
+
+useNativeCrc32(zlib.crc32);
 
 /** Performs one operation, and returns what it has read. It throws the errors of the file system. */
 type Perform = (operation: DiskOperation) => Omit<DiskResult & { readonly ok: true }, 'ok'>;
 
 /** Runs steps that only read. Throws a TypeError for an operation that would change the directory. */
 export function readDirectory<Result>(directory: string, steps: Steps<Result>): Result {
-  return runSteps(steps, (operation) => {
-    switch (operation.op) {
-      case 'list':
-        return {
-          names: ignoreMissing(() => readdirSync(join(directory, operation.path)).sort()) ?? [],
-        };
-      case 'read':
-        return { data: ignoreMissing(() => readRange(join(directory, operation.path), operation)) };
-      default:
-        throw new TypeError(`unexpected operation ${operation.op} while reading a directory`);
-    }
-  });
+  return runSteps(steps, (operation) => performRead(directory, operation));
+}
+
+/** Like `readDirectory`, for steps that print. It reads more only when the reader of `output` has taken the earlier lines. */
+export async function streamDirectory(
+  directory: string,
+  steps: Steps<void>,
+  output: Output,
+): Promise<void> {
+  for (let step = steps.next(); step.done !== true;) {
+    step = steps.next(tryOperation(step.value, (operation) => performRead(directory, operation)));
+    await output.flush?.();
+  }
+}
+
+function performRead(directory: string, operation: DiskOperation): ReturnType<Perform> {
+  switch (operation.op) {
+    case 'list':
+      return {
+        names: ignoreMissing(() => readdirSync(join(directory, operation.path)).sort()) ?? [],
+      };
+    case 'read':
+      return { data: ignoreMissing(() => readRange(join(directory, operation.path), operation)) };
+    default:
+      throw new TypeError(`unexpected operation ${operation.op} while reading a directory`);
+  }
 }
 
 /** Runs steps that write a new data directory. */

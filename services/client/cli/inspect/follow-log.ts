@@ -3,14 +3,15 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { LogTail, type LogEvent } from '../../../../core/storage/index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
-import { checkReadable, readOrRefuse } from '../files/data-directory.js';
+import { checkReadable, explainReadError, readOrRefuse } from '../files/data-directory.js';
+import { streamDirectory } from '../files/disk-operations.js';
 import { describeEntry } from './entry-description.js';
 
 const POLL_MS = 100;
 
 /** Prints the `count` newest entries, and then each new one until Ctrl+C. */
 export async function followLog(
-  { print, signal }: Invocation,
+  { print, signal, cli }: Invocation,
   directory: string,
   count: number,
   isJson: boolean,
@@ -22,7 +23,9 @@ export async function followLog(
   const earlier: LogEvent[] = [];
   readOrRefuse(
     directory,
-    tail.read((event) => earlier.push(event)),
+    tail.read((event) => {
+      if (earlier.push(event) > 2 * count) earlier.splice(0, earlier.length - count);
+    }),
   );
   if (!isJson) print.line(print.colors.dim(formatRow('INDEX', 'TERM', 'ENTRY')));
   // `splice` empties the list, to free the memory. A count of 0 is special, because `slice(-0)` keeps everything.
@@ -30,7 +33,9 @@ export async function followLog(
   for (;;) {
     await pause(POLL_MS, undefined, { signal }).catch(() => undefined);
     if (signal.aborted) return ExitCode.interrupted;
-    readOrRefuse(directory, tail.read(show));
+    await streamDirectory(directory, tail.read(show), cli.stdout).catch((error: unknown) => {
+      throw explainReadError(directory, error);
+    });
   }
 }
 

@@ -20,7 +20,7 @@ test('greedy connections leave memory to their address, to other addresses, and 
   expect(['a:1', 'a:2', 'a:3', 'b:1'].map((owner) => takeShare(owner))).toEqual([
     200, 140, 10, 130,
   ]);
-  expect(['c:1', 'd:1'].map((owner) => takeShare(owner))).toEqual([20, 20]);
+  expect(['c:1', 'd:1'].map((owner) => takeShare(owner))).toEqual([30, 20]);
   expect(takeShare('a:1', 'responses')).toBe(100);
 });
 

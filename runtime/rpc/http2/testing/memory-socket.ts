@@ -17,8 +17,11 @@ export interface Frame {
   readonly content: Buffer;
 }
 
+let lastPort = 0;
+
 /** `push` gives it received bytes. */
 export class MemorySocket extends Duplex {
+  readonly remotePort = (lastPort += 1);
   bytesWritten = 0;
   /** False: no further write completes, until `readOn`. */
   isRead = true;

@@ -85,6 +85,7 @@ test.each(['kv/put', 'watch'])(
 );
 
 test('a large body waits for its memory', async () => {
+  memory = new ClientMemory(1_000_000);
   const other = memory.open({ address: 'other' }, 'requests');
   other.tryGrow(memory.grantBytesMax);
   const text = PUT.replace('length: 2', 'length: 90002') + ' '.repeat(90_000);

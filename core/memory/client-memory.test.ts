@@ -75,6 +75,15 @@ test('a caller that fills the pool without asking loses it to one that waits', (
   expect([evicted, polite.bytes]).toEqual([['a:1'], 10]);
 });
 
+test('nobody is evicted for a caller that waits behind one large response', () => {
+  const { memory, evicted, open } = pool(100);
+  open('a:1', 'responses').tryGrow(85);
+  open('b:1', 'connections').resize(10);
+  open('c:1', 'responses').wait(10, () => undefined);
+  memory.tick();
+  expect([evicted, memory.bytes]).toEqual([[], 95]);
+});
+
 test('the total is exact and within the limit, and every waiter is served when the holders end', () => {
   const step = fc.tuple(
     fc.constantFrom('tryGrow', 'wait', 'resize', 'release'),

@@ -102,7 +102,7 @@ export class ClientMemory {
   /** The queues that are not empty, in round-robin order. */
   readonly #queues = new Set<Set<Entry>>();
   #bytes = 0;
-  /** The largest growth that was refused since the last tick. */
+  /** The largest growth that was refused since the last tick, among those that fit into the headroom. */
   #refusedBytes = 0;
   #tickCount = 0;
   readonly #refusedAtTick: Partial<Record<MemoryUse, number>> = {};
@@ -146,10 +146,16 @@ export class ClientMemory {
     return new ClientMemory.#Reservation(this, owner, use, evict);
   }
 
-  /** Call it about once a second. It makes room if callers were refused because others have filled the whole pool. */
+  /** Call it about once a second. It makes room if callers were refused because others have filled the pool without asking. */
   tick(): void {
     this.#grantWaiting(Infinity);
-    const wantedBytes = Math.min(this.#refusedBytes, this.bytesMax * HEADROOM);
+    const grantedBytes = Object.values(this.#root.grantedBytes).reduce(
+      (sum, bytes) => sum + bytes,
+      0,
+    );
+    // If grants fill the pool, evictions would only hit the small holders beside them.
+    const isFullOfGrants = this.#bytes - grantedBytes < 2 * this.bytesMax * HEADROOM;
+    const wantedBytes = isFullOfGrants ? 0 : this.#refusedBytes;
     this.#tickCount += 1;
     this.#refusedBytes = 0;
     this.#evictDownTo(this.bytesMax - wantedBytes);
@@ -214,7 +220,8 @@ export class ClientMemory {
       this.#dequeue(entry);
       this.#record(entry, bytes, bytes);
     } else {
-      this.#refusedBytes = Math.max(this.#refusedBytes, growth);
+      if (growth <= this.bytesMax * HEADROOM)
+        this.#refusedBytes = Math.max(this.#refusedBytes, growth);
       this.#refusedAtTick[use] = this.#tickCount;
     }
     return fits;

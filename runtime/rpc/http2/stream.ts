@@ -269,8 +269,8 @@ export class Stream {
       const keptBytes = this.#end - this.#start;
       const neededBytes = keptBytes + end - start;
       const hasPrefix = keptBytes === 0 && neededBytes >= PREFIX_BYTES;
-      const claimedBytes =
-        PREFIX_BYTES + (hasPrefix ? bytes.readUInt32BE(start + 1) : this.incomingBytes);
+      const length = hasPrefix ? bytes.readUInt32BE(start + 1) : this.incomingBytes;
+      const claimedBytes = PREFIX_BYTES + Math.min(length, this.#connection.limits.messageBytesMax);
       const mayWait =
         neededBytes <= this.firstWindowBytes && claimedBytes > 2 * this.firstWindowBytes;
       const larger = Buffer.allocUnsafe(

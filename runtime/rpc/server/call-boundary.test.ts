@@ -11,7 +11,6 @@ import type { Handler } from './call-boundary.js';
 import { answerStream, streamService, type IncomingCall } from './answer-stream.js';
 import type { Shape } from '../limits/message-cost.js';
 import { ClientMemory } from '../../../core/memory/client-memory.js';
-import { SESSION_LIMITS } from './port-options.js';
 
 const MIB = 1024 * 1024;
 const GZIP = { 'grpc-encoding': 'gzip' };
@@ -62,13 +61,7 @@ describe.each([true, false])('fastHttp2: %s', (fastHttp2) => {
 
   beforeAll(async () => {
     const shapeOf = (path: string) => (path === '/nested' ? NESTED : undefined);
-    const limits = {
-      ...SESSION_LIMITS,
-      connectionsMax: 10,
-      stallTimeoutMs: 500,
-      keepsStalledReaders: true,
-    };
-    echo = await serveEcho({ fastHttp2, limits, memory, shapeOf });
+    echo = await serveEcho({ fastHttp2, memory, shapeOf });
     for (const [path, type, handle] of HANDLERS) add(path, type, handle);
     for (const step of ['received', 'encode'] as const) {
       echo.server.addService(streamService(`/raw-${step}`), {
@@ -81,7 +74,7 @@ describe.each([true, false])('fastHttp2: %s', (fastHttp2) => {
         },
       });
     }
-    session = connect(`http://${echo.address}`);
+    session = connect(`http://${echo.address}`, { maxSessionMemory: 100 });
   });
 
   afterAll(() => {
@@ -94,9 +87,9 @@ describe.each([true, false])('fastHttp2: %s', (fastHttp2) => {
     echo.server.register(path, handle, same, same, type);
   }
 
-  function begin(path: string, body: Buffer, headers: OutgoingHttpHeaders = {}) {
+  function begin(path: string, body: Buffer, headers: OutgoingHttpHeaders = {}, from = session) {
     const head = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc' };
-    const stream = session.request({ ...head, ...headers }).on('error', () => undefined);
+    const stream = from.request({ ...head, ...headers }).on('error', () => undefined);
     const ended = new Promise<{ code: number; text: string }>((resolve) => {
       const note = (fields: Record<string, string | undefined>): void => {
         const { 'grpc-status': code, 'grpc-message': text = '' } = fields;
@@ -179,16 +172,30 @@ describe.each([true, false])('fastHttp2: %s', (fastHttp2) => {
   test.each([
     ['compressed messages', prefixed(gzipSync(Buffer.alloc(3 * MIB)), true)],
     ['incomplete messages', prefixed(Buffer.alloc(3 * MIB)).subarray(0, -1)],
-  ])('unfinished calls with %s lose their memory to an honest call', async (_, body) => {
+  ])('unfinished calls with %s do not keep an honest call out', async (_, body) => {
     const unfinished = [0, 1, 2].map(() => begin('/echo', body, GZIP));
     // The fast path admits one after the other, and grpc-js reads all of them.
     await until(() => memory.bytesOf('requests') >= (fastHttp2 ? 3 : 9) * MIB);
-    expect((await call('/echo', prefixed(Buffer.alloc(2 * MIB)))).code).toBe(status.OK);
-    const { code } = await Promise.race(unfinished.map(({ ended }) => ended));
-    expect(code).toBe(status.RESOURCE_EXHAUSTED);
+    const other = connect(`http://${echo.address}`);
+    const honest = begin('/echo', prefixed(Buffer.alloc(1.5 * MIB)), {}, other);
+    honest.stream.end().resume();
+    expect((await honest.ended).code).toBe(status.OK);
+    other.destroy();
+    if (fastHttp2) expect(memory.bytesOf('requests')).toBeLessThan(4 * MIB);
+    else {
+      const { code } = await Promise.race(unfinished.map(({ ended }) => ended));
+      expect(code).toBe(status.RESOURCE_EXHAUSTED);
+    }
     for (const { stream } of unfinished) stream.destroy();
     await until(() => memory.bytesOf('requests') === 0);
   });
+
+  if (fastHttp2)
+    test('concurrent requests that are larger than the memory together all succeed', async () => {
+      const body = prefixed(Buffer.alloc(MIB));
+      const ends = await Promise.all(Array.from({ length: 40 }, () => call('/metadata', body)));
+      expect(ends.filter(({ code }) => code !== status.OK)).toEqual([]);
+    });
 
   test('a stream with its own codec takes no compressed messages', async () => {
     const { stream, ended } = begin('/raw-received', prefixed(gzipSync('a'), true), GZIP);

@@ -48,6 +48,8 @@ export interface Caller {
   readonly address?: string | undefined;
   /** The name in the client's certificate, or undefined if it has none. */
   readonly certificate?: string | undefined;
+  /** Identifies the client's connection within this process, for its fair share. It is never sent. */
+  readonly connection?: string | undefined;
 }
 
 export const ANONYMOUS: Caller = Object.freeze({});
@@ -202,6 +204,15 @@ export function awaitsReply(kind: RequestKind): boolean {
 
 export function countsTowardRequestsMax(kind: RequestKind): boolean {
   return awaitsReply(kind) && kind !== RequestKind.ping;
+}
+
+/**
+ * Whether a healthy node may keep this request waiting for minutes: for a revision, or for its password check. It must
+ * then be cancelled if its caller leaves. Other requests are answered before a cancellation would arrive.
+ */
+export function mayWaitLong({ kind, minRevision }: Pick<Request, 'kind' | 'minRevision'>): boolean {
+  if (kind === RequestKind.login || kind === RequestKind.staleRead) return true;
+  return minRevision > 0 && kind !== RequestKind.watch;
 }
 
 /** Limit for the timeout of a request, in milliseconds (session.proto, Request.timeout_ms). */

@@ -49,13 +49,16 @@ export class OutgoingCalls<Call extends OutgoingCall> {
     this.#withdrawn.clear();
   }
 
-  /** Whether the limits allow another request. If all calls are answered, a request of any size may be sent. */
-  hasRoom(bytes: number): boolean {
+  /**
+   * Whether the limits allow another request, within `fraction` of the limit on bytes. If all calls are answered, a
+   * request of any size may be sent.
+   */
+  hasRoom(bytes: number, fraction = 1): boolean {
     const unanswered = this.unanswered + this.#withdrawn.size;
     return (
       unanswered === 0 ||
       ((this.#requestsMax === 0 || unanswered < this.#requestsMax) &&
-        (this.#bytesMax === 0 || this.unansweredBytes + bytes <= this.#bytesMax))
+        (this.#bytesMax === 0 || this.unansweredBytes + bytes <= fraction * this.#bytesMax))
     );
   }
 

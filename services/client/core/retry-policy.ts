@@ -25,6 +25,19 @@ export function shouldRetry(reply: Reply, answeredByNode: boolean): boolean {
   }
 }
 
+/**
+ * Whether the server had no room for the call, which should wait and try again. A new watch has no deadline that would
+ * end the wait. A login is refused only while passwords are being guessed, and retries would add to that load.
+ */
+export function shouldWaitForRoom(
+  { isWatch, kind }: PendingCall,
+  { outcome, code }: Reply,
+): boolean {
+  return (
+    outcome === Outcome.notDone && code === 'overloaded' && !isWatch && kind !== RequestKind.login
+  );
+}
+
 /** A watch is retried after any temporary failure, except `overloaded` before its first message (`begun`). */
 export function shouldRetryWatch(
   { isWatch, begun }: PendingCall,

@@ -12,6 +12,8 @@ import type { WriteSession } from './write-session.js';
 /** Cancelled calls stay in the queue until their payloads and their overhead exceed this size. */
 const CANCELLED_BYTES_MAX = 4 * 1024 * 1024;
 const CALL_OVERHEAD_BYTES = 1024;
+/** New writes use only this part of the window. So reads and keep-alives pass while the leader throttles writes. */
+const WRITES_WINDOW_FRACTION = 15 / 16;
 const NO_SESSION = 0;
 
 export class SendQueue {
@@ -21,6 +23,8 @@ export class SendQueue {
   readonly #session: WriteSession;
   #lastOrder = 0;
   #cancelledBytes = 0;
+  /** New writes wait until this time, because the server had no room for an earlier one. */
+  #writesResumeAt = -Infinity;
   /** Calls that were sent before, or whose request id the caller supplied; in order of arrival. */
   #retries: PendingCall[] = [];
   /** New writes, which wait for a session and a sequence number. */
@@ -77,6 +81,13 @@ export class SendQueue {
     this.#postponed.push(call);
   }
 
+  /** Postpones a call for which the server had no room. In a proxy, new writes go on: they are of other callers. */
+  waitForRoom(call: PendingCall, retryAt: number): void {
+    this.postpone(call, retryAt);
+    if (call.kind !== RequestKind.write || this.#isProxy) return;
+    this.#writesResumeAt = Math.max(this.#writesResumeAt, retryAt);
+  }
+
   requeueDue(now: number): void {
     const due = this.#postponed.filter((call) => call.retryAt <= now);
     if (due.length === 0) return;
@@ -90,7 +101,7 @@ export class SendQueue {
     const send = (call: PendingCall): boolean => this.#trySend(call, now);
     if (this.#retries.length > 0) this.#retries = drain(this.#retries, send);
     if (this.#retries.length === 0) {
-      if (this.#writes.length > 0) {
+      if (this.#writes.length > 0 && now >= this.#writesResumeAt) {
         this.#writes = drain(
           this.#writes,
           (call) => this.#tryAssignSequence(call, now) && send(call),
@@ -106,7 +117,7 @@ export class SendQueue {
 
   /** Returns the next time at which `send` has something to do, or Infinity. */
   nextSendAt(now: number, wantsKeepAlive: boolean): number {
-    let next = Infinity;
+    let next = now < this.#writesResumeAt ? this.#writesResumeAt : Infinity;
     for (const call of this.#postponed) if (!call.settled) next = Math.min(next, call.retryAt);
     if (!this.#outgoing.hasRoom(0)) return next;
     if (this.#writes.length > 0) next = Math.min(next, this.#session.openingAt(now));
@@ -151,7 +162,9 @@ export class SendQueue {
     session.caller = call.caller;
     if (this.#isProxy) call.inProxySession = true;
     if (session.id !== NO_SESSION)
-      return this.#outgoing.hasRoom(call.bytes) && session.assignSequence(call);
+      return (
+        this.#outgoing.hasRoom(call.bytes, WRITES_WINDOW_FRACTION) && session.assignSequence(call)
+      );
     if (session.needsOpening(now) && this.#outgoing.hasRoom(0)) {
       session.onOpenSent(this.sendSessionRequest('open', NO_SESSION, now));
     }

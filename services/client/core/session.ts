@@ -34,6 +34,7 @@ import {
   shouldFailOver,
   shouldRetry,
   shouldRetryWatch,
+  shouldWaitForRoom,
   outcomeWithoutReply,
   provesQuorum,
   describeOpenFailure,
@@ -342,6 +343,8 @@ export class ClientSession {
       (!isUnsafeToRetry(call) && shouldRetry(reply, this.#dialer.peerIsNode))
     ) {
       this.#scheduleRetry(call, reply, now);
+    } else if (shouldWaitForRoom(call, reply) && this.#retryAt(call, now) < call.deadline) {
+      this.#queue.waitForRoom(call, this.#retryAt(call, now));
     } else if (expired && call.kind === RequestKind.write) {
       this.#onSessionExpired(call, reply);
     } else {
@@ -382,7 +385,9 @@ export class ClientSession {
   /** Settles a call without an answer: "unknown" for a write that was sent, else "not done". */
   #giveUp(call: PendingCall, code: string, reason: string): void {
     const outcome = outcomeWithoutReply(call);
-    if (call.begun && call.id !== NOT_IN_FLIGHT) this.#outgoing.cancel(call.id);
+    // The server knows the timeout, so it ends a waiting request at that time by itself.
+    const isStillOpen = call.begun || code === 'cancelled';
+    if (isStillOpen && call.id !== NOT_IN_FLIGHT) this.#outgoing.cancel(call.id);
     this.#fail(call, outcome, code, describeGivingUp(call, reason, this.#dialer.status));
   }
 
@@ -411,8 +416,12 @@ export class ClientSession {
 
   /** Retries the call after a backoff, at another peer if that may help. */
   #scheduleRetry(call: PendingCall, reply: Reply, now: number): void {
-    this.#queue.postpone(call, now + backoffMs(this.#config, call.attempts - 1));
+    this.#queue.postpone(call, this.#retryAt(call, now));
     this.#considerFailover(reply);
+  }
+
+  #retryAt({ attempts }: PendingCall, now: number): number {
+    return now + backoffMs(this.#config, attempts - 1);
   }
 
   #considerFailover(reply: Reply): void {
@@ -478,7 +487,7 @@ export class ClientSession {
   #receiveOpenReply(opening: PendingCall, reply: Reply, now: number): void {
     if (reply.outcome === Outcome.ok) {
       this.#writeSession.onOpened(reply.session, opening);
-    } else if (shouldRetry(reply, this.#dialer.peerIsNode)) {
+    } else if (shouldRetry(reply, this.#dialer.peerIsNode) || shouldWaitForRoom(opening, reply)) {
       this.#writeSession.onOpenFailed(now + this.#config.retryMsMin);
       this.#considerFailover(reply);
     } else {

@@ -103,7 +103,7 @@ export class TrackedNode implements RouterNodeView {
     this.hasStalledWrites = false;
     this.lastMessageAt = now;
     this.timeout.start(now);
-    this.requests.calls.connected(welcome);
+    this.requests.connect(welcome);
   }
 
   /** Forgets the node's state, because a new process may answer at its address. */

@@ -6,6 +6,7 @@
  * It is a deterministic state machine without I/O: it gets events and the time, and calls its ports (output callbacks).
  * The proxy's process and the simulator both run it. README.md has its contract.
  */
+import { ClientMemory } from '../../../core/memory/client-memory.js';
 import type { Reply } from '../../../core/session/frames.js';
 import { ElectionQueue } from './election-queue.js';
 import { Health, type TrackedNode } from './health.js';
@@ -42,7 +43,13 @@ export class Router {
   /** The last event left work in the queue, so the next tick is due at once. */
   #isDraining = false;
 
-  constructor(config: RouterConfig, ports: RouterPorts, rules: RouterRules = ROUTER_RULES) {
+  /** `memory` is the pool that limits waiting requests and watches. By default, they have no limit. */
+  constructor(
+    config: RouterConfig,
+    ports: RouterPorts,
+    rules: RouterRules = ROUTER_RULES,
+    memory = new ClientMemory(Infinity),
+  ) {
     const report: Report = (event) => ports.report(event);
     const health = new Health(config, report);
     const writes = new WriteRouting(config, rules, health, report);
@@ -52,7 +59,7 @@ export class Router {
     this.#config = config;
     this.#ports = ports;
     this.#duties = duties;
-    this.#clients = new ClientCalls(config, ports, this.work);
+    this.#clients = new ClientCalls(config, ports, this.work, memory);
     this.#dispatcher = new Dispatcher(config, rules, duties, this.#clients, this.work, report);
     this.#retries = new Retries(rules, duties, this.#dispatcher, this.#updateRoutes);
     this.#failovers = new FailoverMeter(
@@ -72,10 +79,10 @@ export class Router {
         if (!this.#isDraining || now >= this.#rerouteAt()) this.#reroute(now);
         break;
       case 'client-opened':
-        this.#clients.open(event.connection, event.address);
+        this.#clients.open(event.connection, event.address, event.isLocal);
         break;
       case 'client-closed':
-        this.#dispatcher.closeClient(event.connection);
+        this.#dispatcher.closeClient(event.connection, now);
         break;
       case 'client-requests':
         this.#dispatcher.receiveRequests(event.connection, event.requests, now);

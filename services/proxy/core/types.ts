@@ -26,10 +26,8 @@ export interface RouterConfig {
   readonly readFromLeader: boolean;
   /** Whether the router stops retrying a request whose nodes keep failing (requests/lost-attempts.ts). */
   readonly limitsLostAttempts: boolean;
-  /** How long a request may wait for a node that can take it. */
+  /** How long a request may wait while there is no node for it. For a busy node, it waits until its own timeout. */
   readonly queueTimeoutMs: number;
-  readonly queueRequestsMax: number;
-  readonly queueBytesMax: number;
   /** One event sends waiting requests until it reaches one of these limits. The next event continues immediately. */
   readonly queueRequestsAtOnce: number;
   readonly queueBytesAtOnce: number;
@@ -38,7 +36,8 @@ export interface RouterConfig {
   readonly bytesPerConnection: number;
   /** How many sessions each connection may have open. An address may have 100 times as many. */
   readonly sessionsPerConnection: number;
-  readonly watchesMax: number;
+  /** The estimated memory of one watch in this process, without its keys. */
+  readonly watchBytes: number;
   /** The timeout for requests that set none. */
   readonly requestTimeoutMs: number;
   readonly requestBytesMax: number;
@@ -55,14 +54,12 @@ export const ROUTER_DEFAULTS: Omit<RouterConfig, 'nodes'> = Object.freeze({
   readFromLeader: true,
   limitsLostAttempts: true,
   queueTimeoutMs: 15_000,
-  queueRequestsMax: 100_000,
-  queueBytesMax: 64 * 1024 * 1024,
   queueRequestsAtOnce: 1_024,
   queueBytesAtOnce: 4 * 1024 * 1024,
   requestsPerConnection: 8192,
   bytesPerConnection: 16 * 1024 * 1024,
   sessionsPerConnection: 100,
-  watchesMax: 100_000,
+  watchBytes: 4 * 1024,
   requestTimeoutMs: 30_000,
   requestBytesMax: 1.5 * 1024 * 1024,
 });
@@ -76,6 +73,8 @@ export type RouterEvent =
       readonly connection: number;
       /** The IP address of the client. Without it, the client shares no limit with others. */
       readonly address?: string;
+      /** The connection is inside the proxy, and carries requests of many callers. Their port has already limited them. */
+      readonly isLocal?: boolean;
     }
   | { readonly type: 'client-closed'; readonly connection: number }
   | {

@@ -32,7 +32,7 @@ export class LocalTransport implements Transport {
     this.#lastConnection -= 1;
     const connection = this.#lastConnection;
     this.#links.set(connection, events);
-    this.#handle({ type: 'client-opened', connection });
+    this.#handle({ type: 'client-opened', connection, isLocal: true });
     setImmediate(() => {
       this.#links.get(connection)?.connected(this.#welcome());
     });

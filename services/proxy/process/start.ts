@@ -63,7 +63,7 @@ import { LocalTransport } from './local-transport.js';
 import { addProxyMetrics } from './proxy-metrics.js';
 import { DashboardServer } from '../../../dashboard/server/server.js';
 import { ReportLog } from './report-log.js';
-import { Router } from '../core/router.js';
+import { Router, ROUTER_RULES } from '../core/router.js';
 import {
   ROUTER_DEFAULTS,
   type RouterEvent,
@@ -77,8 +77,13 @@ const OTHER_SERVICES = ['relevo.v1.Session', 'relevo.v1.Admin'];
 /** How long requests in flight may take to finish when the proxy stops. */
 const DRAIN_TIMEOUT_MS = 3_000;
 const STOP_POLL_MS = 5;
-/** The versions in the handshake with the clients inside the proxy. */
-const LOCAL_VERSIONS = { protocol: PROGRAM.protocolMax, release: PROGRAM.release };
+/** The clients inside the proxy get no window (0), because one caller could fill it for all others. */
+const LOCAL_WELCOME = {
+  protocol: PROGRAM.protocolMax,
+  release: PROGRAM.release,
+  requestsMax: 0,
+  bytesMax: 0,
+};
 const SERVER_SHUTDOWN_TIMEOUT_MS = 500;
 
 /** Tells how many bytes for a node or a client still wait in this process. */
@@ -157,23 +162,23 @@ export class RunningProxy {
         : new OverEtcd(config.backend, handle, this.#log);
     this.#clients = this.#createClientStreams();
     this.#localTransport = new LocalTransport(
-      () => ({ ...this.#welcome(), ...LOCAL_VERSIONS }),
+      () => ({ ...this.#welcome(), ...LOCAL_WELCOME }),
       handle,
     );
     this.#router = this.#createRouter(decorate, reportLog);
     this.#eventLoop.run(this.#router);
 
-    const { requestTimeoutMs } = config;
-    // `true` marks a proxy's session, which carries the writes of many users. The address is only a label.
-    this.#localCalls = new Calls(['this proxy'], this.#localTransport, requestTimeoutMs, true);
-    // Infinity allows any number of calls: the gRPC server limits their memory, and the router the watches.
-    this.#localStreams = new Calls(
-      ['this proxy'],
-      this.#localTransport,
-      requestTimeoutMs,
-      false,
-      Infinity,
-    );
+    // The address is only a label. Infinity allows any number of calls, because the pool limits their memory.
+    const connect = (writesForUsers: boolean): Calls =>
+      new Calls(
+        ['this proxy'],
+        this.#localTransport,
+        config.requestTimeoutMs,
+        writesForUsers,
+        Infinity,
+      );
+    this.#localCalls = connect(true);
+    this.#localStreams = connect(false);
     this.#services = this.#createServices();
 
     const { cluster, handlers, admin } = this.#services;
@@ -314,7 +319,7 @@ export class RunningProxy {
       toClient: (connection) => this.#clients.unread(connection),
     };
     const config = { ...ROUTER_DEFAULTS, ...this.#config, ...this.#backend.routerConfig };
-    return new Router(config, decorate(ports, unsent));
+    return new Router(config, decorate(ports, unsent), ROUTER_RULES, this.#clientMemory);
   }
 
   /** Serves the session streams of Relevo's own clients. */

@@ -9,6 +9,7 @@ import {
   type Request,
   type Welcome,
 } from '../../../core/session/frames.js';
+import { ClientMemory } from '../../../core/memory/client-memory.js';
 import { Health, type TrackedNode } from '../core/health.js';
 import { Router } from '../core/router.js';
 import type { RouterRules } from '../core/rules.js';
@@ -20,7 +21,11 @@ import {
   type RouterReport,
 } from '../core/types.js';
 
+/** `memoryBytes` is the size of the pool for clients. */
+type BenchConfig = Partial<RouterConfig> & { readonly memoryBytes?: number };
+
 export class Bench {
+  readonly memory: ClientMemory;
   readonly router: Router;
   now = 1_000;
   readonly sent = new Map<number, Request[]>();
@@ -28,9 +33,10 @@ export class Bench {
   readonly reports: RouterReport[] = [];
   readonly config: RouterConfig;
 
-  constructor(nodes: number[], config: Partial<RouterConfig> = {}, rules?: RouterRules) {
+  constructor(nodes: number[], config: BenchConfig = {}, rules?: RouterRules) {
     this.config = { ...ROUTER_DEFAULTS, nodes, ...config };
-    this.router = new Router(this.config, this.ports(), rules);
+    this.memory = new ClientMemory(config.memoryBytes ?? Infinity);
+    this.router = new Router(this.config, this.ports(), rules, this.memory);
   }
 
   ports(): RouterPorts {
@@ -51,8 +57,12 @@ export class Bench {
     this.router.handle(event, this.now);
   }
 
-  connect(node: number, requestsMax = 0): void {
-    this.handle({ type: 'node-connected', node, welcome: createWelcome(node, requestsMax) });
+  connect(node: number, requestsMax = 0, bytesMax = 0): void {
+    this.handle({
+      type: 'node-connected',
+      node,
+      welcome: createWelcome(node, requestsMax, bytesMax),
+    });
   }
 
   state(node: number, overrides: Partial<NodeState>): void {
@@ -126,14 +136,14 @@ export class Bench {
   }
 }
 
-function createWelcome(node: number, requestsMax = 0): Welcome {
+function createWelcome(node: number, requestsMax = 0, bytesMax = 0): Welcome {
   return {
     protocol: 1,
     clusterId: 'c',
     name: `n${node}`,
     nodeId: node,
     requestsMax,
-    bytesMax: 0,
+    bytesMax,
     sessionTimeoutMs: 60_000,
     release: '',
   };
@@ -216,7 +226,7 @@ export const codes = (replies: Reply[]): Pick<Reply, 'id' | 'outcome' | 'code'>[
   replies.map(({ id, outcome, code }) => ({ id, outcome, code }));
 
 /** Creates a router with three nodes, of which node 1 leads, and with one client on connection 50. */
-export function trio(config: Partial<RouterConfig> = {}): Bench {
+export function trio(config: BenchConfig = {}): Bench {
   const bench = new Bench([1, 2, 3], config);
   bench.elect(1);
   bench.handle({ type: 'client-opened', connection: 50 });

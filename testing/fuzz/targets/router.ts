@@ -8,7 +8,8 @@ import {
   type Welcome,
 } from '../../../core/session/frames.js';
 import type { Random } from '../../../simulator/cluster/random.js';
-import { Router } from '../../../services/proxy/core/router.js';
+import { ClientMemory } from '../../../core/memory/client-memory.js';
+import { Router, ROUTER_RULES } from '../../../services/proxy/core/router.js';
 import { ROUTER_DEFAULTS, type RouterEvent } from '../../../services/proxy/core/types.js';
 import { dataOfPiece, mutateData, pieceOfData } from '../mutations/data.js';
 import { someReply, someRequest, someState, someWelcome } from '../sources/frames.js';
@@ -19,8 +20,6 @@ import { bytesOfAll } from './session-codec.js';
 const CONFIG = {
   ...ROUTER_DEFAULTS,
   nodes: [1, 2, 3],
-  queueRequestsMax: 20,
-  queueBytesMax: 4_000,
   requestsPerConnection: 12,
   bytesPerConnection: 4_000,
   requestBytesMax: 900,
@@ -94,24 +93,31 @@ const somePiece = pooled((random) => pieceOfData(some(random)), PIECES);
 class RouterHarness {
   readonly router: Router;
   now = 1_000;
+  readonly #memory = new ClientMemory(40_000);
   /** For each client, the admitted requests without an answer: a count for each id. */
   readonly #owed = new Map<number, Map<number, number>>();
   readonly #newest = new Map<number, number>();
 
   constructor() {
-    this.router = new Router(CONFIG, {
-      toNode: (node, requests) => {
-        bytesOfAll(encodeRequests, requests);
-        for (const { id } of requests) this.#newest.set(node, id);
+    this.router = new Router(
+      CONFIG,
+      {
+        toNode: (node, requests) => {
+          bytesOfAll(encodeRequests, requests);
+          for (const { id } of requests) this.#newest.set(node, id);
+        },
+        toClient: (client, replies) => {
+          bytesOfAll(encodeReplies, replies);
+          for (const reply of replies) this.#answered(client, reply);
+        },
+        report: (report) => {
+          if ('message' in report && typeof report.message === 'string')
+            checkMessage(report.message);
+        },
       },
-      toClient: (client, replies) => {
-        bytesOfAll(encodeReplies, replies);
-        for (const reply of replies) this.#answered(client, reply);
-      },
-      report: (report) => {
-        if ('message' in report && typeof report.message === 'string') checkMessage(report.message);
-      },
-    });
+      ROUTER_RULES,
+      this.#memory,
+    );
     for (const connection of CLIENTS) this.handle({ type: 'client-opened', connection });
     for (const node of CONFIG.nodes) this.say({ say: 'welcome', node, welcome: WELCOME });
   }
@@ -187,6 +193,9 @@ class RouterHarness {
     holds(owed === inFlight + queued || owed >= 0, () => `${owed} answers are owed`);
     // A watch waits without a time limit.
     holds(queued <= watches || owed > 0, () => `${queued} requests wait without a client`);
+    for (const connection of CLIENTS) this.handle({ type: 'client-closed', connection });
+    const left = this.#memory.bytes + this.router.view().queued + this.router.view().watches;
+    holds(left === 0, () => 'clients that have left still hold memory, requests or watches');
   }
 
   #owe(client: number, id: number): void {

@@ -74,6 +74,8 @@ const POLL_TIMEOUT_MS = 2_000;
  * so the old one would stay silent long after the network is back.
  */
 const POLL_TIMEOUTS_MAX = 4;
+/** The size of the unanswered requests at one member. etcd has no such limit, but the proxy keeps a copy of each. */
+const WINDOW_BYTES = 32 * 1024 * 1024;
 const DIAL_TIMEOUT_MS = 1_000;
 /** The delay before a reconnect doubles with each failure, up to 1.3 s. */
 const BACKOFF_MS_MIN = 20;
@@ -391,7 +393,7 @@ export class EtcdMember {
       nodeId: this.id,
       // A limit of 0 means that there is none.
       requestsMax: 0,
-      bytesMax: 0,
+      bytesMax: WINDOW_BYTES,
       sessionTimeoutMs: SESSION_TTL_SECONDS * 1_000,
       release: version,
     };

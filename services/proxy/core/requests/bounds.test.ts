@@ -3,7 +3,7 @@ import { Bench, codes, read, reply, sequences, trio, write } from '../../testing
 
 describe('bounds', () => {
   test('R50 the queue is bounded in requests, and what overflows is told so', () => {
-    const bench = new Bench([1], { queueRequestsMax: 3 });
+    const bench = new Bench([1], { memoryBytes: 8_000 });
     bench.handle({ type: 'client-opened', connection: 50 });
     bench.request(50, ...[1, 2, 3, 4, 5].map((id) => write(id)));
     expect(codes(bench.takeAnswers(50))).toEqual([
@@ -43,14 +43,14 @@ describe('bounds', () => {
   });
 
   test('R50 the queue is bounded in bytes', () => {
-    const bench = new Bench([1], { queueBytesMax: 100 });
+    const bench = new Bench([1], { memoryBytes: 100_000 });
     bench.handle({ type: 'client-opened', connection: 50 });
-    const big = (id: number) => write(id, id, { payload: new Uint8Array(60) });
+    const big = (id: number) => write(id, id, { payload: new Uint8Array(60_000) });
     bench.request(50, big(1), big(2));
     expect(codes(bench.takeAnswers(50)).map(({ id, code }) => [id, code])).toEqual([
       [2, 'overloaded'],
     ]);
-    expect(bench.router.view().queuedBytes).toBe(60);
+    expect(bench.router.view().queuedBytes).toBe(60_000);
   });
 
   test('R50 the queue is bounded in time, and each request by its own', () => {

@@ -1,12 +1,10 @@
 /**
- * Tracks the router's client connections and their calls. It enforces the limits of each connection, gives each call
- * exactly one result, and counts and logs the results. The replies of one event go to each client in one batch.
+ * Tracks the router's client connections and their calls. It enforces the limits of each connection, reserves memory,
+ * gives each call exactly one result, and counts and logs the results.
+ * The replies of one event go to each client in one batch.
  */
-import {
-  countedBytesOfWatch,
-  LONG_WATCHES_BYTES_MAX,
-  receivedBytesMax,
-} from '../../../../core/api/sizes.js';
+import { receivedBytesMax } from '../../../../core/api/sizes.js';
+import type { ClientMemory } from '../../../../core/memory/client-memory.js';
 import {
   Outcome,
   RequestKind,
@@ -25,6 +23,10 @@ import type { RequestReport, RouterConfig, RouterPorts, RouterWork } from '../ty
 
 /** Requests that take longer are logged, even if they succeed. */
 const SLOW_REQUEST_MS = 1_000;
+/** The estimated memory of a request without its payload. */
+const REQUEST_OVERHEAD_BYTES = 1024;
+/** The API keeps the keys of a watch decoded and encoded, and the router has a copy. */
+const WATCH_KEY_COPIES = 3;
 
 export class ClientCalls {
   /** The open connections by their id. */
@@ -37,8 +39,7 @@ export class ClientCalls {
   watches = 0;
   /** The proxy is stopping and refuses new requests. */
   isStopping = false;
-  /** The memory of all watches with long keys. It has a limit of its own, because a watch has no end. */
-  #longWatchBytes = 0;
+  readonly #memory: ClientMemory;
   readonly #sessions = new OpenSessions();
   readonly #config: RouterConfig;
   readonly #ports: RouterPorts;
@@ -49,27 +50,25 @@ export class ClientCalls {
   #lastConnection: number | null = null;
   #lastBatch: Reply[] = [];
 
-  constructor(config: RouterConfig, ports: RouterPorts, work: RouterWork) {
+  constructor(config: RouterConfig, ports: RouterPorts, work: RouterWork, memory: ClientMemory) {
+    this.#memory = memory;
     this.#config = config;
     this.#ports = ports;
     this.#log = new RequestLog((report) => ports.report(report));
     this.#work = work;
   }
 
-  open(connection: number, address?: string): void {
-    this.links.set(connection, new ClientLink(connection, address));
+  open(connection: number, address?: string, isLocal?: boolean): void {
+    this.links.set(connection, new ClientLink(connection, address, isLocal));
   }
 
-  /** Removes a connection. Its calls get no replies from now on. Returns undefined if there is no such connection. */
-  close(connection: number): ClientLink | undefined {
-    const client = this.links.get(connection);
-    if (client === undefined) return undefined;
+  /** Removes a connection, ends its calls without replies, and returns them. */
+  close(connection: number, now: number): PendingRequest[] {
+    const calls = this.links.get(connection)?.calls.values() ?? [];
     this.links.delete(connection);
-    this.watches -= client.watches;
-    this.#longWatchBytes -= client.longWatchBytes;
-    this.fairShare.removeClient(client);
-    client.open = false;
-    return client;
+    for (const pending of calls) this.#release(pending, now);
+    this.fairShare.removeConnection(connection);
+    return calls;
   }
 
   /** Returns an error reply if a new request exceeds a limit, or else null. It also counts a request for a session. */
@@ -85,21 +84,13 @@ export class ClientCalls {
       return replies.tooLarge(request, config);
     }
     if (this.isStopping) return replies.stopping(id);
-    if (request.kind === RequestKind.watch) {
-      const hasWatchMemory =
-        this.#longWatchBytes < LONG_WATCHES_BYTES_MAX || measureLongWatch(request) === 0;
-      if (hasWatchMemory && this.watches < config.watchesMax) return null;
-      return hasWatchMemory
-        ? replies.tooManyWatches(id, this.watches, config)
-        : replies.tooManyLongWatches(id);
-    }
-    if (
+    if (client.calls.has(id)) return replies.duplicateId(id);
+    if (request.kind === RequestKind.watch) return null;
+    const isWindowFull =
       client.requests >= config.requestsPerConnection ||
       (client.requests > 0 &&
-        client.bytes + countedRequestBytes(request) > config.bytesPerConnection)
-    ) {
-      return replies.overloadedConnection(id, config);
-    }
+        client.bytes + countedRequestBytes(request) > config.bytesPerConnection);
+    if (isWindowFull && !client.isLocal) return replies.overloadedConnection(id, config);
     const { sessionsPerConnection } = config;
     const refusalText = this.#sessions.trackOrRefuse(
       client.sessions,
@@ -110,41 +101,61 @@ export class ClientCalls {
     return refusalText === null ? null : replies.tooManySessions(id, refusalText);
   }
 
-  /** Counts a call that was accepted, until it is settled. */
-  accept(pending: PendingRequest): void {
-    const { client, request, type } = pending;
-    this.#updateUsage(pending, 1);
-    if (pending.isNonLoginWrite) this.fairShare.addWrite(client);
-    else if (type !== 'write') client.reads.set(request.id, pending);
-  }
-
-  #updateUsage(pending: PendingRequest, change: 1 | -1): void {
-    if (pending.isWatch) {
-      pending.client.watches += change;
-      this.watches += change;
-      this.#setLongKeyBytes(pending, change > 0 ? measureLongWatch(pending.request) : 0);
-    } else {
-      pending.client.requests += change;
-      pending.client.bytes += change * pending.bytes;
-    }
-  }
-
-  #setLongKeyBytes(pending: PendingRequest, bytes: number): void {
-    const growth = bytes - pending.longKeyBytes;
-    pending.longKeyBytes = bytes;
-    pending.client.longWatchBytes += growth;
-    this.#longWatchBytes += growth;
+  /** Reserves the memory for a new request. Returns an error reply if its client has used up its share, or else null. */
+  reserve(pending: PendingRequest, mustWait: boolean): Reply | null {
+    const { client, flow, request, bytes, isWatch } = pending;
+    // The windows of the nodes limit small requests in flight. The first one of a flow may be a keep-alive.
+    const isNegligible = bytes <= REQUEST_OVERHEAD_BYTES && (!mustWait || flow.unanswered === 0);
+    if (!isWatch && (client.isLocal || isNegligible)) return null;
+    const { address = client.address, connection = client.connection } = request.caller ?? {};
+    pending.memory = this.#memory.open({ address, connection }, isWatch ? 'watches' : 'waiting');
+    return this.#resize(pending, 0);
   }
 
   /**
-   * Counts the memory of a watch's *position*, from which another node would resume it. A position may contain a long
-   * key, and stays in the proxy while the client takes no messages. Returns false if there is no room. The watch must
-   * then end.
+   * Counts a watch's *position*, from which another node would resume it. A position may contain a long key, and stays
+   * in the proxy while the client takes no messages. Returns the error that ends the watch if there is no room.
    */
-  reservePosition(watch: PendingRequest): boolean {
-    const bytes = hasCredit(watch) ? 0 : countedBytesOfWatch(watch.position?.length ?? 0);
-    this.#setLongKeyBytes(watch, measureLongWatch(watch.request) + bytes);
-    return bytes === 0 || this.#longWatchBytes - bytes < LONG_WATCHES_BYTES_MAX;
+  reservePosition(watch: PendingRequest): Reply | null {
+    const bytes = hasCredit(watch) ? 0 : (watch.position?.length ?? 0);
+    return this.#resize(watch, bytes > REQUEST_OVERHEAD_BYTES ? bytes : 0);
+  }
+
+  #resize(
+    { memory, isWatch, bytes, request }: PendingRequest,
+    positionBytes: number,
+  ): Reply | null {
+    const total = isWatch
+      ? this.#config.watchBytes + WATCH_KEY_COPIES * bytes + positionBytes
+      : REQUEST_OVERHEAD_BYTES + bytes;
+    if (memory?.tryGrow(total) === false)
+      return replies.noMemory(request.id, this.#memory.shortageText);
+    memory?.resize(total);
+    return null;
+  }
+
+  /** Counts a call that was accepted, until it is settled. */
+  accept(pending: PendingRequest): void {
+    pending.client.calls.set(pending.request.id, pending);
+    this.fairShare.add(pending.flow);
+    this.#updateUsage(pending, 1);
+  }
+
+  /** This is the only place that frees what a call holds, whether it has ended or its client has left. */
+  #release(pending: PendingRequest, now: number): void {
+    pending.isSettled = true;
+    pending.client.calls.delete(pending.request.id);
+    this.fairShare.finish(pending.flow, now);
+    this.#updateUsage(pending, -1);
+    pending.memory?.release();
+  }
+
+  #updateUsage({ isWatch, client, bytes }: PendingRequest, change: 1 | -1): void {
+    if (isWatch) this.watches += change;
+    else {
+      client.requests += change;
+      client.bytes += change * bytes;
+    }
   }
 
   /** Answers a new request with an error, without accepting it. */
@@ -153,7 +164,7 @@ export class ClientCalls {
     countOutcome(this.metrics[type], reply.outcome);
     this.#logIfFailedOrSlow(request, type, reply, 0);
     // If the request was to open a session, this frees its place in the limit.
-    this.#sessions.trackReply(client.sessions, reply);
+    if (!client.calls.has(request.id)) this.#sessions.trackReply(client.sessions, reply);
     this.reply(client.connection, reply);
   }
 
@@ -161,21 +172,16 @@ export class ClientCalls {
   forwardMessage(pending: PendingRequest, message: Reply): void {
     pending.credit -= 1;
     const { client, request } = pending;
-    if (client.open) this.reply(client.connection, copyWithId(message, request.id));
+    this.reply(client.connection, copyWithId(message, request.id));
   }
 
   /** Gives a call its result, unless it already has one. `reply` must have the id that the client chose. */
   settle(pending: PendingRequest, reply: Reply, now: number): void {
     const { client, request, type } = pending;
     if (!pending.isAwaited) return;
-    pending.isSettled = true;
+    this.#release(pending, now);
     const ms = now - pending.arrivedAt;
-    this.#updateUsage(pending, -1);
-    if (type === 'write') {
-      if (pending.isNonLoginWrite) this.fairShare.finishWrite(client, now);
-      // The type `write` also covers the requests that open and close sessions.
-      if (request.kind !== RequestKind.write) this.#sessions.trackReply(client.sessions, reply);
-    } else client.reads.delete(request.id);
+    if (request.kind === RequestKind.openSession) this.#sessions.trackReply(client.sessions, reply);
     if (pending.isWatch) this.#recordWatchEnd(request, reply);
     else {
       countSettled(this.metrics[type], reply.outcome, ms);
@@ -223,9 +229,4 @@ export class ClientCalls {
     this.#lastBatch = [];
     for (const [connection, batch] of batches) this.#ports.toClient(connection, batch);
   }
-}
-
-/** Returns what a watch counts toward `LONG_WATCHES_BYTES_MAX`. A watch with short keys counts 0. */
-function measureLongWatch({ payload, position }: Request): number {
-  return countedBytesOfWatch(payload.length + (position?.length ?? 0));
 }

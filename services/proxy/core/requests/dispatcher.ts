@@ -9,13 +9,13 @@ import {
   hidesEarlierAttempt,
   Outcome,
   RequestKind,
-  countedRequestBytes,
+  mayWaitLong,
   effectiveTimeoutMs,
   type Reply,
   type Request,
 } from '../../../../core/session/frames.js';
 import { CREDIT_MAX } from '../../../../core/session/outgoing-calls.js';
-import type { ElectionQueue } from '../election-queue.js';
+import type { ElectionQueue, SendResult } from '../election-queue.js';
 import type { Health, TrackedNode } from '../health.js';
 import type { ReadBalancing } from '../read-balancing.js';
 import type { RouterRules } from '../rules.js';
@@ -108,15 +108,8 @@ export class Dispatcher {
     else this.#receiveResult(node, pending, reply, now);
   }
 
-  /** Drops the client's waiting requests, and cancels its streams. Replies to its other requests are ignored. */
-  closeClient(connection: number): void {
-    const client = this.#clients.close(connection);
-    if (client === undefined) return;
-    this.#duties.queue.removeUnless((pending) => pending.client !== client);
-    // A stream that has not begun is cancelled when its first message arrives.
-    for (const { isServed, node, id } of client.reads.values()) {
-      if (isServed) node?.calls.cancel(id);
-    }
+  closeClient(connection: number, now: number): void {
+    for (const pending of this.#clients.close(connection, now)) this.#abandon(pending);
   }
 
   /** Withdraws the selected requests, and returns their number. Each is requeued if a retry is safe, or else fails. */
@@ -157,36 +150,52 @@ export class Dispatcher {
       this.#clients.reject(client, request, type, refusal);
       return;
     }
-    const { queue } = this.#duties;
-    const bytes = countedRequestBytes(request);
+    const pending = this.#createPending(client, request, type, now);
     // A new request must not overtake those that wait.
-    const mustWait =
-      queue.has(type) || (type === 'write' && !this.#clients.fairShare.allows(client, bytes, now));
-    const node = mustWait ? null : this.#pickNode(type);
-    if (node === null && !queue.hasRoom(bytes)) {
-      this.#clients.reject(
-        client,
-        request,
-        type,
-        replies.overloadedQueue(request.id, this.#config),
-      );
+    const node = this.#duties.queue.has(type) ? 'all-wait' : this.#pickNode(pending, now);
+    const mustWait = typeof node === 'string';
+    const shortage = this.#clients.reserve(pending, mustWait);
+    if (shortage !== null) {
+      this.#clients.reject(client, request, type, shortage);
       return;
     }
-    this.#arrivalCount += 1;
-    const deadline =
-      type === 'watch'
-        ? Infinity
-        : now + effectiveTimeoutMs(request, this.#config.requestTimeoutMs);
-    // A request that may stay long is copied, so that it does not keep its receive buffer in memory.
-    const stored = node === null || wouldPinBuffer(request, type) ? copyRequest(request) : request;
-    const pending = new PendingRequest(client, stored, type, this.#arrivalCount, now, deadline);
+    if (wouldPinBuffer(pending, mustWait)) pending.detach();
     this.#clients.accept(pending);
-    if (node === null) this.#enqueue(pending, now);
+    if (mustWait) this.#enqueue(pending, now);
     else this.#send(pending, node, now);
   }
 
-  #pickNode(type: RequestType): TrackedNode | null {
-    return type === 'write' ? this.#duties.writes.pickNode() : this.#duties.reads.pickNode(type);
+  #createPending(
+    client: ClientLink,
+    request: Request,
+    type: RequestType,
+    now: number,
+  ): PendingRequest {
+    const connection = request.caller?.connection ?? client.connection;
+    const flow = this.#clients.fairShare.findFlow(connection, request.kind, now);
+    const timeoutMs =
+      type === 'watch' ? Infinity : effectiveTimeoutMs(request, this.#config.requestTimeoutMs);
+    this.#arrivalCount += 1;
+    return new PendingRequest(
+      client,
+      flow,
+      request,
+      type,
+      this.#arrivalCount,
+      now,
+      now + timeoutMs,
+    );
+  }
+
+  /** Returns the node for a request, or why the request must wait. */
+  #pickNode(pending: PendingRequest, now: number): TrackedNode | Exclude<SendResult, 'sent'> {
+    const { type, flow, bytes, skipsLeader } = pending;
+    const { writes, reads } = this.#duties;
+    if (!this.#clients.fairShare.allows(flow, bytes, now)) return 'flow-waits';
+    const node =
+      type === 'write' ? writes.pickNode() : reads.pickNode(skipsLeader ? 'stale' : type);
+    if (node === null) return 'all-wait';
+    return node.requests.admits(pending) ? node : 'flow-waits';
   }
 
   #send(pending: PendingRequest, node: TrackedNode, now: number): void {
@@ -205,25 +214,23 @@ export class Dispatcher {
     const { health, reads, queue } = this.#duties;
     // In a long outage, a watch with a minimum revision (above 0) may begin at any node, without a leader.
     const isOutage = health.isCutOff && reads.candidates('read').length === 0;
-    const isReady = ({ client, type, bytes, losses, request }: PendingRequest): boolean => {
-      if (type === 'watch' && isOutage && request.minRevision <= 0) return false;
-      if (losses !== null && mustWaitForMajority(losses, health.nodes)) return false;
-      return type !== 'write' || this.#clients.fairShare.allows(client, bytes, now);
-    };
-    return queue.drain(isReady, (pending) => {
+    return queue.drain((pending) => {
+      const { losses, request } = pending;
       pending.skipsLeader = pending.isWatch && isOutage;
-      const node = this.#pickNode(pending.skipsLeader ? 'stale' : pending.type);
-      if (node === null) return false;
+      if (pending.skipsLeader && request.minRevision <= 0) return 'flow-waits';
+      if (losses !== null && mustWaitForMajority(losses, health.nodes)) return 'flow-waits';
+      const node = this.#pickNode(pending, now);
+      if (typeof node === 'string') return node;
       if (exceedsLossLimit(pending))
         this.#clients.settle(pending, replies.nodesFailed(pending), now);
       else this.#send(pending, node, now);
-      return true;
+      return 'sent';
     });
   }
 
   /** Passes on *credit*: the client's permission to send more messages of a watch or a long range. */
   #grantCredit(client: ClientLink, { id, credit }: Request, now: number): void {
-    const pending = client.reads.get(id);
+    const pending = client.calls.get(id);
     if (pending === undefined) return;
     // The node was waiting for the client, so its timeout starts only now.
     if (pending.credit <= 0 && !pending.isWatch) pending.waitingSince = now;
@@ -231,13 +238,18 @@ export class Dispatcher {
     pending.node?.calls.grant(pending.id, credit, this.#rules.mayGrantCredit);
   }
 
-  /** Ends a watch, or a long range that has begun. Other requests can't be cancelled. */
   #cancel(client: ClientLink, requestId: number, now: number): void {
-    const pending = client.reads.get(requestId);
-    if (pending === undefined || !(pending.begun || pending.isWatch)) return;
-    this.#clients.settle(pending, replies.cancelled(requestId), now);
-    if (pending.node === null) this.#duties.queue.removeUnless((other) => other !== pending);
-    else if (pending.isServed) pending.node.withdraw(pending);
+    const pending = client.calls.get(requestId);
+    // A write in flight gets the reply of its node, which tells the client whether it has happened.
+    if (pending === undefined || (pending.flow.hasWrites && pending.node !== null)) return;
+    this.#clients.settle(pending, replies.cancelled(pending), now);
+    this.#abandon(pending);
+  }
+
+  /** Frees the place of a request that is no longer wanted. A stream that has not begun ends at its first message. */
+  #abandon(pending: PendingRequest): void {
+    if (pending.node === null) this.#duties.queue.remove(pending);
+    else if (pending.isServed || mayWaitLong(pending.request)) pending.node.withdraw(pending);
   }
 
   #receiveStreamMessage(
@@ -253,10 +265,10 @@ export class Dispatcher {
     }
     requests.calls.received(pending, reply);
     this.#clients.forwardMessage(pending, reply);
-    if (pending.isWatch && !this.#clients.reservePosition(pending)) {
-      requests.withdraw(pending);
-      this.#clients.settle(pending, replies.tooManyLongWatches(pending.request.id), now);
-    }
+    const shortage = pending.isWatch ? this.#clients.reservePosition(pending) : null;
+    if (shortage === null) return;
+    requests.withdraw(pending);
+    this.#clients.settle(pending, shortage, now);
   }
 
   #receiveResult(node: TrackedNode, pending: PendingRequest, reply: Reply, now: number): void {
@@ -318,7 +330,11 @@ export class Dispatcher {
   #sweepTimeouts(now: number): void {
     let nextExpiry = Infinity;
     let count = 0;
-    const shouldStay = ({ expiresAt }: PendingRequest): boolean => {
+    const shouldStay = (pending: PendingRequest): boolean => {
+      if (pending.expiresAt <= now && this.#waitsForBusyNode(pending)) {
+        pending.expiresAt = Math.min(pending.deadline, now + this.#config.queueTimeoutMs);
+      }
+      const { expiresAt } = pending;
       if (expiresAt <= now && count++ < this.#config.queueRequestsAtOnce) return false;
       if (expiresAt < nextExpiry) nextExpiry = expiresAt;
       return true;
@@ -334,8 +350,15 @@ export class Dispatcher {
     this.#sweepAt = Math.max(nextExpiry, now + SWEEP_INTERVAL_MS_MIN);
   }
 
+  /** QUEUE_TIMEOUT is for outages. A request that only waits for its turn may use all of its own timeout. */
+  #waitsForBusyNode({ type, losses }: PendingRequest): boolean {
+    const { writes, reads } = this.#duties;
+    if (losses !== null) return false;
+    return type === 'write' ? writes.writer !== null : reads.candidates(type).length > 0;
+  }
+
   #timeOut(pending: PendingRequest, now: number): void {
-    if (pending.client.open) this.counters.timedOut += 1;
+    if (pending.isAwaited) this.counters.timedOut += 1;
     const hasLeader = this.#duties.writes.writer !== null;
     this.#clients.settle(pending, replies.timedOut(pending, hasLeader, this.#config), now);
   }
@@ -343,16 +366,15 @@ export class Dispatcher {
 
 /**
  * A payload is a view into the buffer that it arrived in, and keeps all of that buffer in memory. This matters for a
- * watch, which has no end, and for a read, which a slow client can keep open for minutes.
+ * request that may stay long: one in the queue, a watch, a login, or a read of a slow client.
  */
-function wouldPinBuffer({ payload }: Request, type: RequestType): boolean {
-  return type === 'watch' || (type !== 'write' && payload.buffer.byteLength > PINNED_BYTES_MAX);
-}
-
-function copyRequest(request: Request): Request {
-  return {
-    ...request,
-    payload: new Uint8Array(request.payload),
-    position: request.position?.slice(),
-  };
+function wouldPinBuffer(
+  { request, client, flow, isWatch }: PendingRequest,
+  mustWait: boolean,
+): boolean {
+  // The call of the API keeps the original anyway.
+  if (client.isLocal && !isWatch) return false;
+  return (
+    mustWait || isWatch || (!flow.hasWrites && request.payload.buffer.byteLength > PINNED_BYTES_MAX)
+  );
 }

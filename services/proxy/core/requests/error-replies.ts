@@ -2,7 +2,6 @@
  * The error replies of the router: which errors of a node it retries, and which errors it gives itself when a limit is
  * reached or no node answers. Each reply has an outcome, which tells the client whether a retry is safe.
  */
-import { TOO_MANY_LONG_WATCHES } from '../../../../core/api/sizes.js';
 import {
   emptyReply,
   Outcome,
@@ -99,30 +98,21 @@ export function tooManySessions(id: number, text: string): Reply {
   return failure(id, Outcome.notDone, 'too-many-sessions', text);
 }
 
-export function tooManyWatches(id: number, openCount: number, config: RouterConfig): Reply {
-  const text =
-    `the proxy has ${openCount} watches open; MAX_WATCHES is ${config.watchesMax}; ` +
-    'close those that are not needed any more';
+export function noMemory(id: number, text: string): Reply {
   return failure(id, Outcome.notDone, 'overloaded', text);
 }
 
-export function tooManyLongWatches(id: number): Reply {
-  return failure(id, Outcome.notDone, 'overloaded', TOO_MANY_LONG_WATCHES);
-}
-
-export function overloadedQueue(id: number, config: RouterConfig): Reply {
-  const text =
-    `the proxy's queue (QUEUE_REQUESTS ${config.queueRequestsMax}, QUEUE_BYTES ` +
-    `${config.queueBytesMax}) is full while no node can take the request; try again later`;
-  return failure(id, Outcome.notDone, 'overloaded', text);
+export function duplicateId(id: number): Reply {
+  const text = `request ${id} of this connection is still open; give each request a new id`;
+  return failure(id, Outcome.refused, 'invalid', text);
 }
 
 export function stopping(id: number): Reply {
   return failure(id, Outcome.notDone, 'stopping', 'this proxy is stopping; use another, or wait');
 }
 
-export function cancelled(id: number): Reply {
-  return failure(id, Outcome.notDone, 'cancelled', 'cancelled');
+export function cancelled(pending: PendingRequest): Reply {
+  return unanswered(pending, 'cancelled', 'the request was cancelled');
 }
 
 export function tooLarge(request: Request, config: RouterConfig): Reply {

@@ -3,12 +3,15 @@
  * uses their waiting times to notice a node that is alive, but answers nothing. Times are milliseconds on the router's
  * clock.
  */
+import { mayWaitLong, type Welcome } from '../../../../core/session/frames.js';
 import { OutgoingCalls, type NextId } from '../../../../core/session/outgoing-calls.js';
+import { NodeWindow } from './node-window.js';
 import { createFrame, type AssignedNode, type PendingRequest } from './pending-request.js';
 
 export class InFlightRequests implements AssignedNode {
   readonly id: number;
   readonly calls = new OutgoingCalls<PendingRequest>();
+  #window = new NodeWindow(0);
   #readsWaitingSince = Infinity;
   #writesWaitingSince = Infinity;
   #writeCount = 0;
@@ -35,6 +38,17 @@ export class InFlightRequests implements AssignedNode {
     return this.#writesWaitingSince;
   }
 
+  /** Takes the limits of a new connection. No request may be in flight. */
+  connect(welcome: Welcome): void {
+    this.calls.connected(welcome);
+    this.#window = new NodeWindow(welcome.bytesMax);
+  }
+
+  /** Whether the request is within its client's share of this node. */
+  admits(pending: PendingRequest): boolean {
+    return this.#window.admits(pending);
+  }
+
   /** Starts a new attempt. It joins the node's batch, which the router sends at the end of the event. */
   add(pending: PendingRequest, now: number, nextId: NextId): void {
     pending.node = this;
@@ -42,6 +56,7 @@ export class InFlightRequests implements AssignedNode {
     pending.waitingSince = now;
     pending.sentAt = now;
     pending.id = this.calls.start(pending, createFrame(pending, now), now, nextId);
+    this.#window.count(pending, 1);
     if (pending.type === 'write') this.#countWrite(pending, 1);
     else this.#readsWaitingSince = Math.min(this.#readsWaitingSince, now);
     if (pending.isNonLoginWrite) this.#writesWaitingSince = Math.min(this.#writesWaitingSince, now);
@@ -54,7 +69,7 @@ export class InFlightRequests implements AssignedNode {
   }
 
   withdraw(pending: PendingRequest): void {
-    if (pending.isServed) this.calls.cancel(pending.id);
+    if (pending.isServed || mayWaitLong(pending.request)) this.calls.cancel(pending.id);
     this.calls.withdraw(pending.id, pending);
     this.#remove(pending);
   }
@@ -63,6 +78,7 @@ export class InFlightRequests implements AssignedNode {
   recordStreamMessage(pending: PendingRequest, now: number): void {
     if (pending.isWatch && !pending.isServed) {
       this.#runningWatchCount += 1;
+      this.#window.count(pending, -1);
       this.#clearIdleTimestamps();
     }
     pending.waitingSince = pending.isWatch ? Infinity : now;
@@ -81,15 +97,13 @@ export class InFlightRequests implements AssignedNode {
     pending.node = null;
     if (pending.type === 'write') this.#countWrite(pending, -1);
     if (pending.isWatch && pending.isServed) this.#runningWatchCount -= 1;
+    else this.#window.count(pending, -1);
     this.#clearIdleTimestamps();
   }
 
-  #countWrite({ isNonLoginWrite, client, bytes }: PendingRequest, change: 1 | -1): void {
+  #countWrite({ isNonLoginWrite }: PendingRequest, change: 1 | -1): void {
     this.#writeCount += change;
-    if (!isNonLoginWrite) return;
-    this.#nonLoginWriteCount += change;
-    client.writes.sent += change;
-    client.writes.sentBytes += change * bytes;
+    if (isNonLoginWrite) this.#nonLoginWriteCount += change;
   }
 
   #clearIdleTimestamps(): void {

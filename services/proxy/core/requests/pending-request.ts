@@ -11,10 +11,12 @@ import {
   type Reply,
   type Request,
 } from '../../../../core/session/frames.js';
+import type { HeapEntry } from '../../../../core/collections/heap.js';
+import type { Reservation } from '../../../../core/memory/client-memory.js';
 import { IdMap } from '../../../../core/collections/id-map.js';
 import { ConnectionSessions } from '../../../../core/session/open-sessions.js';
 import type { OutgoingCall, OutgoingCalls } from '../../../../core/session/outgoing-calls.js';
-import { ClientWrites } from './fair-share.js';
+import type { Flow } from './fair-share.js';
 import type { RequestType } from './request-type.js';
 
 /** A connection to a node that broke. */
@@ -27,22 +29,19 @@ export interface LostConnection {
 
 /** A client's connection, and how much of its limits is in use. */
 export class ClientLink {
-  open = true;
   /** The number and the size of its pending requests, without watches. */
   requests = 0;
   bytes = 0;
-  readonly writes = new ClientWrites();
   readonly sessions: ConnectionSessions;
-  /** Its reads and watches by the id that the client chose, so that it can give them credit or cancel them. */
-  readonly reads = new IdMap<PendingRequest>();
-  watches = 0;
-  /** The memory of its watches with long keys. */
-  longWatchBytes = 0;
+  /** Its requests and watches by the id that the client chose, so that it can give them credit or cancel them. */
+  readonly calls = new IdMap<PendingRequest>();
 
   constructor(
     readonly connection: number,
     /** Connections from one IP address share a limit for sessions. By default, a connection shares it with none. */
-    address = `connection ${connection}`,
+    readonly address = `connection ${connection}`,
+    /** See the event `client-opened`. */
+    readonly isLocal = false,
   ) {
     this.sessions = new ConnectionSessions(address);
   }
@@ -52,14 +51,14 @@ export class ClientLink {
 export interface AssignedNode {
   readonly id: number;
   readonly calls: OutgoingCalls<PendingRequest>;
-  /** Abandons the attempt before its result. If the node has begun a stream, this cancels the stream. */
+  /** Abandons the attempt before its result. It cancels a stream, or a request that may wait long. */
   withdraw(pending: PendingRequest): void;
 }
 
 export class PendingRequest implements OutgoingCall {
   readonly bytes: number;
   readonly isWatch: boolean;
-  /** A login is routed as a write, but its password check is slow. So fair share and stall detection ignore it. */
+  /** A login is routed as a write, but its password check is slow. So stall detection ignores it. */
   readonly isNonLoginWrite: boolean;
   /** When the request times out: at its deadline, or at the end of its time in the queue. */
   expiresAt: number;
@@ -92,8 +91,10 @@ export class PendingRequest implements OutgoingCall {
   skipsLeader = false;
   /** The place after the last message of a stream, from which any node can resume it. */
   position: Uint8Array | undefined;
-  /** The memory of a watch with long keys, which counts toward `LONG_WATCHES_BYTES_MAX`. */
-  longKeyBytes = 0;
+  /** Its memory in the pool of the clients, or null if it needs none (`ClientCalls.reserve`). */
+  memory: Reservation | null = null;
+  /** Its place in the election queue, or null if it does not wait there. */
+  queueEntry: HeapEntry<PendingRequest> | null = null;
 
   /**
    * `request` is what the client has sent, with the client's own id. `order` numbers the requests by their arrival, and
@@ -101,7 +102,8 @@ export class PendingRequest implements OutgoingCall {
    */
   constructor(
     readonly client: ClientLink,
-    readonly request: Request,
+    readonly flow: Flow,
+    public request: Request,
     readonly type: RequestType,
     readonly order: number,
     readonly arrivedAt: number,
@@ -117,7 +119,14 @@ export class PendingRequest implements OutgoingCall {
 
   /** Whether the client is still connected, and waits for the result. */
   get isAwaited(): boolean {
-    return this.client.open && !this.isSettled;
+    return !this.isSettled;
+  }
+
+  /** Copies the bytes of the request. They are views, and would keep the whole buffer in which they arrived. */
+  detach(): void {
+    const { payload, position } = this.request;
+    this.position = position && new Uint8Array(position);
+    this.request = { ...this.request, payload: new Uint8Array(payload), position: this.position };
   }
 }
 

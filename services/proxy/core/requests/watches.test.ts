@@ -179,22 +179,33 @@ describe('watches', () => {
   });
 });
 
-test('watches with long keys share a limit, until they or their connection end', () => {
-  const bench = trio();
+test('watches have a share of the memory, until they or their connection end', () => {
+  const bench = trio({ memoryBytes: 40 * 2 ** 20 });
   const long = (id: number): Request => watch(id, { payload: new Uint8Array(2 ** 20) });
-  const many = Array.from({ length: 33 }, (_, at) => long(at + 1));
-  bench.request(50, ...many, watch(34));
-  expect(bench.takeAnswers(50)).toMatchObject([{ id: 33, code: 'overloaded' }]);
-  bench.request(50, watch(1, { kind: RequestKind.cancel }), long(35), long(36));
-  expect(bench.takeAnswers(50)).toMatchObject([{ id: 1 }, { id: 36, code: 'overloaded' }]);
-  bench.handle({ type: 'client-closed', connection: 50 });
+  const many = [1, 2, 3, 4].map(long);
   bench.handle({ type: 'client-opened', connection: 51 });
+  bench.request(50, ...many);
+  bench.request(51, watch(9));
+  expect(bench.takeAnswers(50)).toMatchObject([{ id: 4, code: 'overloaded' }]);
+  bench.request(50, watch(1, { kind: RequestKind.cancel }), long(5), long(6));
+  expect(bench.takeAnswers(50)).toMatchObject([{ id: 1 }, { id: 6, code: 'overloaded' }]);
+  bench.handle({ type: 'client-closed', connection: 50 });
   bench.request(51, ...many);
-  expect(bench.takeAnswers(51)).toMatchObject([{ id: 33, code: 'overloaded' }]);
+  expect(bench.takeAnswers(51)).toMatchObject([{ id: 4, code: 'overloaded' }]);
+});
+
+test('a watch with the id of an open one is refused, so none stays behind when the client leaves', () => {
+  const bench = trio();
+  const { id } = begun(bench);
+  bench.request(50, watch(1));
+  expect(bench.takeAnswers(50)).toMatchObject([{ id: 1, code: 'invalid' }]);
+  bench.handle({ type: 'client-closed', connection: 50 });
+  expect([...bench.sent.values()]).toMatchObject([[{ id, kind: RequestKind.cancel }]]);
+  expect([bench.router.view().watches, bench.memory.bytes]).toEqual([0, 0]);
 });
 
 test('a long position counts for that limit while its client allows no further message', () => {
-  const bench = new Bench([1]);
+  const bench = new Bench([1], { memoryBytes: 164 * 2 ** 20 });
   bench.elect(1);
   bench.handle({ type: 'client-opened', connection: 50 });
   const position = new Uint8Array(8 * 2 ** 20);

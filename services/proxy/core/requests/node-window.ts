@@ -1,0 +1,61 @@
+/**
+ * Shares the *window* of one node among the clients: the bytes of unanswered requests that the node allows this proxy.
+ * Requests may stay there for long, for example while the leader throttles writes. So each request must leave a part
+ * of the window free, which grows with what its client has already sent. A client that sends little always finds room.
+ */
+import { RequestKind } from '../../../../core/session/frames.js';
+import type { PendingRequest } from './pending-request.js';
+
+/** A request counts with at least this size, so the window also limits the number of requests. */
+const REQUEST_BYTES_MIN = 2 * 1024;
+/** A request counts with at most this fraction of the window, so a single one cannot use up the reserves below. */
+const REQUEST_FRACTION_MAX = 1 / 8;
+/** A flow with more than this fraction of the window is busy. */
+const LIGHT_FRACTION_MAX = 1 / 256;
+/** The fractions of the window that must stay free. */
+const BUSY_RESERVE = 1 / 4;
+const LONG_LOGIN_RESERVE = 7 / 8;
+/** These fractions of what an address and a busy flow have sent must stay free too. */
+const ADDRESS_RESERVE = 1 / 2;
+const FLOW_RESERVE = 1 / 8;
+
+export class NodeWindow {
+  readonly #bytesMax: number;
+  readonly #bytesByAddress = new Map<string | undefined, number>();
+  #bytes = 0;
+
+  /** `bytesMax` comes from the node's `Welcome`. With 0, there is no limit. */
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  admits(pending: PendingRequest): boolean {
+    return this.#bytes === 0 || this.#bytesMax - this.#bytes > this.#reserveFor(pending);
+  }
+
+  /** Counts a request that was sent (1), or that no longer waits for the node (-1). */
+  count({ request, flow, bytes }: PendingRequest, change: 1 | -1): void {
+    flow.sent += change;
+    flow.sentBytes += change * bytes;
+    const largest = this.#bytesMax * REQUEST_FRACTION_MAX;
+    const growth = change * Math.min(Math.max(bytes, REQUEST_BYTES_MIN), largest);
+    this.#bytes += growth;
+    // Anybody can send logins, so they must not use up the share of the users at the same address.
+    if (request.kind === RequestKind.login) return;
+    const address = request.caller?.address;
+    const addressBytes = (this.#bytesByAddress.get(address) ?? 0) + growth;
+    if (addressBytes > 0) this.#bytesByAddress.set(address, addressBytes);
+    else this.#bytesByAddress.delete(address);
+  }
+
+  #reserveFor({ request, flow, bytes }: PendingRequest): number {
+    // Only a login waits before its rights are checked. The leader limits their number, and serves them fairly.
+    if (request.kind === RequestKind.login) {
+      return this.#bytesMax * (bytes > REQUEST_BYTES_MIN ? LONG_LOGIN_RESERVE : BUSY_RESERVE);
+    }
+    const reserve = (this.#bytesByAddress.get(request.caller?.address) ?? 0) * ADDRESS_RESERVE;
+    const flowBytes = Math.max(flow.sentBytes, flow.sent * REQUEST_BYTES_MIN);
+    if (flowBytes + bytes <= this.#bytesMax * LIGHT_FRACTION_MAX) return reserve;
+    return reserve + flowBytes * FLOW_RESERVE + this.#bytesMax * BUSY_RESERVE;
+  }
+}

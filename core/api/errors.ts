@@ -81,8 +81,6 @@ export const ERRORS = {
   'too-many-operations': refused('invalidArgument', 'too many operations in txn request'),
   /** The response to a read exceeds its limit. */
   'response-too-large': refused('resourceExhausted'),
-  /** The proxy has no memory for the response now. It retries by itself, so no client gets this error. */
-  'response-must-wait': refused('resourceExhausted', 'too many requests'),
 
   // The form of the request.
   /** The bytes are not a message of this method. gRPC itself reports that as INTERNAL. */

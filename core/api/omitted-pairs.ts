@@ -4,18 +4,31 @@
  * the proxy and the library read them with ranges at a fixed revision.
  *
  * The functions are generators, so that this file does no I/O: they yield a request, and the caller passes the response
- * back.
+ * back. The pairs stay encoded, and in the parts in which they arrive (core/protobuf/parts.ts).
  */
 import {
   RangeRequest,
   RangeResponse,
   SortOrder,
   SortTarget,
-  type KeyValue,
+  KeyValue,
+  DeleteRangeResponse,
+  PutResponse,
+  TxnResponse,
   type RequestOp,
   type ResponseOp,
 } from '../../proto/generated/messages.js';
-import { copies, decode, decodeViews, encode, type Encodable } from '../protobuf/index.js';
+import {
+  copies,
+  decode,
+  decodeViews,
+  DELIMITED,
+  encode,
+  iterateFields,
+  totalLength,
+  wrapInField,
+  type Encodable,
+} from '../protobuf/index.js';
 import { METHODS } from './methods.js';
 
 /** The fields that hold each method in a transaction. With them, a single request is handled like such an operation. */
@@ -30,8 +43,22 @@ export type PairsMethod = keyof typeof OPERATION_FIELDS;
 export const mayOmitPairs = (name: string): name is PairsMethod =>
   Object.hasOwn(OPERATION_FIELDS, name);
 
-/** A generator that yields encoded RangeRequests, and receives the complete encoded RangeResponse for each. */
-export type Reads<Result> = Generator<Uint8Array, Result, Uint8Array>;
+/** A generator that yields encoded RangeRequests, and receives the parts of each response. It overwrites these parts. */
+export type Reads<Result> = Generator<Uint8Array, Result, readonly Uint8Array[]>;
+
+/** The number of the field for pairs in the response to a range or a put, and to a delete. */
+const PAIRS_FIELD = 2;
+const DELETED_PAIRS_FIELD = 3;
+/** The numbers of the field `responses` in a TxnResponse, and of the fields in a ResponseOp. */
+const RESPONSES_FIELD = 3;
+const RESPONSE_FIELDS = {
+  responseRange: 1,
+  responsePut: 2,
+  responseDeleteRange: 3,
+  responseTxn: 4,
+};
+/** The estimated memory of a decoded pair without its key and value. */
+const DECODED_PAIR_BYTES = 384;
 
 type Pair = KeyValue<Uint8Array>;
 type Request = Partial<RequestOp>;
@@ -74,29 +101,45 @@ function removePairs({
 
 /**
  * Adds the omitted pairs to `partialResponse`, and encodes it. Returns null if the results of a transaction's
- * operations are missing too. With `serializable`, any node that has the revision may answer. Throws a
- * `MalformedMessage`.
+ * operations are missing too. With `serializable`, any node that has the revision may answer. `reserve` gets the
+ * size of any memory that is needed besides the parts, and may throw. Throws a `MalformedMessage`.
  */
 export function* withPairs(
   name: PairsMethod,
   request: Uint8Array,
   partialResponse: Uint8Array,
   serializable: boolean,
-): Reads<Uint8Array | null> {
+  reserve?: (bytes: number) => void,
+): Reads<Uint8Array[] | null> {
   const method = METHODS[name];
   const [requestField, responseField] = OPERATION_FIELDS[name];
   const message = decodeViews<{ header?: { revision: number } | undefined }>(
     method.response,
     partialResponse,
   );
+  const response = { [responseField]: message };
   const steps = flattenSteps({
     request: { [requestField]: decode<unknown>(method.request, request) },
-    response: { [responseField]: message },
+    response,
   });
   if (steps === null || message.header === undefined) return null;
-  const history = new History(steps, message.header.revision, serializable);
-  for (const [stepIndex, step] of steps.entries()) yield* restoreStep(step, stepIndex, history);
-  return encode<object>(method.response, message);
+  const history = new History(steps, message.header.revision, serializable, reserve);
+  const encoded = new Map<Response, Uint8Array[]>();
+  for (const [stepIndex, step] of steps.entries()) {
+    encoded.set(step.response, yield* restoreStep(step, stepIndex, history));
+  }
+  return assemble(response, encoded);
+}
+
+/** Encodes a response from the encoded responses of its steps. */
+function assemble(response: Response, steps: ReadonlyMap<Response, Uint8Array[]>): Uint8Array[] {
+  const txn = response.responseTxn;
+  if (txn === undefined) return steps.get(response) ?? [];
+  const operations = txn.responses.flatMap((inner) => {
+    const field = Object.entries(RESPONSE_FIELDS).find(([name]) => inner[name as keyof Response]);
+    return wrapInField(RESPONSES_FIELD, field ? wrapInField(field[1], assemble(inner, steps)) : []);
+  });
+  return [encode(TxnResponse, { ...txn, responses: [] }), ...operations];
 }
 
 /** Lists the operations of nested transactions in the order of their execution. Returns null if a result is missing. */
@@ -111,31 +154,68 @@ function flattenSteps(step: Step): Step[] | null {
   return inner.every((steps) => steps !== null) ? inner.flat() : null;
 }
 
-/** Reads the missing pairs of one step, and puts them into its response. */
+/** Reads the missing pairs of one step, and returns its encoded response. */
 function* restoreStep(
   { request, response }: Step,
   stepIndex: number,
   history: History,
-): Reads<void> {
+): Reads<Uint8Array[]> {
   const { requestPut: put, requestDeleteRange: deletion, requestRange: range } = request;
   const { responsePut, responseDeleteRange, responseRange } = response;
-  if (put?.prevKv && responsePut && responsePut.prevKv === undefined) {
-    [responsePut.prevKv] = yield* history.pairsBefore(stepIndex, { key: put.key, rangeEnd: '' });
+  if (responsePut) {
+    const outline = encode(PutResponse, responsePut);
+    if (!put?.prevKv || responsePut.prevKv !== undefined) return [outline];
+    return [outline, ...(yield* history.pairsBefore(stepIndex, { key: put.key, rangeEnd: '' }))];
   }
-  if (deletion?.prevKv && responseDeleteRange) {
-    if (responseDeleteRange.prevKvs.length === responseDeleteRange.deleted) return;
+  if (responseDeleteRange) {
+    const { header, deleted, prevKvs } = responseDeleteRange;
+    if (!deletion?.prevKv || prevKvs.length === deleted)
+      return [encode(DeleteRangeResponse, responseDeleteRange)];
     const { key, rangeEnd } = deletion;
-    responseDeleteRange.prevKvs = yield* history.pairsBefore(stepIndex, { key, rangeEnd });
+    const pairs = yield* history.pairsBefore(stepIndex, { key, rangeEnd }, DELETED_PAIRS_FIELD);
+    return [encode(DeleteRangeResponse, { header, deleted }), ...pairs];
   }
-  if (range && responseRange?.more && responseRange.kvs.length === 0) {
-    const { kvs, more, count } = yield* history.range(stepIndex, range);
-    // The result is encoded at once, because the objects of many ranges together may not fit into the heap.
-    const encoded = encode(RangeResponse, { header: responseRange.header, kvs, more, count });
-    Object.assign(response, { responseRange: encoded });
-  }
+  if (!range || !responseRange?.more || responseRange.kvs.length > 0)
+    return [encode(RangeResponse, responseRange ?? {})];
+  const { pairs, more, count } = yield* history.range(stepIndex, range);
+  return [
+    encode(RangeResponse, { header: responseRange.header }),
+    ...pairs,
+    encode(RangeResponse, { more, count }),
+  ];
 }
 
-type RangeResult = Pick<RangeResponse<Uint8Array>, 'kvs' | 'more' | 'count'>;
+interface RangeResult {
+  /** Each part has any number of encoded fields with one pair each. */
+  readonly pairs: Uint8Array[];
+  readonly more: boolean;
+  readonly count: number;
+}
+
+type PairFilter = (encodedPair: Uint8Array) => boolean;
+
+/** Moves the wanted pairs to the start of their parts, and gives them the number `field`. */
+function extractInPlace(
+  parts: readonly Uint8Array[],
+  field: number,
+  isWanted?: PairFilter,
+): RangeResult {
+  const otherFields: number[] = [];
+  const pairs = parts.map((part) => {
+    let length = 0;
+    for (const { number, whole, content } of iterateFields(part)) {
+      if (number !== PAIRS_FIELD) otherFields.push(...whole);
+      else if (isWanted?.(content) !== false) {
+        part.set(whole, length);
+        part[length] = field * 8 + DELIMITED;
+        length += whole.length;
+      }
+    }
+    return part.subarray(0, length);
+  });
+  const { more, count } = decode(RangeResponse, Uint8Array.from(otherFields));
+  return { pairs, more, count };
+}
 
 /** Reads the keys as each step saw them. All changes of a write share one revision, and each key changes at most once. */
 class History {
@@ -145,8 +225,15 @@ class History {
   readonly #revisionBefore: number;
   readonly #revisionAfter: number;
   readonly #serializable: boolean;
+  readonly #reserve: ((bytes: number) => void) | undefined;
 
-  constructor(steps: readonly Step[], revision: number, serializable: boolean) {
+  constructor(
+    steps: readonly Step[],
+    revision: number,
+    serializable: boolean,
+    reserve?: (bytes: number) => void,
+  ) {
+    this.#reserve = reserve;
     this.#changes = steps.map(changedKeys);
     this.#putKeys = steps.map(({ request }) => request.requestPut?.key);
     this.#revisionBefore = this.#changes.some((keys) => keys !== null) ? revision - 1 : revision;
@@ -163,11 +250,18 @@ class History {
       return yield* this.#read(range, this.#revisionAfter);
     // Steps before and after this one changed the range, so no revision shows it. It is rebuilt from both revisions.
     const keys = { key: range.key, rangeEnd: range.rangeEnd };
-    const pairs = yield* this.pairsBefore(stepIndex, keys);
+    const parts = yield* this.pairsBefore(stepIndex, keys);
     for (const key of this.#putKeys.slice(0, stepIndex)) {
       if (key === undefined || !includes(keys, key)) continue;
-      pairs.push(...(yield* this.#read({ key }, this.#revisionAfter)).kvs);
+      parts.push(...(yield* this.#read({ key }, this.#revisionAfter)).pairs);
     }
+    // Sorting needs an object for each pair, and its result is a copy.
+    this.#reserve?.(totalLength(parts));
+    const pairs = parts.flatMap((part) => {
+      const { kvs } = decodeViews(RangeResponse, part);
+      this.#reserve?.(kvs.length * DECODED_PAIR_BYTES);
+      return kvs;
+    });
     return selectPairs(
       pairs.sort((left, right) => copies.compare(left.key, right.key)),
       range,
@@ -175,15 +269,15 @@ class History {
   }
 
   /** The pairs from before the first step, without those that were changed before step `stepIndex`. */
-  *pairsBefore(stepIndex: number, keys: KeyRange): Reads<Pair[]> {
-    const { kvs } = yield* this.#read(keys, this.#revisionBefore);
+  *pairsBefore(stepIndex: number, keys: KeyRange, field = PAIRS_FIELD): Reads<Uint8Array[]> {
     const earlier = this.#changes
       .slice(0, stepIndex)
       .filter((each): each is KeyRange => each !== null && overlap(each, keys))
       .sort((left, right) => (left.key < right.key ? 1 : -1));
-    if (earlier.length === 0) return kvs;
     // The pairs ascend, and `earlier` has its lowest key last. So a change that ends before a pair can be dropped.
-    return kvs.filter((pair) => {
+    const isUnchanged: PairFilter = (encodedPair) => {
+      if (earlier.length === 0) return true;
+      const pair = decodeViews(KeyValue, encodedPair);
       const key = copies.read(pair.key, 0, pair.key.length);
       for (
         let next = earlier.at(-1);
@@ -194,15 +288,19 @@ class History {
         earlier.pop();
       }
       return true;
-    });
+    };
+    return (yield* this.#read(keys, this.#revisionBefore, field, isUnchanged)).pairs;
   }
 
-  *#read(range: Encodable<RangeRequest<Uint8Array>>, revision: number): Reads<RangeResult> {
+  *#read(
+    range: Encodable<RangeRequest<Uint8Array>>,
+    revision: number,
+    field = PAIRS_FIELD,
+    isWanted?: PairFilter,
+  ): Reads<RangeResult> {
     const serializable = this.#serializable;
-    return decodeViews(
-      RangeResponse,
-      yield encode(RangeRequest, { ...range, revision, serializable }),
-    );
+    const parts = yield encode(RangeRequest, { ...range, revision, serializable });
+    return extractInPlace(parts, field, isWanted);
   }
 }
 
@@ -233,7 +331,7 @@ const COMPARATORS: Readonly<Record<number, (left: Pair, right: Pair) => number>>
 
 /** Filters, sorts and limits pairs like a node (core/kv/ranges/range-selection.ts). They must be sorted by key. */
 function selectPairs(pairs: readonly Pair[], range: RangeRequest): RangeResult {
-  if (range.countOnly) return { kvs: [], more: false, count: pairs.length };
+  if (range.countOnly) return { pairs: [], more: false, count: pairs.length };
   const { sortOrder, sortTarget, minModRevision, minCreateRevision } = range;
   const limit = range.limit > 0 ? range.limit : Infinity;
   const hasFilters =
@@ -256,7 +354,7 @@ function selectPairs(pairs: readonly Pair[], range: RangeRequest): RangeResult {
       ? { ...pair, value: NO_VALUE, lease: sortTarget === SortTarget.VALUE ? pair.lease : 0 }
       : pair;
   return {
-    kvs: found.slice(0, limit).map(applyKeysOnly),
+    pairs: [encode(RangeResponse, { kvs: found.slice(0, limit).map(applyKeysOnly) })],
     more: found.length > limit,
     count: pairs.length,
   };

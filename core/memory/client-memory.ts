@@ -16,6 +16,8 @@ export const MEMORY_USES = [
   'requests',
   'waiting',
   'responses',
+  'bulk',
+  'downloads',
   'watches',
   'events',
 ] as const;

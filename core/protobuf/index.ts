@@ -5,4 +5,5 @@
 export { copies, useCopies } from './byte-string.js';
 export * from './decode.js';
 export { encode } from './encode.js';
+export * from './parts.js';
 export * from './schema.js';

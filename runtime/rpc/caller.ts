@@ -25,7 +25,7 @@ export type { Caller };
 /** The caller of a gRPC call, which always has an address. */
 export interface KnownCaller extends Caller {
   readonly address: string;
-  /** The `host:port` of the other end. It is absent in HTTP/1.1, where a connection has one call at a time. */
+  /** The `host:port` of the other end. */
   readonly connection?: string;
 }
 

@@ -17,7 +17,7 @@ export function completed(
   let next = reads.next();
   while (next.done !== true) {
     const asked = parseRequest(METHODS.HeldRange, next.value, LIMITS) as Range;
-    next = reads.next(encodeResponse(asked, driver.read(asked) as RangeResult));
+    next = reads.next([encodeResponse(asked, driver.read(asked) as RangeResult)]);
   }
-  return next.value;
+  return next.value && Uint8Array.from(next.value.flatMap((part) => [...part]));
 }

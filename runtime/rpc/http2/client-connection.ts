@@ -147,6 +147,8 @@ export class ClientConnection extends Connection {
         },
       };
       const stream = this.open(path, events, metadata);
+      // `mayHold` then learns the whole size with the first frame, and the response is never copied to a larger buffer.
+      if (mayHold !== undefined) stream.bufferFactor = Infinity;
       stream.write(request, null, true);
     });
   }

@@ -50,7 +50,9 @@ export function countConnection(memory: ClientMemory, socket: Socket, hasTls: bo
 
 /** A client that is only paused also looks stalled. So it keeps its calls until other readers need the memory. */
 export function mustEndStalledReaders(memory: ClientMemory): boolean {
-  return memory.isShortOf('responses') || memory.isShortOf('events');
+  return (['responses', 'bulk', 'downloads', 'events'] as const).some((use) =>
+    memory.isShortOf(use),
+  );
 }
 
 /** Counts bytes that wait for a reader of HTTP/1.1, until the returned function is called. It may close the socket. */

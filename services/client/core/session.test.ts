@@ -249,8 +249,23 @@ describe('outcomes', () => {
     bench.take();
     bench.lost();
     bench.connected();
-    bench.reply(bench.take()[0], { outcome: Outcome.notDone, code: 'overloaded' });
-    expect(bench.outcome(1)).toBe('unknown overloaded 70:2');
+    bench.reply(bench.take()[0], { outcome: Outcome.notDone, code: 'no-leader' });
+    expect(bench.outcome(1)).toBe('unknown no-leader 70:2');
+  });
+
+  test('a write waits for an overloaded server within its timeout, and only later writes wait behind it', () => {
+    const bench = new Bench().open();
+    const overloaded = { outcome: Outcome.notDone, code: 'overloaded' };
+    bench.write(1, 120);
+    bench.reply(bench.take()[0], overloaded);
+    bench.write(2);
+    bench.read(3);
+    expect(bench.take()).toMatchObject([{ kind: RequestKind.read }]);
+    bench.pass(50);
+    const sent = bench.take();
+    expect(sent).toMatchObject([{ sequence: 2 }, { sequence: 3 }]);
+    bench.reply(sent[0], overloaded);
+    expect(bench.outcome(1)).toBe('not-done overloaded');
   });
 
   test('refusals are passed on', () => {

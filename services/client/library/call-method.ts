@@ -68,8 +68,8 @@ export async function callWithPairs<Name extends PairsMethod>(
   if (reply.pairsOmitted) {
     const completion = completeResponse(name, encoded.payload, reply, createReader(calls, options));
     // The write has succeeded, so a failure to fetch its pairs must not fail the call.
-    const payload = await (isWrite ? completion.catch(() => null) : completion);
-    if (payload !== null) reply = { ...reply, payload, pairsOmitted: false };
+    const parts = await (isWrite ? completion.catch(() => null) : completion);
+    if (parts !== null) reply = { ...reply, payload: Buffer.concat(parts), pairsOmitted: false };
     // The pairs can no longer be read at that revision. A read has no effect, so it starts again.
     else if (!isWrite) return callWithPairs(calls, name, request, options);
   }
@@ -85,9 +85,9 @@ function decodeResult(name: NodeMethodName, reply: Done): MethodResult<WithHeade
 /** Returns a function that sends a read, and joins all its messages into one encoded response. */
 export function createReader(calls: Calls, options: TxnOptions): Read {
   return (request) =>
-    calls.call(request, toCallSettings(request.kind, options), ({ messages, payload }) =>
+    calls.call(request, toCallSettings(request.kind, options), ({ messages, payload }) => [
       Buffer.concat([...messages, payload]),
-    );
+    ]);
 }
 
 /** A request id applies only to a write, and `minRevision` only to a read. A timeout of 0 selects the default. */

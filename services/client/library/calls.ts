@@ -53,7 +53,10 @@ interface Waiter {
 
 /** Buffers a long answer (a response of several messages) for a caller that processes one message at a time. */
 class StreamInbox extends Inbox<Parameters<MessageReader>> {
-  constructor(readonly onMessage: MessageReader) {
+  constructor(
+    readonly onMessage: MessageReader,
+    readonly acknowledgesItself = false,
+  ) {
     super();
   }
 }
@@ -77,6 +80,8 @@ export interface CallSettings {
   readonly signal: CancelSignal | undefined;
   /** Gets all messages of a long answer, one at a time. The result follows. */
   readonly onMessage?: MessageReader;
+  /** The caller of a watch buffers the messages, and calls `OpenWatch.acknowledge` for each. */
+  readonly acknowledgesItself?: boolean | undefined;
   /** The identity for which the call is made. The default is the user of this client. */
   readonly caller?: Caller;
   /** A resume token from a message of an earlier call. The answer continues after that message. */
@@ -88,6 +93,8 @@ export interface OpenWatch {
   readonly ended: Promise<Done>;
   /** Requests a message even if nothing has changed. A watch that is behind gets its next changes instead. */
   askProgress(): void;
+  /** Lets one more message come. Only for a watch with `acknowledgesItself`. */
+  acknowledge(): void;
 }
 
 /** The user of a client (`login.ts`). */
@@ -217,7 +224,7 @@ export class Calls {
       requestId,
       streams,
     };
-    const inbox = streams ? new StreamInbox(onMessage) : null;
+    const inbox = streams ? new StreamInbox(onMessage, settings.acknowledgesItself) : null;
     const onAbort = signal ? this.#cancelOn(signal, callId) : null;
     // This comes last, so that a call is not sent if its settings throw.
     if (this.#newCalls.push(call) === 1) process.nextTick(this.#flushNewCalls);
@@ -248,7 +255,9 @@ export class Calls {
     payload: Uint8Array,
     signal: CancelSignal,
     onMessage: MessageReader,
-    start: Partial<Pick<CallSettings, 'caller' | 'minRevision' | 'position'>> = {},
+    start: Partial<
+      Pick<CallSettings, 'caller' | 'minRevision' | 'position' | 'acknowledgesItself'>
+    > = {},
   ): OpenWatch {
     const { caller, minRevision = 0 } = start;
     const login = caller === undefined ? this.login : null;
@@ -267,6 +276,7 @@ export class Calls {
         signal,
         onMessage: login === null ? onMessage : trackPosition,
         caller: identity,
+        acknowledgesItself: start.acknowledgesItself,
         position,
       };
       return this.#enqueueCall(
@@ -281,6 +291,7 @@ export class Calls {
           ? open(caller ?? ANONYMOUS)
           : login.withToken((token) => open({ token }), /* loginsMax */ Infinity),
       askProgress: () => this.#handle({ type: 'ask-progress', callId }),
+      acknowledge: () => this.#handle({ type: 'taken', callId }),
     };
   }
 
@@ -355,7 +366,7 @@ export class Calls {
     try {
       for (let message = inbox.next(); message !== undefined; message = inbox.next()) {
         await inbox.onMessage(...message);
-        this.#handle({ type: 'taken', callId });
+        if (!inbox.acknowledgesItself) this.#handle({ type: 'taken', callId });
       }
     } catch (error) {
       this.#removeWaiter(callId, waiter);

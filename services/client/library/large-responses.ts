@@ -11,22 +11,24 @@ import type { EncodedRequest } from '../core/session-types.js';
 import { hasCode } from './error.js';
 import type { Done } from './results.js';
 
-/** Sends a read. Resolves with the whole encoded response. */
-export type Read = (request: EncodedRequest) => Promise<Uint8Array>;
+/** Sends a read. Resolves with the parts of the encoded response, which the caller may overwrite. */
+export type Read = (request: EncodedRequest) => Promise<Uint8Array[]>;
 
 /**
- * Reads the pairs that are missing in `partial`, and resolves with the complete encoded response. Resolves with null if
+ * Reads the pairs that are missing in `partial`, and resolves with the parts of the response. Resolves with null if
  * the node no longer holds the pairs, or the caller may no longer see them. Rejects with the error of a read.
+ * `withPairs` describes `reserve`.
  */
 export async function completeResponse(
   name: PairsMethod,
   request: Uint8Array,
   partial: Pick<Done, 'payload' | 'linearizable'>,
   read: Read,
-): Promise<Uint8Array | null> {
+  reserve?: (bytes: number) => void,
+): Promise<Uint8Array[] | null> {
   const kind = partial.linearizable ? RequestKind.read : RequestKind.staleRead;
   // This generator yields each range request that it needs, and takes the response through `next`.
-  const reads = withPairs(name, request, partial.payload, !partial.linearizable);
+  const reads = withPairs(name, request, partial.payload, !partial.linearizable, reserve);
   try {
     let next = reads.next();
     while (next.done !== true) {
@@ -47,7 +49,7 @@ export async function keysOfLease(lease: Int64, read: Read): Promise<Uint8Array[
   for (let more = true; more;) {
     const payload = encode(ListLeaseKeysRequest, { lease, after: all.at(-1) });
     const request = { kind: RequestKind.leaderRead, method: METHODS.ListLeaseKeys.number, payload };
-    const page = decodeViews(ListLeaseKeysResponse, await read(request));
+    const page = decodeViews(ListLeaseKeysResponse, Buffer.concat(await read(request)));
     all.push(...page.keys);
     more = page.more;
   }

@@ -62,7 +62,7 @@ export function createEndpoints(
   config: WatchConfig,
 ): readonly Endpoint[] {
   const allHandlers = {
-    ...createMachineHandlers(cluster, unread.events, watchStreams, config),
+    ...createMachineHandlers(cluster, unread.pool, watchStreams, config),
     ...handlers,
   };
   return ALL_METHODS.map((method): Endpoint => {
@@ -86,7 +86,7 @@ function forwardTo(cluster: Cluster, method: Method): UnaryHandler {
 function limitConcurrency(method: Method, handler: UnaryHandler): UnaryHandler {
   if (BLOCKING_METHODS.has(method.name)) return handler;
   const limit = new ConcurrencyLimit();
-  return (request, call) => limit.run(method, call, () => handler(request, call));
+  return (request, call) => limit.run(method, request, call, () => handler(request, call));
 }
 
 /** Makes a handler from a function on decoded messages. That function gets `bytes` fields as Latin-1 strings. */

@@ -27,7 +27,7 @@ export interface ApiCall {
 
 export interface Responses {
   /** Returns false if the output buffer is full: wait for `drained`. After the end of the call it does nothing. */
-  write(response: Uint8Array): boolean;
+  write(response: EncodedMessage): boolean;
   /** Resolves when there is room again, or when the call has ended. */
   drained(): Promise<void>;
 }
@@ -77,6 +77,7 @@ export interface Cluster extends Headers {
   /**
    * Begins one watch, from a WatchRequest with a `createRequest`. The messages and the result are WatchResponses, as
    * session.proto describes them for REQUEST_KIND_WATCH. Throws a `RelevoError` if the client may not watch these keys.
+   * The caller must acknowledge each message.
    */
   watch(
     request: Uint8Array,

@@ -8,18 +8,25 @@ import { NO_BYTES } from '../../../core/session/frames.js';
 import { RelevoError, type Done, type OpenWatch } from '../../client/index.js';
 import {
   createMachine,
+  OutputMemory,
+  SMALL_BYTES_MAX,
   WatchUpdates,
   type CallEvent,
   type CallMachine,
   type CallPorts,
   type MachineMethodName,
-  type UnreadLimit,
   type WatchConfig,
 } from './core/index.js';
-import { AdjustedError, toApiFailure } from './errors.js';
+import { AdjustedError, apiError, toApiFailure } from './errors.js';
 import type { ApiCall, Cluster, Handlers, Responses, UnaryHandler } from './handler.js';
 import { CallSignal } from './open-call.js';
 import { ConcurrencyLimit } from './limits/concurrency-limit.js';
+import type { ClientMemory, MemoryOwner } from '../../../core/memory/client-memory.js';
+import { totalLength } from '../../../core/protobuf/index.js';
+import {
+  LongMessage,
+  type EncodedMessage,
+} from '../../../runtime/rpc/transport/encoded-message.js';
 
 type MachineFactory = (ports: CallPorts, call: ApiCall) => CallMachine;
 
@@ -28,6 +35,8 @@ const REQUEST_LIMIT = new ConcurrencyLimit();
 /** Each client that waits for a lock scans the keys of all others. Thousands of such scans at once would time out. */
 const CONCURRENT_RANGES_PER_ADDRESS = 32;
 const RANGE_LIMIT = new ConcurrencyLimit(CONCURRENT_RANGES_PER_ADDRESS, 'address');
+/** The estimated memory of a machine's request, besides the encoded and the decoded form of its message. */
+const REQUEST_OVERHEAD_BYTES = 2 * 1024;
 
 /** Tracks the open watch streams, so that the proxy can end them when it stops or reaches no node. */
 export class WatchStreams {
@@ -48,30 +57,35 @@ export class WatchStreams {
   }
 }
 
-/** Creates the handlers for either back end. `unread` limits the events that clients have not read. */
+/** Creates the handlers for either back end. `pool` limits their requests and unread events. */
 export function createMachineHandlers(
   cluster: Cluster,
-  unread: UnreadLimit,
+  pool: ClientMemory,
   watchStreams: WatchStreams,
   config: WatchConfig,
 ): Handlers<MachineMethodName> {
   const updates = new WatchUpdates((a, b) => Buffer.compare(a, b) === 0);
   const { hasExtensions } = cluster;
-  const dependencies = { config, headers: cluster, updates, unread, hasExtensions };
+  const openMemory = (client: MemoryOwner): OutputMemory =>
+    new OutputMemory(pool, client, 'events');
+  const dependencies = { config, headers: cluster, updates, openMemory, hasExtensions };
   const factoryFor = (method: MachineMethodName): MachineFactory => {
-    return (ports, { caller }) => createMachine(method, ports, dependencies, caller.address);
+    return (ports, { caller }) => createMachine(method, ports, dependencies, caller);
   };
   const stream =
     (method: MachineMethodName) =>
     (requests: AsyncIterable<Uint8Array> | Uint8Array, call: ApiCall, responses: Responses) =>
-      new RunningCall(cluster, call, responses, factoryFor(method)).run(requests);
+      new RunningCall(cluster, pool, call, responses, factoryFor(method)).run(requests);
   const lockHandler = (method: MachineMethodName): UnaryHandler => {
-    const handle = unaryMachineHandler(cluster, factoryFor(method));
+    const handle = unaryMachineHandler(cluster, pool, factoryFor(method));
     return (request, call) => handle(request, call).catch(withUnknownStatus);
   };
   return {
     Watch: (requests, call, responses) =>
-      watchStreams.run(new RunningCall(cluster, call, responses, factoryFor('Watch')), requests),
+      watchStreams.run(
+        new RunningCall(cluster, pool, call, responses, factoryFor('Watch')),
+        requests,
+      ),
     LeaseKeepAlive: stream('LeaseKeepAlive'),
     Observe: stream('Observe'),
     Lock: lockHandler('Lock'),
@@ -90,16 +104,24 @@ function withUnknownStatus(error: unknown): never {
 }
 
 /** Makes a unary handler from a state machine that writes one response. */
-export function unaryMachineHandler(cluster: Cluster, factory: MachineFactory): UnaryHandler {
+export function unaryMachineHandler(
+  cluster: Cluster,
+  pool: ClientMemory,
+  factory: MachineFactory,
+): UnaryHandler {
   return async (request, call) => {
-    let response: Uint8Array = NO_BYTES;
-    const write = (written: Uint8Array): boolean => {
+    let response: EncodedMessage = NO_BYTES;
+    const write = (written: EncodedMessage): boolean => {
       response = written;
       return true;
     };
-    await new RunningCall(cluster, call, { write, drained: () => Promise.resolve() }, factory).run(
-      request,
-    );
+    await new RunningCall(
+      cluster,
+      pool,
+      call,
+      { write, drained: () => Promise.resolve() },
+      factory,
+    ).run(request);
     return response;
   };
 }
@@ -107,21 +129,19 @@ export function unaryMachineHandler(cluster: Cluster, factory: MachineFactory): 
 interface RunningWatch {
   readonly stop: CallSignal;
   open: OpenWatch | null;
-  /** The machine has not acknowledged the last message. */
-  isUnacknowledged: boolean;
-  /** Resolves the promise for which the next message waits. */
-  onAcknowledged: (() => void) | null;
 }
 
 /** One call with its machine. `CallPorts` describes the public methods. */
 class RunningCall implements CallPorts {
   readonly #cluster: Cluster;
+  readonly #pool: ClientMemory;
   readonly #call: ApiCall;
   readonly #responses: Responses;
   readonly #machine: CallMachine;
   readonly #watches = new Map<number, RunningWatch>();
   readonly #ended: Promise<void>;
   #settle: (error: Error | null) => void = () => undefined;
+  #openRequestCount = 0;
   #hasEnded = false;
   #isOutputFull = false;
   #timer: NodeJS.Timeout | undefined;
@@ -129,8 +149,15 @@ class RunningCall implements CallPorts {
   /** Resolves the promise for which the client's next request waits. */
   #onReady: (() => void) | null = null;
 
-  constructor(cluster: Cluster, call: ApiCall, responses: Responses, factory: MachineFactory) {
+  constructor(
+    cluster: Cluster,
+    pool: ClientMemory,
+    call: ApiCall,
+    responses: Responses,
+    factory: MachineFactory,
+  ) {
     this.#cluster = cluster;
+    this.#pool = pool;
     this.#call = call;
     this.#responses = responses;
     this.#machine = factory(this, call);
@@ -157,7 +184,7 @@ class RunningCall implements CallPorts {
   }
 
   readonly write: CallPorts['write'] = (parts) => {
-    const hasRoom = this.#responses.write(Buffer.concat(parts));
+    const hasRoom = this.#responses.write(toMessage(parts));
     if (!hasRoom && !this.#isOutputFull) {
       this.#isOutputFull = true;
       void this.#responses.drained().then(() => {
@@ -182,17 +209,26 @@ class RunningCall implements CallPorts {
       : { caller, deadline, signal, requestId: null };
     const send = (): Promise<Uint8Array> => this.#cluster.send(method, request, call);
     const limit = method.name === 'Range' ? RANGE_LIMIT : REQUEST_LIMIT;
-    this.#deliverResult(id, () => limit.run(method, this.#call, send));
+    // The memory of the call covers one request, and only until the client leaves.
+    const isCovered = !isDetached && this.#openRequestCount === 0;
+    const memory = isCovered ? null : this.#pool.open(caller, 'waiting');
+    this.#deliverResult(id, () => {
+      if (memory?.tryGrow(REQUEST_OVERHEAD_BYTES + 2 * request.length) === false)
+        throw apiError('overloaded');
+      this.#openRequestCount += 1;
+      return limit.run(method, request, this.#call, send).finally(() => {
+        this.#openRequestCount -= 1;
+        memory?.release();
+      });
+    });
   };
 
   watch(id: number, request: Uint8Array, startPosition?: Uint8Array): void {
     const stop = new CallSignal();
-    const watch: RunningWatch = { stop, open: null, isUnacknowledged: false, onAcknowledged: null };
+    const watch: RunningWatch = { stop, open: null };
     this.#watches.set(id, watch);
     const onMessage = (payload: Uint8Array, _isFirst: boolean, position: Uint8Array) => {
-      watch.isUnacknowledged = true;
       this.#handle({ type: 'message', id, payload, position });
-      return waitForAcknowledgement(watch);
     };
     this.#deliverResult(id, () => {
       watch.open = this.#cluster.watch(request, this.#call.caller, stop, onMessage, startPosition);
@@ -201,11 +237,7 @@ class RunningCall implements CallPorts {
   }
 
   acknowledge(id: number): void {
-    const watch = this.#watches.get(id);
-    if (watch === undefined) return;
-    watch.isUnacknowledged = false;
-    watch.onAcknowledged?.();
-    watch.onAcknowledged = null;
+    this.#watches.get(id)?.open?.acknowledge();
   }
 
   askProgress(id: number): void {
@@ -213,8 +245,6 @@ class RunningCall implements CallPorts {
   }
 
   cancel(id: number): void {
-    // Unblock the back end, which may be waiting to deliver the next message.
-    this.acknowledge(id);
     this.#watches.get(id)?.stop.end();
     this.#watches.delete(id);
   }
@@ -282,6 +312,19 @@ class RunningCall implements CallPorts {
   }
 }
 
-function waitForAcknowledgement(watch: RunningWatch): Promise<void> | null {
-  return watch.isUnacknowledged ? new Promise((resolve) => (watch.onAcknowledged = resolve)) : null;
+/** Joins a small response. A large one is not copied: its parts that are neighbours in a buffer become one view. */
+function toMessage(parts: readonly Uint8Array[]): EncodedMessage {
+  if (totalLength(parts) <= SMALL_BYTES_MAX) return Buffer.concat(parts);
+  const views: Uint8Array[] = [];
+  for (const part of parts) {
+    const last = views.at(-1);
+    if (last?.buffer === part.buffer && last.byteOffset + last.length === part.byteOffset) {
+      views[views.length - 1] = new Uint8Array(
+        part.buffer,
+        last.byteOffset,
+        last.length + part.length,
+      );
+    } else views.push(part);
+  }
+  return new LongMessage(views);
 }

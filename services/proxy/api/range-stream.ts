@@ -2,7 +2,7 @@
  * The parts of etcd's method RangeStream that both back ends share. RangeStream returns a range as several messages.
  * These functions refuse the same requests as etcd, and split an encoded response without decoding its key-value pairs.
  */
-import { decodeViews, splitFields } from '../../../core/protobuf/index.js';
+import { decodeViews, iterateFields, splitFields } from '../../../core/protobuf/index.js';
 import { RangeRequest, SortOrder, SortTarget } from '../../../proto/generated/messages.js';
 import { apiError } from './errors.js';
 
@@ -29,6 +29,7 @@ export function checkRangeStream(request: Uint8Array): void {
 const PAIRS_FIELD = 2;
 /** As in etcd, a RangeStream with more pairs has more than one message. */
 const FIRST_MESSAGE_PAIRS_MAX = 10;
+const MESSAGE_BYTES = 256 * 1024;
 
 /** Returns a RangeResponse that has only the pairs of this one. */
 export function extractPairs(response: Uint8Array): Uint8Array {
@@ -36,12 +37,22 @@ export function extractPairs(response: Uint8Array): Uint8Array {
   return Buffer.concat(pairs.map(({ whole }) => whole));
 }
 
-/** A RangeResponse with more than ten pairs becomes two: one with only the first ten, and one with the rest. */
-export function splitPairs(response: Uint8Array): Uint8Array[] {
-  const fields = splitFields(response);
-  const pairs = fields.filter(({ number }) => number === PAIRS_FIELD);
-  if (pairs.length <= FIRST_MESSAGE_PAIRS_MAX) return [response];
-  const first = pairs.slice(0, FIRST_MESSAGE_PAIRS_MAX);
-  const rest = fields.filter((field) => !first.includes(field));
-  return [first, rest].map((group) => Buffer.concat(group.map(({ whole }) => whole)));
+/** Splits a RangeResponse into several, each made when it is needed. Only the last has other fields than pairs. */
+export function* splitPairs(response: Uint8Array): Iterable<Uint8Array> {
+  const otherFields: Uint8Array[] = [];
+  let pairs: Uint8Array[] = [];
+  let [pairCount, bytes] = [0, 0];
+  for (const { number, whole } of iterateFields(response)) {
+    if (number !== PAIRS_FIELD) {
+      otherFields.push(whole);
+      continue;
+    }
+    if (pairCount++ === FIRST_MESSAGE_PAIRS_MAX || bytes >= MESSAGE_BYTES) {
+      yield Buffer.concat(pairs);
+      [pairs, bytes] = [[], 0];
+    }
+    pairs.push(whole);
+    bytes += whole.length;
+  }
+  yield Buffer.concat([...otherFields, ...pairs]);
 }

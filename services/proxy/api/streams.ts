@@ -10,19 +10,33 @@ import type { Responses } from './handler.js';
 
 /** After this many requests, other clients get a turn of the event loop. One packet can hold thousands of requests. */
 const REQUESTS_PER_TURN = 32;
+/** The output is full above this size. The writer must then count the memory of what it has written. */
+const UNSENT_BYTES_MAX = 32 * 1024;
+const ALL_SENT = 'all-sent';
 
 /** Wraps a stream in object mode, which takes one encoded message with each write. */
 export function adaptResponses(stream: Writable, signal: CancelSignal): Responses {
   let drained: Promise<void> | null = null;
+  // The stream counts only messages, and would take 16 of any size.
+  let unsentBytes = 0;
+  const isFull = (): boolean =>
+    !signal.aborted && (stream.writableNeedDrain || unsentBytes > UNSENT_BYTES_MAX);
+  const waitForRoom = async (): Promise<void> => {
+    while (isFull()) await waitForAny(stream, ['drain', ALL_SENT], signal);
+    drained = null;
+  };
   return {
-    write: (response) => signal.aborted || stream.write(response),
-    drained: () => {
-      if (signal.aborted || !stream.writableNeedDrain) return Promise.resolve();
-      drained ??= waitForAny(stream, ['drain'], signal).then(() => {
-        drained = null;
+    write: (response) => {
+      if (signal.aborted) return true;
+      const { length } = response;
+      unsentBytes += length;
+      stream.write(response, () => {
+        unsentBytes -= length;
+        if (unsentBytes === 0) stream.emit(ALL_SENT);
       });
-      return drained;
+      return !isFull();
     },
+    drained: () => (isFull() ? (drained ??= waitForRoom()) : Promise.resolve()),
   };
 }
 

@@ -13,6 +13,8 @@ import type { ReserveMemory, UnreadResponses } from './limits/unread-responses.j
 import type { ApiCall, Cluster } from './handler.js';
 import { timeLeftMs } from './open-call.js';
 
+const SMALL_WRITE_BYTES_MAX = 16 * 1024;
+
 /** Looks up the route in the table of methods. Throws a `MalformedMessage` if it must decode an invalid request. */
 export function findRoute(method: Method, request: Uint8Array): Route {
   const { route } = method;
@@ -38,7 +40,7 @@ export class Upstream {
   readonly #calls: Calls;
   readonly #streams: Calls;
 
-  /** `streams` carries watches and long ranges, so that they don't use up the limits of `calls`. */
+  /** `streams` carries what may stay open for long: watches, long ranges and large writes. */
   constructor(calls: Calls, streams: Calls, unread: UnreadResponses) {
     this.#calls = calls;
     this.#streams = streams;
@@ -57,17 +59,35 @@ export class Upstream {
     return this.#calls.call(request, toCallSettings(call, isWrite, defaultMs), mapResult);
   }
 
+  /**
+   * Like `send`, for a write that the leader may throttle. A large one uses a session of its own, because a session
+   * accepts only a few thousand writes after its oldest unanswered one.
+   */
+  write<Result>(
+    request: EncodedRequest,
+    call: ApiCall,
+    mapResult: (done: Done) => Result,
+  ): Promise<Result> {
+    const isLarge = request.payload.length > SMALL_WRITE_BYTES_MAX && call.requestId === null;
+    return (isLarge ? this.#streams : this.#calls).call(
+      request,
+      toCallSettings(call, true),
+      mapResult,
+    );
+  }
+
   /** Sends a read of any size. `onPart` gets the parts before the last one, which is the result. */
   readInParts(request: EncodedRequest, call: ApiCall, onPart: PartReader): Promise<Done> {
     const settings = { ...toCallSettings(call, false), onMessage: onPart };
     return this.#streams.call(request, settings, (done) => done);
   }
 
-  /** Collects the parts before the last one. `reserve` gets their size so far. */
+  /** Collects the parts before the last one. `reserve` gets their size so far. `keep` copies a part if needed. */
   async collect(
     request: EncodedRequest,
     call: ApiCall,
     reserve: ReserveMemory,
+    keep = detached,
   ): Promise<[parts: Uint8Array[], last: Done]> {
     let parts: Uint8Array[] = [];
     let bytes = 0;
@@ -76,7 +96,7 @@ export class Upstream {
       bytes += part.length;
       reserve(bytes, false);
       // A view would keep the whole received batch in memory.
-      parts.push(detached(part));
+      parts.push(keep(part));
     });
     return [isWholeResponse(last) ? [] : parts, last];
   }
@@ -88,7 +108,12 @@ export class Upstream {
   ): OpenWatch {
     // A `minRevision` of 0 means "not set", and the watch would then need a leader.
     const minRevision = Math.max(1, revision);
-    return this.#streams.watch(request, signal, onMessage, { caller, minRevision, position });
+    return this.#streams.watch(request, signal, onMessage, {
+      caller,
+      minRevision,
+      position,
+      acknowledgesItself: true,
+    });
   }
 }
 

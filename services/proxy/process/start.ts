@@ -123,11 +123,11 @@ export class RunningProxy {
   readonly #services: BackendServices;
   readonly #clients: ClientStreams;
   readonly #localTransport: LocalTransport;
-  /** The API's clients inside the proxy. `#localCalls` writes for all users, and `#localStreams` carries streams. */
+  /** The API's clients inside the proxy. They act for all users, and `Upstream` chooses between them. */
   readonly #localCalls: Calls;
   readonly #localStreams: Calls;
   readonly #endpoints: readonly Endpoint[];
-  readonly #unread = new UnreadResponses();
+  readonly #unread: UnreadResponses;
   readonly #cutOff = new CutOffCalls(() => void this.#watchStreams.stop());
   /** The JSON gateway. It is created for the first HTTP/1.1 connection. */
   #gateway: HttpServer | null = null;
@@ -142,6 +142,7 @@ export class RunningProxy {
   constructor(config: ProxyConfig, log: Log, decorate: PortsDecorator) {
     this.#config = config;
     this.#clientMemory = new ClientMemory(config.memory.clients);
+    this.#unread = new UnreadResponses(this.#clientMemory);
     const reportLog = new ReportLog(log, this.#nodeName);
     this.#log = reportLog.line;
     this.#tlsIdentities = loadIdentities(proxyProfiles(config, config.backend === null), this.#log);
@@ -159,7 +160,7 @@ export class RunningProxy {
     this.#backend =
       config.backend === null
         ? new Nodes(config, this.#tlsIdentities.client, handle, this.#log)
-        : new OverEtcd(config.backend, handle, this.#log);
+        : new OverEtcd(config.backend, handle, this.#log, this.#clientMemory);
     this.#clients = this.#createClientStreams();
     this.#localTransport = new LocalTransport(
       () => ({ ...this.#welcome(), ...LOCAL_WELCOME }),
@@ -169,16 +170,16 @@ export class RunningProxy {
     this.#eventLoop.run(this.#router);
 
     // The address is only a label. Infinity allows any number of calls, because the pool limits their memory.
-    const connect = (writesForUsers: boolean): Calls =>
+    const connect = (): Calls =>
       new Calls(
         ['this proxy'],
         this.#localTransport,
         config.requestTimeoutMs,
-        writesForUsers,
+        /* isProxy */ true,
         Infinity,
       );
-    this.#localCalls = connect(true);
-    this.#localStreams = connect(false);
+    this.#localCalls = connect();
+    this.#localStreams = connect();
     this.#services = this.#createServices();
 
     const { cluster, handlers, admin } = this.#services;

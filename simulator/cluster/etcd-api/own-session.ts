@@ -116,18 +116,14 @@ export class OwnSession {
     return callId;
   }
 
-  /** The listener is ready for the next message. */
-  acknowledge(callId: number): void {
-    this.handle({ type: 'taken', callId });
-    this.host.soon(() => this.deliver(callId));
-  }
-
   private deliver(callId: number): void {
     const call = this.calls.get(callId);
     if (call === undefined) return;
     const message = call.inbox.next();
-    if (message !== undefined) call.message?.(...message);
-    else if (call.inbox.success !== null) this.settle(callId, call.inbox.success);
+    if (message !== undefined) {
+      call.message?.(...message);
+      this.host.soon(() => this.deliver(callId));
+    } else if (call.inbox.success !== null) this.settle(callId, call.inbox.success);
   }
 
   private settle(callId: number, settlement: Settlement): void {
@@ -142,14 +138,16 @@ export class OwnSession {
   }
 
   /** Reads the pairs that a response lacks, as services/proxy/backends/nodes/large-responses.ts does. */
-  private complete(call: OwnCall, reads: Reads<Uint8Array | null>, next = reads.next()): void {
+  private complete(call: OwnCall, reads: Reads<Uint8Array[] | null>, next = reads.next()): void {
     if (next.done === true) {
-      call.result(next.value === null ? PAIRS_OMITTED : { outcome: 'ok', payload: next.value });
+      call.result(
+        next.value === null ? PAIRS_OMITTED : { outcome: 'ok', payload: joined(next.value) },
+      );
       return;
     }
     this.call(METHODS.HeldRange, next.value, call.caller, {
       result: (read) => {
-        if (read.outcome === 'ok') this.complete(call, reads, reads.next(read.payload));
+        if (read.outcome === 'ok') this.complete(call, reads, reads.next([read.payload]));
         else call.result(PAIRS_OMITTED);
       },
     });

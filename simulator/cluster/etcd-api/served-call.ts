@@ -34,8 +34,6 @@ export class ServedCall implements CallPorts {
   /** By the machine's id: the id in the session. Steady requests are not here. */
   private readonly requests = new Map<number, number>();
   private readonly watches = new Map<number, number>();
-  /** The watches whose last message the machine has not taken. */
-  private readonly untaken = new Set<number>();
   private firstRequest: Uint8Array = NO_BYTES;
   private unread = 0;
   private isFull = false;
@@ -115,8 +113,10 @@ export class ServedCall implements CallPorts {
     const { watches, revision } = this.server;
     const listener = {
       message: (payload: Uint8Array, position: Uint8Array) => {
-        this.untaken.add(id);
+        const wasBacklogged = this.method === 'Watch' && this.isFull && this.watches.has(id);
         this.handle({ type: 'message', id, payload, position });
+        if (wasBacklogged && !this.watches.has(id))
+          this.server.world.count('etcd watch: paused for a slow client');
       },
       result: (result: Result) => this.handle({ type: 'result', id, result }),
     };
@@ -125,8 +125,7 @@ export class ServedCall implements CallPorts {
   }
 
   acknowledge(id: number): void {
-    const callId = this.watches.get(id);
-    if (this.untaken.delete(id) && callId !== undefined) this.server.watches.acknowledge(callId);
+    this.tellWatch('taken', id);
   }
 
   askProgress(id: number): void {
@@ -135,11 +134,10 @@ export class ServedCall implements CallPorts {
 
   cancel(id: number): void {
     this.tellWatch('cancel', id);
-    this.acknowledge(id);
     this.watches.delete(id);
   }
 
-  private tellWatch(type: 'ask-progress' | 'cancel', id: number): void {
+  private tellWatch(type: 'taken' | 'ask-progress' | 'cancel', id: number): void {
     const callId = this.watches.get(id);
     if (callId !== undefined) this.server.watches.handle({ type, callId });
   }

@@ -4,6 +4,7 @@ import type { Caller, Reply } from '../../../core/session/frames.js';
 import {
   isMachineMethod,
   createMachine,
+  OutputMemory,
   WatchUpdates,
   type CallMachine,
   type CallPorts,
@@ -19,9 +20,10 @@ import { OwnSession, type SessionHost } from './own-session.js';
 import { ServedCall } from './served-call.js';
 import { KnownRevisions } from '../../../services/proxy/api/core/known-revisions.js';
 import { LoginCall, LoginThrottle } from '../../../services/proxy/backends/etcd/core/logins.js';
+import { ClientMemory } from '../../../core/memory/client-memory.js';
 
-/** Small, so that slow clients reach it. */
-const UNREAD_BYTES_MAX = 20_000;
+/** Small, so that slow clients use up their share. */
+const EVENT_MEMORY_BYTES = 640_000;
 
 export interface ServerHost extends Omit<SessionHost, 'soon'> {
   readonly name: string;
@@ -39,7 +41,7 @@ export class ApiServer {
   private readonly logins: LoginThrottle;
   private readonly shared: MachineDependencies;
   private loginsAt = Infinity;
-  private unreadBytes = 0;
+  private readonly eventMemory = new ClientMemory(EVENT_MEMORY_BYTES);
   /** The newest revision in a header that this proxy has made. */
   readonly answered = new KnownRevisions();
 
@@ -80,8 +82,8 @@ export class ApiServer {
   runTasks(): void {
     for (const task of this.tasks) task();
     this.tasks.length = 0;
-    if (this.calls.size > 0 || this.unreadBytes === 0) return;
-    const text = `${this.host.name} has no calls, but counts ${this.unreadBytes} bytes as unread`;
+    if (this.calls.size > 0 || this.eventMemory.bytes === 0) return;
+    const text = `${this.host.name} has no calls, but counts ${this.eventMemory.bytes} bytes as unread`;
     throw new PropertyBroken('unread', text);
   }
 
@@ -108,7 +110,7 @@ export class ApiServer {
 
   /** Logins take turns as in front of etcd. All other methods without a machine are passed on. */
   createMachine(method: MethodName, ports: CallPorts, { address = '' }: Caller): CallMachine {
-    if (isMachineMethod(method)) return createMachine(method, ports, this.shared, address);
+    if (isMachineMethod(method)) return createMachine(method, ports, this.shared, { address });
     if (method === METHODS.Authenticate.name) return new LoginCall(ports, this.logins, { address });
     return new ProcedureCall(ports, function* (request) {
       const response = yield { type: 'send', method, request, isDetached: false };
@@ -136,15 +138,7 @@ export class ApiServer {
         },
       },
       updates: new WatchUpdates((one, other) => one.every((byte, at) => byte === other[at])),
-      unread: {
-        hasRoom: () => {
-          if (this.unreadBytes < UNREAD_BYTES_MAX) return true;
-          this.world.count('etcd watch: paused for a slow client');
-          return false;
-        },
-        hold: (bytes) => void (this.unreadBytes += bytes),
-        release: (bytes) => void (this.unreadBytes -= bytes),
-      },
+      openMemory: (client) => new OutputMemory(this.eventMemory, client, 'events'),
     };
   }
 }

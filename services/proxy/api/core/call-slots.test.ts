@@ -1,4 +1,4 @@
-import { CallSlots, WAITING_MAX } from './call-slots.js';
+import { CallSlots } from './call-slots.js';
 
 const RUNNING_MAX = 3;
 
@@ -23,8 +23,16 @@ test('the requests of a busy connection wait in their order, and those of others
   expect([slots.tryAcquire('a'), slots.tryAcquire('a')]).toEqual([true, false]);
 });
 
-test('when too many wait, only the connection with the most is refused', () => {
-  const slots = busy('a', 'b');
-  for (let count = 0; count < WAITING_MAX; count += 1) slots.wait('a', () => undefined);
-  expect(['a', 'b'].map((each) => slots.wait(each, () => undefined))).toEqual([false, true]);
+test('a large request takes several slots, and passes all of them on', () => {
+  const slots = busy();
+  let started = 0;
+  expect([slots.tryAcquire('a', 10), slots.tryAcquire('a')]).toEqual([true, false]);
+  for (let count = 0; count < 5; count += 1) slots.wait('a', () => (started += 1));
+  slots.release('a', 10);
+  expect(started).toBe(RUNNING_MAX);
+});
+
+test('beside many busy connections, a new one gets one slot', () => {
+  const slots = busy(...Array.from({ length: 20 }, (_, at) => String(at)));
+  expect([slots.tryAcquire('a'), slots.tryAcquire('a')]).toEqual([true, false]);
 });

@@ -1,69 +1,69 @@
 /**
- * A semaphore for each connection, so that one with thousands of calls can't delay the others. All clients share one
- * queue to the back end, and each connection gets a fixed number of *slots* in it. Further requests wait here, where
- * cancelling is cheap. Each method has its own slots, so that many puts do not delay the renewal of a lease.
+ * A semaphore for each connection, so that one with thousands of calls can't delay the others. All clients share the
+ * sequence numbers of the proxy's session, and each connection gets a limited number of *slots* there. Further requests
+ * wait here, where cancelling is cheap. Each method has its own slots, so that puts do not delay the renewal of a lease.
  */
 
-/** The limit for all connections together. Limiting open calls is not enough: one stream can send many requests. */
-export const WAITING_MAX = 100_000;
+/** If more connections than this use all their slots, each gets fewer. A connection always gets one request. */
+const BUSY_CONNECTIONS_MAX = 8;
 
 /** The requests of one method on one connection. */
 interface ConnectionSlots {
-  running: number;
-  /** The callbacks that start the waiting requests, the oldest first. The set is created when it is first needed. */
-  waiting: Set<() => void> | null;
+  used: number;
+  /** The callbacks that start the waiting requests, the oldest first, each with the slots that it needs. */
+  waiting: Map<() => void, number> | null;
 }
 
-/** The slots of one method. */
+/** The slots of one method. A request takes `count` slots, but starts as soon as one is free. */
 export class CallSlots {
   /** The connections that have a running request. */
   readonly #byConnection = new Map<string, ConnectionSlots>();
   readonly #slotsPerConnection: number;
-  #waitingCount = 0;
+  #free: number;
 
   constructor(slotsPerConnection: number) {
     this.#slotsPerConnection = slotsPerConnection;
+    this.#free = BUSY_CONNECTIONS_MAX * slotsPerConnection;
   }
 
-  /** Takes a slot, and returns false if none is free. The caller must free it with `release`. */
-  tryAcquire(connection: string): boolean {
-    const slots = this.#byConnection.get(connection);
-    if (slots === undefined) this.#byConnection.set(connection, { running: 1, waiting: null });
-    else if (slots.running < this.#slotsPerConnection) slots.running += 1;
-    else return false;
-    return true;
+  /** Takes slots, and returns false if none is free. The caller must free them with `release`. */
+  tryAcquire(connection: string, count = 1): boolean {
+    let slots = this.#byConnection.get(connection);
+    if (slots === undefined)
+      this.#byConnection.set(connection, (slots = { used: 0, waiting: null }));
+    return !slots.waiting?.size && this.#tryTake(slots, count);
   }
 
-  /**
-   * Queues a request after `tryAcquire` has failed, and calls `start` once it has a slot. Returns false, and queues
-   * nothing, if `WAITING_MAX` is reached and this connection's queue is at least as long as the average.
-   */
-  wait(connection: string, start: () => void): boolean {
-    const slots = this.#byConnection.get(connection);
-    if (slots === undefined) return false;
-    const waiting = (slots.waiting ??= new Set());
-    const isAtLeastAverage = waiting.size * this.#byConnection.size >= this.#waitingCount;
-    if (this.#waitingCount >= WAITING_MAX && isAtLeastAverage) return false;
-    waiting.add(start);
-    this.#waitingCount += 1;
-    return true;
+  /** Queues a request after `tryAcquire` has failed, and calls `start` once it has its slots. */
+  wait(connection: string, start: () => void, count = 1): void {
+    const slots = this.#byConnection.get(connection) as ConnectionSlots;
+    (slots.waiting ??= new Map()).set(start, count);
   }
 
   /** Ends a wait. Returns false if the request was not waiting. */
   cancel(connection: string, start: () => void): boolean {
-    const wasWaiting = this.#byConnection.get(connection)?.waiting?.delete(start) ?? false;
-    if (wasWaiting) this.#waitingCount -= 1;
-    return wasWaiting;
+    return this.#byConnection.get(connection)?.waiting?.delete(start) ?? false;
   }
 
-  /** Frees a slot, or passes it to the connection's oldest waiting request. */
-  release(connection: string): void {
+  /** Frees slots, or passes them to the connection's oldest waiting requests. */
+  release(connection: string, count = 1): void {
     const slots = this.#byConnection.get(connection);
     if (slots === undefined) return;
-    const next = slots.waiting?.values().next().value;
-    if (next !== undefined) {
-      this.cancel(connection, next);
-      next();
-    } else if (--slots.running === 0) this.#byConnection.delete(connection);
+    slots.used -= count;
+    this.#free += count;
+    for (const [start, needed] of slots.waiting ?? []) {
+      if (!this.#tryTake(slots, needed)) break;
+      slots.waiting?.delete(start);
+      start();
+    }
+    if (slots.used === 0) this.#byConnection.delete(connection);
+  }
+
+  #tryTake(slots: ConnectionSlots, count: number): boolean {
+    if (slots.used > 0 && slots.used >= Math.min(this.#slotsPerConnection, this.#free))
+      return false;
+    slots.used += count;
+    this.#free -= count;
+    return true;
   }
 }

@@ -7,11 +7,11 @@ import type { CallMachine, CallPorts } from './machine.js';
 import { LOCKS_AND_ELECTIONS } from './locks-and-elections.js';
 import { ProcedureCall } from './procedure.js';
 import { WatchStream, type WatchDependencies } from './watches/watch-stream.js';
+import type { MemoryOwner } from '../../../../core/memory/client-memory.js';
 
 export { CallSlots } from './call-slots.js';
 export type * from './machine.js';
-export { Claim, ResponseMemory, SMALL_BYTES_MAX } from './response-memory.js';
-export type { UnreadLimit } from './watches/watch-backlog.js';
+export { OutputMemory, SMALL_BYTES_MAX } from './output-memory.js';
 export type { WatchConfig } from './watches/watch-stream.js';
 export { WatchUpdates } from './watches/watch-updates.js';
 
@@ -26,14 +26,14 @@ export interface MachineDependencies extends WatchDependencies {
   readonly hasExtensions: boolean;
 }
 
-/** Creates the machine for one call. `address` is the client's IP address, for the limits on memory. */
+/** Creates the machine for one call. Its memory is charged to `client`. */
 export function createMachine(
   method: MachineMethodName,
   ports: CallPorts,
   dependencies: MachineDependencies,
-  address: string,
+  client: MemoryOwner,
 ): CallMachine {
-  if (method === 'Watch') return new WatchStream(ports, dependencies, address);
+  if (method === 'Watch') return new WatchStream(ports, dependencies, client);
   if (method === 'LeaseKeepAlive') return new KeepAliveStream(ports, dependencies.hasExtensions);
   return new ProcedureCall(ports, (request) => LOCKS_AND_ELECTIONS[method](request));
 }

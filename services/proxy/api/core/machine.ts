@@ -30,7 +30,7 @@ export type CallEvent =
   | { readonly type: 'stopping' }
   /** The client is gone, or its deadline has passed. The results of detached requests (see `send`) still follow. */
   | { readonly type: 'cancelled' }
-  /** A message of a watch at the back end. The next message, or a successful result, waits for `acknowledge`. */
+  /** A message of a watch at the back end. Only a few more follow until `acknowledge`. */
   | {
       readonly type: 'message';
       readonly id: number;
@@ -57,7 +57,7 @@ export interface CallPorts {
    * Messages and result are those of REQUEST_KIND_WATCH (session.proto).
    */
   watch(id: number, request: Uint8Array, position?: Uint8Array): void;
-  /** Acknowledges the last message of a watch, so that it may send another one. */
+  /** Acknowledges one message of a watch, so that it may send another one. */
   acknowledge(id: number): void;
   /** Asks the watch for a message, even if nothing has changed. */
   askProgress(id: number): void;

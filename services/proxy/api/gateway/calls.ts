@@ -12,7 +12,12 @@ import type { CallStatus } from '../../../../runtime/rpc/http2/stream.js';
 import { CallMemory, type RequestLimits } from '../../../../runtime/rpc/limits/call-memory.js';
 import { TooComplex } from '../../../../runtime/rpc/limits/message-cost.js';
 import { callerNames } from '../../../../runtime/tls/index.js';
-import { asBuffer, joined } from '../../../../runtime/rpc/transport/encoded-message.js';
+import {
+  asBuffer,
+  joined,
+  LongMessage,
+  type EncodedMessage,
+} from '../../../../runtime/rpc/transport/encoded-message.js';
 import type { Endpoint } from '../dispatch.js';
 import { toApiFailure } from '../errors.js';
 import { HAS_LEADER, OpenCall, REQUEST_ID } from '../open-call.js';
@@ -69,10 +74,9 @@ export function answerCall(exchange: Exchange): void {
   new RequestReader(exchange, (failure) => output.refuse(failure)).readOne((message) => {
     endpoint
       .handle(message, call)
-      .then(joined)
       .then(async (encoded) => {
         if (encoded.length <= UNSPLIT_BYTES_MAX) output.send(formatResponse(endpoint, encoded));
-        else await output.sendInChunks(toJsonChunks(endpoint.method.response, encoded));
+        else await output.sendInChunks(formatInChunks(endpoint, encoded));
       })
       .catch((error: unknown) => output.refuse(toApiFailure(error)));
   });
@@ -87,12 +91,10 @@ function answerStream(
   const { body, output } = exchange;
   const results = new Writable({
     objectMode: true,
-    write: (encoded: Uint8Array, _encoding, done) => {
-      try {
-        output.sendResult(formatResponse(endpoint, encoded), done);
-      } catch (error) {
-        output.endStream(toApiFailure(error));
-      }
+    write: (encoded: EncodedMessage, _encoding, done) => {
+      output
+        .sendResult(formatInChunks(endpoint, encoded), done)
+        .catch((error: unknown) => output.endStream(toApiFailure(error)));
     },
   });
   const end = (failure: Failure | null): void => {
@@ -124,14 +126,23 @@ function answerStream(
 }
 
 /** Converts a response to JSON. It never throws a `MalformedMessage`, which would blame the client's request. */
-function formatResponse({ method }: Endpoint, encoded: Uint8Array): string {
+function formatResponse({ method }: Endpoint, encoded: EncodedMessage): string {
   try {
-    return toJson(method.response, encoded);
+    return toJson(method.response, joined(encoded));
   } catch (cause) {
     throw new Error(`the response of ${method.name} can't be converted: ${String(cause)}`, {
       cause,
     });
   }
+}
+
+function* formatInChunks(endpoint: Endpoint, encoded: EncodedMessage): Iterable<string> {
+  if (encoded.length <= UNSPLIT_BYTES_MAX) yield formatResponse(endpoint, encoded);
+  else
+    yield* toJsonChunks(
+      endpoint.method.response,
+      encoded instanceof LongMessage ? encoded.parts : [encoded],
+    );
 }
 
 /** Counts the requests of a call toward the memory of the server. `refuse` must end the call. */
@@ -285,6 +296,7 @@ function identifyCaller({ request, origins }: Exchange): KnownCaller {
     // A token must be printable ASCII, because it may go into gRPC metadata. Every valid token is.
     token: /^[ -~]+$/.test(authorization) ? tokenIn(authorization) : undefined,
     address: String(socket.remoteAddress),
+    connection: peerOf(socket),
     // An empty name keeps a web page of an unlisted origin from logging in with the browser's certificate.
     certificate: name === undefined || usesCertificate(request, origins) ? name : '',
   };

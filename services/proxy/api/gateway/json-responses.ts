@@ -5,8 +5,8 @@
  */
 import {
   decodeViews,
-  iterateFields,
-  splitFields,
+  iterateFieldsInParts,
+  totalLength,
   type Field,
   type MessageType,
 } from '../../../../core/protobuf/index.js';
@@ -22,14 +22,14 @@ export const UNSPLIT_BYTES_MAX = 256 * 1024;
 
 /**
  * Yields the same JSON in chunks, each made when it is needed. A long message is split at the elements of its first
- * repeated field, which then comes before its other fields.
+ * repeated field, which then comes before its other fields. `message` is in parts (core/protobuf/parts.ts).
  */
 export function* toJsonChunks(
   type: MessageType,
-  message: Uint8Array,
+  message: readonly Uint8Array[],
   unsplitBytesMax = UNSPLIT_BYTES_MAX,
 ): Iterable<string> {
-  const isLong = message.length > unsplitBytesMax;
+  const isLong = totalLength(message) > unsplitBytesMax;
   const repeatedField = type.fields.find(
     (field) => field.isRepeated && (field.type !== null || field.kind === 'bytes'),
   );
@@ -38,32 +38,33 @@ export function* toJsonChunks(
     return;
   }
   // Descend into a message that only wraps another one, such as the result of an operation in a transaction.
-  const [firstField, secondField] = isLong ? splitFields(message) : [];
+  const [firstField, secondField] = isLong ? iterateFieldsInParts(message) : [];
   const field =
     firstField && secondField === undefined ? type.byNumber[firstField.number] : undefined;
   if (firstField && field?.type) {
     yield `{"${field.protoName}":`;
     yield* toJsonChunks(field.type(), firstField.content, unsplitBytesMax);
     yield '}';
-  } else yield toJson(type, message);
+  } else yield toJson(type, join(message));
 }
 
 function* splitRepeatedField(
   type: MessageType,
   repeatedField: Field,
-  message: Uint8Array,
+  message: readonly Uint8Array[],
   unsplitBytesMax: number,
 ): Iterable<string> {
   const otherFields: Uint8Array[] = [];
   let isEmpty = true;
-  for (const { number, whole, content } of iterateFields(message)) {
+  for (const { number, whole, content } of iterateFieldsInParts(message)) {
     if (number !== repeatedField.number) {
-      otherFields.push(whole);
+      otherFields.push(...whole);
       continue;
     }
     yield isEmpty ? `{"${repeatedField.protoName}":[` : ',';
     isEmpty = false;
-    if (repeatedField.type === null) yield JSON.stringify(toJsonValue(repeatedField, content));
+    if (repeatedField.type === null)
+      yield JSON.stringify(toJsonValue(repeatedField, join(content)));
     else yield* toJsonChunks(repeatedField.type(), content, unsplitBytesMax);
   }
   const otherFieldsJson = toJson(type, Buffer.concat(otherFields));
@@ -71,6 +72,9 @@ function* splitRepeatedField(
   if (isEmpty) yield otherFieldsJson;
   else yield otherFieldsJson === '{}' ? ']}' : `],${otherFieldsJson.slice(1)}`;
 }
+
+const join = (parts: readonly Uint8Array[]): Uint8Array =>
+  parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts);
 
 function toJsonObject({ fields }: MessageType, message: unknown): object {
   const object: Record<string, unknown> = {};

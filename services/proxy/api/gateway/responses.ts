@@ -81,9 +81,12 @@ export class GatewayResponse {
   }
 
   /** Sends one message of a stream. The next one must wait for `onSent`. */
-  sendResult(json: string, onSent: () => void): void {
-    if (!this.#response.headersSent) this.#response.writeHead(200, JSON_HEADERS);
-    this.#write(Buffer.from(`{"result":${json}}\n`), onSent);
+  async sendResult(chunks: Iterable<string>, onSent: () => void): Promise<void> {
+    const write = (text: string, done: () => void): void => {
+      if (!this.#response.headersSent) this.#response.writeHead(200, JSON_HEADERS);
+      this.#write(Buffer.from(text), done);
+    };
+    write(`${await writeChunks(chunks, write, '{"result":')}}\n`, onSent);
   }
 
   /** Ends a stream, with success if `failure` is null. */
@@ -141,8 +144,9 @@ export class GatewayResponse {
 export async function writeChunks(
   chunks: Iterable<string>,
   write: (text: string, onSent: () => void) => void,
+  prefix = '',
 ): Promise<string> {
-  let text = '';
+  let text = prefix;
   for (const chunk of chunks) {
     text += chunk;
     if (text.length < CHUNK_BYTES) continue;

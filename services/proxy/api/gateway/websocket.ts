@@ -108,16 +108,18 @@ function createOutput(socket: WebSocket, { limits, request }: Handshake): Output
       if (!error) done();
     });
   };
+  const writeFrame = (text: string, done: () => void): void => write(text, done, false);
   const end = (text: string): void => write(text, () => socket.close());
   return {
     send: end,
     sendInChunks: (chunks) =>
-      writeChunks(chunks, (text, done) => write(text, done, false)).then(end, (error: unknown) => {
+      writeChunks(chunks, writeFrame).then(end, (error: unknown) => {
         socket.terminate();
         throw error;
       }),
     refuse: (failure) => end(JSON.stringify(toErrorBody(failure))),
-    sendResult: (json, done) => write(`{"result":${json}}`, done),
+    sendResult: async (chunks, done) =>
+      write(`${await writeChunks(chunks, writeFrame, '{"result":')}}`, done),
     endStream: (failure) =>
       failure === null ? socket.close() : end(JSON.stringify({ error: toErrorBody(failure) })),
   };

@@ -6,10 +6,10 @@
 import type { Method } from '../../../../core/api/methods.js';
 import { RelevoError } from '../../../client/index.js';
 import { CallSlots } from '../core/index.js';
-import { apiError } from '../errors.js';
 import type { ApiCall } from '../handler.js';
 
-const TOO_MANY = 'too many requests of this connection wait in the proxy; send fewer at a time';
+/** A request takes one more slot for each multiple of this size. */
+const SLOT_BYTES = 64 * 1024;
 /** The default is large enough for one client to fill the batches of the leader. */
 const RUNNING_MAX = 256;
 
@@ -25,25 +25,34 @@ export class ConcurrencyLimit {
   }
 
   /**
-   * Calls `send` when the call's connection has a free slot. Rejects with a RelevoError if too many requests wait, or
-   * if the call ends while it waits. A call that had already ended still gets a slot, so that it can clean up.
+   * Calls `send` when the call's connection has a free slot. Rejects with a RelevoError if
+   * the call ends while it waits. A call that had already ended still gets a slot, so that it can clean up.
    */
-  async run<Result>(method: Method, call: ApiCall, send: () => Promise<Result>): Promise<Result> {
-    const connection = call.caller[this.#per];
-    // A connection of the JSON gateway has only one call at a time.
-    if (connection === undefined) return send();
+  async run<Result>(
+    method: Method,
+    request: Uint8Array,
+    call: ApiCall,
+    send: () => Promise<Result>,
+  ): Promise<Result> {
+    const connection = call.caller[this.#per] ?? call.caller.address;
+    const count = 1 + Math.floor(request.length / SLOT_BYTES);
     let slots = this.#byMethod.get(method);
     if (slots === undefined) this.#byMethod.set(method, (slots = new CallSlots(this.#runningMax)));
-    if (!slots.tryAcquire(connection)) await waitForSlot(slots, connection, call);
+    if (!slots.tryAcquire(connection, count)) await waitForSlot(slots, connection, count, call);
     try {
       return await send();
     } finally {
-      slots.release(connection);
+      slots.release(connection, count);
     }
   }
 }
 
-function waitForSlot(slots: CallSlots, connection: string, { signal }: ApiCall): Promise<void> {
+function waitForSlot(
+  slots: CallSlots,
+  connection: string,
+  count: number,
+  { signal }: ApiCall,
+): Promise<void> {
   return new Promise((resolve, reject) => {
     const start = (): void => {
       signal.removeEventListener('abort', cancel);
@@ -53,7 +62,7 @@ function waitForSlot(slots: CallSlots, connection: string, { signal }: ApiCall):
       if (slots.cancel(connection, start))
         reject(new RelevoError('cancelled', 'not-done', 'cancelled'));
     };
-    if (slots.wait(connection, start)) signal.addEventListener('abort', cancel);
-    else reject(apiError('overloaded', TOO_MANY));
+    slots.wait(connection, start, count);
+    signal.addEventListener('abort', cancel);
   });
 }

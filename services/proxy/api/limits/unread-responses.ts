@@ -1,24 +1,22 @@
 /**
- * Keeps large responses from exhausting the proxy's memory. Both back ends run their reads through it. A read reserves
- * memory while its response grows. If there is none, the read is abandoned, waits, and starts again. The pure
- * `ResponseMemory` decides which reads must wait (docs/decisions/large-responses.md).
+ * Keeps large responses within the memory for clients. Both back ends run their reads through it. A client gets a
+ * response as one message, so the proxy holds all of it until the client has read it.
+ *
+ * A read reserves memory while its response grows. If there is none, the read is abandoned, waits, and starts again
+ * (docs/decisions/large-responses.md).
  */
-import { setTimeout as sleep } from 'node:timers/promises';
-import { getHeapStatistics } from 'node:v8';
+import { Status } from '../../../../core/api/errors.js';
+import type { ClientMemory, Reservation } from '../../../../core/memory/client-memory.js';
 import type { EncodedMessage } from '../../../../runtime/rpc/transport/encoded-message.js';
-import { hasCode, RelevoError } from '../../../client/index.js';
-import { Claim, ResponseMemory, SMALL_BYTES_MAX } from '../core/index.js';
-import { apiError } from '../errors.js';
+import { RelevoError } from '../../../client/index.js';
+import { OutputMemory, SMALL_BYTES_MAX } from '../core/index.js';
+import { apiError, statusError } from '../errors.js';
 import type { ApiCall } from '../handler.js';
-import { UnreadEvents } from './unread-events.js';
 
-const BACKEND_RETRY_DELAY_MS = 100;
-/**
- * The largest response is etcd's limit, or the size of the heap if that is less. A node's data fills at most half of
- * its heap, so with equal heaps only a transaction that reads the same keys many times reaches this size.
- */
-const RESPONSE_BYTES_MAX = Math.min(2 ** 31 - 1, getHeapStatistics().heap_size_limit);
-const TOO_LARGE_MESSAGE = `the response has more than ${RESPONSE_BYTES_MAX} bytes, the most that this proxy can hold; read it in pages`;
+/** etcd's limit for a response. */
+const RESPONSE_BYTES_MAX = 2 ** 31 - 1;
+/** A download has eight messages in flight, of 256 KiB or one large value each. */
+const DOWNLOAD_BYTES = 8 * 1024 * 1024;
 
 /** Ends an attempt to read. The next attempt waits until `bytes` are free. */
 class NoRoom extends Error {
@@ -34,14 +32,12 @@ class NoRoom extends Error {
 export type ReserveMemory = (bytes: number, isComplete: boolean) => void;
 
 export class UnreadResponses {
-  readonly memory = new ResponseMemory();
-  readonly events = new UnreadEvents();
+  readonly pool: ClientMemory;
   /** Responses that were just read. `hold` takes over their memory, so that no waiting read gets it in between. */
-  readonly #awaitingHold = new Map<EncodedMessage, Claim>();
+  readonly #awaitingHold = new Map<EncodedMessage, OutputMemory>();
 
-  /** Whether memory is scarce. The server then ends the calls of clients that read nothing. */
-  get isScarce(): boolean {
-    return this.memory.isScarce || this.events.isScarce;
+  constructor(pool: ClientMemory) {
+    this.pool = pool;
   }
 
   /**
@@ -52,84 +48,118 @@ export class UnreadResponses {
     call: ApiCall,
     attempt: (reserve: ReserveMemory) => Promise<Response>,
   ): Promise<Response> {
-    const claim = new Claim(call.caller);
-    const reserve: ReserveMemory = (bytes, isComplete) => {
-      if (bytes > RESPONSE_BYTES_MAX) throw apiError('response-too-large', TOO_LARGE_MESSAGE);
-      // Ask for twice the size so far, so that a growing response restarts only a few times.
-      if (!this.memory.grow(claim, bytes)) throw new NoRoom(isComplete ? bytes : 2 * bytes);
-    };
+    const memory = new OutputMemory(this.pool, call.caller, 'responses');
+    const reserve: ReserveMemory = (bytes, isComplete) => growOrThrow(memory, bytes, isComplete);
     try {
       for (;;) {
-        try {
-          const response = await attempt(reserve);
-          reserve(response.length, true);
-          return this.#keepForHold(response, claim);
-        } catch (error) {
-          if (error instanceof NoRoom) await this.#waitForMemory(claim, error.bytes, call);
-          else if (hasCode(error, 'response-must-wait')) await this.#waitForBackend(claim, call);
-          else throw error;
-        }
+        const response = await tryAttempt(attempt, reserve);
+        if (typeof response !== 'number') return this.#keepForHold(response, memory);
+        await waitForMemory(memory, response, call);
       }
     } catch (error) {
-      this.memory.release(claim);
+      memory.release();
       throw error;
     }
   }
 
-  /** Runs a stream that holds up to `bytes` at a time, when there is room for that. */
-  async stream<Result>(call: ApiCall, bytes: number, run: () => Promise<Result>): Promise<Result> {
-    const claim = new Claim(call.caller);
+  /** Runs a download, which is a stream of messages such as a snapshot, when there is room for those in flight. */
+  async download<Result>(call: ApiCall, run: () => Promise<Result>): Promise<Result> {
+    const memory = this.pool.open(call.caller, 'downloads');
     try {
-      if (!this.memory.grow(claim, bytes)) await this.#waitForMemory(claim, bytes, call);
+      await waitForMemory(memory, DOWNLOAD_BYTES, call);
       return await run();
     } finally {
-      this.memory.release(claim);
+      memory.release();
     }
   }
 
-  /** Counts a response until its call ends. */
+  /** Counts a response until its call ends. Throws a RelevoError if it does not come from `read`, and has no room. */
   hold(response: EncodedMessage, { caller, signal }: ApiCall): void {
     if (response.length <= SMALL_BYTES_MAX || signal.aborted) return;
-    const claim = this.#awaitingHold.get(response) ?? new Claim(caller);
-    this.#awaitingHold.delete(response);
-    this.memory.force(claim, response.length);
-    signal.addEventListener('abort', () => this.memory.release(claim));
+    const memory =
+      this.#awaitingHold.get(response) ?? new OutputMemory(this.pool, caller, 'responses');
+    signal.addEventListener('abort', () => memory.release());
+    if (this.#awaitingHold.delete(response) || memory.tryGrow(response.length)) return;
+    // The response of a write cannot be made again, so it may exceed the share of its client.
+    if (this.pool.bytes + response.length > memory.bytesMax) throw responseDroppedError();
+    memory.resize(response.length);
   }
 
-  #keepForHold<Response extends EncodedMessage>(response: Response, claim: Claim): Response {
+  #keepForHold<Response extends EncodedMessage>(
+    response: Response,
+    memory: OutputMemory,
+  ): Response {
     if (response.length <= SMALL_BYTES_MAX) {
-      this.memory.release(claim);
+      memory.release();
       return response;
     }
-    this.#awaitingHold.set(response, claim);
+    memory.resize(response.length);
+    this.#awaitingHold.set(response, memory);
     // Free the memory if `hold` has not taken it over in this turn of the event loop.
     setImmediate(() => {
-      if (this.#awaitingHold.delete(response)) this.memory.release(claim);
+      if (this.#awaitingHold.delete(response)) memory.release();
     });
     return response;
   }
+}
 
-  /**
-   * Waits because the back end is receiving too many large responses. Infinity asks for the single slot that has no
-   * size limit, so such reads retry one after the other.
-   */
-  async #waitForBackend(claim: Claim, call: ApiCall): Promise<void> {
-    await this.#waitForMemory(claim, Infinity, call);
-    await sleep(BACKEND_RETRY_DELAY_MS);
+/** The error for a request that cannot be repeated, and whose response does not fit. */
+export function responseDroppedError(): RelevoError {
+  const text =
+    'the request was carried out, but the proxy has no memory for its response; ' +
+    'ask for less at a time, or give the proxy more memory (MAX_MEMORY)';
+  return statusError(Status.unknown, text, 'unknown');
+}
+
+/**
+ * Resolves with the response, or with the bytes to wait for. A waiting read must refer neither to the response nor to
+ * the error, whose stack keeps the parts of the attempt alive.
+ */
+async function tryAttempt<Response extends EncodedMessage>(
+  attempt: (reserve: ReserveMemory) => Promise<Response>,
+  reserve: ReserveMemory,
+): Promise<Response | number> {
+  try {
+    const response = await attempt(reserve);
+    reserve(response.length, true);
+    return response;
+  } catch (error) {
+    if (error instanceof NoRoom) return error.bytes;
+    throw error;
   }
+}
 
-  #waitForMemory(claim: Claim, bytes: number, { signal }: ApiCall): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const cancel = (): void => reject(new RelevoError('cancelled', 'not-done', 'cancelled'));
-      if (signal.aborted) {
-        cancel();
-        return;
-      }
-      signal.addEventListener('abort', cancel);
-      this.memory.wait(claim, bytes, () => {
-        signal.removeEventListener('abort', cancel);
-        resolve();
-      });
+function growOrThrow(memory: OutputMemory, bytes: number, isComplete: boolean): void {
+  if (bytes <= SMALL_BYTES_MAX) return;
+  const bytesMax = Math.min(RESPONSE_BYTES_MAX, memory.bytesMax);
+  if (bytes > bytesMax) {
+    const text =
+      `the response has more than ${bytesMax} bytes, the most that this proxy can hold; ` +
+      'read it in pages, or give the proxy more memory (MAX_MEMORY)';
+    throw apiError('response-too-large', text);
+  }
+  if (memory.tryGrow(bytes)) return;
+  // Doubling makes a growing response restart only a few times. It ends at half of the pool: more may never be free.
+  throw new NoRoom(
+    isComplete ? bytes : Math.max(bytes, Math.min(2 * bytes, Math.floor(bytesMax / 2))),
+  );
+}
+
+function waitForMemory(
+  memory: Pick<Reservation, 'wait'>,
+  bytes: number,
+  { signal }: ApiCall,
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const cancel = (): void => reject(new RelevoError('cancelled', 'not-done', 'cancelled'));
+    if (signal.aborted) {
+      cancel();
+      return;
+    }
+    signal.addEventListener('abort', cancel);
+    memory.wait(bytes, () => {
+      signal.removeEventListener('abort', cancel);
+      resolve();
     });
-  }
+  });
 }

@@ -17,6 +17,7 @@ import type { EtcdMembers } from './members.js';
 import { hideReservedKeys } from './reserved-keys.js';
 import { routeOverEtcd } from './routes.js';
 import { AnyResponse, decodeTxn, type Txn } from './transactions.js';
+import { ReadingCaller } from './incoming-responses.js';
 
 const NO_REQUEST_IDS =
   `this proxy stands in front of an etcd cluster, which has no sessions for ${REQUEST_ID}; send the request without it. ` +
@@ -61,10 +62,14 @@ export class EtcdCluster implements Cluster {
     const envelope = createEnvelope(method, route === 'sentOnce' ? 'write' : route, request);
     const upstream = this.#upstream;
     if (route !== 'write' && route !== 'sentOnce') {
-      return upstream.unread.read(call, () => upstream.send(envelope, call, payloadOf));
+      return upstream.unread.read(call, (reserve) => {
+        const caller = new ReadingCaller(call.caller, reserve);
+        const read = { caller, deadline: call.deadline, signal: call.signal, requestId: null };
+        return upstream
+          .send(envelope, read, payloadOf)
+          .catch((error: unknown) => caller.rethrow(error));
+      });
     }
-    // A write can't be repeated when memory is free, as a read can. So refuse it if the client holds too much memory.
-    if (upstream.unread.memory.exceedsPool(call.caller.address)) throw apiError('overloaded');
     // The request id `ONCE` sends the write without a session, so it is never retried.
     const sendOnce = () => upstream.send(envelope, { ...call, requestId: ONCE }, this.#recordWrite);
     if (route === 'sentOnce') return sendOnce();

@@ -21,6 +21,7 @@ import { LoginCall } from './core/logins.js';
 import { toClientError } from './failures.js';
 import { clientToken } from './login.js';
 import type { EtcdMembers } from './members.js';
+import type { UnreadResponses } from '../../api/limits/unread-responses.js';
 
 const NO_TIMEOUT = 0;
 
@@ -39,6 +40,7 @@ export function createEtcdHandlers(
   cluster: Cluster,
   members: EtcdMembers,
   clientUrls: () => string[],
+  unread: UnreadResponses,
 ): Handlers<Exclude<UnroutedMethodName, MachineMethodName>> & Partial<Handlers<MethodName>> {
   /** Replaces the members' client URLs by those of the proxies, because clients take their endpoints from this list. */
   function withProxyUrls(method: MemberListMethod): UnaryHandler {
@@ -52,12 +54,17 @@ export function createEtcdHandlers(
     };
   }
 
+  const sendSnapshot = createSnapshotHandler(members);
   return {
     RangeStream: async (request, call, responses) => {
       checkRangeStream(request);
       const response = await cluster.send(METHODS.Range, request, call);
-      for (const rangeResponse of splitPairs(response))
+      unread.hold(response, call);
+      for (const rangeResponse of splitPairs(response)) {
+        if (call.signal.aborted) return;
         responses.write(encode(RangeStreamResponse, { rangeResponse }));
+        await responses.drained();
+      }
     },
     LeaseLeases: async (request, call) => {
       const response = await cluster.send(METHODS.LeaseLeases, request, call);
@@ -67,6 +74,7 @@ export function createEtcdHandlers(
     },
     Authenticate: unaryMachineHandler(
       cluster,
+      unread.pool,
       (ports, { caller }) => new LoginCall(ports, members.logins, caller),
     ),
     MemberAdd: withProxyUrls(METHODS.MemberAdd),
@@ -75,7 +83,8 @@ export function createEtcdHandlers(
     MemberList: withProxyUrls(METHODS.MemberList),
     MemberPromote: withProxyUrls(METHODS.MemberPromote),
     Defragment: createDefragmentHandler(members),
-    Snapshot: createSnapshotHandler(members),
+    Snapshot: (request, call, responses) =>
+      unread.download(call, () => sendSnapshot(request, call, responses)),
   };
 }
 

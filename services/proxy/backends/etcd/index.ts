@@ -15,7 +15,7 @@ export class OverEtcd extends EtcdMembers implements Backend {
     const cluster = new EtcdCluster(upstream, this);
     return {
       cluster,
-      handlers: createEtcdHandlers(cluster, this, clientUrls),
+      handlers: createEtcdHandlers(cluster, this, clientUrls, upstream.unread),
       admin: {
         cluster: (_call, respond) => respond(null, clusterView()),
         transferLeadership: refuseAdminCall,

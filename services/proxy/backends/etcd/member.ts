@@ -41,8 +41,7 @@ import { unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
 import { clientTlsOptions } from '../../../../runtime/rpc/transport/client-tls.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
-import { apiError } from '../../api/errors.js';
-import type { IncomingResponses } from './core/incoming-responses.js';
+import { ReadingCaller, receiveWriteResponse } from './incoming-responses.js';
 import type { RouterEvent } from '../../core/types.js';
 import { ElectionWatch } from './election-watch.js';
 import { isTimeout, notConnectedError, toErrorReply, errorText } from './failures.js';
@@ -64,6 +63,7 @@ import {
   type WriteSessions,
 } from './write-sessions.js';
 import type { Log } from '../../../../runtime/telemetry/index.js';
+import type { ClientMemory } from '../../../../core/memory/client-memory.js';
 
 /** The interval of status polls. It is shorter during an election, so that the new leader is found quickly. */
 const POLL_MS = 150;
@@ -97,7 +97,7 @@ export interface MemberContext {
   readonly hostNames: HostNames;
   readonly fastHttp2: boolean;
   readonly sessions: WriteSessions;
-  readonly incoming: IncomingResponses;
+  readonly memory: ClientMemory;
   readonly user: OwnUser;
   readonly history: EtcdHistory;
   readonly voterCount: number;
@@ -151,7 +151,7 @@ export class EtcdMember {
     this.watches = new MemberWatches(this, cluster);
     this.#log = log;
     // These calls have no timeout, because several attempts of a write may wait for the same call.
-    this.#writeTarget = new WriteTarget((...call) => this.invoke(...call, 0), this.asProxy(0));
+    this.#writeTarget = new WriteTarget((...call) => this.#write(...call, 0), this.asProxy(0));
   }
 
   /** The current gRPC channel. Each attempt to connect has a new one. */
@@ -272,27 +272,27 @@ export class EtcdMember {
   }
 
   #execute(request: Request, method: MethodName): Promise<Uint8Array> {
-    const { timeoutMs, payload: message } = request;
-    const token = clientToken(request.caller);
-    if (request.kind !== RequestKind.write) return this.#read(request, method, token);
+    const { timeoutMs, payload: message, caller } = request;
+    const token = clientToken(caller);
+    if (caller instanceof ReadingCaller) {
+      return caller.receive((tryReserve) =>
+        this.invoke(method, message, token, timeoutMs, tryReserve),
+      );
+    }
     // A write without a session is not deduplicated.
-    if (request.session === 0) return this.invoke(method, message, token, timeoutMs);
+    if (request.session === 0) return this.#write(method, message, token, timeoutMs);
     return this.#cluster.sessions.write(request, { method, message, token }, this.#writeTarget);
   }
 
-  /** Reads within the memory for incoming responses. If there is no room, the API retries the read later. */
-  async #read(request: Request, method: MethodName, token: string): Promise<Uint8Array> {
-    const { incoming } = this.#cluster;
-    const memory = { isExhausted: false };
-    const tryReserve = (bytes: number): boolean =>
-      !(memory.isExhausted ||= !incoming.set(request, bytes));
-    try {
-      return await this.invoke(method, request.payload, token, request.timeoutMs, tryReserve);
-    } catch (error) {
-      throw memory.isExhausted ? apiError('response-must-wait') : error;
-    } finally {
-      incoming.set(request, 0);
-    }
+  #write(
+    method: MethodName,
+    message: Uint8Array,
+    token: string,
+    timeoutMs: number,
+  ): Promise<Uint8Array> {
+    return receiveWriteResponse(this.#cluster.memory, (tryReserve) =>
+      this.invoke(method, message, token, timeoutMs, tryReserve),
+    );
   }
 
   /** Returns a function that makes calls with the proxy's own rights. */

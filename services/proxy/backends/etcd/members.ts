@@ -24,7 +24,6 @@ import type { Backend, BackendStatus } from '../backend.js';
 import { planConnections, type Connection } from './core/discovery.js';
 import type { RouterEvent } from '../../core/types.js';
 import { LoginThrottle } from './core/logins.js';
-import { IncomingResponses } from './core/incoming-responses.js';
 import { toClientError } from './failures.js';
 import { EtcdHistory } from './core/history.js';
 import { clientToken } from './login.js';
@@ -36,6 +35,7 @@ import { SESSION_TTL_SECONDS, WriteSessions } from './write-sessions.js';
 import { loadIdentity } from '../../../../runtime/lifecycle/index.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { DataSize, Log } from '../../../../runtime/telemetry/index.js';
+import type { ClientMemory } from '../../../../core/memory/client-memory.js';
 
 /** A member counts as failed after this silence, which is about three polls of its status. */
 const SILENCE_TIMEOUT_MS = 500;
@@ -51,7 +51,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   readonly identity: TlsIdentity | null;
   readonly user: OwnUser;
   readonly sessions: WriteSessions;
-  readonly incoming = new IncomingResponses();
+  readonly memory: ClientMemory;
   #lastNodeId = 0;
   readonly #byNodeId = new Map<number, EtcdMember>();
   readonly logins: LoginThrottle = new LoginThrottle({
@@ -73,7 +73,13 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   /** The highest term in any header. Clients such as Patroni treat a lower term as stale data. */
   #highestTerm = 0;
 
-  constructor(config: EtcdBackend, notifyRouter: (event: RouterEvent) => void, log: Log) {
+  constructor(
+    config: EtcdBackend,
+    notifyRouter: (event: RouterEvent) => void,
+    log: Log,
+    memory: ClientMemory,
+  ) {
+    this.memory = memory;
     this.fastHttp2 = config.fastHttp2;
     this.#notifyRouter = notifyRouter;
     this.#log = log;

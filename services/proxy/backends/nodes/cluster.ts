@@ -43,9 +43,6 @@ const HEADER_TAG = 0x0a;
 const HEADER_START = 2;
 const ONE_BYTE_LENGTH_MAX = 0x7f;
 
-/** The memory reserved for a streamed range. It has eight messages in flight, of 256 KiB or one large value each. */
-const STREAM_RESERVED_BYTES = 8 * 1024 * 1024;
-
 /** A `best-effort` read is linearizable while the cluster has a leader. Otherwise any node answers it. */
 export type Freshness = 'linearizable' | 'best-effort';
 /** How long a best-effort read waits for a majority. */
@@ -77,16 +74,13 @@ export class NodeCluster implements Cluster {
     return this.facts.ownHeader(revision);
   }
 
-  answer(method: Method, request: Uint8Array, call: ApiCall): Promise<EncodedMessage> {
-    return method.name === 'Range'
-      ? this.#readRange(method, request, call)
-      : this.send(method, request, call);
+  send(method: Method, request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
+    return this.answer(method, request, call).then(joined);
   }
 
-  send(method: Method, request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
+  answer(method: Method, request: Uint8Array, call: ApiCall): Promise<EncodedMessage> {
     const { name } = method;
-    if (name === 'Range' || name === 'HeldRange')
-      return this.#readRange(method, request, call).then(joined);
+    if (name === 'Range' || name === 'HeldRange') return this.#readRange(method, request, call);
     if (name === 'LeaseTimeToLive') return this.#largeResponses.timeToLive(request, call);
     const route = findRoute(method, request);
     const envelope = createEnvelope(method, route, request);
@@ -104,7 +98,7 @@ export class NodeCluster implements Cluster {
    */
   async readInParts(request: Uint8Array, call: ApiCall, onPart: PartReader): Promise<Uint8Array> {
     const envelope = this.#rangeEnvelope(METHODS.Range, decode(RangeRequest, request), request);
-    const last = await this.#upstream.unread.stream(call, STREAM_RESERVED_BYTES, () =>
+    const last = await this.#upstream.unread.download(call, () =>
       this.#upstream.readInParts(envelope, call, (part, isFirst) =>
         onPart(extractPairs(part), isFirst),
       ),

@@ -8,7 +8,7 @@
 import { Status } from '../../../../core/api/errors.js';
 import { METHODS } from '../../../../core/api/methods.js';
 import { withoutPairs, type PairsMethod } from '../../../../core/api/omitted-pairs.js';
-import { decodeViews, encode } from '../../../../core/protobuf/index.js';
+import { decodeViews, encode, totalLength } from '../../../../core/protobuf/index.js';
 import {
   LeaseTimeToLiveRequest,
   LeaseTimeToLiveResponse,
@@ -27,6 +27,11 @@ import type { ApiCall } from '../../api/handler.js';
 import type { ReserveMemory } from '../../api/limits/unread-responses.js';
 import { createEnvelope, type Upstream } from '../../api/upstream.js';
 import { SMALL_BYTES_MAX } from '../../api/core/index.js';
+import {
+  detached,
+  LongMessage,
+  type EncodedMessage,
+} from '../../../../runtime/rpc/transport/encoded-message.js';
 
 const PAIRS_UNAVAILABLE =
   'the write was carried out, but the pairs that it read are not in the answer: they were compacted, or could not be read';
@@ -44,17 +49,17 @@ export class LargeResponses {
   }
 
   /** Sends a put, a delete, or a writing transaction. It may repeat the reads of the pairs, but never the write. */
-  write(name: PairsMethod, request: EncodedRequest, call: ApiCall): Promise<Uint8Array> {
-    const read = (done: Done): Uint8Array | Promise<Uint8Array> =>
+  write(name: PairsMethod, request: EncodedRequest, call: ApiCall): Promise<EncodedMessage> {
+    const read = (done: Done): Uint8Array | Promise<EncodedMessage> =>
       done.pairsOmitted || done.payload.length > SMALL_BYTES_MAX
         ? this.#completeWrite(name, request, done, call)
         : this.#addHeader(done);
     // The cast is safe, because nested promises are flattened.
-    return this.#upstream.send(request, call, read) as Promise<Uint8Array>;
+    return this.#upstream.write(request, call, read) as Promise<EncodedMessage>;
   }
 
   /** Sends a transaction that only reads. */
-  read(request: EncodedRequest, call: ApiCall): Promise<Uint8Array> {
+  read(request: EncodedRequest, call: ApiCall): Promise<EncodedMessage> {
     return this.#upstream.unread.read(call, async (reserve) => {
       // If its revision is compacted before all pairs are read, the transaction starts again.
       for (;;) {
@@ -96,7 +101,7 @@ export class LargeResponses {
     request: EncodedRequest,
     writeReply: Done,
     call: ApiCall,
-  ): Promise<Uint8Array> {
+  ): Promise<EncodedMessage> {
     const stripped = {
       ...writeReply,
       payload: withoutPairs(name, writeReply.payload),
@@ -104,7 +109,7 @@ export class LargeResponses {
     };
     // The first attempt empties this list, so that the pairs are not kept in memory during a wait.
     const replyWithPairs = writeReply.pairsOmitted ? [] : [writeReply];
-    const attempt = async (reserve: ReserveMemory): Promise<Uint8Array> => {
+    const attempt = async (reserve: ReserveMemory): Promise<EncodedMessage> => {
       const done = replyWithPairs.pop() ?? stripped;
       const response = await this.#fillInPairs(name, request, done, call, reserve);
       return response ?? Promise.reject(pairsUnavailableError());
@@ -119,11 +124,20 @@ export class LargeResponses {
     done: Done,
     call: ApiCall,
     reserve: ReserveMemory,
-  ): Promise<Uint8Array | null> {
+  ): Promise<EncodedMessage | null> {
     if (!done.pairsOmitted) return this.#addHeader(done);
-    const read = this.#createReader(call, reserve);
-    const payload = await completeResponse(name, request.payload, done, read);
-    return payload && this.#addHeader({ ...done, payload });
+    let extraBytes = 0;
+    let readBytes = 0;
+    const read = this.#createReader(call, (bytes) =>
+      reserve((readBytes = bytes) + extraBytes, false),
+    );
+    const reserveExtra = (bytes: number): void => reserve(readBytes + (extraBytes += bytes), false);
+    const [payload, ...rest] =
+      (await completeResponse(name, request.payload, done, read, reserveExtra)) ?? [];
+    // Only the first part has the header. A part that has lost most of its pairs must not keep their memory.
+    return payload
+      ? new LongMessage([this.#addHeader({ ...done, payload }), ...rest.map(detached)])
+      : null;
   }
 
   /** Returns the function that makes the reads for one response. It reserves memory for the sum of their sizes. */
@@ -131,11 +145,13 @@ export class LargeResponses {
     let earlierBytes = 0;
     return async (request) => {
       const reserveMore: ReserveMemory = (bytes) => reserve(earlierBytes + bytes, false);
-      const [parts, last] = await this.#upstream.collect(request, call, reserveMore);
-      const response = Buffer.concat([...parts, last.payload]);
-      reserveMore(response.length, false);
-      earlierBytes += response.length;
-      return response;
+      // The parts will be overwritten, and replies with equal payloads may share their bytes.
+      const copy = (part: Uint8Array): Uint8Array => Buffer.from(part);
+      const [parts, last] = await this.#upstream.collect(request, call, reserveMore, copy);
+      parts.push(copy(last.payload));
+      earlierBytes += totalLength(parts);
+      reserve(earlierBytes, false);
+      return parts;
     };
   }
 }

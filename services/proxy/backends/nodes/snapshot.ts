@@ -14,8 +14,6 @@ import { statusError } from '../../api/errors.js';
 import type { ServerStreamHandler } from '../../api/handler.js';
 import { isWholeResponse, createEnvelope, type Upstream } from '../../api/upstream.js';
 
-/** The memory for the parts that are on their way to the client: up to 24 of about 256 KiB. */
-const STREAM_RESERVED_BYTES = 8 * 1024 * 1024;
 const VERSION = `${ETCD_CLUSTER_VERSION}.0`;
 const NODE_LOST = 'the node that sent this snapshot was lost; take another one';
 
@@ -40,7 +38,7 @@ export function createSnapshotHandler(upstream: Upstream): ServerStreamHandler {
       return responses.drained();
     };
     const read = (route: 'read' | 'staleRead'): Promise<void> =>
-      upstream.unread.stream(call, STREAM_RESERVED_BYTES, async () => {
+      upstream.unread.download(call, async () => {
         const envelope = createEnvelope(METHODS.Snapshot, route, request);
         const last = await upstream.readInParts(envelope, call, writePart);
         await writePart(last.payload, isWholeResponse(last));

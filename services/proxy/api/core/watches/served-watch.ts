@@ -5,18 +5,12 @@
  */
 import type { Int64 } from '../../../../../core/protobuf/index.js';
 import type { WatchCreateRequest } from '../../../../../proto/generated/messages.js';
-import {
-  groupByRevision,
-  type EventGroup,
-  type WatchUpdate,
-  type WatchUpdates,
-} from './watch-updates.js';
+import { groupByRevision, type EventGroup, type WatchUpdate } from './watch-updates.js';
 
 /** etcd's `watchBatchMaxRevs`. */
 const PAST_REVISIONS_MAX = 1_000;
-/** Past events are sent early if one watch, or all watches of the proxy, have gathered this many bytes. */
+/** Past events are sent early if a watch has gathered this many bytes, or gets no more memory. */
 const GATHERED_BYTES_MAX = 16 * 1024 * 1024;
-const ALL_GATHERED_BYTES_MAX = 64 * 1024 * 1024;
 /**
  * An *update* (a message of the back end) is split into one response per revision. After this many splits, counted over
  * all watches that get the update, a response has several revisions, as for a slow watch in etcd.
@@ -40,20 +34,22 @@ export class ServedWatch {
   isIdle = true;
   /** Its next message without events becomes a progress notification. */
   isProgressDue = false;
-  /** Its last message is not acknowledged to the back end yet, because its events must wait. */
-  isUnacknowledged = false;
-  readonly #shared: Pick<WatchUpdates, 'gatheredBytes'>;
+  /** How many of its messages are not acknowledged to the back end yet, because their events must wait. */
+  unacknowledged = 0;
+  readonly #onWritten: (update: WatchUpdate) => void;
+  /** The updates that the buffered events come from, the oldest first. */
+  readonly #sources: WatchUpdate[] = [];
   /** The buffered events, the oldest first. A large revision has several groups. */
   #buffered: EventGroup[] = [];
   #gatheredBytes = 0;
 
-  /** `shared` counts the gathered bytes of all watches. */
+  /** `onWritten` gets each received update when none of its events is buffered any more. */
   constructor(
     id: Int64,
     callId: number,
     request: WatchCreateRequest,
     firstUpdate: WatchUpdate,
-    shared: Pick<WatchUpdates, 'gatheredBytes'>,
+    onWritten: (update: WatchUpdate) => void,
   ) {
     this.id = id;
     this.callId = callId;
@@ -62,7 +58,7 @@ export class ServedWatch {
     this.createdAt =
       request.startRevision === 0 ? firstUpdate.revision : firstUpdate.newestRevision;
     this.revision = this.reportedRevision = firstUpdate.revision;
-    this.#shared = shared;
+    this.#onWritten = onWritten;
   }
 
   /** Whether the watch has reached its start revision and `createdAt`, and has sent all complete revisions. */
@@ -74,6 +70,11 @@ export class ServedWatch {
   /** Whether events of complete revisions wait here. */
   get holdsEvents(): boolean {
     return (this.#buffered[0]?.revision ?? Infinity) <= this.revision;
+  }
+
+  /** The memory of the buffered events. */
+  get bufferedBytes(): number {
+    return this.#sources.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
   }
 
   /** Whether it waits for further past events, to send them together. */
@@ -90,10 +91,13 @@ export class ServedWatch {
     );
     // `isResponse` marks a response of etcd, whose events are already grouped.
     if (update.isResponse && this.#buffered.length === 0 && update.newestRevision <= limit) {
+      this.#onWritten(update);
       return update.events.length === 0
         ? []
         : [{ revision: update.newestRevision, events: update.events }];
     }
+    if (update.events.length > 0) this.#sources.push(update);
+    else this.#onWritten(update);
     const groups = groupByRevision(update);
     for (const group of groups) this.#buffered.push(group);
     if (this.#gather(update)) return [];
@@ -105,10 +109,11 @@ export class ServedWatch {
 
   /** Returns the complete revisions up to `limit` as responses, each with at most `newRevisionsMax` new revisions. */
   release(limit: number, newRevisionsMax = 1): EventGroup[] {
-    this.#stopGathering();
+    this.#gatheredBytes = 0;
     const lastRevision = Math.min(limit, this.revision);
     const firstWaiting = this.#buffered.findIndex(({ revision }) => revision > lastRevision);
     const ready = this.#buffered.splice(0, firstWaiting < 0 ? this.#buffered.length : firstWaiting);
+    this.#releaseSources();
     const isPast = (ready[0]?.revision ?? Infinity) <= this.createdAt;
     const responses = mergeGroups(ready, isPast ? PAST_REVISIONS_MAX : newRevisionsMax);
     // Only the last batch of past events may report `lastRevision`: the client resumes after the reported revision.
@@ -121,11 +126,13 @@ export class ServedWatch {
   /** Forgets the events of a revision that is not complete, because a new call sends all of it. */
   dropIncomplete(): void {
     this.#buffered = this.#buffered.filter(({ revision }) => revision <= this.revision);
+    this.#releaseSources();
   }
 
   clear(): void {
-    this.#stopGathering();
+    this.#gatheredBytes = 0;
     this.#buffered = [];
+    this.#releaseSources();
   }
 
   /** Counts the update if it has past events. Returns true if the watch should wait for more of them. */
@@ -133,17 +140,13 @@ export class ServedWatch {
     if (this.revision >= this.createdAt || this.#buffered.length === 0) return false;
     const bytes = events.length === 0 ? 0 : payload.length;
     this.#gatheredBytes += bytes;
-    this.#shared.gatheredBytes += bytes;
-    return (
-      this.#buffered.length < PAST_REVISIONS_MAX &&
-      this.#gatheredBytes < GATHERED_BYTES_MAX &&
-      this.#shared.gatheredBytes < ALL_GATHERED_BYTES_MAX
-    );
+    return this.#buffered.length < PAST_REVISIONS_MAX && this.#gatheredBytes < GATHERED_BYTES_MAX;
   }
 
-  #stopGathering(): void {
-    this.#shared.gatheredBytes -= this.#gatheredBytes;
-    this.#gatheredBytes = 0;
+  #releaseSources(): void {
+    const oldest = this.#buffered[0]?.revision ?? Infinity;
+    const firstNeeded = this.#sources.findIndex(({ revision }) => revision >= oldest);
+    this.#sources.splice(0, firstNeeded < 0 ? Infinity : firstNeeded).forEach(this.#onWritten);
   }
 }
 

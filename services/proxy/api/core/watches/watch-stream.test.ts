@@ -8,10 +8,12 @@ import {
 import { RecordedCall } from '../../../testing/recorded-call.js';
 import { WatchStream } from './watch-stream.js';
 import { WatchUpdates } from './watch-updates.js';
+import { ClientMemory, type MemoryOwner } from '../../../../../core/memory/client-memory.js';
+import { OutputMemory } from '../output-memory.js';
 
 /** A stream at a proxy that knows revision 50. Its watches have the call ids 1, 2, and so on. */
-function openStream(unreadMax = Infinity) {
-  const proxy = { term: 6, unread: 0 };
+function openStream(memoryBytes = Infinity) {
+  const proxy = { term: 6, memory: new ClientMemory(memoryBytes) };
   const dependencies = {
     config: { fragmentBytesMax: 1_000, progressEveryMs: 5_000 },
     headers: {
@@ -20,13 +22,11 @@ function openStream(unreadMax = Infinity) {
       header: (revision: number) => ({ clusterId: 1, memberId: 1, revision, raftTerm: proxy.term }),
     },
     updates: new WatchUpdates((one, other) => Buffer.compare(one, other) === 0),
-    unread: {
-      hasRoom: () => proxy.unread < unreadMax,
-      hold: (bytes: number) => void (proxy.unread += bytes),
-      release: (bytes: number) => void (proxy.unread -= bytes),
-    },
+    openMemory: (client: MemoryOwner) => new OutputMemory(proxy.memory, client, 'events'),
   };
-  const call = new RecordedCall((ports) => new WatchStream(ports, dependencies, '10.0.0.1'));
+  const call = new RecordedCall(
+    (ports) => new WatchStream(ports, dependencies, { address: '10.0.0.1' }),
+  );
   const send = (
     id: number,
     response: Encodable<WatchResponse<Uint8Array>>,
@@ -39,9 +39,9 @@ function openStream(unreadMax = Infinity) {
     call.machine.handle({ type: 'message', id, payload }, call.now);
   };
   /** `valueBytes`: there is one event, with a value of this size. */
-  const update = (id: number, revision: number, valueBytes?: number): void => {
+  const update = (id: number, revision: number, valueBytes?: number, fragment = false): void => {
     const kv = { modRevision: revision, value: 'x'.repeat(valueBytes ?? 0) };
-    send(id, { header: { revision }, events: valueBytes === undefined ? [] : [{ kv }] });
+    send(id, { header: { revision }, fragment, events: valueBytes === undefined ? [] : [{ kv }] });
   };
   /** A message up to `revision`, with one event for each of `changed`. */
   const events = (
@@ -154,13 +154,13 @@ test('what a client has not read counts once for all its watches, and no longer 
   // More different messages than the proxy remembers.
   for (const id of [2, 3])
     for (let revision = 3; revision < 9; revision++) update(id, revision, 100_000);
-  expect(Math.round(proxy.unread / 100_000)).toBe(6);
+  expect(Math.round(proxy.memory.bytes / 100_000)).toBe(6);
   call.tell('cancelled');
-  expect(proxy.unread).toBe(0);
+  expect(proxy.memory.bytes).toBe(0);
 });
 
 test('a watch whose client reads too little gives up its call, and continues when the client has read', () => {
-  const { call, create, update, wait, sent } = openStream(1_000);
+  const { call, create, update, wait, sent } = openStream(100_000);
   call.hasRoom = false;
   create();
   update(1, 50);
@@ -175,6 +175,35 @@ test('a watch whose client reads too little gives up its call, and continues whe
     [0, 52],
     ['0 @51: 51', '0 @52: 52'],
   ]);
+});
+
+test('the parts of a revision count until they are read, and are dropped while there is no memory for the rest', () => {
+  const { proxy, call, create, update, wait, sent } = openStream(1_000_000);
+  const other = proxy.memory.open({ address: 'other' }, 'requests');
+  other.resize(500_000);
+  create();
+  update(1, 50);
+  update(1, 51, 300_000, true);
+  expect(proxy.memory.bytes).toBeGreaterThan(800_000);
+  update(1, 51, 300_001);
+  expect([proxy.memory.bytes, call.watches.at(-1)]).toEqual([500_000, 'cancel 1']);
+  other.release();
+  wait(1_000);
+  call.hasRoom = false;
+  update(2, 51, 300_000, true);
+  update(2, 51, 300_001);
+  expect(proxy.memory.bytes).toBeGreaterThan(600_000);
+  call.tell('drained');
+  expect([sent(), proxy.memory.bytes]).toEqual([['0 @51: 51 51'], 0]);
+});
+
+test('a revision that can never fit ends its watch with the reason', () => {
+  const { proxy, create, update, responses } = openStream(100_000);
+  create();
+  update(1, 50);
+  for (const bytes of [50_000, 50_001]) update(1, 51, bytes, true);
+  expect(responses().at(-1)?.cancelReason).toContain('MAX_MEMORY');
+  expect(proxy.memory.bytes).toBe(0);
 });
 
 test('the end of a watch does not overtake its events', () => {

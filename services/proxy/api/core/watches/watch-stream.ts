@@ -23,7 +23,7 @@ import {
   type Result,
 } from '../machine.js';
 import { NO_CALL, ServedWatch } from './served-watch.js';
-import { WatchBacklog, type UnreadLimit } from './watch-backlog.js';
+import { WatchBacklog } from './watch-backlog.js';
 import { WatchProgress } from './watch-progress.js';
 import { formatCancelReason, REFUSALS, WatchResponses } from './watch-responses.js';
 import {
@@ -32,6 +32,8 @@ import {
   type WatchUpdate,
   type WatchUpdates,
 } from './watch-updates.js';
+import type { MemoryOwner } from '../../../../../core/memory/client-memory.js';
+import type { OutputMemory } from '../output-memory.js';
 
 export interface WatchConfig {
   /** A watch that allows fragments gets only responses below this size, or with one event. */
@@ -45,7 +47,8 @@ export interface WatchDependencies {
   readonly config: WatchConfig;
   readonly headers: Headers;
   readonly updates: WatchUpdates;
-  readonly unread: UnreadLimit;
+  /** Returns the memory for the unread events of a new stream. */
+  readonly openMemory: (client: MemoryOwner) => OutputMemory;
 }
 
 /** Each request causes a response, so the stream accepts only this many requests while its output buffer is full. */
@@ -57,6 +60,8 @@ const REQUEST_PARTS_MAX = 1_024;
 const COMPACTED_IDS_MAX = 1_024;
 /** How long a watch pauses if the proxy has no memory for its events. */
 const PAUSE_MS = 250;
+const REVISION_TOO_LARGE =
+  'the events of one revision do not fit into the proxy; give it more memory (MAX_MEMORY)';
 
 type BackendEvent = Extract<CallEvent, { readonly id: number }>;
 
@@ -106,16 +111,15 @@ export class WatchStream implements CallMachine {
   #requestsWhileFull = 0;
   #isClosed = false;
 
-  /** `address` is the client's IP address, for the limits on memory. */
   constructor(
     ports: CallPorts,
-    { config, headers, updates, unread }: WatchDependencies,
-    address: string,
+    { config, headers, updates, openMemory }: WatchDependencies,
+    client: MemoryOwner,
   ) {
     this.#ports = ports;
     this.#headers = headers;
     this.#updates = updates;
-    this.#backlog = new WatchBacklog(unread, address);
+    this.#backlog = new WatchBacklog(openMemory(client));
     this.#responses = new WatchResponses(ports, headers, config.fragmentBytesMax);
     this.#progress = new WatchProgress({
       ports,
@@ -145,6 +149,8 @@ export class WatchStream implements CallMachine {
     if (now >= this.#resumeAt && !this.#responses.isFull) this.#resumePaused();
     this.#progress.step(now);
     if (this.#progress.hasStopped) this.#interrupt('the proxy stops, or reaches no node');
+    if (!this.#responses.isFull) this.#backlog.releaseWritten();
+    this.#backlog.reportSize();
   }
 
   #dispatch(event: CallEvent, now: number): void {
@@ -240,7 +246,13 @@ export class WatchStream implements CallMachine {
       );
       return;
     }
-    const watch = new ServedWatch(id, first.id, request, parseUpdate(first.payload), this.#updates);
+    const watch = new ServedWatch(
+      id,
+      first.id,
+      request,
+      parseUpdate(first.payload),
+      this.#backlog.markWritten,
+    );
     this.#byWatchId.set(id, watch);
     this.#byCallId.set(first.id, watch);
     this.#responses.writeCreated(watch);
@@ -281,9 +293,9 @@ export class WatchStream implements CallMachine {
     else if (event.type === 'result') this.#receiveResult(watch, event.result, now);
     else {
       const update = this.#updates.read(event.payload, this.#backlog.updates);
-      if (this.#backlog.hasRoom(update, this.#responses.isFull))
+      if (this.#backlog.tryHold(update, this.#responses.isFull))
         this.#deliverOrBuffer({ watch, update, isResult: false }, now);
-      else this.#pause(watch, event.position ?? NO_BYTES, now);
+      else this.#pause(watch, update, event.position ?? NO_BYTES, now);
     }
   }
 
@@ -309,25 +321,27 @@ export class WatchStream implements CallMachine {
   }
 
   #deliver({ watch, update, isResult }: Delivery, now: number): void {
-    if (this.#byWatchId.get(watch.id) !== watch) return;
+    if (this.#byWatchId.get(watch.id) !== watch) {
+      this.#backlog.markWritten(update);
+      return;
+    }
     if (isResult) {
       this.#endWatch(watch, update.cancelReason, update.compactRevision);
       return;
     }
-    watch.isUnacknowledged = true;
+    watch.unacknowledged += 1;
     this.#send(watch, watch.receive(update, this.#progress.limit));
     this.#progress.recordUpdate(watch, update, now);
     // The watch is batching past events. Only a progress message tells it that no more of them will come.
     if (watch.isGathering) this.#ports.askProgress(watch.callId);
-    if (this.#responses.isFull) this.#backlog.holdWritten(update);
   }
 
   /** Writes the responses, and lets the back end send more, unless events wait for the progress of other watches. */
   #send(watch: ServedWatch, responses: readonly EventGroup[]): void {
     for (const response of responses) this.#responses.writeEvents(watch, response);
-    if (!watch.isUnacknowledged || (watch.holdsEvents && !watch.isGathering)) return;
-    watch.isUnacknowledged = false;
-    this.#ports.acknowledge(watch.callId);
+    if (watch.holdsEvents && !watch.isGathering) return;
+    for (; watch.unacknowledged > 0; watch.unacknowledged -= 1)
+      this.#ports.acknowledge(watch.callId);
   }
 
   #sendHeldEvents(): void {
@@ -340,8 +354,17 @@ export class WatchStream implements CallMachine {
    * Cancels the call of a watch for which there is no memory. Its events stay in the history of the back end, and the
    * client notices only a delay, as in etcd.
    */
-  #pause(watch: ServedWatch, position: Uint8Array, now: number): void {
+  #pause(watch: ServedWatch, refused: WatchUpdate, position: Uint8Array, now: number): void {
     this.#endCall(watch);
+    // Two watches that each keep half a revision could block each other. With a full output, the rest may be queued.
+    if (!this.#responses.isFull) {
+      this.#send(watch, watch.release(this.#progress.limit));
+      if (watch.bufferedBytes + refused.memoryBytes > this.#backlog.bytesMax) {
+        this.#endWatch(watch, REVISION_TOO_LARGE, 0);
+        return;
+      }
+      watch.dropIncomplete();
+    }
     const { seenRevision, seenEpoch } = decode(Position, position);
     this.#paused.set(
       watch,
@@ -354,6 +377,7 @@ export class WatchStream implements CallMachine {
     this.#resumeAt = Infinity;
     for (const [watch, position] of this.#paused) {
       watch.dropIncomplete();
+      watch.unacknowledged = 0;
       watch.callId = this.#startCall(
         { ...watch.request, startRevision: watch.revision + 1 },
         position,

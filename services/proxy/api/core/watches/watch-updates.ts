@@ -16,6 +16,8 @@ export interface EventGroup {
 
 export interface WatchUpdate extends Omit<WatchResponse, 'events'>, WatchDetails {
   readonly payload: Uint8Array;
+  /** The estimated memory of the payload, and of the objects for its events. */
+  readonly memoryBytes: number;
   /** All events up to this revision were sent. If `fragment` is set, more of this revision may follow. */
   readonly revision: number;
   readonly events: readonly EncodedEvent[];
@@ -26,6 +28,8 @@ export interface WatchUpdate extends Omit<WatchResponse, 'events'>, WatchDetails
 }
 
 const EVENTS_FIELD_NUMBER = 11;
+const UPDATE_OVERHEAD_BYTES = 512;
+const EVENT_OVERHEAD_BYTES = 128;
 const CACHE_ENTRIES_MAX = 4;
 /** A message of at least this size is also looked up in the stream's backlog, so that it is stored only once. */
 const LARGE_BYTES = 64 * 1024;
@@ -46,6 +50,7 @@ export function parseUpdate(payload: Uint8Array): WatchUpdate {
     ...response,
     ...decode(WatchDetails, rest),
     payload,
+    memoryBytes: UPDATE_OVERHEAD_BYTES + payload.length + events.length * EVENT_OVERHEAD_BYTES,
     revision,
     events,
     groups: null,
@@ -72,8 +77,6 @@ export function readEventRevision(event: EncodedEvent): number {
 
 /** A cache of parsed updates for all streams, because watches of the same keys get equal messages in a row. */
 export class WatchUpdates {
-  /** The size of the historical events that all watches buffer, to send them in batches (served-watch.ts). */
-  gatheredBytes = 0;
   readonly #areEqual: (a: Uint8Array, b: Uint8Array) => boolean;
   /** The newest entry is first. `payload` is the latest copy, because the next watch often gets the same object. */
   readonly #cache: { payload: Uint8Array; readonly update: WatchUpdate }[] = [];
@@ -97,7 +100,9 @@ export class WatchUpdates {
       entry.payload = payload;
       return entry.update;
     }
-    const update = parseUpdate(payload);
+    // A small view would keep the whole received batch in memory.
+    const isSmallView = 2 * payload.length < payload.buffer.byteLength;
+    const update = parseUpdate(isSmallView ? new Uint8Array(payload) : payload);
     if (this.#cache.unshift({ payload, update }) > CACHE_ENTRIES_MAX) this.#cache.pop();
     return update;
   }

@@ -14,6 +14,7 @@ import {
   type CallPorts,
   type Failure,
 } from '../../../api/core/machine.js';
+import { NO_BYTES } from '../../../../../core/session/frames.js';
 
 /** How many logins are in flight at a time. etcd checks passwords on all its processors. */
 const IN_FLIGHT_MAX = 16;
@@ -45,7 +46,9 @@ export class LoginThrottle {
   }
 
   add(login: Login, now: number): void {
-    const evicted = this.#queue.add({ ...login, user: login.user.slice(0, CREDENTIAL_LENGTH_MAX) });
+    // A slice would keep the whole name in memory, so it is copied.
+    const user = login.user.slice(0, CREDENTIAL_LENGTH_MAX).split('').join('');
+    const evicted = this.#queue.add({ ...login, user });
     const message = 'too many passwords wait for their check; send it again in a moment.';
     evicted?.refuse(createFailure('overloaded', message));
     this.tick(now);
@@ -76,6 +79,8 @@ export class LoginCall implements CallMachine {
   readonly #throttle: LoginThrottle;
   readonly #client: Omit<Attempt, 'user'>;
   #sentLogin: Login | null = null;
+  /** It is dropped when the client leaves, because the login stays in the queue until its turn. */
+  #request: Uint8Array = NO_BYTES;
   #isCancelled = false;
 
   constructor(ports: CallPorts, throttle: LoginThrottle, client: Omit<Attempt, 'user'>) {
@@ -88,6 +93,7 @@ export class LoginCall implements CallMachine {
     if (event.type === 'request') this.#enqueue(event.message, now);
     else if (event.type === 'cancelled') {
       this.#isCancelled = true;
+      this.#request = NO_BYTES;
       this.#ports.end(createFailure('cancelled', 'cancelled'));
     } else if (event.type === 'result' && this.#sentLogin !== null) {
       const { result } = event;
@@ -101,12 +107,13 @@ export class LoginCall implements CallMachine {
 
   #enqueue(request: Uint8Array, now: number): void {
     const { address, certificate } = this.#client;
+    this.#request = request;
     const start = (dequeued: Login): boolean => {
       if (this.#isCancelled) return false;
       this.#sentLogin = dequeued;
       // This is request 1 of the call, and `true` makes it outlive a cancellation. Otherwise an attacker could cancel
       // each guess before it counts as wrong, and detect the right one because it raises etcd's commit index.
-      this.#ports.send(1, METHODS.Authenticate, request, true);
+      this.#ports.send(1, METHODS.Authenticate, this.#request, true);
       return true;
     };
     const refuse = (failure: Failure): void => {

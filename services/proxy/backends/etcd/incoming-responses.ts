@@ -1,0 +1,70 @@
+/**
+ * Reserves the memory for a response of etcd as soon as its length is known. etcd sends each response as one message of
+ * any size, so the proxy must cancel a call whose response does not fit.
+ */
+import type { ClientMemory } from '../../../../core/memory/client-memory.js';
+import type { Caller } from '../../../../core/session/frames.js';
+import type { KnownCaller } from '../../../../runtime/rpc/caller.js';
+import { SMALL_BYTES_MAX } from '../../api/core/index.js';
+import { responseDroppedError, type ReserveMemory } from '../../api/limits/unread-responses.js';
+
+/** Makes a call. `tryReserve` gets the size of the arriving response, and cancels the call by returning false. */
+type LimitedCall = (tryReserve: (bytes: number) => boolean) => Promise<Uint8Array>;
+
+/** The caller of a read. It carries the read's reservation through the router to the member that answers. */
+export class ReadingCaller implements KnownCaller {
+  readonly address: string;
+  readonly connection: string;
+  readonly token: Caller['token'];
+  readonly #reserve: ReserveMemory;
+  #attemptCount = 0;
+  #shortage: unknown = null;
+
+  constructor({ address, connection = address, token }: KnownCaller, reserve: ReserveMemory) {
+    this.address = address;
+    this.connection = connection;
+    this.token = token;
+    this.#reserve = reserve;
+  }
+
+  /** Makes one attempt. The router ignores the responses to earlier attempts, so they get no more memory. */
+  receive(call: LimitedCall): Promise<Uint8Array> {
+    const attempt = ++this.#attemptCount;
+    return call((bytes) => {
+      if (attempt !== this.#attemptCount) return false;
+      try {
+        this.#reserve(bytes, true);
+        return true;
+      } catch (error) {
+        this.#shortage = error;
+        return false;
+      }
+    });
+  }
+
+  /** Throws why the read has failed: the error of the reservation if there was one, or else `error`. */
+  rethrow(error: unknown): never {
+    throw this.#shortage ?? error;
+  }
+}
+
+/** A write cannot wait and start again, so its response may take any free memory. Rejects if that is too little. */
+export async function receiveWriteResponse(
+  pool: ClientMemory,
+  call: LimitedCall,
+): Promise<Uint8Array> {
+  const memory = pool.open({ address: 'etcd' }, 'responses');
+  const response = { isDropped: false };
+  try {
+    return await call((bytes) => {
+      if (bytes <= Math.max(SMALL_BYTES_MAX, memory.bytes)) return true;
+      response.isDropped = pool.bytes - memory.bytes + bytes > pool.grantBytesMax;
+      if (!response.isDropped) memory.resize(bytes);
+      return !response.isDropped;
+    });
+  } catch (error) {
+    throw response.isDropped ? responseDroppedError() : error;
+  } finally {
+    memory.release();
+  }
+}

@@ -123,6 +123,8 @@ export class TrackedNode implements RouterNodeView {
     this.lastMessageAt = now;
     this.timeout.recordMessage('state', now);
     this.state = state;
+    // A leader that throttles may answer no write for long. A ping then shows whether requests still reach it.
+    if (state.isThrottling === true) this.requests.pingIfWritesWait(now);
     this.isSuspected = false;
   }
 

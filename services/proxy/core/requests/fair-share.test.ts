@@ -1,4 +1,4 @@
-import { RequestKind, type Request } from '../../../../core/session/frames.js';
+import { NodeRole, RequestKind, type Request } from '../../../../core/session/frames.js';
 import type { Bench } from '../../testing/bench.js';
 import { read, sequences, trio, write } from '../../testing/bench.js';
 import { LIGHT_WRITES_MAX, SHARE_BYTES, SHARE_WRITES } from './fair-share.js';
@@ -88,4 +88,19 @@ test('a leader is not passed over because a login waits there', () => {
   bench.request(BUSY, { ...write(1), kind: RequestKind.login });
   for (let ms = 0; ms < 5_000; ms += 50) bench.passWithHeartbeats(50);
   expect([1, 2, 3].map((node) => bench.takeSent(node).length)).toEqual([1, 0, 0]);
+});
+
+test.each([
+  [true, 1],
+  [false, 2],
+])('a throttling leader keeps its writes only if it answers pings: %s', (answers, writer) => {
+  const bench = trio();
+  bench.state(1, { role: NodeRole.leader, leader: 1, isThrottling: true });
+  bench.request(BUSY, write(1));
+  bench.takeSent(1);
+  for (let ms = 0; ms < 1_700; ms += 100) {
+    bench.passWithHeartbeats(100);
+    if (answers) bench.answerAll(1);
+  }
+  expect([bench.router.view().leader, bench.takeAnswers(BUSY)]).toEqual([writer, []]);
 });

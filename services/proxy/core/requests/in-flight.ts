@@ -3,10 +3,20 @@
  * uses their waiting times to notice a node that is alive, but answers nothing. Times are milliseconds on the router's
  * clock.
  */
-import { mayWaitLong, type Welcome } from '../../../../core/session/frames.js';
+import {
+  emptyRequest,
+  mayWaitLong,
+  RequestKind,
+  type Welcome,
+} from '../../../../core/session/frames.js';
 import { OutgoingCalls, type NextId } from '../../../../core/session/outgoing-calls.js';
 import { NodeWindow } from './node-window.js';
 import { createFrame, type AssignedNode, type PendingRequest } from './pending-request.js';
+
+/** No attempt has this id. */
+const PING_ID = 0;
+/** This is well below the time after which writes count as stalled. */
+const PING_AFTER_MS = 300;
 
 export class InFlightRequests implements AssignedNode {
   readonly id: number;
@@ -85,6 +95,12 @@ export class InFlightRequests implements AssignedNode {
     pending.isServed = true;
     // The node has survived this request, so earlier broken connections no longer count against the request.
     pending.losses = null;
+  }
+
+  /** The reply to the ping restarts the waiting time, like a late reply to an abandoned attempt. */
+  pingIfWritesWait(now: number): void {
+    if (now - this.#writesWaitingSince < PING_AFTER_MS) return;
+    this.calls.batch.push(emptyRequest(PING_ID, RequestKind.ping));
   }
 
   /** Restarts the waiting time of the node's reads or writes, if it has any. */

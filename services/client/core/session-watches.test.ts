@@ -103,7 +103,7 @@ describe('watches', () => {
     expect(bench.take()).toMatchObject([{ id: begun?.id, kind: RequestKind.cancel }]);
     const early = watch(bench, 2);
     bench.handle({ type: 'cancel', callId: 2 });
-    expect(bench.take()).toEqual([]);
+    expect(bench.take()).toMatchObject([{ id: early?.id, kind: RequestKind.cancel }]);
     bench.reply(early, message(0, 100));
     expect(bench.take()).toMatchObject([{ id: early?.id, kind: RequestKind.cancel }]);
     expect([bench.outcome(1), bench.outcome(2)]).toEqual([

@@ -43,7 +43,7 @@ import { History } from './history.js';
 import { applyBookkeeping, expireLease } from './commands/bookkeeping.js';
 import { executeRead, countComparedKeys, countVisitedKeys } from './reads.js';
 import type { NodeContext } from './operations/definition.js';
-import type { LeasePosition } from './lease-table.js';
+import { LeaseTable, type LeasePosition } from './lease-table.js';
 import { hashLines } from './snapshot/state-hash.js';
 import { TXN_READ_KEYS_MAX } from './ranges/answer-reader.js';
 import { writeSentAsRead } from './refusal.js';
@@ -62,11 +62,12 @@ export class Store {
   readonly history: History;
   readonly #state: State;
   #appliedIndex: number;
+  #areKeysDropped = false;
   #entryInProgress: EntryInProgress | null = null;
   /** Whether the last entry given to `beginApply` retries an earlier write, and therefore changes nothing. */
   isDuplicate = false;
 
-  /** Creates an empty store. Only `Store.restored` passes `contents` and `appliedIndex`. */
+  /** Creates an empty store. Only this class passes `contents` and `appliedIndex`. */
   constructor(
     rules: StateRules = productionRules,
     counter?: WorkCounter,
@@ -92,6 +93,25 @@ export class Store {
       { ...restored, sessions },
       rules.appliedBySnapshot(appliedIndex),
     );
+  }
+
+  /**
+   * Returns a store with the same position, members and users, but without keys, leases and sessions. A node uses it
+   * while it loads a newer state. It must not answer reads, and cannot apply entries.
+   */
+  withoutKeys(): Store {
+    const { rules } = this.#state;
+    const keyspace = this.#state.keyspace.withoutKeys();
+    const leases = new LeaseTable(keyspace.allItems);
+    const contents = { ...this.#state, keyspace, leases, sessions: new SessionTable() };
+    const store = new Store(rules, keyspace.counter, contents, this.#appliedIndex);
+    store.#areKeysDropped = true;
+    return store;
+  }
+
+  /** Whether this store is a result of `withoutKeys`. */
+  get areKeysDropped(): boolean {
+    return this.#areKeysDropped;
   }
 
   /** The index of the last entry that was applied or skipped. */
@@ -240,7 +260,8 @@ export class Store {
   }
 
   #assertIsNext(index: number): void {
-    if (index === this.#appliedIndex + 1 && this.#entryInProgress === null) return;
+    if (index === this.#appliedIndex + 1 && this.#entryInProgress === null && !this.#areKeysDropped)
+      return;
     throw new Error(`entry ${index} cannot be applied now, after entry ${this.#appliedIndex}.`);
   }
 

@@ -42,6 +42,10 @@ export interface RaftConfig {
   readonly maxBatchBytes?: number;
   /** Limit for unanswered append-requests with entries, per follower. Default: 32. */
   readonly maxInflightBatches?: number;
+  /** Limit for the unanswered entries or snapshot chunks, per follower. The last message may exceed it. Default: 8 MiB. */
+  readonly maxInflightBytes?: number;
+  /** The size of one chunk of a snapshot. Default: 256 KiB. */
+  readonly chunkBytes?: number;
   /** Limit for the leader's uncommitted entries, in bytes. Above it, proposals are refused. Default: 64 MiB. */
   readonly maxUncommittedBytes?: number;
   /**
@@ -84,6 +88,8 @@ export function applyDefaults(config: RaftConfig): Settings {
   return {
     maxBatchBytes: 256 * 1024,
     maxInflightBatches: 32,
+    maxInflightBytes: 8 * 1024 * 1024,
+    chunkBytes: 256 * 1024,
     maxUncommittedBytes: 64 * 1024 * 1024,
     commitDelayMs: 0,
     hintPauses: 1,

@@ -75,13 +75,18 @@ export function findProgress(leadership: Leadership, node: NodeId): Progress | n
  */
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
-/** A snapshot that is being sent, one chunk at a time. */
+/** A snapshot that is being sent. */
 export interface OutgoingSnapshot {
-  snapshot: SnapshotMeta;
-  /** Start of the chunk in flight: the offset that the follower last asked for. */
+  readonly snapshot: SnapshotMeta;
+  /** The follower has stored the bytes before this offset. */
   offset: number;
-  sentAt: number;
-  /** How often the current chunk was sent again. */
+  /** The unacknowledged chunks, in order. The first one begins at `offset`. */
+  chunks: { readonly end: number; readonly sentAt: number }[];
+  /** How many chunks may be unacknowledged. */
+  window: number;
+  /** When `offset` last changed, or its chunk was sent again. */
+  movedAt: number;
+  /** How often the chunk at `offset` was sent again. */
   resent: number;
 }
 
@@ -96,7 +101,7 @@ export interface Progress {
   matchIndex: LogIndex;
   /** The first entry to send next. In `probe` it does not change until the reply arrives. */
   nextIndex: LogIndex;
-  /** The last index of each unacknowledged batch, in order. Only used in `replicate`. */
+  /** The last index of each unacknowledged batch, in order. A large batch appears several times (`replicate`). */
   inflight: LogIndex[];
   /** When the probe in flight was sent, or null. */
   probedAt: number | null;
@@ -162,7 +167,7 @@ export function becomeSnapshot(progress: Progress, snapshot: SnapshotMeta, now: 
   progress.state = 'snapshot';
   progress.inflight = [];
   progress.probedAt = null;
-  progress.sending = { snapshot, offset: 0, sentAt: now, resent: 0 };
+  progress.sending = { snapshot, offset: 0, chunks: [], window: 1, movedAt: now, resent: 0 };
 }
 
 /** Sets the match index and frees the batches up to it. Returns whether it changed. `match` must not be lower. */

@@ -11,7 +11,6 @@ import type { Progress } from './leader-state.js';
 import { applyChange } from './membership.js';
 import { changeBlockedReason } from './proposal.js';
 import { readIndexRetryDue } from './read-index.js';
-import { snapshotsInUse } from './snapshot-transfer.js';
 import { initialState, type RaftState } from './state.js';
 import { hasHistory, step } from './step.js';
 import { describeDetection, electionDue } from './suspicion.js';
@@ -33,7 +32,10 @@ import type {
 
 /** What a leader knows about another member. The status of a node shows it. */
 export type PeerProgress = Readonly<
-  Pick<Progress, 'node' | 'matchIndex' | 'nextIndex' | 'state' | 'lastContactAt'>
+  Pick<
+    Progress,
+    'node' | 'matchIndex' | 'nextIndex' | 'state' | 'lastContactAt' | 'gone' | 'sending'
+  >
 >;
 
 /** A running timer, and when it expires, in milliseconds of the driver's clock. The status of a node shows it. */
@@ -199,11 +201,6 @@ export class Raft {
   /** Returns the progress of each other member. The list is empty unless this node leads. */
   progress(): readonly PeerProgress[] {
     return this.state.leadership?.peers ?? [];
-  }
-
-  /** The snapshots that are being sent. The driver must keep their files, and the log after them. */
-  snapshotsInUse(): LogIndex[] {
-    return snapshotsInUse(this.state);
   }
 
   /** Lists the timers that are running, for the dashboard. */

@@ -53,8 +53,9 @@ describe('rule 22: a follower that needs compacted entries gets the snapshot', (
       term: 2,
       snapshot,
       offset: 0,
+      length: 100,
     });
-    expect(node.raft.snapshotsInUse()).toEqual([3]);
+    expect(node.raft.progress()[1]?.sending?.snapshot).toBe(snapshot);
   });
 
   test('rule 22: the position right before the first entry in memory is still known', () => {
@@ -121,6 +122,15 @@ describe('replication in flight', () => {
     expect(node.sent('append-request', 2)).toEqual([]);
     node.acknowledge(2, 10);
     expect(node.sentOne('append-request', 2).entries).toHaveLength(1);
+  });
+
+  test('large entries in flight are limited by their bytes', () => {
+    const node = leaderOfThree({ maxBatchBytes: 300, maxInflightBytes: 3_200 });
+    node.acknowledge(2, 1);
+    node.propose(...Array.from({ length: 9 }, () => `"big":"${'x'.repeat(1000)}"`));
+    expect(node.sent('append-request', 2)).toHaveLength(3);
+    node.acknowledge(2, 2);
+    expect(node.sentOne('append-request', 2).previous.index).toBe(4);
   });
 
   test('a follower that is not level has one probe at a time', () => {

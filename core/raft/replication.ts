@@ -10,13 +10,14 @@ import { sendCommit } from './heartbeat.js';
 import { explain, type RunningState } from './running-state.js';
 import type { Leadership, Progress } from './leader-state.js';
 import { findProgress, acknowledge, becomeProbe, becomeReplicate } from './leader-state.js';
+import { entryBytes } from './log.js';
 import { send } from './outbox.js';
 import { quorumValue } from './quorum.js';
 import { releaseReads } from './read-index.js';
 import { resendChunk, sendSnapshot } from './snapshot-transfer.js';
 import { marginMs } from './suspicion.js';
 import { sendTimeoutNowIfCaughtUp } from './leadership-transfer.js';
-import { logIndex, type LogIndex, type MessageOf } from './types.js';
+import { logIndex, type Entry, type LogIndex, type MessageOf } from './types.js';
 import { describePosition } from './decision-text.js';
 import { phrase } from '../events/phrase.js';
 
@@ -24,7 +25,10 @@ export function replicateToAll(raft: RunningState, leadership: Leadership): void
   for (const peer of leadership.peers) replicate(raft, peer);
 }
 
-/** Sends one probe, or batches up to `maxInflightBatches`, which keeps a slow follower from filling the buffers. */
+/**
+ * Sends one probe, or batches until `inflight` is full, which keeps a slow follower from filling the buffers. Each of
+ * its slots stands for an equal share of `maxInflightBytes`, so a large batch takes several.
+ */
 export function replicate(raft: RunningState, peer: Progress): void {
   if (peer.state === 'probe') {
     if (peer.probedAt !== null) return;
@@ -32,25 +36,28 @@ export function replicate(raft: RunningState, peer: Progress): void {
     sendBatch(raft, peer);
     return;
   }
-  const { maxInflightBatches } = raft.config;
+  const { maxInflightBatches, maxInflightBytes } = raft.config;
+  const slotBytes = maxInflightBytes / maxInflightBatches;
   while (
     peer.state === 'replicate' &&
     peer.inflight.length < maxInflightBatches &&
     peer.nextIndex <= raft.log.lastIndex
   ) {
-    const last = sendBatch(raft, peer);
-    if (last === null) return;
+    const entries = sendBatch(raft, peer);
+    if (entries === null) return;
+    const last = logIndex(peer.nextIndex + entries.length - 1);
+    const bytes = entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
     if (peer.inflight.length === 0) peer.movedAt = raft.now;
-    peer.inflight.push(last);
+    for (let counted = 0; counted < bytes; counted += slotBytes) peer.inflight.push(last);
     peer.nextIndex = logIndex(last + 1);
   }
 }
 
 /**
- * Sends the entries from `nextIndex` on, and returns their last index. If they were compacted, it starts a snapshot
+ * Sends the entries from `nextIndex` on, and returns them. If they were compacted, it starts a snapshot
  * transfer and returns null (rule 22 in docs/rules.md).
  */
-function sendBatch(raft: RunningState, peer: Progress): LogIndex | null {
+function sendBatch(raft: RunningState, peer: Progress): readonly Entry[] | null {
   const { log, commitIndex } = raft;
   const previous = logIndex(peer.nextIndex - 1);
   const previousTerm = log.termAt(previous);
@@ -72,7 +79,7 @@ function sendBatch(raft: RunningState, peer: Progress): LogIndex | null {
     commitIndex: sentCommit,
     ...(isConfirmed && { confirmed: true }),
   });
-  return last;
+  return entries;
 }
 
 type AppendReply = MessageOf<'append-reply'>;

@@ -1,4 +1,11 @@
-import { InvariantBroken, logIndex, nodeId, term, type SnapshotMeta } from './index.js';
+import {
+  InvariantBroken,
+  logIndex,
+  nodeId,
+  term,
+  type RaftConfig,
+  type SnapshotMeta,
+} from './index.js';
 import { at, entriesOf, members, Solo } from './testing/solo.js';
 
 const snapshotAt = (index: number, of: number, size = 10): SnapshotMeta => ({
@@ -40,6 +47,14 @@ describe('taking in a snapshot', () => {
     expect([node.raft.commitIndex, node.raft.lastIndex, node.raft.lastTerm]).toEqual([6, 6, 3]);
     expect(node.raft.membership).toEqual(snapshot.membership);
     expect(node.one('membership-changed').membership).toEqual(snapshot.membership);
+  });
+
+  test('the next chunk is accepted while the one before is being written', () => {
+    const node = new Solo();
+    for (const offset of [0, 3]) node.from(2, chunk(snapshotAt(6, 3), offset, 3));
+    stored(node, 6, 3);
+    node.from(2, chunk(snapshotAt(6, 3), 6, 3));
+    expect(node.one('store-snapshot').offset).toBe(6);
   });
 
   test('a chunk twice, or out of order, is not stored; another leader goes on where one stopped', () => {
@@ -159,8 +174,8 @@ describe('rule 35: an older snapshot is of no use', () => {
 
 describe('sending a snapshot', () => {
   /** Leads in term 5; entries to 8 are in the snapshot, those from 7 on in memory. */
-  function sender(): Solo {
-    const node = new Solo({}, behind).elect(2);
+  function sender(config: Partial<RaftConfig> = {}): Solo {
+    const node = new Solo(config, behind).elect(2);
     node.acknowledge(2, 9);
     const snapshot = snapshotAt(8, 2);
     node.step({ type: 'snapshot-saved', snapshot, keepAfter: logIndex(6) });
@@ -205,7 +220,7 @@ describe('sending a snapshot', () => {
     reply(node, 10, true);
     expect(node.sentOne('append-request', 3)).toMatchObject({ previous: at(8, 2) });
     expect(node.raft.progress()[1]).toMatchObject({ state: 'replicate', matchIndex: 8 });
-    expect(node.raft.snapshotsInUse()).toEqual([]);
+    expect(node.raft.progress()[1]?.sending).toBeNull();
   });
 
   /** The heartbeats, 100 ms apart, after which the chunk is sent again. */
@@ -228,7 +243,7 @@ describe('sending a snapshot', () => {
     expect(node.one('send-snapshot')).toMatchObject({ snapshot: { index: 8 }, offset: 4 });
     // On a narrow link the chunk is only late: ever more rarely sent again, and of the same file.
     expect(resends(node, 100)).toEqual([2, 6, 14, 30, 62, 94]);
-    expect(node.raft.snapshotsInUse()).toEqual([8]);
+    expect(node.raft.progress()[1]?.sending?.snapshot.index).toBe(8);
     reply(node, 8);
     expect(node.one('send-snapshot')).toMatchObject({ snapshot: { index: 8 }, offset: 8 });
     expect(resends(node, 3)).toEqual([2]);
@@ -247,14 +262,23 @@ describe('sending a snapshot', () => {
     expect(node.all('send-snapshot')).toEqual([]);
   });
 
-  test('a follower that is away for long keeps no snapshot from being removed', () => {
+  test('a follower that starts again gets the newest one', () => {
     const node = sender();
-    for (let ms = 0; ms < 20_000; ms += 100) {
-      expect(node.raft.snapshotsInUse()).toEqual([8]);
-      node.wait(100);
-      node.replyHeartbeat(2, 0, 9);
-    }
-    expect(node.raft.snapshotsInUse()).toEqual([]);
+    reply(node, 4);
+    node.step({ type: 'snapshot-saved', snapshot: snapshotAt(9, 5), keepAfter: logIndex(8) });
+    reply(node, 0);
+    expect(node.one('send-snapshot')).toMatchObject({ snapshot: { index: 9 }, offset: 0 });
+  });
+
+  test('more chunks are in flight while they are faster than a heartbeat, up to the limit in bytes', () => {
+    const node = sender({ chunkBytes: 1, maxInflightBytes: 3 });
+    const sentAfter = (offset: number): number[] => {
+      reply(node, offset);
+      return node.all('send-snapshot').map((each) => each.offset);
+    };
+    expect([1, 2, 3].map(sentAfter)).toEqual([[1, 2], [3, 4], [5]]);
+    node.wait(100);
+    expect([4, 5, 6].map(sentAfter)).toEqual([[], [], [6]]);
   });
 
   test('one that is behind the log in memory by then is followed by a newer one', () => {

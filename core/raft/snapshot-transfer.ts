@@ -1,11 +1,16 @@
 /**
  * InstallSnapshot (paper, section 7). A leader removes old entries once a snapshot covers them. A follower that still
- * needs these entries gets the snapshot instead, one chunk at a time. This file has the follower's side first, and the
+ * needs these entries gets the snapshot instead, in chunks. This file has the follower's side first, and the
  * leader's side from `sendSnapshot` on. Raft only tracks offsets: its caller, the driver, does the file I/O.
  */
 import { InvariantBroken } from './invariants.js';
 import { explain, type RunningState } from './running-state.js';
-import { findProgress, becomeSnapshot, type Progress } from './leader-state.js';
+import {
+  findProgress,
+  becomeSnapshot,
+  type OutgoingSnapshot,
+  type Progress,
+} from './leader-state.js';
 import { clearLostIfRestored, send } from './outbox.js';
 import { marginMs } from './suspicion.js';
 import type { LogIndex, MessageOf, NodeId, SnapshotMeta } from './types.js';
@@ -17,7 +22,7 @@ type Chunk = MessageOf<'snapshot-chunk'>;
 /** True from the arrival of the last chunk until the driver reports that the snapshot is installed. */
 export function isInstalling({ incomingSnapshot }: RunningState): boolean {
   if (incomingSnapshot === null) return false;
-  return (incomingSnapshot.storing ?? incomingSnapshot.stored) === incomingSnapshot.snapshot.size;
+  return incomingSnapshot.received === incomingSnapshot.snapshot.size;
 }
 
 /** Stores a chunk from the leader. For an unexpected chunk, it replies with the offset that it needs. */
@@ -29,14 +34,14 @@ export function onSnapshotChunk(raft: RunningState, { snapshot, offset, data }: 
     return;
   }
   const incomingSnapshot = startOrResumeReceiving(raft, snapshot);
-  // A chunk is still being written. `onSnapshotStored` replies after that.
-  if (incomingSnapshot.storing !== null) return;
+  const { received, stored } = incomingSnapshot;
   const end = offset + data.length;
-  if (offset !== incomingSnapshot.stored || end > snapshot.size || data.length === 0) {
-    sendReply(raft, snapshot, incomingSnapshot.stored, false);
+  if (offset !== received || end > snapshot.size || data.length === 0) {
+    // If a chunk is still being written, `onSnapshotStored` replies after that.
+    if (stored === received) sendReply(raft, snapshot, stored, false);
     return;
   }
-  incomingSnapshot.storing = end;
+  incomingSnapshot.received = end;
   raft.effects.push({ type: 'store-snapshot', snapshot, offset, data });
 }
 
@@ -71,16 +76,22 @@ function startOrResumeReceiving(
       lastIndex: raft.log.lastIndex,
     }),
   );
-  return (raft.incomingSnapshot = { snapshot, stored: 0, storing: null });
+  return (raft.incomingSnapshot = { snapshot, stored: 0, received: 0 });
 }
 
-/** Asks the leader for the chunk at `offset`, which is 0 if the stored file failed verification. */
+/** Acknowledges the bytes before `offset`. */
 export function onSnapshotStored(raft: RunningState, index: LogIndex, offset: number): void {
   const { incomingSnapshot } = raft;
-  if (incomingSnapshot === null || incomingSnapshot.snapshot.index !== index) return;
+  // The report may belong to an earlier transfer.
+  if (incomingSnapshot?.snapshot.index !== index || offset > incomingSnapshot.received) return;
   incomingSnapshot.stored = offset;
-  incomingSnapshot.storing = null;
   sendReply(raft, incomingSnapshot.snapshot, offset, false);
+}
+
+/** The stored file failed verification. Asks the leader to start again. */
+export function onSnapshotRejected(raft: RunningState, index: LogIndex): void {
+  if (raft.incomingSnapshot?.snapshot.index === index) raft.incomingSnapshot.received = 0;
+  onSnapshotStored(raft, index, 0);
 }
 
 /** The snapshot replaces the whole log, including entries after it that conflict (rule 34 in docs/rules.md). */
@@ -158,15 +169,45 @@ export function sendSnapshot(raft: RunningState, peer: Progress): void {
     }),
   );
   becomeSnapshot(peer, snapshot, raft.now);
-  sendChunk(raft, peer);
+  sendChunks(raft, peer);
 }
 
-/** The driver reads the chunk and sends it as a `snapshot-chunk` of this term. */
-function sendChunk(raft: RunningState, { node, sending }: Progress): void {
+/** Fills the window. The driver reads each chunk, and sends it as a `snapshot-chunk` of this term. */
+function sendChunks(raft: RunningState, { node: to, sending }: Progress): void {
   if (sending === null) return;
-  sending.sentAt = raft.now;
-  const { snapshot, offset } = sending;
-  raft.effects.push({ type: 'send-snapshot', to: node, term: raft.term, snapshot, offset });
+  const { snapshot, chunks } = sending;
+  let offset = chunks.at(-1)?.end ?? sending.offset;
+  while (chunks.length < sending.window && offset < snapshot.size) {
+    const length = Math.min(raft.config.chunkBytes, snapshot.size - offset);
+    raft.effects.push({ type: 'send-snapshot', to, term: raft.term, snapshot, offset, length });
+    offset += length;
+    chunks.push({ end: offset, sentAt: raft.now });
+  }
+}
+
+/** Counts all chunks in flight as lost. */
+function resetWindow(sending: OutgoingSnapshot): void {
+  sending.chunks = [];
+  sending.window = 1;
+}
+
+/**
+ * Removes the acknowledged chunks, and adapts the window. Heartbeats wait behind the chunks on the same connection. So
+ * the window grows only while a chunk takes less than one heartbeat interval, and is one chunk on a narrow link.
+ */
+function advanceWindow({ config, now }: RunningState, sending: OutgoingSnapshot): void {
+  const count = sending.chunks.findIndex(({ end }) => end === sending.offset) + 1;
+  const acknowledged = sending.chunks.splice(0, count).at(-1);
+  if (acknowledged === undefined) {
+    resetWindow(sending);
+    return;
+  }
+  const change = now - acknowledged.sentAt < config.heartbeatMs ? 1 : -1;
+  const windowMax = Math.min(
+    config.maxInflightBatches,
+    Math.floor(config.maxInflightBytes / config.chunkBytes),
+  );
+  sending.window = Math.max(1, Math.min(windowMax, sending.window + change));
 }
 
 /** A chunk is sent again after this number of heartbeats without a reply. The time doubles each time, up to a limit. */
@@ -181,10 +222,12 @@ export function resendChunk(raft: RunningState, peer: Progress): void {
   const { sending } = peer;
   if (sending === null) return;
   const timeoutHeartbeats = RESEND_HEARTBEATS * 2 ** Math.min(sending.resent, RESEND_DOUBLINGS_MAX);
-  if (raft.now - sending.sentAt < timeoutHeartbeats * (raft.config.heartbeatMs + marginMs(raft)))
+  if (raft.now - sending.movedAt < timeoutHeartbeats * (raft.config.heartbeatMs + marginMs(raft)))
     return;
   sending.resent += 1;
-  sendChunk(raft, peer);
+  sending.movedAt = raft.now;
+  resetWindow(sending);
+  sendChunks(raft, peer);
 }
 
 /** The driver no longer has the file of that snapshot. The transfer starts again with the newest one. */
@@ -194,19 +237,8 @@ export function onSnapshotGone(raft: RunningState, to: NodeId, index: LogIndex):
   if (raft.snapshot !== null && raft.snapshot.index > index) sendSnapshot(raft, peer);
 }
 
-/** A snapshot is no longer kept for a follower that was silent for this number of election timeouts. */
-const SILENT_TIMEOUTS_MAX = 10;
-
-/** The snapshots that are being sent to followers. The driver must keep them. */
-export function snapshotsInUse({ leadership, now, config }: RunningState): LogIndex[] {
-  const silenceMsMax = SILENT_TIMEOUTS_MAX * config.electionTimeoutMsMax;
-  return (leadership?.peers ?? []).flatMap(({ sending, lastContactAt }) =>
-    sending === null || now - lastContactAt >= silenceMsMax ? [] : [sending.snapshot.index],
-  );
-}
-
 /**
- * Sends the chunk that the follower asks for. If that is the chunk in flight, the reply is a duplicate. It gets no
+ * Continues from the offset that the follower has stored. If that has not changed, the reply is a duplicate. It gets no
  * answer, because otherwise every later chunk would be sent twice.
  */
 export function onSnapshotOffset(
@@ -217,7 +249,14 @@ export function onSnapshotOffset(
   const { sending } = peer;
   if (sending === null || sending.snapshot.index !== index) return;
   if (offset === sending.offset || offset >= sending.snapshot.size) return;
+  // The follower has lost what it had, so the transfer may as well start with the newest snapshot.
+  if (offset === 0 && raft.snapshot?.index !== index) {
+    sendSnapshot(raft, peer);
+    return;
+  }
   sending.offset = offset;
+  sending.movedAt = raft.now;
   sending.resent = 0;
-  sendChunk(raft, peer);
+  advanceWindow(raft, sending);
+  sendChunks(raft, peer);
 }

@@ -67,8 +67,8 @@ export interface IncomingSnapshot {
   readonly snapshot: SnapshotMeta;
   /** How many bytes are stored. */
   stored: number;
-  /** The end offset of the chunk that is being stored, or null. */
-  storing: number | null;
+  /** How many bytes the driver was asked to store. It is at least `stored`. */
+  received: number;
 }
 
 /** What was last reported to the driver. */

@@ -23,6 +23,7 @@ import { requestReadIndex, onReadIndexReply, retryReadIndex, onLeaderRead } from
 import { advanceCommit } from './replication.js';
 import {
   onSnapshotInstalled,
+  onSnapshotRejected,
   onSnapshotSaved,
   onSnapshotStored,
   onSnapshotGone,
@@ -132,7 +133,7 @@ function dispatch(raft: RunningState, event: RaftEvent): void {
       onSnapshotStored(raft, event.index, event.offset);
       break;
     case 'snapshot-rejected':
-      onSnapshotStored(raft, event.index, 0);
+      onSnapshotRejected(raft, event.index);
       break;
     case 'snapshot-installed':
       onSnapshotInstalled(raft, event.snapshot);

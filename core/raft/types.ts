@@ -293,13 +293,14 @@ export type Effect =
       readonly leader: NodeId | null;
     }
   | { readonly type: 'change-refused'; readonly reason: string }
-  /** Leader: the driver reads the snapshot file from `offset` and sends a chunk of it. */
+  /** Leader: the driver reads `length` bytes of the snapshot file from `offset`, and sends them as a chunk. */
   | {
       readonly type: 'send-snapshot';
       readonly to: NodeId;
       readonly term: Term;
       readonly snapshot: SnapshotMeta;
       readonly offset: number;
+      readonly length: number;
     }
   /** Follower: store the chunk. Report `snapshot-stored`, or at the end `snapshot-installed` or `snapshot-rejected`. */
   | {

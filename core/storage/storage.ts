@@ -44,6 +44,8 @@ export interface StorageOptions {
   readonly segmentBytes: number;
   /** Receives the state of snapshots from other nodes. */
   readonly reader: StateReader;
+  /** How many bytes of such a snapshot the reader gets in one event. */
+  readonly readBytes: number | undefined;
 }
 
 export class Storage {
@@ -61,14 +63,14 @@ export class Storage {
   constructor(
     disk: Disk,
     { identity: owner, log, snapshotHash }: Recovered,
-    { rules = RULES, segmentBytes, reader = NO_READER }: Partial<StorageOptions> = {},
+    { rules = RULES, segmentBytes, reader = NO_READER, readBytes }: Partial<StorageOptions> = {},
   ) {
     this.#rules = rules;
     this.#owner = owner;
     this.#requests = new DiskRequests(disk);
     this.#log = new LogWriter(this.#requests, rules, owner, log, segmentBytes);
     this.#snapshots = new Snapshots(this.#requests, rules, owner, snapshotHash);
-    this.#receiver = new SnapshotReceiver(this.#requests, rules, owner, reader);
+    this.#receiver = new SnapshotReceiver(this.#requests, rules, owner, reader, readBytes);
   }
 
   /** Reads, checks and repairs a directory. The result is durable. `reader` receives the state of the snapshot. */
@@ -117,6 +119,11 @@ export class Storage {
     return Math.min(this.#log.committed, this.#log.durable);
   }
 
+  /** The last entry that is durable. */
+  get durableIndex(): LogIndex {
+    return logIndex(this.#log.durable);
+  }
+
   /** The commit index in the newest note that was given to the disk. */
   get notedCommit(): number {
     return this.#log.notedCommit;
@@ -146,7 +153,7 @@ export class Storage {
   deadline(): number {
     if (this.#requests.stopped) return Infinity;
     if (this.#queuedEvents.length > 0) return this.#now;
-    if (this.#receiver.isLoading) return this.#now;
+    if (this.#receiver.phase === 'indexing') return this.#now;
     return Math.min(this.#log.deadline, this.#snapshots.deadline);
   }
 
@@ -155,7 +162,8 @@ export class Storage {
     if (this.#requests.stopped) return [];
     this.#log.tick(now);
     if (now >= this.#snapshots.deadline) this.#snapshots.removeReplaced(now);
-    if (this.#receiver.isLoading) this.#queuedEvents.push(...this.#receiver.continueLoading());
+    if (this.#receiver.phase === 'indexing')
+      this.#queuedEvents.push(...this.#receiver.continueIndexing());
     return this.#queuedEvents.length > 0 ? this.#queuedEvents.splice(0) : [];
   }
 
@@ -201,6 +209,11 @@ export class Storage {
   /** Finds the longest tail of the log up to `last` that fits into `bytesMax`. Returns the index before that tail. */
   indexBeforeTail(last: LogIndex, bytesMax: number): LogIndex {
     return logIndex(this.#log.indexBeforeTail(last, bytesMax));
+  }
+
+  /** The size of the entries after `after`, up to and including `upTo`, as far as they are in the log files. */
+  logBytesBetween(after: number, upTo: number): number {
+    return this.#log.bytesBetween(after, upTo);
   }
 
   /** Evicts lines up to `applied` from memory until `bytesMax` bytes remain. They are read again on demand. */
@@ -252,6 +265,11 @@ export class Storage {
     this.#queuedEvents.push(...events);
   }
 
+  /** True while the `reader` gets the lines of a received snapshot. The file is then complete, and its checksum right. */
+  get isLoadingSnapshot(): boolean {
+    return this.#receiver.phase === 'reading';
+  }
+
   /** Converts a completion of the disk to events. Pass each event to Raft before the next completion. */
   complete({ id, result }: DiskCompletion, now: number): StorageEvent[] {
     this.#now = now;
@@ -296,6 +314,8 @@ export class Storage {
         return savedEvents(this.#snapshots.onReplacedRemoved());
       case 'incoming-write':
         return this.#receiver.onWritten(purpose.index, purpose.offset);
+      case 'incoming-read':
+        return this.#receiver.onRead(purpose.index, purpose.offset, result.data ?? NO_BYTES);
       case 'incoming-rename':
         return this.#installSnapshot(this.#receiver.onRenamed(purpose.index), now);
       case 'read': {

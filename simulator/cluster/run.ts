@@ -187,8 +187,8 @@ function runUntil(world: World, isDone: () => boolean): boolean {
 }
 
 /**
- * How long a node without data may need to receive the largest snapshot. The leader sends the next chunk only when the
- * last one is stored, so each takes a round trip and an operation of both disks. The transfer may have to start again
+ * How long a node without data may need to receive the largest snapshot. On a slow link, the leader sends one chunk
+ * at a time, so each takes a round trip and three disk operations. The transfer may have to start again
  * once, with a newer snapshot.
  */
 function transferMs({ plan, views }: World): number {
@@ -196,7 +196,7 @@ function transferMs({ plan, views }: World): number {
   const chunks = Math.ceil(Math.max(0, ...sizes) / plan.chunkBytes);
   const { delayMin, delayMean, spikeChance, spikeMs } = plan.conditions;
   const delayMs = delayMin + delayMean + spikeChance * spikeMs;
-  return 2 * chunks * 2 * (delayMs + plan.diskMsMean);
+  return 2 * chunks * (2 * delayMs + 3 * plan.diskMsMean);
 }
 
 /** A connected majority must serve: one of the calls that are made from now on must succeed. */

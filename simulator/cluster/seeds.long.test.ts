@@ -58,7 +58,7 @@ test('a cluster may need longer than a minute to send a snapshot in small chunks
     kinds: ['new-disk'],
     fixed: {
       largeValueBytes: 20_000,
-      chunkBytes: 256,
+      chunkBytes: 64,
       capacity: 0,
       historyRevisions: 10_000,
       snapshotBytes: 100_000,

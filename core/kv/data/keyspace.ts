@@ -362,6 +362,14 @@ export class Keyspace {
     return this.#changes.read(position, this.#revision, this.counter, units);
   }
 
+  /** Returns an empty keyspace with the same revisions. */
+  withoutKeys(): Keyspace {
+    const keyspace = new Keyspace(this.counter);
+    keyspace.#revision = this.#revision;
+    keyspace.#compacted = keyspace.#oldestHeld = this.#compacted;
+    return keyspace;
+  }
+
   /** Restores a keyspace from its current and deleted keys, each with its versions from `compacted` on. */
   static *restored(
     allItems: Items,

@@ -60,10 +60,6 @@ export class SnapshotRestorer {
     this.#problem = this.#buildSteps = this.#restored = null;
   }
 
-  get isEmpty(): boolean {
-    return this.#lineCount === 0;
-  }
-
   /** The format level of the snapshot, or the initial level if its first line was not read. */
   get formatLevel(): number {
     return this.#builder.head?.formatLevel ?? INITIAL_FORMAT;

@@ -116,6 +116,7 @@ export class Cluster {
 
   private configOf(id: NodeId): RaftConfig {
     return configOf({
+      chunkBytes: CHUNK_BYTES,
       ...this.options.config,
       ...this.options.configOf?.(id),
       id,
@@ -291,7 +292,7 @@ export class Cluster {
         this.step(id, { type: 'snapshot-gone', to, index });
         return;
       }
-      const data = new Uint8Array(Math.min(CHUNK_BYTES, snapshot.size - offset));
+      const data = new Uint8Array(effect.length);
       this.send(id, to, { type: 'snapshot-chunk', term, snapshot, offset, data });
     });
   }

@@ -20,6 +20,13 @@ export const newFile = (path: string, data: Uint8Array): DiskOperation[] => [
 export const writePart = (path: string, offset: number, data: Uint8Array): DiskOperation =>
   offset === 0 ? { op: 'write-file', path, data } : { op: 'append', path, size: offset, data };
 
+/** The interval between syncs. One large sync at the end would delay the syncs of the log on the same disk. */
+const SYNC_BYTES = 8 * 1024 * 1024;
+
+/** Syncs a large file from time to time. The bytes [start, end) were just written. */
+export const syncOnTheWay = (path: string, start: number, end: number): DiskOperation[] =>
+  Math.floor(start / SYNC_BYTES) === Math.floor(end / SYNC_BYTES) ? [] : [{ op: 'sync', path }];
+
 /** Gives a complete file its final name in `directory`. */
 export const finishFile = (
   unfinished: string,

@@ -15,7 +15,11 @@ export type Purpose =
   | { readonly for: 'snapshot-write'; readonly index: number }
   | { readonly for: 'snapshot-rename'; readonly index: number }
   | { readonly for: 'snapshot-clean' }
-  | { readonly for: 'incoming-write'; readonly index: number; readonly offset: number }
+  | {
+      readonly for: 'incoming-write' | 'incoming-read';
+      readonly index: number;
+      readonly offset: number;
+    }
   | { readonly for: 'incoming-rename'; readonly index: number }
   | {
       readonly for: 'read';

@@ -18,6 +18,7 @@ const ARENA_BYTES = 256 * 1024;
 const ARENA_TEXT_MAX = ARENA_BYTES / 8;
 /** Eviction begins only at this multiple of `bytesMax`, so that it removes pieces in batches. */
 const EVICTION_SLACK = 1.125;
+const READ_BYTES_MIN = 1024 * 1024;
 const encoder = new TextEncoder();
 
 const countLines = (piece: Piece): number => piece.starts.length - 1;
@@ -41,9 +42,6 @@ const NO_EVICTED_LINES: EvictedLines = {
   positionBefore: () => undefined,
 };
 
-/** How many pieces stay cached after a read from the disk. Building a message to a follower needs each piece twice. */
-const READ_PIECES_MAX = 48;
-
 export class LogCache {
   /** The position before the first line in memory. */
   #base: ChainPosition;
@@ -58,6 +56,8 @@ export class LogCache {
   readonly #evictedLines: EvictedLines;
   /** The pieces that were last read from `#evictedLines`, the newest first. */
   #recentlyRead: Piece[] = [];
+  /** Their limit, which is half of that for the newest lines. A message to a follower needs each piece twice. */
+  #readBytesMax = READ_BYTES_MIN;
   #bytesInMemory: number;
 
   constructor({ base, pieces }: LogLines, evictedLines = NO_EVICTED_LINES) {
@@ -208,6 +208,7 @@ export class LogCache {
 
   /** Evicts the oldest pieces until at most `bytesMax` bytes remain, but no piece with an entry after `index`. */
   evict(index: number, bytesMax = 0): void {
+    this.#readBytesMax = Math.max(this.#readBytesMax, bytesMax / 2);
     if (this.#bytesInMemory <= bytesMax * EVICTION_SLACK) return;
     let count = 0;
     for (const piece of this.#pieces) {
@@ -254,7 +255,11 @@ export class LogCache {
       this.#recentlyRead.find((each) => hasLine(each, index));
     if (piece !== undefined) return piece;
     const read = this.#evictedLines.pieceAt(index);
-    this.#recentlyRead = [read, ...this.#recentlyRead.slice(0, READ_PIECES_MAX - 1)];
+    let bytes = 0;
+    const earlier = this.#recentlyRead.filter(
+      (each) => (bytes += countBytes(each)) <= this.#readBytesMax,
+    );
+    this.#recentlyRead = [read, ...earlier];
     return read;
   }
 

@@ -223,6 +223,17 @@ export class LogWriter {
     return index;
   }
 
+  /** The bytes in the files from the entry after `after` to the end of the entry `upTo`, with the notes between them. */
+  bytesBetween(after: number, upTo: number): number {
+    let bytes = 0;
+    for (const { first, offsets, size } of this.#segments) {
+      const start = offsets[Math.max(0, after + 1 - first)] ?? size;
+      const end = offsets[Math.max(0, upTo + 1 - first)] ?? size;
+      bytes += Math.max(0, end - start);
+    }
+    return bytes;
+  }
+
   #readPiece(index: number): Piece {
     const { disk } = this.#requests;
     const segment = this.#segments.findLast(({ first }) => first <= index);

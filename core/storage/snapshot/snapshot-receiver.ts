@@ -2,45 +2,61 @@
  * Stores the snapshot that the leader sends to a follower that is far behind (InstallSnapshot in the Raft paper).
  * `Storage` passes the chunks here. They go into a temporary file, which gets its final name only after it is verified.
  * A snapshot has the same bytes on every node, so a new leader can continue an interrupted transfer.
+ *
+ * The state is loaded from the file, and only when the file is complete and its checksum is right. Until then the node
+ * needs no memory for it, and from then on it may free its old state.
  */
 import { logIndex, type SnapshotMeta } from '../../raft/index.js';
-import { SnapshotReader, type SnapshotContents } from './snapshot-file.js';
+import { NO_READER, SnapshotReader, type SnapshotContents } from './snapshot-file.js';
 import { snapshotPath, DATA, PARTIAL } from '../paths.js';
 import { membershipText } from '../log/entry-line.js';
 import type { DiskRequests } from '../disk/requests.js';
 import type { StorageRules } from '../rules.js';
 import type { Owner, StateReader, StorageEvent } from '../types.js';
-import { writePart, finishFile } from '../disk/file-operations.js';
+import { writePart, finishFile, syncOnTheWay } from '../disk/file-operations.js';
 
 interface Incoming {
   readonly meta: SnapshotMeta;
-  readonly fileReader: SnapshotReader;
+  /** `reading` passes the lines of the file to the `StateReader`, and `indexing` lets it finish its work. */
+  phase: 'receiving' | 'reading' | 'indexing' | 'renaming';
+  /** Verifies the bytes as they arrive. A second one verifies them as they are read back. */
+  fileReader: SnapshotReader;
   /** How many bytes the disk has written, and how many it was given. */
   storedBytes: number;
   submittedBytes: number;
   /** It is null until the file is complete and verified. */
   contents: SnapshotContents | null;
-  isLoaded: boolean;
 }
+
+/** How much of the file is loaded in one event, by default. */
+const READ_BYTES = 256 * 1024;
 
 export class SnapshotReceiver {
   readonly #requests: DiskRequests;
   readonly #rules: StorageRules;
   readonly #owner: Owner;
   readonly #stateReader: StateReader;
+  readonly #readBytes: number;
   #incoming: Incoming | null = null;
 
-  /** `reader` loads the state machine from the lines of the file as they arrive. */
-  constructor(requests: DiskRequests, rules: StorageRules, owner: Owner, reader: StateReader) {
+  /** `reader` loads the state machine from the lines of the file, `readBytes` at a time. */
+  constructor(
+    requests: DiskRequests,
+    rules: StorageRules,
+    owner: Owner,
+    reader: StateReader,
+    readBytes = READ_BYTES,
+  ) {
+    this.#readBytes = readBytes;
     this.#requests = requests;
     this.#rules = rules;
     this.#owner = owner;
     this.#stateReader = reader;
   }
 
-  /** Stores the next bytes. If they do not continue the file, reports the offset that is needed. */
+  /** Stores the next bytes, or starts again at offset 0. If they do not continue the file, reports the offset that is needed. */
   store(meta: SnapshotMeta, offset: number, data: Uint8Array): StorageEvent[] {
-    const incoming = this.#continueOrStart(meta);
+    const incoming = this.#continueOrStart(meta, offset);
     const end = offset + data.length;
     if (offset !== incoming.submittedBytes || end > meta.size) {
       // If a write is in progress or the file is complete, a later event answers the leader.
@@ -53,15 +69,21 @@ export class SnapshotReceiver {
     incoming.submittedBytes = end;
     const purpose = { for: 'incoming-write', index: meta.index, offset: end } as const;
     this.#requests.submit('snapshot', writePart(path, offset, data), purpose);
+    this.#requests.submitAll('snapshot', syncOnTheWay(path, offset, end));
     return [];
   }
 
-  #continueOrStart(meta: SnapshotMeta): Incoming {
+  #continueOrStart(meta: SnapshotMeta, offset: number): Incoming {
     const current = this.#incoming;
-    if (current !== null && isSameSnapshot(current.meta, meta)) return current;
+    if (current !== null && offset > 0 && isSameSnapshot(current.meta, meta)) return current;
     this.#discardTransfer();
-    const progress = { storedBytes: 0, submittedBytes: 0, contents: null, isLoaded: false };
-    this.#incoming = { meta, fileReader: new SnapshotReader(this.#stateReader), ...progress };
+    const progress = { storedBytes: 0, submittedBytes: 0, contents: null };
+    this.#incoming = {
+      meta,
+      phase: 'receiving',
+      fileReader: new SnapshotReader(NO_READER),
+      ...progress,
+    };
     return this.#incoming;
   }
 
@@ -78,23 +100,54 @@ export class SnapshotReceiver {
     const fault = findMismatch(contents, meta, this.#owner);
     if (fault !== null) return this.reject(meta, fault);
     incoming.contents = contents;
+    incoming.phase = 'reading';
+    incoming.fileReader = new SnapshotReader(this.#stateReader);
+    this.#read(meta, 0);
     return [];
   }
 
-  /** True if the file is complete and verified, but the `StateReader` has not loaded all of the state yet. */
-  get isLoading(): boolean {
-    const incoming = this.#incoming;
-    return incoming !== null && incoming.contents !== null && !incoming.isLoaded;
+  #read(meta: SnapshotMeta, offset: number): void {
+    const operation = {
+      op: 'read',
+      path: partialPath(meta),
+      offset,
+      length: this.#readBytes,
+    } as const;
+    this.#requests.submit('snapshot', operation, {
+      for: 'incoming-read',
+      index: meta.index,
+      offset,
+    });
   }
 
-  /** Lets the `StateReader` load another slice. After the last one, it renames the file, or rejects an invalid state. */
-  continueLoading(): StorageEvent[] {
+  /** Loads a part of the file that was read back. */
+  onRead(index: number, offset: number, data: Uint8Array): StorageEvent[] {
     const incoming = this.#incoming;
-    if (incoming === null || !this.isLoading || this.#stateReader.finish?.() === false) return [];
+    if (incoming?.meta.index !== index || incoming.phase !== 'reading') return [];
+    const { meta, fileReader } = incoming;
+    const hasMore = data.length > 0 && offset + data.length < meta.size;
+    if (hasMore) this.#read(meta, offset + data.length);
+    fileReader.feed(data);
+    if (hasMore) return [];
+    const contents = fileReader.finish();
+    if (typeof contents === 'string') return this.reject(meta, contents);
+    incoming.phase = 'indexing';
+    return [];
+  }
+
+  /** What happens to the incoming snapshot now, or null if there is none. */
+  get phase(): Incoming['phase'] | null {
+    return this.#incoming?.phase ?? null;
+  }
+
+  /** Lets the `StateReader` do another slice of work. After the last one, it renames the file, or rejects an invalid state. */
+  continueIndexing(): StorageEvent[] {
+    const incoming = this.#incoming;
+    if (incoming?.phase !== 'indexing' || this.#stateReader.finish?.() === false) return [];
     const { meta } = incoming;
     const { fault = null } = this.#stateReader;
     if (fault !== null) return this.reject(meta, fault);
-    incoming.isLoaded = true;
+    incoming.phase = 'renaming';
     const operations = finishFile(partialPath(meta), snapshotPath(meta.index), DATA, this.#rules);
     this.#requests.submitAll('snapshot', operations, {
       for: 'incoming-rename',

@@ -11,7 +11,7 @@ import { snapshotPath, DATA, UNFINISHED } from '../paths.js';
 import type { DiskRequests } from '../disk/requests.js';
 import type { StorageRules } from '../rules.js';
 import type { DiskOperation, Owner, SnapshotHash } from '../types.js';
-import { writePart, finishFile, syncDirectory } from '../disk/file-operations.js';
+import { writePart, finishFile, syncDirectory, syncOnTheWay } from '../disk/file-operations.js';
 import { concatenate } from '../../collections/concatenate.js';
 
 /** A marker is the log entry at which every node takes a snapshot. This is its position, and the membership there. */
@@ -39,8 +39,6 @@ interface SnapshotInProgress {
 
 /** A write is submitted when this number of bytes is collected. */
 const WRITE_BYTES = 256 * 1024;
-/** The interval between syncs. One large sync at the end would delay the syncs of the log on the same disk. */
-const SYNC_BYTES = 8 * 1024 * 1024;
 /** The limits for the lines that are encoded at once. */
 const BATCH_LINES_MAX = 128;
 const BATCH_CHARS_MAX = 64 * 1024;
@@ -149,9 +147,10 @@ export class Snapshots {
       return;
     }
     this.#requests.submit('snapshot', write, { for: 'snapshot-write', index });
-    if (Math.floor(offset / SYNC_BYTES) !== Math.floor(snapshot.submittedBytes / SYNC_BYTES)) {
-      this.#requests.submit('snapshot', { op: 'sync', path: temporaryPath });
-    }
+    this.#requests.submitAll(
+      'snapshot',
+      syncOnTheWay(temporaryPath, offset, snapshot.submittedBytes),
+    );
   }
 
   /** Returns the snapshot to report as saved. If files must be removed first, `onReplacedRemoved` returns it later. */

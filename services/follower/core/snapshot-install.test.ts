@@ -1,4 +1,4 @@
-import { SnapshotRestorer } from '../../../core/kv/index.js';
+import { SnapshotRestorer, Store } from '../../../core/kv/index.js';
 import { logIndex, type SnapshotMeta } from '../../../core/raft/index.js';
 import { PROGRAM } from '../../../core/session/versions.js';
 import { ReplicaCounters } from '../../node/core/replica-counters.js';
@@ -6,7 +6,7 @@ import { SnapshotInstall } from './snapshot-install.js';
 
 const SNAPSHOT = { index: logIndex(9), size: 100 } as SnapshotMeta;
 
-function newInstall(program = PROGRAM) {
+function newInstall(program = PROGRAM, store = new Store()) {
   const steps: string[] = [];
   const install = new SnapshotInstall(
     {
@@ -14,7 +14,9 @@ function newInstall(program = PROGRAM) {
       ports: { report: () => undefined },
       counters: new ReplicaCounters(),
       stepRaft: ({ type }) => steps.push(type),
-      applier: { install: () => steps.push('state-replaced') },
+      reads: { abandonAll: () => undefined },
+      health: { completeness: { onKeysDropped: () => undefined } },
+      applier: { store, dropKeys: () => undefined, install: () => steps.push('state-replaced') },
     },
     new SnapshotRestorer(),
   );
@@ -37,4 +39,10 @@ test('a damaged snapshot leaves the state as it is', () => {
   const { install, steps } = newInstall();
   install.reject(SNAPSHOT.index, 'wrong checksum');
   expect(steps).toEqual(['snapshot-rejected']);
+});
+
+test('a node that has dropped its keys stops if the snapshot cannot be loaded', () => {
+  const { install, steps } = newInstall(PROGRAM, new Store().withoutKeys());
+  expect(install.reject(SNAPSHOT.index, 'wrong checksum')).toMatchObject({ code: 'failed' });
+  expect(steps).toEqual([]);
 });

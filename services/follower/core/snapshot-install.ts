@@ -1,38 +1,54 @@
 /**
  * Installs the leader's snapshot on a follower that needs entries which the leader no longer has (Raft paper, section 7).
  *
- * While the chunks arrive, the storage writes them to a file, and builds a second state from their lines. When it has
- * verified the complete file, `Replica` calls `install`, and the second state replaces the node's own.
+ * The storage writes the chunks to a file, verifies it, and loads a new state from it. Then `Replica` calls `install`.
+ * A host has no memory for two large states, so a large old one is dropped before the loading. The old files stay until
+ * the new state is complete, so a crash loses nothing.
  */
-import type { SnapshotRestorer } from '../../../core/kv/index.js';
+import type { SnapshotRestorer, Store } from '../../../core/kv/index.js';
 import type { LogIndex, RaftEvent, SnapshotMeta } from '../../../core/raft/index.js';
 import { checkFormatLevel, type Failure } from '../../node/core/health/problems.js';
 import type { Ports } from '../../node/core/ports.js';
-import type { ReplicaConfig } from '../../node/core/replica-config.js';
+import { memoryOf, type ReplicaConfig } from '../../node/core/replica-config.js';
 import type { ReplicaCounters } from '../../node/core/replica-counters.js';
 import { phrase } from '../../../core/events/phrase.js';
 
 interface InstallDependencies {
-  readonly config: Pick<ReplicaConfig, 'name' | 'program'>;
+  readonly config: Pick<ReplicaConfig, 'name' | 'program' | 'memory'>;
   readonly ports: Pick<Ports, 'report'>;
   readonly counters: ReplicaCounters;
   readonly stepRaft: (event: RaftEvent) => void;
-  readonly applier: { install(snapshot: SnapshotMeta, state: SnapshotRestorer): void };
+  readonly applier: {
+    readonly store: Store;
+    dropKeys(): void;
+    install(snapshot: SnapshotMeta, state: SnapshotRestorer): void;
+  };
+  readonly reads: { abandonAll(message: string): void };
+  readonly health: { readonly completeness: { onKeysDropped(): void } };
 }
 
 export class SnapshotInstall {
   readonly #dependencies: InstallDependencies;
   readonly #incoming: SnapshotRestorer;
 
-  /** `incoming` is the second state. The storage must pass the received lines to it. */
+  /** `incoming` is the new state. The storage must pass the received lines to it. */
   constructor(dependencies: InstallDependencies, incoming: SnapshotRestorer) {
     this.#dependencies = dependencies;
     this.#incoming = incoming;
   }
 
-  /** Whether a part of the leader's state is in memory, beside that of this node. */
-  get hasSecondState(): boolean {
-    return !this.#incoming.isEmpty;
+  /**
+   * Drops the old keys unless they fit beside the new ones. Call it while the storage loads the snapshot. During that
+   * time, Raft accepts no entries and does not campaign.
+   */
+  makeRoom(): void {
+    const { config, applier, reads, health } = this.#dependencies;
+    const { store } = applier;
+    const fits = store.memory + store.history.overheadBytes <= memoryOf(config).snapshots;
+    if (fits || store.areKeysDropped) return;
+    reads.abandonAll(`${config.name} is loading a snapshot; another node continues the request.`);
+    applier.dropKeys();
+    health.completeness.onKeysDropped();
   }
 
   /** Replaces the state, and lets Raft acknowledge the snapshot. Returns a failure if its format needs a newer release. */
@@ -48,13 +64,18 @@ export class SnapshotInstall {
     return null;
   }
 
-  /** Rejects a snapshot that arrived damaged, so that the leader sends it again. */
-  reject(index: LogIndex, reason: string): void {
-    const { stepRaft, ports } = this.#dependencies;
+  /** Rejects a snapshot that arrived damaged, so that the leader sends it again. Returns a failure if no state is left. */
+  reject(index: LogIndex, reason: string): Failure | null {
+    const { stepRaft, ports, applier } = this.#dependencies;
+    if (applier.store.areKeysDropped) {
+      const message = `the leader's snapshot of entry ${index} cannot be loaded: ${reason}. Start this node again; its files are unchanged.`;
+      return { code: 'failed', message };
+    }
     stepRaft({ type: 'snapshot-rejected', index });
     ports.report({
       type: 'decision',
       phrase: phrase('snapshot-damaged', { index, detail: reason }),
     });
+    return null;
   }
 }

@@ -7,11 +7,11 @@
  */
 import { encodeCommand, epochIdFrom, ROOT, type Store } from '../../../core/kv/index.js';
 import type { Raft, NodeId, EffectOf } from '../../../core/raft/index.js';
-import type { Storage } from '../../../core/storage/index.js';
 import type { Ports } from '../../node/core/ports.js';
 import type { ReplicaConfig } from '../../node/core/replica-config.js';
 import type { ReplicaCounters } from '../../node/core/replica-counters.js';
 import { NODE_RULES } from '../../node/core/rules.js';
+import type { CatchUp } from './catch-up.js';
 import { LeaderDuties, type LeaderView } from './duties.js';
 import type { MemberRecords } from './member-records.js';
 import type { LogGrowth } from './snapshot-schedule.js';
@@ -22,7 +22,7 @@ export interface LeadershipDependencies {
   readonly ports: Pick<Ports, 'wallClockMs' | 'secret'>;
   readonly counters: ReplicaCounters;
   readonly raft: Raft;
-  readonly storage: Pick<Storage, 'keepSnapshots'>;
+  readonly catchUp: CatchUp;
   readonly applier: { readonly store: Store; growth(snapshotBytes: number): LogGrowth };
   readonly records: MemberRecords;
   readonly writes: Writes;
@@ -71,12 +71,12 @@ export class Leadership {
 
   /** Call it when this node has stepped down. */
   end(): void {
-    const { storage, writes } = this.#dependencies;
+    const { catchUp, writes } = this.#dependencies;
     this.#duties = null;
     this.#needsEpoch = false;
     this.#latencySample = null;
-    // Old snapshot files were kept only to send them to followers.
-    storage.keepSnapshots([]);
+    catchUp.reset();
+    writes.throttle.setRate('follower', Infinity);
     writes.onLeadershipLost();
   }
 
@@ -88,10 +88,11 @@ export class Leadership {
   /** Proposes records of members, expiries, compactions and snapshot markers. Call it at the deadline. */
   performDuties(now: number): void {
     if (this.#duties === null || this.#duties.postponeAfterPause(now)) return;
-    const { raft, applier, records, writes, storage, counters } = this.#dependencies;
+    const { raft, applier, records, writes, catchUp, counters } = this.#dependencies;
     const memberCommands = records.takeCommands(raft.membership, applier.store);
     const { commands, marker } = this.#duties.check(this.#createView(), now);
-    storage.keepSnapshots(raft.snapshotsInUse());
+    catchUp.poll(now);
+    writes.throttle.setRate('follower', 1_000 * catchUp.writeRateMax);
     for (const command of [...memberCommands, ...commands]) {
       writes.proposals.addOwnCommand(command);
       if (command.kind === 'expire-session') counters.sessionsExpired += 1;

@@ -19,6 +19,7 @@ function sendChunk(role: Role, laterTerm: number, data: Uint8Array) {
     term: term(3),
     snapshot: SNAPSHOT,
     offset: 4,
+    length: 2,
   });
   return {
     sent,

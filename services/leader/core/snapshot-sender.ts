@@ -9,13 +9,10 @@ import type { Network } from '../../node/core/ports.js';
 
 export type ChunkRead = StorageEvent & { readonly type: 'snapshot-read' };
 
-const CHUNK_BYTES = 256 * 1024;
-
 export class SnapshotSender {
   readonly #raft: Pick<Raft, 'role' | 'term'>;
   readonly #storage: Pick<Storage, 'readSnapshot'>;
   readonly #network: Pick<Network, 'send'>;
-  readonly #chunkBytes: number;
   /** The chunks that are being read, by the token of the disk request. */
   readonly #reading = new Map<number, EffectOf<'send-snapshot'>>();
   #nextToken = 1;
@@ -24,19 +21,17 @@ export class SnapshotSender {
     raft: Pick<Raft, 'role' | 'term'>,
     storage: Pick<Storage, 'readSnapshot'>,
     network: Pick<Network, 'send'>,
-    chunkBytes = CHUNK_BYTES,
   ) {
     this.#raft = raft;
     this.#storage = storage;
     this.#network = network;
-    this.#chunkBytes = chunkBytes;
   }
 
   /** Starts to read the chunk. The storage answers with the event `snapshot-read`, which must be passed to `send`. */
   read(chunk: EffectOf<'send-snapshot'>): void {
     const token = this.#nextToken++;
     this.#reading.set(token, chunk);
-    this.#storage.readSnapshot(chunk.snapshot.index, chunk.offset, this.#chunkBytes, token);
+    this.#storage.readSnapshot(chunk.snapshot.index, chunk.offset, chunk.length, token);
   }
 
   /**

@@ -152,6 +152,8 @@ export interface Ports {
   readonly passwords?: Passwords;
   /** Returns the milliseconds since 1970. A restored cluster takes its first revision from it (`core/kv/epoch.ts`). */
   wallClockMs?(): number;
+  /** Returns the free bytes on the data disk, beyond its reserve. Without this port, the disk counts as unlimited. */
+  spareDiskBytes?(): number;
   audit?(record: AuditRecord): void;
   report(report: Report): void;
 }

@@ -13,13 +13,11 @@ import type { EventWork } from './apply/event-work.js';
 import type { NodeHealth } from './health/node-health.js';
 import type { Members } from './members.js';
 import type { Ports } from './ports.js';
-import type { ReplicaConfig } from './replica-config.js';
 import type { ReplicaCounters } from './replica-counters.js';
 import type { RequestHandler } from './requests/request-handler.js';
 import { phrase } from '../../../core/events/phrase.js';
 
 export interface DriverDependencies {
-  readonly config: Pick<ReplicaConfig, 'chunkBytes'>;
   readonly ports: Pick<Ports, 'network' | 'report'>;
   readonly counters: ReplicaCounters;
   readonly work: EventWork;
@@ -37,9 +35,9 @@ export class RaftDriver {
   readonly #snapshotSender: SnapshotSender;
 
   constructor(dependencies: DriverDependencies) {
-    const { config, raft, storage, ports } = dependencies;
+    const { raft, storage, ports } = dependencies;
     this.#dependencies = dependencies;
-    this.#snapshotSender = new SnapshotSender(raft, storage, ports.network, config.chunkBytes);
+    this.#snapshotSender = new SnapshotSender(raft, storage, ports.network);
   }
 
   step(event: RaftEvent, now: number): void {

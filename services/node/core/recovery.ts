@@ -12,7 +12,7 @@ import {
 import { Raft, type Membership } from '../../../core/raft/index.js';
 import { Storage, type Recovered } from '../../../core/storage/index.js';
 import type { Ports } from './ports.js';
-import { unitsPerSlice, type ReplicaConfig } from './replica-config.js';
+import { replicationLimits, unitsPerSlice, type ReplicaConfig } from './replica-config.js';
 
 /**
  * How long the leader may wait before it sends a new commit index to idle followers. The next entry often comes sooner,
@@ -38,7 +38,7 @@ export function restoreRaft(config: ReplicaConfig, recovered: Recovered): Raft {
   return new Raft(toRaftConfig(config), state);
 }
 
-/** Creates the storage, and `incoming`, which builds a state from the leader's snapshot while it arrives. */
+/** Creates the storage, and `incoming`, which builds a state from the leader's snapshot when it has arrived. */
 export function restoreStorage(
   config: ReplicaConfig,
   recovered: RecoveredReplica,
@@ -49,7 +49,7 @@ export function restoreStorage(
     recovered.state.counter,
     state.sliceOf(unitsPerSlice(config)),
   );
-  const options = rules === undefined ? { reader } : { reader, rules };
+  const options = { reader, readBytes: config.chunkBytes, ...(rules && { rules }) };
   return { storage: new Storage(disk, recovered, options), incoming: reader };
 }
 
@@ -91,6 +91,8 @@ function toRaftConfig(config: ReplicaConfig): ConstructorParameters<typeof Raft>
     hints: config.electionTimeoutMsMin !== config.electionTimeoutMsMax,
     adaptive: config.adaptive ?? false,
     commitDelayMs: COMMIT_DELAY_MS,
+    maxInflightBytes: replicationLimits(config).inflightBytes,
+    ...(config.chunkBytes === undefined ? {} : { chunkBytes: config.chunkBytes }),
     ...(config.hintPauses === undefined ? {} : { hintPauses: config.hintPauses }),
     ...(config.batchBytesMax === undefined ? {} : { maxBatchBytes: config.batchBytesMax }),
     ...(config.rules?.raft === undefined ? {} : { rules: config.rules.raft }),

@@ -115,3 +115,23 @@ const CLIENT_SLICES_PER_EVENT = 8;
 export function clientUnitsPerEvent(config: ReplicaConfig): number {
   return CLIENT_SLICES_PER_EVENT * unitsPerSlice(config);
 }
+
+/** More in flight would not be faster, and would take too long to read from the disk in one event. */
+const INFLIGHT_BYTES_MAX = 16 * 1024 * 1024;
+/** The memory for an entry whose line is only on disk: its slot in Raft's log, and its offset in the file. */
+const KEPT_ENTRY_BYTES = 16;
+
+/** The shares of the memory for the log that replication uses. */
+export function replicationLimits(config: Pick<ReplicaConfig, 'memory'>) {
+  const logBytes = memoryOf(config).log;
+  return {
+    /** The entries or snapshot chunks on their way to one follower, which include those that it has not written yet. */
+    inflightBytes: Math.min(INFLIGHT_BYTES_MAX, logBytes / 16),
+    /** The send buffer for one peer. Only forwarded requests and their replies can fill it. */
+    linkBytes: logBytes / 2,
+    /** The committed entries that a follower has acknowledged, and has not applied yet. */
+    unappliedBytes: logBytes / 8,
+    /** The number of old entries that a leader keeps on its disk for followers that catch up. */
+    keptEntries: logBytes / 8 / KEPT_ENTRY_BYTES,
+  };
+}

@@ -10,6 +10,7 @@ import { SnapshotRestorer, type Store } from '../../../core/kv/index.js';
 import type { MemoryBudget } from '../../../core/memory/budget.js';
 import {
   logIndex,
+  type LogPosition,
   type NodeId,
   type Raft,
   type RaftEvent,
@@ -28,9 +29,11 @@ import {
 } from '../../../core/storage/index.js';
 import type { MemberDescription } from '../../../proto/generated/messages.js';
 import type { NodeStatus } from '../../../proto/generated/relevo/v1/status.js';
+import { Acknowledgements } from '../../follower/core/acknowledgements.js';
 import { FirstLeadership } from '../../follower/core/first-leadership.js';
 import { PROBE_ID } from '../../follower/core/leader-contact.js';
 import { SnapshotInstall } from '../../follower/core/snapshot-install.js';
+import { CatchUp } from '../../leader/core/catch-up.js';
 import { Leadership } from '../../leader/core/leadership.js';
 import { MemberRecords } from '../../leader/core/member-records.js';
 import type { WriteThrottle } from '../../leader/core/write-throttle.js';
@@ -99,6 +102,7 @@ export class Replica {
   readonly #checkDivergence: () => void;
   readonly #memberRecords: MemberRecords;
   readonly #snapshotInstall: SnapshotInstall;
+  readonly #acknowledgements: Acknowledgements;
   /** It is null unless this node should ask for the leadership after this start. */
   readonly #firstLeadership: FirstLeadership | null;
   /** The commit index when the stop began. The next start must find it on the disk, or it would serve an older state. */
@@ -113,7 +117,8 @@ export class Replica {
     const store = restoreStore(config, recovered);
     const raft = restoreRaft(config, recovered);
     const stepRaft = (event: RaftEvent): void => this.#step(event);
-    const base = { config, ports, counters, raft, storage, stepRaft };
+    const catchUp = new CatchUp({ config, ports, raft, storage });
+    const base = { config, ports, counters, raft, storage, stepRaft, catchUp };
     const work = new EventWork(state.counter);
     const requests = new RequestHandler(config, ports, counters);
     const { reads, writes } = requests;
@@ -145,7 +150,8 @@ export class Replica {
     this.#driver = new RaftDriver({ ...modules, leadership });
     this.#snapshots = snapshots;
     this.#memberRecords = records;
-    this.#snapshotInstall = new SnapshotInstall(modules, incoming);
+    this.#snapshotInstall = new SnapshotInstall({ ...modules, reads }, incoming);
+    this.#acknowledgements = new Acknowledgements(modules);
     this.#checkDivergence = () => guardAgainstDivergence({ ...modules, stateCheck, reads });
     const asksToLead = config.asksToLead && !identity.askedToLead;
     this.#firstLeadership = asksToLead ? new FirstLeadership(identity) : null;
@@ -523,8 +529,7 @@ export class Replica {
   #onStorageEvent(event: StorageEvent): void {
     switch (event.type) {
       case 'log-durable':
-        this.#step(event);
-        this.#snapshots.onLogDurable();
+        if (!this.#acknowledgements.delay()) this.#onLogDurable(event.last);
         return;
       case 'vote-durable':
       case 'snapshot-stored':
@@ -538,9 +543,11 @@ export class Replica {
         if (failure !== null) this.#fail(failure);
         return;
       }
-      case 'snapshot-rejected':
-        this.#snapshotInstall.reject(event.index, event.reason);
+      case 'snapshot-rejected': {
+        const failure = this.#snapshotInstall.reject(event.index, event.reason);
+        if (failure !== null) this.#fail(failure);
         return;
+      }
       case 'snapshot-read':
         this.#driver.sendChunk(event, this.#now);
         return;
@@ -554,6 +561,11 @@ export class Replica {
           message: event.message,
         });
     }
+  }
+
+  #onLogDurable(last: LogPosition): void {
+    this.#step({ type: 'log-durable', last });
+    this.#snapshots.onLogDurable(this.#now);
   }
 
   /** From now on the node neither writes nor applies. */
@@ -570,11 +582,14 @@ export class Replica {
     const { reads, writes } = this.#requests;
     if (this.#firstLeadership?.takeRetry(this.raft, this.#now) === true) this.#askToLead();
     if (writes.proposals.queued.length > 0) this.#driver.propose(this.#now);
+    if (this.storage.isLoadingSnapshot) this.#snapshotInstall.makeRoom();
     const { origin } = this.store.epochs;
     const failure = this.#applier.applyCommitted(this.#leadership.duties);
     // The origin is the random id of a new cluster's data. Proxies wait for it, so it is published at once.
     if (origin !== this.store.epochs.origin) this.#health.checkSoon(this.#now);
     if (failure !== null) this.#fail(failure);
+    const durable = failure === null ? this.#acknowledgements.takeDelayed() : null;
+    if (durable !== null) this.#onLogDurable(durable);
     if (writes.hasPostponed) this.#requests.resumePostponed(this.#requestContext(), this.#now);
 
     const { store } = this;
@@ -591,7 +606,7 @@ export class Replica {
       this.#snapshots.writeSlice(store.appliedIndex, this.#now, writeRate < Infinity);
       this.#work.countAs('saved');
     }
-    const isApplying = this.raft.commitIndex > store.appliedIndex && !memory.blocksApplying(store);
+    const isApplying = this.raft.commitIndex > store.appliedIndex && !store.areKeysDropped && !memory.blocksApplying(store);
     const isProposing = writes.proposals.queued.length > 0;
     this.#hasMoreWork = isCompacting || isReading || isApplying || isProposing;
   }
@@ -613,6 +628,7 @@ export class Replica {
   #endEvent(): void {
     if (this.#now >= this.#health.checkAt && this.#health.failure === null) {
       this.#checkDivergence();
+      this.#snapshots.releaseKeptLog(this.#now);
     }
     this.#work.countReplies(this.#requests.replies.units);
     this.#requests.endEvent(this.#now);

@@ -23,6 +23,7 @@ import { Refused } from '../../../core/storage/index.js';
 import { adminService } from './admin/admin-service.js';
 import { detachLog } from './files/detach-log.js';
 import { refuseSingleNodeData } from './peers/find-cluster.js';
+import { spareBytesNow } from './files/free-space.js';
 import { FileChecks } from './files/file-checks.js';
 import {
   createGrpcServers,
@@ -164,6 +165,7 @@ async function startLocked(
     passwords,
     secret: () => randomInt(2 ** 48 - 1),
     wallClockMs: Date.now,
+    spareDiskBytes: () => spareBytesNow(config.dataDirectory),
     digest,
     ...(options.audit !== undefined && { audit: options.audit }),
     network: createNetwork(() => peers, clients, observation),

@@ -42,6 +42,7 @@ export class EqualState implements Property {
 
   private check({ name, replica }: NodeView): void {
     const { store } = replica;
+    if (store.areKeysDropped) return;
     const index = store.appliedIndex;
     const hash = store.hash();
     const known = this.hashes.get(index);

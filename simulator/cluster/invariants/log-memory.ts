@@ -1,6 +1,6 @@
 /**
  * The log frees memory after a snapshot. The entries that it keeps for followers take no more bytes than the setting
- * allows, or than half of the snapshot, however large the values are.
+ * allows, however large the values are. Only a leader may keep twice the size of the snapshot for one that catches up.
  */
 import type { Replica } from '../state-machines.js';
 import { PropertyBroken } from './broken.js';
@@ -9,6 +9,7 @@ import type { NodeView, Property } from './view.js';
 export class LogMemory implements Property {
   /** The newest snapshot of each node at the last check. */
   private readonly snapshots = new Map<number, number>();
+  private readonly haveLed = new Set<number>();
 
   constructor(private readonly trailingBytes: number) {}
 
@@ -18,13 +19,14 @@ export class LogMemory implements Property {
   }
 
   stepped({ id, name, replica }: NodeView): void {
-    const { snapshot } = replica.raft;
+    const { snapshot, role } = replica.raft;
+    if (role === 'leader') this.haveLed.add(id);
     if (snapshot === null || snapshot.index === this.snapshots.get(id)) return;
     // A slow disk may still need the entries. Then the check follows when it has written them.
     if (replica.raft.durableIndex < snapshot.index) return;
     this.snapshots.set(id, snapshot.index);
     const bytes = bytesBehind(replica, snapshot.index);
-    const most = Math.max(this.trailingBytes, snapshot.size / 2);
+    const most = Math.max(this.trailingBytes, this.haveLed.has(id) ? 2 * snapshot.size : 0);
     if (bytes <= most) return;
     throw new PropertyBroken(
       'log memory',

@@ -93,7 +93,7 @@ function snapshotStep(operation: DiskOperation, path: string): StepName | null {
     case 'remove':
       return path.endsWith('.jsonl') ? 'snapshot-purge' : null;
     case 'read':
-      return 'snapshot-read';
+      return isReceived ? null : 'snapshot-read';
     default:
       return null;
   }

@@ -94,7 +94,7 @@ export class Applier {
     // In production this rule returns `commitIndex`. The simulator can replace it to plant a bug.
     const committed = (config.rules?.node ?? NODE_RULES).applies(raft.commitIndex, raft.lastIndex);
     const lastIndexToApply = Math.min(committed, applied + ENTRIES_PER_EVENT_MAX);
-    if (lastIndexToApply <= applied) return null;
+    if (lastIndexToApply <= applied || store.areKeysDropped) return null;
     const failure = this.#applyWithinBudget(
       raft.entriesBetween(logIndex(applied), logIndex(lastIndexToApply)),
       duties,
@@ -162,6 +162,13 @@ export class Applier {
         this.#store.skip(index);
         return null;
     }
+  }
+
+  /** Frees the memory of the keys for the leader's snapshot. Nothing is applied until `install`. */
+  dropKeys(): void {
+    this.#dependencies.snapshots.abandon();
+    this.#store.history.closeReaders();
+    this.#store = this.#store.withoutKeys();
   }
 
   install(snapshot: SnapshotMeta, state: SnapshotRestorer): void {

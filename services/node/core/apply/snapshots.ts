@@ -12,6 +12,7 @@ import {
   type RaftEvent,
 } from '../../../../core/raft/index.js';
 import { LineTooLong, type Storage } from '../../../../core/storage/index.js';
+import type { CatchUp } from '../../../leader/core/catch-up.js';
 import { unitsPerSlice, type ReplicaConfig } from '../replica-config.js';
 import type { ReplicaCounters } from '../replica-counters.js';
 import type { StateCheck } from '../health/state-check.js';
@@ -26,25 +27,23 @@ const URGENT_SLICE_EVERY_MS = 1;
 /** For this time after an entry is applied, slices are halved to leave more CPU time for clients. */
 const BUSY_PERIOD_MS = 100;
 
-/** The maximum number of entries that the log keeps for a follower that is still receiving a snapshot. */
-const TRANSFER_ENTRIES_MAX = 200_000;
-/** The same limit in bytes, as a fraction of the snapshot's size, because a larger one takes longer to send. */
-const TRANSFER_FRACTION = 0.5;
-
 export interface SnapshotDependencies {
   readonly config: ReplicaConfig;
   readonly ports: Pick<Ports, 'report'>;
   readonly counters: ReplicaCounters;
-  readonly raft: Pick<Raft, 'durableIndex' | 'snapshotsInUse'>;
+  readonly raft: Pick<Raft, 'durableIndex' | 'snapshot'>;
+  readonly catchUp: Pick<CatchUp, 'keepAfter'>;
   readonly stepRaft: (event: RaftEvent) => void;
   readonly storage: Storage;
-  readonly stateCheck: Pick<StateCheck, 'onSaved' | 'onInstalled'>;
+  readonly stateCheck: Pick<StateCheck, 'onSaved' | 'onInstalled' | 'newestIndex'>;
 }
 
 export class Snapshots {
   readonly #dependencies: SnapshotDependencies;
   /** Set if a snapshot reached the disk before the entries that it covers. `onLogDurable` then removes them. */
   #snapshotAheadOfLog: SnapshotMeta | null = null;
+  /** Set while the log is longer for a follower that catches up: the last index that could be removed without it. */
+  #releasableLater: number | null = null;
   #deadline = Infinity;
   #nextSliceAt = 0;
   /** The applied index at the last slice, and when it last changed. This shows whether clients are writing. */
@@ -70,6 +69,7 @@ export class Snapshots {
 
   /** Captures the state at this marker. `writeSlice` writes it, after the previous snapshot. */
   take(marker: Marker, store: Store): void {
+    if (this.#isObsolete(marker, store)) return;
     const cursor = store.beginSnapshot();
     if (!this.isWriting) {
       this.#beginWriting(marker, cursor);
@@ -77,6 +77,18 @@ export class Snapshots {
     }
     this.#waitingSnapshot?.cursor.close();
     this.#waitingSnapshot = { marker, cursor };
+  }
+
+  /**
+   * A node that catches up skips a marker if another node has a later snapshot, because it will reach that marker too.
+   * It does not skip if its log is twice as large as its state, so that the log of a node that stays behind is bounded.
+   */
+  #isObsolete({ index }: Marker, store: Store): boolean {
+    const { raft, storage, stateCheck } = this.#dependencies;
+    return (
+      index < stateCheck.newestIndex &&
+      storage.logBytesBetween(raft.snapshot?.index ?? 0, index) < 2 * store.pairBytes
+    );
   }
 
   /**
@@ -112,7 +124,7 @@ export class Snapshots {
     const { counters, storage, stateCheck, ports } = this.#dependencies;
     counters.snapshotsSaved++;
     if (storage.snapshotHash !== null) stateCheck.onSaved(storage.snapshotHash);
-    this.#releaseLog(snapshot);
+    this.#releaseLog(snapshot, now);
     counters.snapshotMs = now - (this.#firstSliceAt ?? now);
     this.#endWriting();
     ports.report({ type: 'snapshot', index: snapshot.index, bytes: snapshot.size, how: 'saved' });
@@ -121,15 +133,29 @@ export class Snapshots {
   /** Call it when the leader's snapshot replaces the state. It makes the unfinished snapshots of this node obsolete. */
   onInstalled(): void {
     const { storage, stateCheck } = this.#dependencies;
-    this.#snapshotAheadOfLog = null;
-    this.#waitingSnapshot?.cursor.close();
-    this.#waitingSnapshot = null;
-    this.#endWriting();
+    this.#snapshotAheadOfLog = this.#releasableLater = null;
+    this.abandon();
     if (storage.snapshotHash !== null) stateCheck.onInstalled(storage.snapshotHash);
   }
 
-  onLogDurable(): void {
-    if (this.#snapshotAheadOfLog !== null) this.#releaseLog(this.#snapshotAheadOfLog);
+  /** Gives up the unfinished snapshots of this node. */
+  abandon(): void {
+    this.#dependencies.storage.abandonSnapshot();
+    this.#waitingSnapshot?.cursor.close();
+    this.#waitingSnapshot = null;
+    this.#endWriting();
+  }
+
+  onLogDurable(now: number): void {
+    if (this.#snapshotAheadOfLog !== null) this.#releaseLog(this.#snapshotAheadOfLog, now);
+  }
+
+  /** Removes the entries that were kept for followers, if none needs them any more. Call it periodically. */
+  releaseKeptLog(now: number): void {
+    const { raft, catchUp } = this.#dependencies;
+    if (this.#releasableLater === null || raft.snapshot === null) return;
+    if (catchUp.keepAfter(raft.snapshot, now) >= this.#releasableLater)
+      this.#releaseLog(raft.snapshot, now);
   }
 
   #beginWriting(marker: Marker, cursor: SnapshotCursor): void {
@@ -146,34 +172,20 @@ export class Snapshots {
     if (next !== null) this.#beginWriting(next.marker, next.cursor);
   }
 
-  /** Removes the durable entries that the snapshot replaces. */
-  #releaseLog(snapshot: SnapshotMeta): void {
-    const { raft, stepRaft, storage } = this.#dependencies;
-    const keepAfter = this.#releasableIndex(snapshot);
-    stepRaft({ type: 'snapshot-saved', snapshot, keepAfter });
-    storage.releaseLog(keepAfter);
-    this.#snapshotAheadOfLog = raft.durableIndex < keepAfter ? snapshot : null;
-  }
-
   /**
-   * The last index that may be removed from the log. The log keeps entries for followers that are a little behind, and
-   * all entries after a snapshot that is being sent to a follower: without them the follower would need a newer
-   * snapshot at once. Both are limited; a follower that needs older entries gets a newer snapshot.
+   * Removes the durable entries that the snapshot replaces, except those that a follower needs to catch up. Every node
+   * also keeps a short tail: it may be the next leader, and a follower that is a little behind should need no snapshot.
    */
-  #releasableIndex({ index, size }: SnapshotMeta): LogIndex {
-    const { config, raft, storage } = this.#dependencies;
-    const { trailingEntries, trailingBytes } = config;
-    // `storage.indexBeforeTail` goes back from `index` by about that many bytes of log, and returns the index there.
-    const lagLimit = Math.max(
-      index - trailingEntries,
-      storage.indexBeforeTail(index, trailingBytes),
+  #releaseLog(snapshot: SnapshotMeta, now: number): void {
+    const { config, raft, stepRaft, storage, catchUp } = this.#dependencies;
+    const beforeTail = Math.max(
+      snapshot.index - config.trailingEntries,
+      storage.indexBeforeTail(snapshot.index, config.trailingBytes),
     );
-    const transferBytes = Math.max(trailingBytes, size * TRANSFER_FRACTION);
-    const transferLimit = Math.max(
-      Math.min(index, ...raft.snapshotsInUse()),
-      index - TRANSFER_ENTRIES_MAX,
-      storage.indexBeforeTail(index, transferBytes),
-    );
-    return logIndex(Math.max(0, Math.min(transferLimit, lagLimit)));
+    const keepAfter = logIndex(Math.min(beforeTail, catchUp.keepAfter(snapshot, now)));
+    stepRaft({ type: 'snapshot-saved', snapshot, keepAfter });
+    storage.releaseLog(logIndex(Math.min(keepAfter, raft.durableIndex)));
+    this.#snapshotAheadOfLog = raft.durableIndex < keepAfter ? snapshot : null;
+    this.#releasableLater = keepAfter < beforeTail ? beforeTail : null;
   }
 }

@@ -88,11 +88,16 @@ export class Completeness {
     this.#isComplete = false;
   }
 
+  /** Call it when the node has dropped its keys to load that snapshot. */
+  onKeysDropped(): void {
+    this.#isComplete = false;
+  }
+
   /** Call it after each event. Returns whether the state has become complete. */
   update(progress: LeaderProgress, now: number): boolean {
     if (this.#isComplete) return false;
     this.#leaderlessSince = progress === 'none' ? (this.#leaderlessSince ?? now) : null;
-    if (this.isReplaying) return false;
+    if (this.isReplaying || this.#applier.store.areKeysDropped) return false;
     if (this.#leaderlessSince === null) {
       this.#isComplete = progress === 'current' && !this.#awaitsSnapshot;
     } else if (now >= this.#leaderlessSince + LEADER_WAIT_MS) {

@@ -46,6 +46,11 @@ export class StateCheck {
     return this.#agreedIndex;
   }
 
+  /** The index of the newest snapshot that any node has reported, or 0. */
+  get newestIndex(): number {
+    return Math.max(0, ...[...this.#hashesByNode.values()].map(([newest]) => newest?.index ?? 0));
+  }
+
   get #ownHashes(): readonly SnapshotHash[] {
     return this.#hashesByNode.get(this.#self) ?? [];
   }

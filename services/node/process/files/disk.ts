@@ -258,7 +258,10 @@ export class FileDisk implements Disk {
   }
 
   async #read(operation: DiskOperation & { op: 'read' }): Promise<Uint8Array | null> {
-    await this.#openFiles.get(operation.path)?.check();
+    const file = this.#openFiles.get(operation.path);
+    await file?.check();
+    // Each system call waits for a turn of the event loop, which is long on a busy node. An open file needs only one.
+    if (file !== undefined) return file.read(operation.offset, operation.length);
     const handle = await open(this.#resolve(operation.path), 'r').catch(ignoreMissing);
     if (handle === null) return null;
     try {

@@ -2,6 +2,7 @@
  * Measures the free space on the disk of a data directory. A node whose disk was full restarts only when there is
  * room again, and `KeysFile` leaves that room to the log.
  */
+import { statfsSync, type StatsFs } from 'node:fs';
 import { readdir, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DATA, PARTIAL, UNFINISHED } from '../../../../core/storage/index.js';
@@ -17,7 +18,19 @@ export async function hasRoom(dataDirectory: string): Promise<boolean> {
 
 /** Returns the free bytes beyond the room that a node needs. The result is negative if the disk has less. */
 export async function spareBytes(dataDirectory: string): Promise<number> {
-  const { bavail, blocks, bsize } = await statfs(dataDirectory);
+  return spareBytesOf(await statfs(dataDirectory));
+}
+
+/** The synchronous form of `spareBytes`. It returns 0 if the disk cannot be measured. */
+export function spareBytesNow(dataDirectory: string): number {
+  try {
+    return spareBytesOf(statfsSync(dataDirectory));
+  } catch {
+    return 0;
+  }
+}
+
+function spareBytesOf({ bavail, blocks, bsize }: StatsFs): number {
   return bavail * bsize - Math.min(GIB, blocks * bsize * FREE_FRACTION_MIN);
 }
 

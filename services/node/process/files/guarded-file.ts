@@ -106,6 +106,16 @@ export class GuardedFile {
     return data.subarray(0, readSync(this.#handle.fd, data, 0, length, offset));
   }
 
+  /** Reads up to `length` bytes, or fewer at the end of the file. */
+  async read(offset: number, length: number): Promise<Uint8Array> {
+    const data = new Uint8Array(Math.max(0, Math.min(length, this.size - offset)));
+    let bytesRead = 0;
+    await this.#enqueue(async () => {
+      ({ bytesRead } = await this.#handle.read(data, 0, data.length, offset));
+    });
+    return data.subarray(0, bytesRead);
+  }
+
   /** Appends the bytes. With `isDurable`, it resolves only when the whole file is on the disk. */
   append(data: Uint8Array, isDurable: boolean): Promise<void> {
     return this.#guardedWrite(async () => {

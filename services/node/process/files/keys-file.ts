@@ -58,7 +58,7 @@ export class KeysFile {
   /** Plans a write if the keys have changed. It is cheap enough to call after each event. `now` is `performance.now()`. */
   update(now: number): void {
     this.#schedule.trackLeader(this.#source.raft.leader, now);
-    if (this.#writing !== null || this.#isClosed) return;
+    if (this.#writing !== null || this.#isClosed || this.#source.store.areKeysDropped) return;
     const dueAt = this.#schedule.dueAt(this.#source.store);
     if (dueAt >= this.#timerAt) return;
     clearTimeout(this.#timer);
@@ -92,6 +92,7 @@ export class KeysFile {
   #startWrite(): void {
     const { store } = this.#source;
     this.#timerAt = Infinity;
+    if (store.areKeysDropped) return;
     this.#lastStats = undefined;
     this.#schedule.onWriteBegun(store, performance.now());
     this.#writing = this.#replaceFile(store)

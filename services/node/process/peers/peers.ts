@@ -49,13 +49,14 @@ import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import { notMemberText } from '../../core/members.js';
 import type { PeerMessage, ReplicaEvent } from '../../core/ports.js';
 import type { Replica } from '../../core/replica.js';
+import { replicationLimits } from '../../core/replica-config.js';
 import { PeerTraffic } from '../../core/status/peer-traffic.js';
 import { fromWire, toWire } from './peer-codec.js';
 import { logRejections } from '../grpc-servers.js';
 
 export interface PeersConfig extends Pick<
   NodeConfig,
-  'nodeId' | 'name' | 'clusterId' | 'nodeList' | 'nodes'
+  'nodeId' | 'name' | 'clusterId' | 'nodeList' | 'nodes' | 'memory'
 > {
   readonly capacity: number;
   readonly incarnation: string;
@@ -282,7 +283,7 @@ export class Peers {
       () => this.#addressesOf(peer).map(({ host, peerPort }) => endpointText(host, peerPort)),
       () => this.#createGreeting(peer),
       events,
-      { identity, names },
+      { identity, names, pendingBytesMax: replicationLimits(this.#config).linkBytes },
     );
   }
 

@@ -117,11 +117,12 @@ export const NODE_SETTINGS = {
     parser: parsers.byteCount(4 * KIB, 1024 * GIB),
   }),
   quietSnapshotMs: setting('QUIET_SNAPSHOT', {
-    default: '2s',
+    default: 'auto',
     description:
       'The cluster also takes a snapshot after this time without a write, if the data has ' +
-      'changed. Then the data files show the current data.',
-    parser: parsers.duration(10, DAY_MS),
+      'changed. The nodes then compare their data. With auto, the time is 2 s, and these snapshots ' +
+      'write at most 4 KiB a second on average. A time has no such limit, and can wear the disk out.',
+    parser: parsers.autoOr(parsers.duration(10, DAY_MS)),
   }),
   historyRevisions: setting('HISTORY_REVISIONS', {
     unit: 'number of revisions',
@@ -175,7 +176,8 @@ export const NODE_SETTINGS = {
     default: 'none',
     description:
       'A file that records who changed users, members or the leader, who deleted data, and who was ' +
-      'refused. Each line is a JSON object. It contains keys, but never values.',
+      'refused. Each line is a JSON object. It contains keys, but never values. The node rotates ' +
+      'the file at 16 MiB, and keeps four older ones.',
     parser: parsers.path,
   }),
 } as const;

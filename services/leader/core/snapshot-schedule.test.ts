@@ -51,6 +51,20 @@ describe('SnapshotSchedule', () => {
     expect(isDue({ ...some, writing: true })).toBe(false);
   });
 
+  test.each([
+    [1_000, 345],
+    [5_000_000, 72],
+    [100_000_000, 3],
+  ])('with auto, a rare put into %d bytes causes %d snapshots a day', (snapshotBytes, expected) => {
+    const schedule = new SnapshotSchedule({ ...LIMITS, quietMs: 'auto' }, 0);
+    let count = 0;
+    for (let now = 0; now < 86_400_000; now += 30_000) {
+      const afterPut = growth({ appliedIndex: now, commandsSinceMarker: 1, snapshotBytes });
+      for (const ms of [0, 29_000]) if (schedule.poll(afterPut, now + ms)) count++;
+    }
+    expect(count).toBe(expected);
+  });
+
   test('when writes fall quiet, a large state later than a small one', () => {
     const schedule = new SnapshotSchedule(LIMITS, 0);
     const small = growth({ commandsSinceMarker: 1 });

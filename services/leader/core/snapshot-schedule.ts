@@ -5,6 +5,7 @@
  * Each snapshot writes the whole state. So the limits grow with the state, and the cost per write stays about the
  * same.
  */
+import { WriteBudget } from '../../../core/storage/index.js';
 
 /** A snapshot is due when any one of these limits is reached. */
 export interface SnapshotLimits {
@@ -12,8 +13,8 @@ export interface SnapshotLimits {
   readonly entriesMax: number;
   /** The bytes of these commands. Half the size of the last snapshot applies if that is more. */
   readonly bytesMax: number;
-  /** The time without writes, if the state has changed since the last snapshot. */
-  readonly quietMs: number;
+  /** The time without writes, if the state has changed since the last snapshot. `auto` also limits the bytes of such snapshots. */
+  readonly quietMs: number | 'auto';
 }
 
 export interface LogGrowth {
@@ -40,11 +41,19 @@ const SCALED_ENTRIES_MAX = 2_000_000;
 /** The quiet time grows by one second for each 5 MB of the last snapshot. */
 const SNAPSHOT_BYTES_PER_QUIET_MS = 5_000;
 
+const MIB = 1024 * 1024;
+const AUTO_QUIET_MS = 2_000;
+/** With `auto`, quiet snapshots write 0.35 GB a day at most. They only let nodes and people compare the states sooner. */
+const QUIET_BUDGET = { bytesPerSecond: 4 * 1024, initialBytes: 8 * MIB, savedBytesMax: 8 * MIB };
+/** Even a tiny snapshot takes a log entry and several syncs on each node, so it counts as this many bytes. */
+const QUIET_COST_BYTES_MIN = MIB;
+
 /** Lower than every marker index, so it never blocks a proposal. */
 const NOT_PROPOSED = -1;
 
 export class SnapshotSchedule {
   readonly #limits: SnapshotLimits;
+  readonly #quietBudget: WriteBudget;
   #lastApplied = 0;
   #quietSince: number;
   /** No further marker is proposed until `markerIndex` exceeds this value. */
@@ -52,6 +61,7 @@ export class SnapshotSchedule {
 
   constructor(limits: SnapshotLimits, now: number) {
     this.#limits = limits;
+    this.#quietBudget = new WriteBudget(QUIET_BUDGET, now);
     this.#quietSince = now;
   }
 
@@ -63,8 +73,7 @@ export class SnapshotSchedule {
     }
     if (growth.writing || growth.commandsSinceMarker === 0) return false;
     if (this.#markerIndexAtProposal >= growth.markerIndex) return false;
-    const quietMs = this.#limits.quietMs + growth.snapshotBytes / SNAPSHOT_BYTES_PER_QUIET_MS;
-    return this.#hasReachedLogLimit(growth, revisions) || now - this.#quietSince >= quietMs;
+    return this.#hasReachedLogLimit(growth, revisions) || this.#takeQuietTurn(growth, now);
   }
 
   onProposed(growth: LogGrowth): void {
@@ -74,6 +83,18 @@ export class SnapshotSchedule {
   /** Call it when Raft has refused the proposal, so that the marker is due again. */
   onRefused(): void {
     this.#markerIndexAtProposal = NOT_PROPOSED;
+  }
+
+  /** Returns whether a quiet snapshot is due, and then pays for it. */
+  #takeQuietTurn({ snapshotBytes, bytesSinceMarker }: LogGrowth, now: number): boolean {
+    const { quietMs } = this.#limits;
+    const baseMs = quietMs === 'auto' ? AUTO_QUIET_MS : quietMs;
+    if (now - this.#quietSince < baseMs + snapshotBytes / SNAPSHOT_BYTES_PER_QUIET_MS) return false;
+    if (quietMs !== 'auto') return true;
+    const bytes = Math.max(QUIET_COST_BYTES_MIN, snapshotBytes + bytesSinceMarker);
+    if (now < this.#quietBudget.availableAt(bytes)) return false;
+    this.#quietBudget.spend(bytes, now);
+    return true;
   }
 
   #hasReachedLogLimit(growth: LogGrowth, revisions: number): boolean {

@@ -1,56 +1,92 @@
 import { bytesNeeded, KeysFileSchedule } from './keys-file-schedule.js';
 
-const MIB = 1024 * 1024;
+const KIB = 1024;
+const MIB = 1024 * KIB;
+const HOUR_S = 3_600;
+const DAY_S = 24 * HOUR_S;
 
-const at = (revision: number, mebibytes = 0) => ({
+const at = (revision: number, pairBytes = 0) => ({
   revision,
   appliedIndex: revision,
-  pairBytes: mebibytes * MIB,
+  pairBytes,
+  keyCount: 0,
 });
 
-/** The file of revision 5 was begun at time 0. */
-function afterWrite(mebibytes: number): KeysFileSchedule {
-  const schedule = new KeysFileSchedule(0);
-  schedule.onWriteBegun(at(5, mebibytes), 0);
+/** The file of revision 5 was written at time 0. */
+function afterWrite(bytes: number): KeysFileSchedule {
+  const schedule = new KeysFileSchedule(0, 0);
+  expect(schedule.poll(at(5), 0)).toBe('write');
+  schedule.onWritten(bytes, 0);
   return schedule;
 }
 
+/** Changes a key in each of these seconds after the start. Returns how often the file is written. */
+function countWrites(from: number, to: number, pairBytes: number, fileBytes = pairBytes): number {
+  const schedule = new KeysFileSchedule(0, 0);
+  let count = 0;
+  for (let second = from; second < to; second++) {
+    if (schedule.poll(at(second + 1, pairBytes), second * 1_000) !== 'write') continue;
+    schedule.onWritten(fileBytes, second * 1_000);
+    count++;
+  }
+  return count;
+}
+
 test('after a start it is written at once, but not before the recovered log is applied', () => {
-  const schedule = new KeysFileSchedule(7);
-  expect(schedule.dueAt(at(6, 100))).toBe(Infinity);
-  expect(schedule.dueAt(at(7, 100))).toBe(-Infinity);
+  const schedule = new KeysFileSchedule(7, 0);
+  expect(schedule.poll(at(6, 5 * MIB), 0)).toBeNull();
+  expect(schedule.poll(at(7, 5 * MIB), 0)).toBe('write');
+});
+
+test('a start does not pay for a large file', () => {
+  expect(new KeysFileSchedule(7, 0).poll(at(7, 100 * MIB), 0)).toBe('mark');
 });
 
 test('an entry that changes no key causes no write', () => {
-  expect(afterWrite(1).dueAt({ ...at(5, 1), appliedIndex: 99 })).toBe(Infinity);
+  expect(afterWrite(KIB).poll({ ...at(5), appliedIndex: 99 }, 60_000)).toBeNull();
+});
+
+test('some KiB are written each second, all day, and not more often', () => {
+  expect(countWrites(0, DAY_S, 16 * KIB)).toBe(DAY_S);
+  expect(afterWrite(KIB).poll(at(6, KIB), 999)).toBeNull();
 });
 
 test.each([
-  [0, 1],
-  [4, 1],
-  [10, 6],
-  [100, 96],
-])('%d MiB are written every %d s, however many writes come', (mebibytes, seconds) => {
-  const schedule = afterWrite(mebibytes);
-  expect(schedule.dueAt(at(6, mebibytes))).toBe(seconds * 1_000);
-  expect(schedule.dueAt(at(9_999, mebibytes))).toBe(seconds * 1_000);
+  [100 * KIB, 1],
+  [5 * MIB, 1],
+  [5 * MIB, 4],
+  [500 * MIB, 1],
+])('%d bytes with an escape factor of %d cost at most 1.5 GB a day', (bytes, factor) => {
+  const written = countWrites(0, DAY_S, bytes, bytes * factor) * bytes * factor;
+  expect(written).toBeGreaterThan(1e9);
+  expect(written).toBeLessThan(1.5e9);
 });
 
-test('a store that grows does not put its file off, and one that shrinks gets it sooner', () => {
-  expect(afterWrite(4).dueAt(at(6, 500))).toBe(1_000);
-  expect(afterWrite(500).dueAt(at(6, 4))).toBe(1_000);
+test.each([HOUR_S, DAY_S])('after a rest of %d s, nine changes to 4 MiB appear at once', (rest) => {
+  expect(countWrites(rest, rest + 9, 4 * MIB)).toBe(9);
+  expect(countWrites(rest, rest + 60, 4 * MIB)).toBe(9);
+});
+
+test('a store that has shrunk does not wait for the debt of its large file', () => {
+  expect(afterWrite(500 * MIB).poll(at(6, 4 * KIB), 1_000)).toBe('write');
+});
+
+test('a file that must wait is marked, and checked every ten seconds', () => {
+  const schedule = afterWrite(8 * MIB);
+  const steps = [1, 10_000, 10_001, 512_000].map((now) => schedule.poll(at(6, 8 * MIB), now));
+  expect(steps).toEqual(['mark', null, 'mark', 'write']);
 });
 
 test('a write that failed is tried again after ten seconds, also without a change', () => {
-  const schedule = afterWrite(1);
+  const schedule = afterWrite(KIB);
   schedule.onWriteFailed(50);
-  expect(schedule.dueAt(at(5, 1))).toBe(10_050);
+  expect([10_049, 10_050].map((now) => schedule.poll(at(5), now))).toEqual([null, 'write']);
 });
 
-test('when the log finds the disk full, even a large file is due at once', () => {
-  const schedule = afterWrite(100);
-  schedule.diskFull();
-  expect(schedule.dueAt(at(5, 100))).toBe(-Infinity);
+test('when the log finds the disk full, even a large file is checked at once', () => {
+  const schedule = afterWrite(100 * MIB);
+  schedule.invalidate();
+  expect(schedule.poll(at(5, 100 * MIB), 1)).toBe('mark');
 });
 
 test('it leaves room for a snapshot and a log, however far it is written', () => {

@@ -1,48 +1,66 @@
 /**
  * Decides when `KeysFile` writes keys.txt, a human-readable list of all keys, and how much of the disk it must leave
- * free. Each write replaces the whole file, and must not take disk time or space from the Raft log. All times are in ms
- * of a monotonic clock.
+ * free. Each write replaces the whole file, so it spends from a budget of bytes, which wins over freshness. All times
+ * are in ms of a monotonic clock.
  */
 import type { Store } from '../../../core/kv/index.js';
+import { WriteBudget } from '../../../core/storage/index.js';
 
-const MIB = 1024 * 1024;
+const KIB = 1024;
+const MIB = 1024 * KIB;
+/**
+ * This rate is 1.4 GB a day, and keeps a file of 16 KiB fresh under steady writes. The savings pay for several quick changes to
+ * some MiB. A node starts with less, so that frequent restarts do not write much.
+ */
+const BUDGET = { bytesPerSecond: 16 * KIB, initialBytes: 8 * MIB, savedBytesMax: 32 * MIB };
 /** The minimum time between the starts of two writes. */
-const BASE_INTERVAL_MS = 1_000;
-/** Up to this total size of keys and values (`pairBytes`), the interval does not grow. */
-const SMALL_STORE_BYTES = 5 * MIB;
-/** The interval grows by this much for each further MiB. So a large store writes about 1 MiB per second on average. */
-const MS_PER_MIB = 1_000;
+const INTERVAL_MS_MIN = 1_000;
+/** If a change must wait longer than this, the file is marked as outdated. */
+const UNMARKED_MS_MAX = 2_000;
+/** Each line has ` = ` and a line feed. */
+const SEPARATOR_BYTES = 4;
+/** A byte of binary data takes four bytes in the file. */
+const ESCAPE_FACTOR_MAX = 4;
+/** The pause after a failure, and between two checks of an outdated file and of the room for it. */
 const RETRY_MS = 10_000;
 /** Writing pauses this long when the leader is lost: enough for an election and the requests that waited. */
 const FAILOVER_PAUSE_MS = 500;
 /** No store has this revision, so it forces a write. */
 const OUTDATED = 0;
 
-type Progress = Pick<Store, 'revision' | 'appliedIndex' | 'pairBytes'>;
+type Progress = Pick<Store, 'revision' | 'appliedIndex' | 'pairBytes' | 'keyCount'>;
 
 export class KeysFileSchedule {
   readonly #recoveredIndex: number;
+  readonly #budget: WriteBudget;
   /** The revision that the file shows, or `OUTDATED`. */
   #fileRevision = OUTDATED;
-  #lastWrite = { at: -Infinity, bytes: 0 };
+  #lastWriteAt = -Infinity;
+  #markAt = -Infinity;
   #retryAt = -Infinity;
   #leader: number | null = null;
   #pausedUntil = -Infinity;
 
   /** `recoveredIndex` is the commit index at the start. Until the node has applied it, the keys are outdated. */
-  constructor(recoveredIndex: number) {
+  constructor(recoveredIndex: number, now: number) {
+    this.#budget = new WriteBudget(BUDGET, now);
     this.#recoveredIndex = recoveredIndex;
   }
 
-  /** Returns when the next write may begin, or Infinity if there is nothing to write. */
-  dueAt(store: Progress): number {
-    if (store.revision === this.#fileRevision) return Infinity;
-    if (store.appliedIndex < this.#recoveredIndex) return Infinity;
-    // With the current size alone, the interval of a fast-growing store could grow faster than time passes.
-    const bytes = Math.min(this.#lastWrite.bytes, store.pairBytes);
-    const intervalMs =
-      BASE_INTERVAL_MS + (Math.max(0, bytes - SMALL_STORE_BYTES) / MIB) * MS_PER_MIB;
-    return Math.max(this.#lastWrite.at + intervalMs, this.#retryAt);
+  /** Returns what to do with the file now: to write it, to mark it as outdated, or nothing. The caller must then do that. */
+  poll(store: Progress, now: number): 'write' | 'mark' | null {
+    if (store.revision === this.#fileRevision || now < this.#retryAt) return null;
+    if (store.appliedIndex < this.#recoveredIndex) return null;
+    const waitMs = this.#writableAt(store) - now;
+    if (waitMs <= 0) {
+      this.#fileRevision = store.revision;
+      this.#lastWriteAt = now;
+      this.#markAt = -Infinity;
+      return 'write';
+    }
+    if (waitMs <= UNMARKED_MS_MAX || now < this.#markAt) return null;
+    this.#markAt = now + RETRY_MS;
+    return 'mark';
   }
 
   /** keys.txt is not written before this time, because it would delay the disk writes of an election. */
@@ -57,14 +75,15 @@ export class KeysFileSchedule {
     this.#leader = leader;
   }
 
-  onWriteBegun(store: Progress, now: number): void {
-    this.#fileRevision = store.revision;
-    this.#lastWrite = { at: now, bytes: store.pairBytes };
+  /** Call it after each write, also after an incomplete one. */
+  onWritten(bytes: number, now: number): void {
+    this.#budget.spend(bytes, now);
   }
 
-  /** Forces a write, because a snapshot replaced the store, or another program changed the file. */
+  /** Call it when a snapshot has replaced the store, another program has changed the file, or the disk is full. */
   invalidate(): void {
     this.#fileRevision = OUTDATED;
+    this.#markAt = -Infinity;
   }
 
   onWriteFailed(now: number): void {
@@ -72,10 +91,13 @@ export class KeysFileSchedule {
     this.#retryAt = now + RETRY_MS;
   }
 
-  /** Makes a write due at once when the disk is full. That write finds no room, and so removes the file. */
-  diskFull(): void {
-    this.#fileRevision = OUTDATED;
-    this.#lastWrite = { at: -Infinity, bytes: 0 };
+  #writableAt({ pairBytes, keyCount }: Progress): number {
+    const bytes = pairBytes + keyCount * SEPARATOR_BYTES;
+    const affordableAt = this.#budget.availableAt(bytes);
+    if (this.#lastWriteAt === -Infinity) return affordableAt;
+    // Escapes may have made the last file larger than expected. A store that has shrunk since does not wait for that debt.
+    const paidAt = this.#lastWriteAt + this.#budget.msToEarn(bytes * ESCAPE_FACTOR_MAX);
+    return Math.max(this.#lastWriteAt + INTERVAL_MS_MIN, Math.min(affordableAt, paidAt));
   }
 }
 

@@ -190,7 +190,7 @@ async function startLocked(
   term = () => replica.raft.term;
   names = { get: (node) => replica.store.memberOf(node)?.name };
 
-  const keysFile = new KeysFile(config.dataDirectory, replica, lock, log);
+  const keysFile = new KeysFile(config.dataDirectory, clientAddress(config), replica, lock, log);
   transfers = new LeadershipTransfers(replica, handle);
   const peersConfig = { ...config, incarnation, program };
   const peers: Peers = new Peers(servers.peers, peersConfig, replica, {
@@ -246,6 +246,12 @@ async function startLocked(
   };
   const { durations } = eventLoop;
   return { replica, disk, keysFile, clientMemory, clients, peers, durations, handle, stop };
+}
+
+/** Prefers the address in NODES, because HOST may be 0.0.0.0. */
+function clientAddress(config: NodeConfig): string {
+  const { host, port } = config.nodes.find(({ id }) => id === config.nodeId) ?? config;
+  return endpointText(host, port);
 }
 
 /** `peers` is a function because the replica is created before the connections to its peers. */

@@ -20,8 +20,9 @@ let dan: ClusterNode;
 beforeAll(async () => {
   cluster = await Cluster.start({
     dataDirectory: DIRECTORY,
-    ports: portsOfCluster(),
+    ports: 'random',
     clusterName: 'shop',
+    environment: { QUIET_SNAPSHOT: '2s' },
   });
   const client = await cluster.connect();
   const keys = Array.from({ length: KEYS }, (_, n) => `key-${n}`);

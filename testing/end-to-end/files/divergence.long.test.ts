@@ -10,7 +10,7 @@ import { waitForEqualFiles, type Cluster, type ClusterNode } from '../../../tool
 import { until, untilRecorded, withCluster } from '../temporary.js';
 
 const COMMAND = join(import.meta.dirname, '../../../services/client/bin/relevo.js');
-const PATIENT = { electionTimeout: '1500-3000ms' };
+const PATIENT = { electionTimeout: '1500-3000ms', environment: { QUIET_SNAPSHOT: '2s' } };
 const WAIT_MS = 60_000;
 
 function relevo(cluster: Cluster, ...words: string[]): Promise<{ exit: number; text: string }> {

@@ -8,7 +8,7 @@ import { FORWARDED_MAX } from '../../../runtime/rpc/admin/hash-keys.js';
 import { runRelevo, type Answered } from '../service.js';
 import { followersOf, sharedCluster, until } from '../temporary.js';
 
-const shared = sharedCluster({ environment: { SNAPSHOT_ENTRIES: '100' } });
+const shared = sharedCluster({ environment: { SNAPSHOT_ENTRIES: '100', QUIET_SNAPSHOT: '2s' } });
 
 const pathOf = (name: string): string =>
   join(shared().cluster.node(name).dataDirectory, 'keys.txt');
@@ -159,4 +159,22 @@ test('a node that caught up by a snapshot has the same file', async () => {
   const metrics = await fetch(`http://127.0.0.1:${cluster.node(behind).httpPort}/metrics`);
   expect(await metrics.text()).toMatch(/^relevo_snapshots_installed_total\S* [1-9]/m);
   await cluster.waitUntilReady();
+});
+
+test('a file that is too large to keep fresh names a command, which prints the current keys', async () => {
+  const { cluster, connect } = shared();
+  const client = await connect();
+  const keys = Array.from({ length: 20 }, (_, at) => `large/${10 + at}`);
+  const value = 'v'.repeat(1_000_000);
+  for (const key of keys) await client.put(key, value);
+  // A linearizable read returns when bob has applied all puts.
+  await (await connect('bob')).get('greeting');
+  await until('keys.txt says that it is outdated', () => textOf('bob').startsWith('# outdated '));
+
+  const words = /^# relevo (.*)\n$/m.exec(textOf('bob'))?.[1]?.split(' ') ?? [];
+  const { status, out } = await runRelevo(words, cluster.dataDirectory).answered;
+
+  const rows = out.split('\n').map((line) => line.split('\t'));
+  expect(rows.filter((row) => row[1] === value).map(([key]) => key)).toEqual(keys);
+  expect(status).toBe(0);
 });

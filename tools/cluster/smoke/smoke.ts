@@ -36,7 +36,9 @@ const EQUAL_FILES_MS_MAX = 15_000;
 
 export async function smoke(options: SmokeOptions, log: Log): Promise<SmokeReport> {
   log('starting the cluster');
-  const cluster = await Cluster.start(options);
+  // The last check needs a snapshot, however much the load has written.
+  const environment = { ...options.environment, QUIET_SNAPSHOT: '2s' };
+  const cluster = await Cluster.start({ ...options, environment });
   try {
     return await exercise(cluster, options, log);
   } finally {

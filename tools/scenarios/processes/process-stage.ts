@@ -275,6 +275,8 @@ function electionTimeouts(
 
 function toEnvironment({ heartbeatMs, snapshotEntries }: WorldSpec): Record<string, string> {
   return {
+    // A scenario may compare the snapshots after any number of pauses.
+    QUIET_SNAPSHOT: '2s',
     ...(heartbeatMs === null ? {} : { HEARTBEAT: `${heartbeatMs}ms` }),
     ...(snapshotEntries === null ? {} : { SNAPSHOT_ENTRIES: String(snapshotEntries) }),
   };

@@ -1,7 +1,7 @@
 /** `relevo ls` lists the keys with a prefix. It reads all pages at the same revision, so the list is consistent. */
 import { Option } from 'commander';
 import { endOfPrefix } from '../../index.js';
-import type { Pair, RangeOptions, RangeResult, RelevoClient } from '../../index.js';
+import type { Pair, KeySelector, RangeOptions, RangeResult, RelevoClient } from '../../index.js';
 import { formatBytes, keyAfter } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
@@ -12,6 +12,8 @@ import type { Command } from '../command.js';
 
 const COLUMNS = ['KEY', 'VALUE', 'REVISION', 'VERSION'];
 const PAGE_SIZE = 1_000;
+/** A page also ends after about this many bytes, so that large values need little memory. */
+const PAGE_BYTES = 8 * 1024 * 1024;
 const LINE_FEED = new Uint8Array([0x0a]);
 
 export const ls: Command<[string?], { limit?: number; keys?: true; count?: true; rev?: number }> = {
@@ -50,7 +52,7 @@ async function reportCount(
   else print.line(String(count));
 }
 
-/** `table` and `json` are written at the end, `ndjson` and `raw` while the pairs arrive. */
+/** Prints each page when it arrives, so a list may have any size. Only `json` is one document, and is written at the end. */
 async function reportPairs(
   invocation: Invocation,
   prefix: Uint8Array,
@@ -61,22 +63,25 @@ async function reportPairs(
   const keysOnly = range.keysOnly === true;
   const asJson = keysOnly ? (pair: Pair) => bytesJson('key', pair.key) : pairJson;
   const collected: Pair[] = [];
-  let count: number | null = null;
+  let listed = 0;
+  let count = 0;
   let revision = 0;
   for await (const page of readPages(await invocation.client(), prefix, limit, range)) {
-    // A page counts the keys from its start to the end of the range, so only the first page has the total.
-    count ??= page.count;
+    const { pairs } = page;
+    // The last page counts the keys from its start to the end of the range.
+    count = listed + page.count;
+    listed += pairs.length;
     revision = page.revision;
-    if (print.format === 'ndjson') for (const pair of page.pairs) print.json(asJson(pair));
+    if (print.format === 'json') collected.push(...pairs);
+    else if (print.format === 'ndjson') for (const pair of pairs) print.json(asJson(pair));
     else if (print.format === 'raw')
-      for (const pair of page.pairs) reportRaw(invocation, pair, keysOnly);
-    else collected.push(...page.pairs);
+      for (const pair of pairs) reportRaw(invocation, pair, keysOnly);
+    else if (keysOnly) for (const pair of pairs) print.line(formatBytes(pair.key));
+    else if (pairs.length > 0) print.table(COLUMNS, pairs.map(pairRow));
+    if (page.more) await invocation.cli.stdout.flush?.();
   }
   if (print.format === 'json') print.json({ revision, count, pairs: collected.map(asJson) });
-  if (print.format !== 'table') return;
-  if (keysOnly) for (const pair of collected) print.line(formatBytes(pair.key));
-  else if (collected.length > 0) print.table(COLUMNS, collected.map(pairRow));
-  if (print.isInteractive) reportTotal(invocation, collected.length, count ?? 0, revision);
+  if (print.isInteractive) reportTotal(invocation, listed, count, revision);
 }
 
 /** Prints the unchanged bytes of the key and of the value, each on its own line. */
@@ -98,13 +103,15 @@ function pairRow({ key, value, modRevision, version }: Pair): readonly string[] 
   return [formatBytes(key), formatBytes(value), String(modRevision), String(version)];
 }
 
+type Page = Pick<RangeResult, 'pairs' | 'more' | 'count' | 'revision'>;
+
 /** Yields pages until it has `limit` pairs; 0 means no limit. There is at least one page, which may be empty. */
 async function* readPages(
   client: RelevoClient,
   prefix: Uint8Array,
   limit: number,
   options: RangeOptions,
-): AsyncGenerator<RangeResult> {
+): AsyncGenerator<Page> {
   const end = endOfPrefix(prefix);
   // The server refuses an empty key, so an empty prefix starts at the smallest key, one zero byte.
   let key = prefix.length === 0 ? new Uint8Array(1) : prefix;
@@ -112,7 +119,7 @@ async function* readPages(
   let remaining = limit;
   for (;;) {
     const size = limit === 0 ? PAGE_SIZE : Math.min(PAGE_SIZE, remaining);
-    const page = await client.range({ key, end }, { ...options, limit: size, revision });
+    const page = await readPage(client, { key, end }, { ...options, limit: size, revision });
     // Revision 0 means the latest. The following pages must use the revision of the first page.
     if (revision === 0) revision = page.revision;
     yield { ...page, revision };
@@ -120,5 +127,32 @@ async function* readPages(
     const last = page.pairs.at(-1);
     if (!page.more || last === undefined || (limit !== 0 && remaining <= 0)) return;
     key = keyAfter(last.key);
+  }
+}
+
+/** Cancels the call when the page has `PAGE_BYTES`, and further pairs arrive. The `count` of such a page is 0. */
+async function readPage(
+  client: RelevoClient,
+  keys: KeySelector,
+  options: RangeOptions,
+): Promise<Page> {
+  const pageIsFull = new Error('the page is full');
+  let pairs: Pair[] = [];
+  let bytes = 0;
+  let revision = 0;
+  const onPart: RangeOptions['onPart'] = (part) => {
+    if (part.isFirst) [pairs, bytes, revision] = [[], 0, part.revision];
+    for (const pair of part.pairs) {
+      if (bytes >= PAGE_BYTES) throw pageIsFull;
+      pairs.push(pair);
+      bytes += pair.key.length + pair.value.length;
+    }
+  };
+  try {
+    const result = await client.range(keys, { ...options, onPart });
+    return { ...result, pairs };
+  } catch (error) {
+    if (error !== pageIsFull) throw error;
+    return { pairs, revision, more: true, count: 0 };
   }
 }

@@ -139,7 +139,10 @@ export function describeKeysFile(directory: string): string {
       ? 'not written yet'
       : `cannot be read (${errorCode(error)})`;
   }
-  const [, revision] = /^# revision (\d+)\n/.exec(header.toString('latin1')) ?? [];
+  const [, state, revision] =
+    /^# (revision|outdated) (\d+)\n/.exec(header.toString('latin1')) ?? [];
   if (revision === undefined) return 'damaged; this does no harm, and the node writes it again';
+  if (state === 'outdated')
+    return `${size} bytes, outdated; its last line is the command that shows the current keys`;
   return `${size} bytes, the keys and values at revision ${revision}`;
 }

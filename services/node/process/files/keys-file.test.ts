@@ -26,7 +26,7 @@ afterEach(async () => {
 
 function begin(store: Store, where = directory): { store: Store } {
   const source = { store, raft: { commitIndex: 0, leader: null } };
-  file = new KeysFile(where, source, PERMANENT_LEASE, (_, event, data) => {
+  file = new KeysFile(where, 'ada:6787', source, PERMANENT_LEASE, (_, event, data) => {
     logged.push(`${event}: ${JSON.stringify(data)}`);
   });
   file.update(performance.now());
@@ -34,7 +34,10 @@ function begin(store: Store, where = directory): { store: Store } {
 }
 
 async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await nextTurn();
+  while (!holds()) {
+    await nextTurn();
+    file.update(performance.now());
+  }
 }
 
 /** Each value is a slice of its own. */
@@ -78,6 +81,31 @@ test('a stop in the middle leaves the old file, and no unfinished one', async ()
   expect(readdirSync(directory)).toEqual(['keys.txt']);
   expect(readFileSync(path, 'utf8')).toBe('old');
 });
+
+test.each([
+  ['# revision 7\na = 1\n', '# outdated 7\na = 1\n'],
+  ['foreign text\n'.repeat(100), '# outdated 0\n'],
+  [null, '# outdated 0\n'],
+])(
+  'a file that the budget cannot pay for says so, once, and names the command (%#)',
+  async (old, marked) => {
+    class LargerThanTheBudget extends Store {
+      override get pairBytes(): number {
+        return 20_000_000;
+      }
+    }
+    if (old !== null) writeFileSync(path, old);
+    for (let start = 0; start < 2; start++) {
+      begin(new LargerThanTheBudget());
+      await file.close();
+    }
+
+    expect(readFileSync(path, 'utf8').split(/# This file may be outdated.*\n/)).toEqual([
+      marked,
+      '# relevo ls --node ada:6787 --consistency stale\n',
+    ]);
+  },
+);
 
 test('if the next snapshot would not fit beside it, it is removed, and that is reported', async () => {
   class LargerThanAnyDisk extends Store {

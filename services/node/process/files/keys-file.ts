@@ -1,9 +1,9 @@
 /**
  * Keeps keys.txt up to date, which shows the current keys and values to people (docs/decisions/keys-file.md). The
  * process calls `update` after each event, and `KeysFileSchedule` decides when to write. The file does not go
- * through the storage, because the node never reads it, and a failure must not stop the node.
+ * through the storage, because the node never loads it, and a failure must not stop the node.
  */
-import type { Stats } from 'node:fs';
+import { constants, type Stats } from 'node:fs';
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
@@ -20,6 +20,10 @@ import { isUnchanged, statOrUndefined } from './guarded-file.js';
 /** keys.txt is synced after this many bytes, because a sync of the Raft log may wait for all unsynced data. */
 const UNSYNCED_BYTES_MAX = 2 * 1024 * 1024;
 
+/** The first line begins with one of these. They have the same length, so one can replace the other in place. */
+const CURRENT_HEADER = '# revision ';
+const OUTDATED_HEADER = '# outdated ';
+
 export interface KeysSource {
   /** The current state. It becomes another object when the leader's snapshot is installed. */
   readonly store: Store;
@@ -29,12 +33,11 @@ export interface KeysSource {
 export class KeysFile {
   readonly #directory: string;
   readonly #path: string;
+  readonly #address: string;
   readonly #source: KeysSource;
   readonly #lease: DirectoryLease;
   readonly #log: Log;
   readonly #schedule: KeysFileSchedule;
-  #timer: NodeJS.Timeout | undefined;
-  #timerAt = Infinity;
   #writing: Promise<void> | null = null;
   #isClosed = false;
   #isFailing = false;
@@ -42,28 +45,38 @@ export class KeysFile {
   /** Reveals changes by other programs. It is undefined during a write, and when the file must be rewritten anyway. */
   #lastStats: Stats | undefined;
 
-  constructor(directory: string, source: KeysSource, lease: DirectoryLease, log: Log) {
+  /** `address` is the `host:port` at which clients reach this node. */
+  constructor(
+    directory: string,
+    address: string,
+    source: KeysSource,
+    lease: DirectoryLease,
+    log: Log,
+  ) {
     this.#directory = directory;
     this.#path = join(directory, KEYS);
+    this.#address = address;
     this.#source = source;
     this.#lease = lease;
     this.#log = log;
-    this.#schedule = new KeysFileSchedule(source.raft.commitIndex);
+    this.#schedule = new KeysFileSchedule(source.raft.commitIndex, performance.now());
   }
 
   get failures(): number {
     return this.#failureCount;
   }
 
-  /** Plans a write if the keys have changed. It is cheap enough to call after each event. `now` is `performance.now()`. */
+  /** Writes or marks the file if that is due. Call it after each event, which includes ticks. `now` is `performance.now()`. */
   update(now: number): void {
     this.#schedule.trackLeader(this.#source.raft.leader, now);
     if (this.#writing !== null || this.#isClosed || this.#source.store.areKeysDropped) return;
-    const dueAt = this.#schedule.dueAt(this.#source.store);
-    if (dueAt >= this.#timerAt) return;
-    clearTimeout(this.#timer);
-    this.#timerAt = dueAt;
-    this.#timer = setTimeout(() => this.#startWrite(), Math.max(0, dueAt - now));
+    const { store } = this.#source;
+    const step = this.#schedule.poll(store, now);
+    if (step === null) return;
+    this.#lastStats = undefined;
+    this.#writing = (step === 'write' ? this.#replaceFile(store) : this.#markOutdated(store))
+      .catch((error: unknown) => this.#handleFailure(error))
+      .finally(() => (this.#writing = null));
   }
 
   /** Plans a write if another program has touched the file. Otherwise an idle node would show wrong keys for ever. */
@@ -74,33 +87,40 @@ export class KeysFile {
     this.#log('warn', 'keys.txt was touched by another program', { path: this.#path, next });
     this.#lastStats = undefined;
     this.#schedule.invalidate();
-    this.update(performance.now());
   }
 
   /** Call it when the disk is full. The file is then removed, to make room for the log. */
   diskFull(): void {
-    this.#schedule.diskFull();
+    this.#schedule.invalidate();
   }
 
   /** Gives up a write that is in progress. The file stays as it is. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    clearTimeout(this.#timer);
     await this.#writing;
   }
 
-  #startWrite(): void {
-    const { store } = this.#source;
-    this.#timerAt = Infinity;
-    if (store.areKeysDropped) return;
-    this.#lastStats = undefined;
-    this.#schedule.onWriteBegun(store, performance.now());
-    this.#writing = this.#replaceFile(store)
-      .catch((error: unknown) => this.#handleFailure(error))
-      .finally(() => {
-        this.#writing = null;
-        this.update(performance.now());
-      });
+  /** Changes the first line, and appends the command that shows the current keys. A file without our header is replaced. */
+  async #markOutdated(store: Store): Promise<void> {
+    await this.#assertFreeSpace(store, 0);
+    await this.#lease.waitUntilValid();
+    const notice =
+      '# This file may be outdated: a node writes a large one rarely, to spare the disk. For the current keys, run:\n' +
+      `# relevo ls --node ${this.#address} --consistency stale\n`;
+    const file = await open(this.#path, constants.O_RDWR | constants.O_CREAT, FILE_MODE);
+    try {
+      const { buffer } = await file.read({ buffer: Buffer.alloc(CURRENT_HEADER.length) });
+      const header = buffer.toString();
+      if (header === CURRENT_HEADER) {
+        await file.write(notice, (await file.stat()).size);
+        await file.write(OUTDATED_HEADER, 0);
+      } else if (header !== OUTDATED_HEADER) {
+        await file.truncate();
+        await file.write(`${OUTDATED_HEADER}0\n${notice}`, 0);
+      }
+    } finally {
+      await file.close();
+    }
   }
 
   async #replaceFile(store: Store): Promise<void> {
@@ -132,16 +152,20 @@ export class KeysFile {
   async #writeListing(file: FileHandle, listing: KeyListing, store: Store): Promise<boolean> {
     let writtenBytes = 0;
     let syncedBytes = 0;
-    for (let lines = listing.next(); lines !== null; lines = listing.next()) {
-      await file.writeFile(lines);
-      const pauseMs = this.#schedule.pausedUntil - performance.now();
-      if (pauseMs > 0) await pause(pauseMs);
-      if (this.#isClosed || store !== this.#source.store) return false;
-      writtenBytes += lines.length;
-      if (writtenBytes - syncedBytes < UNSYNCED_BYTES_MAX) continue;
-      await file.datasync();
-      syncedBytes = writtenBytes;
-      await this.#assertFreeSpace(store, writtenBytes);
+    try {
+      for (let lines = listing.next(); lines !== null; lines = listing.next()) {
+        writtenBytes += lines.length;
+        await file.writeFile(lines);
+        const pauseMs = this.#schedule.pausedUntil - performance.now();
+        if (pauseMs > 0) await pause(pauseMs);
+        if (this.#isClosed || store !== this.#source.store) return false;
+        if (writtenBytes - syncedBytes < UNSYNCED_BYTES_MAX) continue;
+        await file.datasync();
+        syncedBytes = writtenBytes;
+        await this.#assertFreeSpace(store, writtenBytes);
+      }
+    } finally {
+      this.#schedule.onWritten(writtenBytes, performance.now());
     }
     await file.datasync();
     return true;

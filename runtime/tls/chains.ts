@@ -25,7 +25,8 @@ export function hasSigned(authority: X509Certificate, certificate: X509Certifica
   return certificate.issuer === authority.subject && certificate.verify(authority.publicKey);
 }
 
-const isRoot = (certificate: X509Certificate): boolean => hasSigned(certificate, certificate);
+export const isRoot = (certificate: X509Certificate): boolean =>
+  hasSigned(certificate, certificate);
 
 /**
  * Formats a CA as PEM for OpenSSL. etcd trusts each certificate in the file of CAs. OpenSSL trusts an intermediate

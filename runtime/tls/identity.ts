@@ -2,12 +2,12 @@
  * Holds the current certificates of a process for one role (such as the server for clients), and verifies callers against them.
  * The files are reloaded when they change, so certificates can be renewed without a restart.
  */
-import type { X509Certificate } from 'node:crypto';
+import { X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { createServer, type Server, type ServerOptions } from 'node:https';
 import type { RequestListener } from 'node:http';
-import type { TlsOptions, TLSSocket } from 'node:tls';
-import { formatSubject } from './chains.js';
+import type { DetailedPeerCertificate, PeerCertificate, TlsOptions, TLSSocket } from 'node:tls';
+import { chainsTo, formatSubject, isRoot } from './chains.js';
 import { readMaterial, type IdentityFiles, type Material, type Profile } from './files.js';
 import { normalizeSerial } from './revocation.js';
 import { ANONYMOUS_CLIENT, verifyNames, type CertificateNames } from './trust.js';
@@ -22,6 +22,9 @@ export interface IdentityEvents {
 /** How often the files are checked for changes. A renewal writes both the certificate and the key within this time. */
 const POLL_MS = 5_000;
 
+/** Limits the work for a check of revocations. Real chains have two to four certificates. */
+const CHAIN_LENGTH_MAX = 10;
+
 const NO_CERTIFICATE =
   'the client has no certificate; give it one (TLS_DIR, or --cert and --key), or set CLIENT_CERT_AUTH=optional for the server';
 
@@ -31,7 +34,7 @@ export class TlsIdentity {
   readonly #timer: NodeJS.Timeout;
   readonly #subscribers = new Set<() => void>();
   #material: Material;
-  /** The results of `admit` are cached, because Node returns the intermediates of a connection only once. */
+  /** The results of `admit` are cached, because an HTTP server asks for each request. */
   readonly #verdicts = new WeakMap<TLSSocket, CertificateNames | string>();
   #fingerprint: string;
   /** It is '' if the last load succeeded. An error is reported only if the next check finds it too: a renewal may be half written. */
@@ -67,13 +70,20 @@ export class TlsIdentity {
     return verdict;
   }
 
-  /** Returns an error message if one of these certificates is revoked, and otherwise null. */
-  checkRevocation(chain: readonly X509Certificate[]): string | null {
-    const { revoked } = this.#material;
-    const found = chain.find(({ serialNumber }) => revoked.has(normalizeSerial(serialNumber)));
-    return found === undefined
-      ? null
-      : `the certificate ${formatSubject(found)} is revoked; use a new one`;
+  /** Returns an error message if a certificate that OpenSSL has verified, or one of its intermediates, is revoked. Otherwise returns null. */
+  checkRevocation(certificate: PeerCertificate): string | null {
+    const { revoked, authorities } = this.#material;
+    if (revoked.size === 0) return null;
+    const leaf = new X509Certificate(certificate.raw);
+    const intermediates = listIssuers(certificate).filter((each) => each.ca && !isRoot(each));
+    const found = [leaf, ...intermediates].find(({ serialNumber }) =>
+      revoked.has(normalizeSerial(serialNumber)),
+    );
+    if (found !== undefined)
+      return `the certificate ${formatSubject(found)} is revoked; use a new one`;
+    // Node links issuers by their names, and checks no signatures. So a forged issuer could hide a revoked one.
+    if (authorities.length === 0 || chainsTo(leaf, authorities, intermediates)) return null;
+    return `the certificate ${formatSubject(leaf)} came with an issuer that no trusted authority has signed; send only its own chain`;
   }
 
   /** Calls `renewed` whenever new files are loaded into `material`. Returns a function that unsubscribes. */
@@ -99,17 +109,19 @@ export class TlsIdentity {
 
   #verifyCaller(socket: TLSSocket): CertificateNames | string {
     const { trust } = this.profile;
-    const certificate = socket.getPeerX509Certificate();
-    if (certificate === undefined) {
+    // `getPeerX509Certificate` must not be used: on Node 20 it never frees the further certificates that the caller has sent.
+    const needsChain = socket.authorized && this.#material.revoked.size > 0;
+    const certificate = socket.getPeerCertificate(needsChain) as PeerCertificate | null;
+    // The result is null for a closed socket, and an empty object if the caller has no certificate.
+    if (certificate === null || !Object.hasOwn(certificate, 'raw')) {
       const isAllowed = trust.kind === 'clients' && trust.certificates !== 'required';
       return isAllowed ? ANONYMOUS_CLIENT : NO_CERTIFICATE;
     }
     if (!socket.authorized)
       return explainVerifyError(String(socket.authorizationError), certificate);
-    const chain = [certificate];
-    // The loop also visits the issuers that it appends.
-    for (const { issuerCertificate: next } of chain) if (next !== undefined) chain.push(next);
-    return this.checkRevocation(chain) ?? verifyNames(trust, certificate);
+    return (
+      this.checkRevocation(certificate) ?? verifyNames(trust, new X509Certificate(certificate.raw))
+    );
   }
 
   #reloadIfChanged(): void {
@@ -137,7 +149,21 @@ export class TlsIdentity {
   }
 }
 
-function explainVerifyError(code: string, { validFrom, validTo }: X509Certificate): string {
+/** Returns the issuers of a certificate, the nearest first. */
+function listIssuers(certificate: PeerCertificate): X509Certificate[] {
+  const chain = new Set([certificate]);
+  // The loop also visits the issuers that it adds. It ends at the root, which is its own issuer and so is already in the set.
+  for (const current of chain) {
+    const { issuerCertificate } = current as Partial<DetailedPeerCertificate>;
+    if (issuerCertificate !== undefined) chain.add(issuerCertificate);
+  }
+  return [...chain].slice(1, CHAIN_LENGTH_MAX).map(({ raw }) => new X509Certificate(raw));
+}
+
+function explainVerifyError(
+  code: string,
+  { valid_from: validFrom, valid_to: validTo }: PeerCertificate,
+): string {
   switch (code) {
     case 'CERT_HAS_EXPIRED':
       return `the certificate of the client expired on ${validTo}; renew it, for example with \`relevo certs DIR\``;

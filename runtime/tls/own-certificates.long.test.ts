@@ -1,5 +1,6 @@
 /** The port for clients takes the files that etcd takes, and has its rules. */
-import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
+import { execFileSync } from 'node:child_process';
+import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { mkdirSync, renameSync, symlinkSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
 import { translateCipherSuites, proxyProfiles, TlsIdentity, type TlsSettings } from './index.js';
@@ -59,6 +60,21 @@ function keyAs(name: string, type: 'pkcs1' | 'sec1' | 'pkcs8', passphrase?: stri
   const key = createPrivateKey(files.read(`${name}.key`));
   return key.export({ type, format: 'pem', ...encryption }).toString();
 }
+
+/** Reads a profile and a caller's files, and prints the MiB that 40 handshakes keep after a warm-up. */
+const MEASURE_HANDSHAKES = `
+  import { json } from 'node:stream/consumers';
+  import { createSecureContext } from 'node:tls';
+  import { gateOf, handshake } from '${new URL('../../dist/runtime/tls/testing/handshake.js', import.meta.url).href}';
+  const { profile, caller } = await json(process.stdin);
+  const [gate, secureContext] = [gateOf(profile), createSecureContext(caller)];
+  let before, port;
+  for (let count = -10; count < 40; count++) {
+    if (count === 0) before = process.memoryUsage.rss();
+    ({ port } = await handshake(gate, { secureContext }));
+    gc();
+  }
+  console.log((process.memoryUsage.rss() - before) / 2 ** 20, port.name ?? port);`;
 
 const EC_PARAMETERS =
   '-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n';
@@ -157,6 +173,45 @@ needs('OpenSSL 3', hasOpenssl())("an operator's certificates", () => {
         expect(await call(settings, showing('ada'))).toMatch(/"CN=middle" is revoked/);
         expect(await call(settings, showing('nameless'))).toBe('user');
       }
+    });
+
+    test('cannot hide a revoked intermediate behind a forged one', async () => {
+      const clientCrlFile = files.revoke('root', ['middle']);
+      // OpenSSL skips this copy, because it has expired. Its serial number is not in the list.
+      const { raw, serialNumber } = new X509Certificate(files.read('middle.crt'));
+      const serial = Buffer.from(serialNumber, 'hex');
+      const serialEnd = raw.indexOf(serial) + serial.length;
+      const forged = Buffer.from(raw)
+        .fill(0, serialEnd - 8, serialEnd)
+        .toString('latin1');
+      const expired = Buffer.from(forged.replace(/\d{12}Z/g, '200101000000Z'), 'latin1');
+      const chain = [files.read('ada.crt'), expired, raw].map((each) => new X509Certificate(each));
+      const caller = { ...showing('ada'), cert: chain.join('') };
+      expect(await call(mutual(), caller)).toBe('user ada');
+      expect(await call({ ...mutual(), clientCrlFile }, caller)).toMatch(/only its own chain/);
+    });
+
+    test('passes with its intermediate if only others are revoked', async () => {
+      const clientCrlFile = files.revoke('root', ['bob']);
+      expect(await call({ ...mutual(), clientCrlFile }, showing('ada'))).toBe('user ada');
+    });
+
+    test.each([
+      ['self', /does not trust/],
+      ['bob', /bob/],
+    ])('of %s leaves no memory behind, although a huge one follows it', (name, verdict) => {
+      files.issue('huge', { subject: '/OU=a'.repeat(3_700) });
+      const cert = files.read(`${name}.crt`) + files.read('huge.crt');
+      const caller = { ...trusting(), ...showing(name), cert };
+      const profile = profileOf({ ...mutual(), clientCrlFile: files.revoke('root', ['twice']) });
+      const out = execFileSync(
+        process.execPath,
+        ['--expose-gc', '--input-type=module', '--eval', MEASURE_HANDSHAKES],
+        { input: JSON.stringify({ profile, caller }), encoding: 'utf8' },
+      );
+      expect(out).toMatch(verdict);
+      // A leak keeps more than 1 MiB for each handshake.
+      expect(parseFloat(out)).toBeLessThan(20);
     });
 
     test.each(['TLSv1.2', 'TLSv1.3'] as const)(

@@ -5,7 +5,7 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import type { DetailedPeerCertificate, PeerCertificate, SecureContext } from 'node:tls';
+import type { PeerCertificate, SecureContext } from 'node:tls';
 import { CLUSTER_SERVER_NAME, hasHost, verifyNames, type TlsIdentity } from '../../tls/index.js';
 
 /** The options for `tls.connect`, or null for a plaintext connection. */
@@ -87,19 +87,8 @@ function buildOptions(
     servername,
     checkServerIdentity: (_name, certificate) => {
       const problem =
-        identity.checkRevocation(collectChain(certificate)) ??
-        verify(new X509Certificate(certificate.raw));
+        identity.checkRevocation(certificate) ?? verify(new X509Certificate(certificate.raw));
       return problem === null ? undefined : new Error(problem);
     },
   };
-}
-
-function collectChain(certificate: PeerCertificate): X509Certificate[] {
-  const chain = new Set([certificate]);
-  // The loop also visits the issuers that it adds. It ends at the root, which is its own issuer and so is already in the set.
-  for (const current of chain) {
-    const { issuerCertificate } = current as Partial<DetailedPeerCertificate>;
-    if (issuerCertificate !== undefined) chain.add(issuerCertificate);
-  }
-  return [...chain].map(({ raw }) => new X509Certificate(raw));
 }

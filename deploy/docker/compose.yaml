@@ -8,6 +8,8 @@ x-cluster: &cluster
 x-node: &node
   image: relevo
   restart: unless-stopped
+  # By default, Docker never rotates a log.
+  logging: { driver: json-file, options: { max-size: 16m, max-file: '3' } }
 
 services:
   ada:

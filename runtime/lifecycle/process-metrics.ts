@@ -4,6 +4,7 @@ import { getHeapStatistics } from 'node:v8';
 import type { MemoryBudget } from '../../core/memory/budget.js';
 import { ERROR_SOURCES, requestErrors } from '../rpc/request-errors.js';
 import type { Metrics } from '../telemetry/index.js';
+import { lostLineCounts } from '../telemetry/lost-lines.js';
 import type { TlsIdentity } from '../tls/index.js';
 import type { EventDurations } from './event-durations.js';
 import { afterFullCollections } from './heap-growth.js';
@@ -28,6 +29,12 @@ export function addProcessMetrics(
     () =>
       ERROR_SOURCES.map((source) => ({ labels: { source }, value: requestErrors.counts[source] })),
     ['source'],
+  );
+  metrics.counter(
+    'relevo_log_lines_lost_total',
+    'Lines that the log of the process or the audit log has dropped, because they came too fast or could not be written.',
+    () => Object.entries(lostLineCounts).map(([log, value]) => ({ labels: { log }, value })),
+    ['log'],
   );
   metrics.gauge(
     'relevo_certificate_expires_timestamp_seconds',

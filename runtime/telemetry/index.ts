@@ -12,5 +12,6 @@ export {
 export { countHttpCall, failResponse, guardedHttp, HTTP_OPTIONS } from './http-boundary.js';
 export { escapeControl } from '../../core/text/safe-text.js';
 export { type Log, Logger, type LoggerOptions } from './logger.js';
+export { LostLines } from './lost-lines.js';
 export { type BucketReading, Metrics, type MetricValue } from './metrics.js';
 export { addReflection, ETCD_FILES, protoDirectory } from './reflection.js';

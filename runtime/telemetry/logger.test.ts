@@ -1,4 +1,5 @@
 import { Writable } from 'node:stream';
+import { jest } from '@jest/globals';
 import fc from 'fast-check';
 import { Logger, type LoggerOptions } from './index.js';
 
@@ -151,4 +152,40 @@ test('a reader that is gone does not stop the process', () => {
   logger.info('stopping');
   screen.emit('error', new Error('EPIPE'));
   expect(screen.lines).toHaveLength(1);
+});
+
+describe('limits', () => {
+  beforeEach(() => jest.useFakeTimers({ doNotFake: ['nextTick'] }));
+  afterEach(() => jest.useRealTimers());
+
+  test('a field that would make the line too long becomes its length', () => {
+    const { logger, screen } = start();
+    logger.info('odd', { wide: Array<string>(100).fill('\u009b'.repeat(100)), term: 3 });
+    expect(parsed(screen.lines[0])).toMatchObject({ wide: '(60301 characters)', term: 3 });
+  });
+
+  test('a flood of one event hides no other, and its loss is reported', () => {
+    const { logger, screen } = start();
+    for (let count = 0; count < 5_000; count++) logger.warn('refused');
+    logger.warn('role');
+    jest.runOnlyPendingTimers();
+    const { lines } = screen;
+    expect(lines.length).toBeLessThan(3_000);
+    expect(lines.slice(-2).map(parsed)).toMatchObject([
+      { event: 'role' },
+      { event: 'log lines lost', lost: 5_002 - lines.length, why: 'too many lines "refused"' },
+    ]);
+  });
+
+  test('unread output takes little memory, and the loss is reported when the reader returns', () => {
+    const { logger, screen } = start();
+    screen.cork();
+    for (let count = 0; count < 1_000; count++) logger.info('long', { text: 'x'.repeat(4_000) });
+    jest.runOnlyPendingTimers();
+    expect(screen.writableLength).toBeLessThan(1_100_000);
+    screen.uncork();
+    jest.runOnlyPendingTimers();
+    const { lines } = screen;
+    expect(parsed(lines.at(-1))).toMatchObject({ lost: 1_001 - lines.length });
+  });
 });

@@ -1,12 +1,17 @@
 /**
  * The log of a node or a proxy, written with winston: JSON lines for machines, or coloured lines on a terminal. It has one line
  * for each change of state. Requests, keys and values are never logged.
+ *
+ * The length of a line, the rate of each event, and the output that nobody has read are all limited. Lost lines are reported.
  */
+import { performance } from 'node:perf_hooks';
 import type { Writable } from 'node:stream';
 import picocolors from 'picocolors';
 import winston from 'winston';
 import { escapeControl } from '../../core/text/safe-text.js';
+import { TokenBucket } from '../rpc/limits/token-bucket.js';
 import { toJson, type JsonValue } from './json-value.js';
+import { LostLines } from './lost-lines.js';
 
 export type LogLevel = 'error' | 'warn' | 'info' | 'debug';
 
@@ -30,6 +35,14 @@ export interface LoggerOptions {
 
 const LEVELS: Readonly<Record<LogLevel, number>> = { error: 0, warn: 1, info: 2, debug: 3 };
 
+/** Each event has its own limit, so that a flood of one event cannot hide another. */
+const EVENT_BURST_LINES = 2_000;
+const EVENT_LINES_PER_SECOND = 5;
+/** The characters of all fields of a line, as JSON. */
+const FIELDS_LENGTH_MAX = 16 * 1024;
+/** Node keeps in memory what the reader of a pipe has not taken. */
+const UNREAD_BYTES_MAX = 1024 * 1024;
+
 /** winston declares this class only as an interface. */
 const StreamTransport: new (options: {
   readonly stream: Writable;
@@ -41,16 +54,24 @@ export class Logger {
   readonly #threshold: number;
   readonly #now: () => Date;
   readonly #winston: winston.Logger;
+  readonly #stream: Writable;
+  /** The names of events are fixed words, so this map stays small. */
+  readonly #rates = new Map<string, TokenBucket>();
+  readonly #lostLines = new LostLines('process', (fields) =>
+    this.#write('error', 'log lines lost', fields),
+  );
 
   constructor(options: LoggerOptions) {
     const stream = options.stream ?? process.stdout;
     const isPretty =
       options.format === 'pretty' || (options.format === 'auto' && stream.isTTY === true);
+    this.#stream = stream;
     this.#name = options.name;
     this.#threshold = LEVELS[options.level];
     this.#now = options.now ?? (() => new Date());
-    // If the reader of the output is gone, the process must still serve.
-    if (stream.listenerCount('error') === 0) stream.on('error', () => undefined);
+    // If the reader of the output is gone, or its disk is full, the process must still serve.
+    if (stream.listenerCount('error') === 0)
+      stream.on('error', (error: Error) => this.#lostLines.add(error.message));
     this.#winston = winston.createLogger({
       levels: { ...LEVELS },
       level: options.level,
@@ -64,9 +85,12 @@ export class Logger {
   /** Writes a line if `level` is enabled. `event` says what happened in a few fixed words, so that users can search for it. */
   log(level: LogLevel, event: string, fields: LogFields = {}): void {
     if (LEVELS[level] > this.#threshold) return;
-    const time = this.#now().toISOString();
-    // The fields are in an object of their own, so that they can't overwrite `time` or `name`.
-    this.#winston.log({ level, message: event, line: { time, name: this.#name, fields } });
+    const now = performance.now();
+    const rate =
+      this.#rates.get(event) ?? new TokenBucket(EVENT_BURST_LINES, EVENT_LINES_PER_SECOND, now);
+    this.#rates.set(event, rate);
+    if (!rate.tryTake(now)) this.#lostLines.add(`too many lines "${event}"`);
+    else if (!this.#write(level, event, fields)) this.#lostLines.add('the output was not read');
   }
 
   error(event: string, fields?: LogFields): void {
@@ -79,6 +103,15 @@ export class Logger {
 
   info(event: string, fields?: LogFields): void {
     this.log('info', event, fields);
+  }
+
+  /** Returns false if the line is dropped, because too much output is unread. */
+  #write(level: LogLevel, event: string, fields: LogFields): boolean {
+    if (this.#stream.writableLength > UNREAD_BYTES_MAX) return false;
+    const time = this.#now().toISOString();
+    // The fields are in an object of their own, so that they can't overwrite `time` or `name`.
+    this.#winston.log({ level, message: event, line: { time, name: this.#name, fields } });
+    return true;
   }
 }
 
@@ -129,7 +162,14 @@ function createPrettyFormat(
 
 function convertFields(fields: LogFields): Record<string, JsonValue> {
   const defined = Object.entries(fields).filter(([, value]) => value !== undefined);
-  return Object.fromEntries(defined.map(([key, value]) => [key, toJson(value)]));
+  let lengthLeft = FIELDS_LENGTH_MAX;
+  const fit = (value: JsonValue): JsonValue => {
+    const { length } = escapeControl(JSON.stringify(value));
+    if (length > lengthLeft) return `(${length} characters)`;
+    lengthLeft -= length;
+    return value;
+  };
+  return Object.fromEntries(defined.map(([key, value]) => [key, fit(toJson(value))]));
 }
 
 function formatValue(value: JsonValue): string {

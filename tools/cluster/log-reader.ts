@@ -1,8 +1,8 @@
 /**
- * Reads the log files of the cluster's processes, which have one JSON object in each line. The tools use them to time
+ * Reads and rotates the log files of the cluster's processes, which have one JSON object in each line. The tools use them to time
  * an election, and to explain why a process has ended.
  */
-import { closeSync, openSync, readSync, statSync } from 'node:fs';
+import { closeSync, copyFileSync, openSync, readSync, statSync, truncateSync } from 'node:fs';
 
 export interface LogLine {
   /** Wall-clock time in milliseconds. */
@@ -25,6 +25,9 @@ export class LogReader {
 
   /** Returns the log lines since the last call. Skips other text. */
   lines(): readonly LogLine[] {
+    // A shorter file was rotated.
+    if (fileSize(this.#file) < this.#offset)
+      [this.#offset, this.#partialLine] = [0, Buffer.alloc(0)];
     const data = Buffer.concat([this.#partialLine, this.#read()]);
     const end = data.lastIndexOf('\n') + 1;
     this.#partialLine = data.subarray(end);
@@ -40,6 +43,22 @@ export class LogReader {
 }
 
 const fileSize = (file: string): number => statSync(file, { throwIfNoEntry: false })?.size ?? 0;
+
+const LOG_BYTES_MAX = 16 * 1024 * 1024;
+
+/**
+ * Moves the content of a full log to FILE.1. The process keeps its file open, so the file is copied and emptied, as by
+ * logrotate's `copytruncate`. A line that arrives between these two steps is lost.
+ */
+export function rotateIfFull(file: string): void {
+  try {
+    if (fileSize(file) < LOG_BYTES_MAX) return;
+    copyFileSync(file, `${file}.1`);
+    truncateSync(file);
+  } catch (error) {
+    console.error(`${file} cannot be rotated (${String(error)}); empty it by hand`);
+  }
+}
 
 /** Reads from `offset` to the end. The result is empty if the file does not exist. */
 function readFrom(file: string, offset: number): Buffer {

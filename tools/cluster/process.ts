@@ -9,11 +9,14 @@ import { dirname } from 'node:path';
 import { DIRECTORY_MODE, FILE_MODE } from '../../runtime/config/index.js';
 import { ClusterError } from './error.js';
 import { YOUNG_GENERATION_FLAG } from '../../runtime/lifecycle/young-generation.js';
+import { rotateIfFull } from './log-reader.js';
 
 const PARENT_PIPE = 'RELEVO_PARENT_PIPE';
 
 /** Time limit for a clean stop. Nodes and proxies normally need less. */
 const STOP_TIMEOUT_MS = 5_000;
+
+const LOG_CHECK_INTERVAL_MS = 10_000;
 
 /** Where a process runs, if it has its own network, clock or disk. */
 export interface Placement {
@@ -97,7 +100,11 @@ export class ClusterProcess {
         `${this.name} is already running (pid ${String(this.pid)}).`,
       );
     }
+    const { logFile } = this.settings;
+    rotateIfFull(logFile);
     const child = this.#spawn();
+    const rotation = setInterval(() => rotateIfFull(logFile), LOG_CHECK_INTERVAL_MS).unref();
+    child.once('close', () => clearInterval(rotation));
     this.#child = child;
     this.#exit = null;
     this.#isExitExpected = false;

@@ -14,6 +14,8 @@ const VALUE_BYTES_MAX = 60;
 /** Longer keys and names are truncated in a message. */
 const QUOTED_LENGTH_MAX = 80;
 const HEX_BYTES_MAX = 32;
+/** Longer keys are truncated in the audit log, so that one key cannot fill the line of a transaction. */
+const AUDITED_KEY_BYTES_MAX = 512;
 
 const CONTINUATION_BYTES_MAX = 3;
 const isUtf8Continuation = (byte: number): boolean => (byte & 0xc0) === 0x80;
@@ -21,14 +23,15 @@ const isUtf8Continuation = (byte: number): boolean => (byte & 0xc0) === 0x80;
 /** Returns the start of a value, escaped as in keys.txt. */
 export function describeValue(value: ByteString): string {
   if (value.length <= VALUE_BYTES_MAX) return readableValue(value);
-  // A cut inside a character would make the text look like binary data.
-  let end = VALUE_BYTES_MAX;
-  while (
-    end > VALUE_BYTES_MAX - CONTINUATION_BYTES_MAX &&
-    isUtf8Continuation(value.charCodeAt(end))
-  )
+  return `${readableValue(firstBytes(value, VALUE_BYTES_MAX).replace(/ +$/, ''))}... (${value.length} bytes)`;
+}
+
+/** Does not cut inside a character, because the text would then look like binary data. */
+function firstBytes(bytes: ByteString, lengthMax: number): ByteString {
+  let end = lengthMax;
+  while (end > lengthMax - CONTINUATION_BYTES_MAX && isUtf8Continuation(bytes.charCodeAt(end)))
     end--;
-  return `${readableValue(value.slice(0, end).replace(/ +$/, ''))}... (${value.length} bytes)`;
+  return bytes.slice(0, end);
 }
 
 /** Describes a key or a range in words. The keys are escaped as in keys.txt. */
@@ -40,14 +43,16 @@ export function describeKeys({ key, end }: KeyRange): string {
     : `the keys from ${readableKey(key)} to before ${readableKey(end)}`;
 }
 
-/** Describes a range for the audit log. Anyone can cause refusals, so their keys are truncated to keep the log small. */
+/** Describes a range for the audit log. Anyone can cause refusals, so their keys are cut shorter, to keep the log small. */
 export function describeForAudit({ key, end }: KeyRange, refused: Refused | null): string {
-  const quote = refused === null ? quoteFullKey : quoteKey;
+  const quote = refused === null ? quoteAuditedKey : quoteKey;
   if (end === null) return quote(key);
   return `${quote(key)} to ${end === '\0' ? 'the end' : quote(end)}`;
 }
 
-function quoteFullKey(key: ByteString): string {
+function quoteAuditedKey(key: ByteString): string {
+  if (key.length > AUDITED_KEY_BYTES_MAX)
+    return `${quoteAuditedKey(firstBytes(key, AUDITED_KEY_BYTES_MAX))}... (${key.length} bytes)`;
   const text = toText(key);
   return text === null ? `${toBase64(key)} (base64)` : JSON.stringify(text);
 }

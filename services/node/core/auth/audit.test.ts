@@ -67,3 +67,11 @@ test('the line of a refused transaction is short, and names the key for which th
   expect(subject).toContain('"secret"');
   expect(subject.length).toBeLessThan(1_000);
 });
+
+test('a huge key is cut, so that it does not hide the next one', () => {
+  const success = [remove('x'.repeat(1_000_000), null), remove('secret', null)];
+  const txn: Payload = { kind: 'txn', compares: [], success, failure: [] };
+  expect(auditRecord(txn, 'ada', undefined, null)?.subject).toBe(
+    `"${'x'.repeat(512)}"... (1000000 bytes), "secret"`,
+  );
+});

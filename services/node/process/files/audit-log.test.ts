@@ -1,4 +1,4 @@
-import { mkdtemp, readFile, rename, rm, stat } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rename, rm, stat, truncate } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { AuditLog } from './audit-log.js';
@@ -57,7 +57,7 @@ test('a file that cannot be written is an error at the start, and later a line i
   await rm(directory, { recursive: true });
   log.add(RECORD);
   await log.close();
-  expect(said).toEqual(['audit log not written']);
+  expect(said).toEqual(['audit log not written', 'audit lines lost']);
 });
 
 test.each([undefined, 'permission-denied'])(
@@ -73,3 +73,43 @@ test.each([undefined, 'permission-denied'])(
     expect(last.slice(0, 200)).toContain('"subject":"\\"a\\"","outcome":"done"');
   },
 );
+
+test('a long subject is cut, and the line says so', async () => {
+  const path = join(directory, 'audit.jsonl');
+  const log = await AuditLog.open(path, 'bob', () => undefined);
+  log.add({ ...RECORD, subject: 'x'.repeat(1_000_000) });
+  await log.close();
+  const line = JSON.parse(await readFile(path, 'utf8')) as { subject: string; cut: boolean };
+  expect([line.subject.length, line.cut]).toEqual([32_768, true]);
+});
+
+test('a flood loses only refusals, and their number is reported', async () => {
+  const path = join(directory, 'audit.jsonl');
+  const reports: unknown[] = [];
+  const log = await AuditLog.open(path, 'bob', (_level, _event, fields) => reports.push(fields));
+  for (let count = 0; count < 5_000; count++)
+    for (const refusal of [undefined, 'permission-denied']) log.add({ ...RECORD, refusal });
+  await log.close();
+  const text = await readFile(path, 'utf8');
+  const countOf = (outcome: string): number => text.split(`"${outcome}"`).length - 1;
+  expect(countOf('done')).toBe(5_000);
+  expect(reports).toEqual([{ lost: 5_000 - countOf('refused'), why: 'too many refusals' }]);
+});
+
+test('a full file is rotated, four old ones stay, and the removal of a fifth is reported', async () => {
+  const path = join(directory, 'audit.jsonl');
+  const removals: unknown[] = [];
+  const log = await AuditLog.open(path, 'bob', (_level, _event, { removedOldest }) =>
+    removals.push(removedOldest),
+  );
+  for (let number = 0; number < 6; number++) {
+    log.add({ ...RECORD, subject: `key ${number}` });
+    await log.close();
+    await truncate(path, 16 * 1024 * 1024);
+  }
+  const numbers = [];
+  for (const name of (await readdir(directory)).sort())
+    numbers.push(/key (\d)/.exec(await readFile(join(directory, name), 'latin1'))?.[1]);
+  expect(numbers.join()).toBe('5,4,3,2,1');
+  expect(removals).toEqual([false, false, false, false, true]);
+});

@@ -1,30 +1,51 @@
 /**
  * Writes the file that AUDIT_LOG names, with one JSON object in each line (docs/operate.md). It implements
  * `Ports.audit`. Requests never wait for this file: lines are buffered, a failed write is retried, and lost lines
- * are counted in the process's log.
+ * are reported in the process's log. The file is rotated, because it is often on the disk of the data.
  */
-import { appendFile, open } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { appendFile, lstat, open, rename } from 'node:fs/promises';
+import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 import { FILE_MODE } from '../../../../runtime/config/index.js';
-import { escapeControl, type Log } from '../../../../runtime/telemetry/index.js';
+import { TokenBucket } from '../../../../runtime/rpc/limits/token-bucket.js';
+import { escapeControl, LostLines, type Log } from '../../../../runtime/telemetry/index.js';
 import { ownerProblem, StartRefused } from '../../../../runtime/lifecycle/index.js';
 import type { AuditRecord } from '../../core/ports.js';
 
 const RETRY_MS = 1_000;
+const FILE_BYTES_MAX = 16 * 1024 * 1024;
+const OLD_FILES_MAX = 4;
 /** When this many characters are buffered, further lines are lost. */
-const BUFFERED_CHARS_MAX = 32 * 1024 * 1024;
+const BUFFERED_CHARS_MAX = 4 * 1024 * 1024;
 /** Above this, records of refusals are dropped and long subjects truncated, to keep room for executed actions. */
 const HIGH_WATER_CHARS = BUFFERED_CHARS_MAX / 2;
-const TRUNCATED_LENGTH = 1_024;
+/** Anyone can cause refusals. Without a limit, they would push the executed actions out of the old files within minutes. */
+const REFUSAL_BURST = 2_000;
+const REFUSALS_PER_SECOND = 5;
+/** A subject beyond the short length is long, like that of a large transaction. Only long subjects have a limited rate. */
+const SHORT_SUBJECT_LENGTH = 1_024;
+const LONG_SUBJECT_LENGTH = 32 * 1_024;
+const LONG_SUBJECT_BURST = 100;
+const LONG_SUBJECTS_PER_SECOND = 1;
 
 export class AuditLog {
   readonly #path: string;
   readonly #nodeName: string;
   readonly #log: Log;
+  readonly #lostLines = new LostLines('audit', (fields) => {
+    this.#log('warn', 'audit lines lost', fields);
+    return true;
+  });
+  readonly #refusals = new TokenBucket(REFUSAL_BURST, REFUSALS_PER_SECOND, performance.now());
+  readonly #longSubjects = new TokenBucket(
+    LONG_SUBJECT_BURST,
+    LONG_SUBJECTS_PER_SECOND,
+    performance.now(),
+  );
   #lines: string[] = [];
   /** The characters in these lines, and in those that are being written. */
   #bufferedChars = 0;
-  #lostLineCount = 0;
   #flushing: Promise<void> | null = null;
   #isClosed = false;
 
@@ -44,12 +65,22 @@ export class AuditLog {
 
   add(record: AuditRecord): void {
     const { act, subject, user, address, refusal } = record;
+    const now = performance.now();
     if (this.#bufferedChars >= (refusal === undefined ? BUFFERED_CHARS_MAX : HIGH_WATER_CHARS)) {
-      this.#lostLineCount += 1;
+      this.#lostLines.add('too many lines wait for the disk');
       return;
     }
-    const isTruncated =
-      this.#bufferedChars >= HIGH_WATER_CHARS && subject.length > TRUNCATED_LENGTH;
+    // The rate of executed actions has no limit here, because a user could then hide an action behind a flood of others.
+    if (refusal !== undefined && !this.#refusals.tryTake(now)) {
+      this.#lostLines.add('too many refusals');
+      return;
+    }
+    const mayBeLong =
+      subject.length > SHORT_SUBJECT_LENGTH &&
+      refusal === undefined &&
+      this.#bufferedChars < HIGH_WATER_CHARS &&
+      this.#longSubjects.tryTake(now);
+    const lengthMax = mayBeLong ? LONG_SUBJECT_LENGTH : SHORT_SUBJECT_LENGTH;
     const time = new Date().toISOString();
     const line = {
       time,
@@ -57,8 +88,8 @@ export class AuditLog {
       user,
       from: address,
       act,
-      subject: isTruncated ? subject.slice(0, TRUNCATED_LENGTH) : subject,
-      cut: isTruncated || undefined,
+      subject: subject.slice(0, lengthMax),
+      cut: subject.length > lengthMax || undefined,
       outcome: describeOutcome(record),
       code: refusal,
     };
@@ -72,9 +103,13 @@ export class AuditLog {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#flushing;
+    const unwritten = this.#lines.splice(0);
+    if (unwritten.length > 0)
+      this.#lostLines.add('the file could not be written', unwritten.length);
+    this.#lostLines.reportNow();
   }
 
-  /** Reopens the file for each batch, which allows log rotation. */
+  /** Reopens the file for each batch, so that an operator can move it away. */
   async #flush(): Promise<void> {
     let hasFailed = false;
     while (this.#lines.length > 0) {
@@ -82,12 +117,10 @@ export class AuditLog {
       this.#lines = [];
       try {
         const text = lines.join('');
+        await this.#rotateIfFull();
         await append(this.#path, text);
         this.#bufferedChars -= text.length;
-        if (hasFailed) this.#log('info', 'audit log written again', { lost: this.#lostLineCount });
-        else if (this.#lostLineCount > 0)
-          this.#log('warn', 'audit lines lost', { lost: this.#lostLineCount });
-        this.#lostLineCount = 0;
+        if (hasFailed) this.#log('info', 'audit log written again', { file: this.#path });
         hasFailed = false;
       } catch (error) {
         this.#lines = [...lines, ...this.#lines];
@@ -97,6 +130,22 @@ export class AuditLog {
         await pause(RETRY_MS);
       }
     }
+  }
+
+  /** Renames FILE to FILE.1, FILE.1 to FILE.2, and so on. A link or a device, such as /dev/stdout, stays as it is. */
+  async #rotateIfFull(): Promise<void> {
+    const stats = await lstat(this.#path).catch(() => null);
+    if (stats?.isFile() !== true || stats.size < FILE_BYTES_MAX) return;
+    const pathOf = (age: number): string => (age === 0 ? this.#path : `${this.#path}.${age}`);
+    // Only the files before the first gap move. So the retry of a failed rotation overwrites no further file.
+    let gap = 1;
+    while (gap <= OLD_FILES_MAX && existsSync(pathOf(gap))) gap++;
+    for (let age = Math.min(gap, OLD_FILES_MAX); age > 0; age--)
+      await rename(pathOf(age - 1), pathOf(age));
+    this.#log('info', 'audit log rotated', {
+      file: this.#path,
+      removedOldest: gap > OLD_FILES_MAX,
+    });
   }
 }
 

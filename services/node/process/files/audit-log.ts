@@ -85,8 +85,8 @@ export class AuditLog {
     const line = {
       time,
       node: this.#nodeName,
-      user,
-      from: address,
+      user: user?.slice(0, SHORT_SUBJECT_LENGTH),
+      from: address?.slice(0, SHORT_SUBJECT_LENGTH),
       act,
       subject: subject.slice(0, lengthMax),
       cut: subject.length > lengthMax || undefined,

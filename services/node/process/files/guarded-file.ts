@@ -97,8 +97,11 @@ export class GuardedFile {
 
   /** Sets whether to keep a copy in memory even of a large file. The next `check` reads a missing copy. */
   keepInMemory(isKept: boolean): void {
-    this.#copyBytesMax = isKept ? Infinity : SMALL_FILE_BYTES;
-    this.#content.limitCopy(this.#copyBytesMax);
+    // It waits for its turn, because a repair may be reading the copy.
+    this.#queue = this.#queue.then(() => {
+      this.#copyBytesMax = isKept ? Infinity : SMALL_FILE_BYTES;
+      this.#content.limitCopy(this.#copyBytesMax);
+    });
   }
 
   readNow(offset: number, length: number): Uint8Array {
@@ -165,7 +168,6 @@ export class GuardedFile {
       // The rest loads the copy that `keepInMemory` has asked for.
       if (this.#content.hasCopy || this.size > this.#copyBytesMax) return;
       const content = await readContent(this.#bestCopy(this.size), this.#copyBytesMax);
-      content.limitCopy(this.#copyBytesMax);
       if (isEqual(content, this.#content)) this.#content = content;
     });
   }

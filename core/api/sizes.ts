@@ -30,20 +30,5 @@ export function countedBytesOfWrite(bytes: number): number {
   return ENTRY_HEADER_BYTES + lengthBytes + bytes;
 }
 
-/** A watch is *long* if its keys have more bytes than this. For short watches, the limit on their number also limits their memory. */
-const SHORT_WATCH_BYTES_MAX = KIB;
-
-/** The limit on the total size of a process's open long watches. */
-export const LONG_WATCHES_BYTES_MAX = 32 * MIB;
-
-export const TOO_MANY_LONG_WATCHES =
-  `the open watches hold ${LONG_WATCHES_BYTES_MAX} bytes of keys that are longer than ${SHORT_WATCH_BYTES_MAX} bytes; ` +
-  'use shorter keys, or fewer watches';
-
-/** How much a watch counts towards `LONG_WATCHES_BYTES_MAX`. `bytes` is the size of its keys, or of its whole request. */
-export function countedBytesOfWatch(bytes: number): number {
-  return bytes > SHORT_WATCH_BYTES_MAX ? bytes : 0;
-}
-
 /** The most leases in one request of RenewLeases. */
 export const RENEWED_LEASES_MAX = 500;

@@ -73,21 +73,6 @@ export const SERVICE_SETTINGS = {
       'them. At the limit, a new connection replaces an idle one of the address that has the most.',
     parser: parsers.integer(1, 1_000_000),
   }),
-  queueRequestsMax: setting('QUEUE_REQUESTS', {
-    unit: 'number of requests',
-    default: '100000',
-    description:
-      'The maximum number of waiting requests. In a proxy, requests wait during an election. In a ' +
-      'node, reads wait for the leader or for a future revision. Further requests fail at once, ' +
-      'and have no effect.',
-    parser: parsers.integer(1, 10_000_000),
-  }),
-  queueBytesMax: setting('QUEUE_BYTES', {
-    default: '64MiB',
-    description:
-      'The maximum total size of the waiting requests. It limits memory during an election.',
-    parser: parsers.byteCount(64 * KIB, 16 * GIB),
-  }),
   sessionsMax: optionalSetting('MAX_SESSIONS', {
     unit: 'number of sessions',
     default: '20000 to 100000, by the memory of the leader',
@@ -96,13 +81,6 @@ export const SERVICE_SETTINGS = {
       'A connection may open a thousandth of this number (at least 10; 100 by default), and an IP address 100 ' +
       'times as many as a connection. Set the same value on all nodes and proxies.',
     parser: parsers.integer(1, 10_000_000),
-  }),
-  watchesMax: setting('MAX_WATCHES', {
-    unit: 'number of watches',
-    default: '100000',
-    description:
-      'The maximum number of open watches in this process. Each takes about 1 KiB of memory.',
-    parser: parsers.integer(2, 10_000_000),
   }),
   requestBytesMax: setting('MAX_REQUEST_BYTES', {
     default: '1.5MiB',

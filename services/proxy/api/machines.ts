@@ -37,6 +37,8 @@ const CONCURRENT_RANGES_PER_ADDRESS = 32;
 const RANGE_LIMIT = new ConcurrencyLimit(CONCURRENT_RANGES_PER_ADDRESS, 'address');
 /** The estimated memory of a machine's request, besides the encoded and the decoded form of its message. */
 const REQUEST_OVERHEAD_BYTES = 2 * 1024;
+/** An observer keeps the first and the newest value of its leader, and the response. */
+const OBSERVED_VALUE_COPIES = 3;
 
 /** Tracks the open watch streams, so that the proxy can end them when it stops or reaches no node. */
 export class WatchStreams {
@@ -87,13 +89,31 @@ export function createMachineHandlers(
         requests,
       ),
     LeaseKeepAlive: stream('LeaseKeepAlive'),
-    Observe: stream('Observe'),
+    Observe: (request, call, responses) =>
+      stream('Observe')(request, call, limitObserver(pool, call, responses)),
     Lock: lockHandler('Lock'),
     Unlock: lockHandler('Unlock'),
     Campaign: lockHandler('Campaign'),
     Proclaim: lockHandler('Proclaim'),
     Leader: lockHandler('Leader'),
     Resign: lockHandler('Resign'),
+  };
+}
+
+/** Counts the largest value that an observer of an election has seen. Its call fails if there is no memory for it. */
+function limitObserver(
+  pool: ClientMemory,
+  { caller, signal }: ApiCall,
+  responses: Responses,
+): Responses {
+  const memory = pool.open(caller, 'watches');
+  signal.addEventListener('abort', () => memory.release());
+  return {
+    write: (response) => {
+      if (!memory.tryGrow(OBSERVED_VALUE_COPIES * response.length)) throw apiError('overloaded');
+      return responses.write(response);
+    },
+    drained: () => responses.drained(),
   };
 }
 

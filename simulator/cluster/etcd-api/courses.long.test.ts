@@ -20,6 +20,7 @@ test('watch streams send each event once, in order and in time', () => {
       'etcd call: the client is slow',
       'etcd watch: cancelled by the client',
       'etcd watch: fragment',
+      'etcd watch: paused for a slow client',
       'etcd watch: progress of all',
     ]),
   );

@@ -98,10 +98,8 @@ export class NodeCluster implements Cluster {
    */
   async readInParts(request: Uint8Array, call: ApiCall, onPart: PartReader): Promise<Uint8Array> {
     const envelope = this.#rangeEnvelope(METHODS.Range, decode(RangeRequest, request), request);
-    const last = await this.#upstream.unread.download(call, () =>
-      this.#upstream.readInParts(envelope, call, (part, isFirst) =>
-        onPart(extractPairs(part), isFirst),
-      ),
+    const last = await this.#upstream.readInParts(envelope, call, (part, isFirst) =>
+      onPart(extractPairs(part), isFirst),
     );
     if (isWholeResponse(last)) await onPart(NO_BYTES, true);
     return this.#toResponse(last);

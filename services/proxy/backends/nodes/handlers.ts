@@ -13,6 +13,7 @@ import {
 import { withDecoding } from '../../api/dispatch.js';
 import { apiError } from '../../api/errors.js';
 import type { Handlers, ServerStreamHandler, UnaryHandler } from '../../api/handler.js';
+import type { ReserveMemory } from '../../api/limits/unread-responses.js';
 import { timeLeftMs } from '../../api/open-call.js';
 import { checkRangeStream, splitPairs } from '../../api/range-stream.js';
 import type { ProxyContext } from '../backend.js';
@@ -24,6 +25,9 @@ import { createMaintenanceHandlers } from './maintenance.js';
 import { createMemberHandlers } from './members.js';
 import { createSnapshotHandler } from './snapshot.js';
 
+/** The estimated memory of one lease in a list that is not encoded yet. */
+const LISTED_LEASE_BYTES = 80;
+
 /** `sessionTimeoutMs` returns the time after which an idle session expires. */
 export function createNodeHandlers(
   cluster: NodeCluster,
@@ -32,12 +36,16 @@ export function createNodeHandlers(
   sessions: ClientSessions,
   sessionTimeoutMs: () => number,
 ): Handlers<Exclude<ProxyMethodName, MachineMethodName> | 'Snapshot'> {
+  const { unread } = proxy.upstream;
+  const streamRange = createRangeStreamHandler(cluster);
   return {
     ...createMemberHandlers(cluster, proxy, callLeader),
     ...createMaintenanceHandlers(cluster, callLeader),
-    RangeStream: createRangeStreamHandler(cluster),
+    RangeStream: (request, call, responses) =>
+      unread.download(call, () => streamRange(request, call, responses)),
     Snapshot: createSnapshotHandler(proxy.upstream),
-    LeaseLeases: createLeaseListHandler(cluster),
+    LeaseLeases: (request, call) =>
+      unread.read(call, (reserve) => createLeaseListHandler(cluster, reserve)(request, call)),
     OpenSession: withDecoding(METHODS.OpenSession, async (_request, call) => ({
       session: await sessions.open(call.caller, timeLeftMs(call)),
       header: cluster.facts.ownHeader(),
@@ -62,11 +70,12 @@ function createRangeStreamHandler(cluster: NodeCluster): ServerStreamHandler {
     for (const rangeResponse of splitPairs(lastPart)) {
       responses.write(encode(RangeStreamResponse, { rangeResponse }));
     }
+    await responses.drained();
   };
 }
 
 /** etcd lists all leases in one response. A node lists them in pages, so this collects the pages. */
-function createLeaseListHandler(cluster: NodeCluster): UnaryHandler {
+function createLeaseListHandler(cluster: NodeCluster, reserve: ReserveMemory): UnaryHandler {
   return withDecoding(METHODS.LeaseLeases, async (_request, call) => {
     const allLeases: { ID: Int64 }[] = [];
     let after: LeaseDescription | undefined;
@@ -78,6 +87,7 @@ function createLeaseListHandler(cluster: NodeCluster): UnaryHandler {
       );
       const { header, leases, more } = decode(ListLeasesResponse, page);
       for (const { lease } of leases) allLeases.push({ ID: lease });
+      reserve(allLeases.length * LISTED_LEASE_BYTES, !more);
       if (!more) return { header, leases: allLeases };
       after = leases.at(-1);
     }

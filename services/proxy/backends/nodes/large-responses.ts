@@ -36,6 +36,9 @@ import {
 const PAIRS_UNAVAILABLE =
   'the write was carried out, but the pairs that it read are not in the answer: they were compacted, or could not be read';
 
+/** The keys of a lease are decoded and encoded again, which takes about this multiple of their size. */
+const LEASE_KEYS_FACTOR = 4;
+
 /** Gives a node's response its complete header. */
 type AddHeader = (done: Done) => Uint8Array;
 
@@ -85,7 +88,8 @@ export class LargeResponses {
         if (!hasCode(error, 'response-too-large')) throw error;
       }
       const { ID } = decodeViews(LeaseTimeToLiveRequest, request);
-      const keys = await keysOfLease(ID, this.#createReader(call, reserve));
+      const read = this.#createReader(call, (bytes) => reserve(LEASE_KEYS_FACTOR * bytes, false));
+      const keys = await keysOfLease(ID, read);
       const lease = decodeViews(
         LeaseTimeToLiveResponse,
         await send(encode(LeaseTimeToLiveRequest, { ID })),

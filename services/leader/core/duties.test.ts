@@ -18,6 +18,7 @@ function viewOf(appliedIndex: number, lastIndex: number): LeaderView {
       bytesSinceMarker: 0,
       keys: 0,
       snapshotBytes: 0,
+      stateBytes: 0,
       writing: false,
     },
     history: {

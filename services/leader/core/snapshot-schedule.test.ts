@@ -10,6 +10,7 @@ function growth(more: Partial<LogGrowth>): LogGrowth {
     bytesSinceMarker: 0,
     keys: 0,
     snapshotBytes: 0,
+    stateBytes: more.snapshotBytes ?? 0,
     writing: false,
     ...more,
   };
@@ -63,6 +64,13 @@ describe('SnapshotSchedule', () => {
       for (const ms of [0, 29_000]) if (schedule.poll(afterPut, now + ms)) count++;
     }
     expect(count).toBe(expected);
+  });
+
+  test('with auto, a state that has shrunk does not pay for its old size', () => {
+    const schedule = new SnapshotSchedule({ ...LIMITS, quietMs: 'auto' }, 0);
+    const large = growth({ commandsSinceMarker: 1, snapshotBytes: 150_000_000 });
+    expect([0, 32_000].map((now) => schedule.poll(large, now))).toEqual([false, false]);
+    expect(schedule.poll({ ...large, stateBytes: 1_000 }, 32_000)).toBe(true);
   });
 
   test('when writes fall quiet, a large state later than a small one', () => {

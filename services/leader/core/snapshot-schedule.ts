@@ -28,6 +28,8 @@ export interface LogGrowth {
   readonly keys: number;
   /** The size of the newest snapshot in bytes, or 0 if there is none. */
   readonly snapshotBytes: number;
+  /** The memory that the state takes, in bytes. Its text is rarely more than twice as large. */
+  readonly stateBytes: number;
   /** Whether this node is writing a snapshot. */
   readonly writing: boolean;
 }
@@ -86,12 +88,14 @@ export class SnapshotSchedule {
   }
 
   /** Returns whether a quiet snapshot is due, and then pays for it. */
-  #takeQuietTurn({ snapshotBytes, bytesSinceMarker }: LogGrowth, now: number): boolean {
+  #takeQuietTurn({ snapshotBytes, bytesSinceMarker, stateBytes }: LogGrowth, now: number): boolean {
     const { quietMs } = this.#limits;
     const baseMs = quietMs === 'auto' ? AUTO_QUIET_MS : quietMs;
     if (now - this.#quietSince < baseMs + snapshotBytes / SNAPSHOT_BYTES_PER_QUIET_MS) return false;
     if (quietMs !== 'auto') return true;
-    const bytes = Math.max(QUIET_COST_BYTES_MIN, snapshotBytes + bytesSinceMarker);
+    // A state that has shrunk gets its snapshot soon, which frees the disk.
+    const expectedBytes = Math.min(snapshotBytes + bytesSinceMarker, 2 * stateBytes);
+    const bytes = Math.max(QUIET_COST_BYTES_MIN, expectedBytes);
     if (now < this.#quietBudget.availableAt(bytes)) return false;
     this.#quietBudget.spend(bytes, now);
     return true;

@@ -78,6 +78,7 @@ export class Applier {
       appliedIndex: this.#store.appliedIndex,
       ...this.#sinceMarker,
       keys: this.#store.keyCount,
+      stateBytes: this.#store.memory,
       snapshotBytes,
       writing: this.#dependencies.snapshots.isWriting,
     };

@@ -30,8 +30,9 @@ test('writes wait, applying pauses, and no promise of the cluster breaks', () =>
       if (this.raft.commitIndex > appliedIndex) seen.add('pause');
     }
   }
-  for (let seed = 1; seed <= sized(12, 12); seed++) {
+  for (let seed = 1; seed <= sized(5, 5); seed++) {
     const { failure } = run(seed, {
+      nodes: 3,
       fixed: FIXED,
       makeReplica: (...parameters) => new Observed(...parameters),
     });

@@ -44,9 +44,14 @@ export class KeyListing {
     return this.#keyCount;
   }
 
+  /** Whether the listing was closed before its end. The node does that if it is short of memory. */
+  get isAborted(): boolean {
+    return !this.#cursor.isOpen && !this.#hasEnded;
+  }
+
   /**
    * Returns the next lines as UTF-8, or null at the end. They may be empty, and are valid until the next call. Throws if
-   * the node has ended the listing to free memory.
+   * the listing `isAborted`.
    */
   next(keysMax = KEYS_PER_SLICE): Uint8Array | null {
     if (this.#hasEnded) return null;

@@ -606,7 +606,8 @@ export class Replica {
       this.#snapshots.writeSlice(store.appliedIndex, this.#now, writeRate < Infinity);
       this.#work.countAs('saved');
     }
-    const isApplying = this.raft.commitIndex > store.appliedIndex && !store.areKeysDropped && !memory.blocksApplying(store);
+    const isApplying =
+      this.raft.commitIndex > store.appliedIndex && this.#applier.entriesAllowed > 0;
     const isProposing = writes.proposals.queued.length > 0;
     this.#hasMoreWork = isCompacting || isReading || isApplying || isProposing;
   }

@@ -72,6 +72,13 @@ export class Applier {
     return this.#store;
   }
 
+  /** How many entries the next event may apply. Without memory it only finishes an entry that it has begun. */
+  get entriesAllowed(): number {
+    if (this.#store.areKeysDropped) return 0;
+    if (!this.memory.blocksApplying(this.#store)) return ENTRIES_PER_EVENT_MAX;
+    return this.#store.isApplying ? 1 : 0;
+  }
+
   /** Returns the facts for the leader's `SnapshotSchedule`. `snapshotBytes` is the size of the newest snapshot. */
   growth(snapshotBytes: number): LogGrowth {
     return {
@@ -94,8 +101,8 @@ export class Applier {
     const applied = store.appliedIndex;
     // In production this rule returns `commitIndex`. The simulator can replace it to plant a bug.
     const committed = (config.rules?.node ?? NODE_RULES).applies(raft.commitIndex, raft.lastIndex);
-    const lastIndexToApply = Math.min(committed, applied + ENTRIES_PER_EVENT_MAX);
-    if (lastIndexToApply <= applied || store.areKeysDropped) return null;
+    const lastIndexToApply = Math.min(committed, applied + this.entriesAllowed);
+    if (lastIndexToApply <= applied) return null;
     const failure = this.#applyWithinBudget(
       raft.entriesBetween(logIndex(applied), logIndex(lastIndexToApply)),
       duties,
@@ -110,7 +117,6 @@ export class Applier {
     const store = this.#store;
     let workBudget = unitsPerSlice(config);
     for (const entry of entries) {
-      if (this.memory.blocksApplying(store)) break;
       const workBefore = store.workDone;
       const proposal = writes.proposals.get(entry.index);
       let result: Applied | null;

@@ -18,9 +18,10 @@ export class StateMemory {
 
   constructor(config: Pick<ReplicaConfig, 'memory' | 'capacity'>) {
     const { data, snapshots } = memoryOf(config);
-    // An operator may set a quota above the default.
-    this.#dataBytes = config.capacity > data ? config.capacity : data;
-    this.#excessBytesMax = snapshots;
+    // An operator may set a quota above the default. The free space in the slabs grows with it.
+    const scale = config.capacity > data ? config.capacity / data : 1;
+    this.#dataBytes = scale * data;
+    this.#excessBytesMax = scale * snapshots;
   }
 
   /** Returns the bytes of `overheadBytes` that do not fit beside the keys into the part `data`. */
@@ -45,7 +46,7 @@ export class StateMemory {
 
   /** Whether the next entry must wait. It waits only for work that is sure to end: `free`, or the open snapshot. */
   blocksApplying(store: Store): boolean {
-    if (store.isApplying || !this.#isFull(store)) return false;
+    if (!this.#isFull(store)) return false;
     return store.history.hasWork || store.history.snapshotOverheadBytes > 0;
   }
 

@@ -42,7 +42,7 @@ export class KeysHasher {
       for (let lines = listing.next(); lines !== null; lines = listing.next()) {
         hash.update(lines);
         await pause(PAUSE_MS);
-        if (isCancelled()) return this.#createResponse();
+        if (isCancelled() || listing.isAborted) return this.#createResponse();
       }
     } finally {
       listing.close();

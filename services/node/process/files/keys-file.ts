@@ -148,7 +148,7 @@ export class KeysFile {
     this.#isFailing = false;
   }
 
-  /** Returns false if the node stops, or has replaced its store. It pauses during a failover. */
+  /** Returns false if the node stops, is short of memory, or has replaced its store. It pauses during a failover. */
   async #writeListing(file: FileHandle, listing: KeyListing, store: Store): Promise<boolean> {
     let writtenBytes = 0;
     let syncedBytes = 0;
@@ -158,7 +158,7 @@ export class KeysFile {
         await file.writeFile(lines);
         const pauseMs = this.#schedule.pausedUntil - performance.now();
         if (pauseMs > 0) await pause(pauseMs);
-        if (this.#isClosed || store !== this.#source.store) return false;
+        if (this.#isClosed || listing.isAborted || store !== this.#source.store) return false;
         if (writtenBytes - syncedBytes < UNSYNCED_BYTES_MAX) continue;
         await file.datasync();
         syncedBytes = writtenBytes;

@@ -3,7 +3,7 @@ import { sized } from '../../testing/jest/size.js';
 import { run } from './run.js';
 import { Replica } from './state-machines.js';
 
-const MEMORY = { runtime: 0, clients: 1 << 26, data: 0, snapshots: 4_000, log: 8_000 };
+const MEMORY = { runtime: 0, clients: 1 << 26, data: 0, snapshots: 2_500, log: 8_000 };
 const FIXED = {
   memory: MEMORY,
   capacity: 0,
@@ -30,7 +30,7 @@ test('writes wait, applying pauses, and no promise of the cluster breaks', () =>
       if (this.raft.commitIndex > appliedIndex) seen.add('pause');
     }
   }
-  for (let seed = 1; seed <= sized(5, 5); seed++) {
+  for (let seed = 1; seed <= sized(4) || (seen.size < 3 && seed <= 40); seed++) {
     const { failure } = run(seed, {
       nodes: 3,
       fixed: FIXED,

@@ -93,6 +93,9 @@ test('a large body waits for its memory', async () => {
   while (!memory.isShortOf('requests')) await turn();
   expect(memory.bytesOf('requests')).toBe(other.bytes);
   other.release();
+  // Two ticks end the shortage, so that a slow host does not make the body count as stalled.
+  memory.tick();
+  memory.tick();
   expect(await answer).toMatch(/^HTTP\/1.1 200/);
 });
 

@@ -3,7 +3,7 @@ import { sized } from '../../testing/jest/size.js';
 import { run } from './run.js';
 import { Replica } from './state-machines.js';
 
-const MEMORY = { runtime: 0, clients: 1 << 26, data: 0, snapshots: 2_500, log: 8_000 };
+const MEMORY = { runtime: 0, clients: 1 << 26, data: 0, snapshots: 1_200, log: 8_000 };
 const FIXED = {
   memory: MEMORY,
   capacity: 0,
@@ -11,6 +11,10 @@ const FIXED = {
   largeValueBytes: 0,
   historyRevisions: 3,
   sliceUnits: 10,
+  snapshotEntries: 10,
+  thinkMs: 2,
+  callersPerClient: 4,
+  faultsMs: 4_000,
 };
 
 test('writes wait, applying pauses, and no promise of the cluster breaks', () => {

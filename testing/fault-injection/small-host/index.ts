@@ -54,7 +54,8 @@ function outageOf(role: Role, run: (activity: Activity, node: Machine) => Promis
     holdsMs: [0, 0],
     prepare,
     strike: async (world) => {
-      const node = await nodeThatIs(role, world.system);
+      const search = new Activity(world, preparedFor(world).scene);
+      const node = await search.retry(() => nodeThatIs(role, world.system));
       world.budget.storm = false;
       if (!world.budget.take(node)) return null;
       const fault = faultOf((activity) => run(activity, node));

@@ -20,7 +20,7 @@ export async function killAndRestart({ scene }: Activity, node: Machine): Promis
 export async function replace(activity: Activity, node: Machine): Promise<string> {
   const { system, problems } = activity.world;
   const { cluster } = system;
-  const termBefore = await system.term();
+  const termBefore = await activity.retry(() => system.term());
   await node.kill();
   await rm(cluster.node(node.name).dataDirectory, { recursive: true });
   await node.start();
@@ -36,7 +36,7 @@ export async function replace(activity: Activity, node: Machine): Promise<string
     sumOfMetric([cluster.node(node.name)], 'relevo_snapshots_installed_total'),
   );
   // A new leader has not kept its log for this node, so it may have to send another snapshot.
-  const terms = (await system.term()) - termBefore;
+  const terms = (await activity.retry(() => system.term())) - termBefore;
   const text = `${node.name} needed ${snapshots} snapshots, with ${terms} new terms and ${written}`;
   if (snapshots > 1 + terms) problems.push(text);
   return text;

@@ -48,6 +48,8 @@ async function fillAndDelete(
       keys.acknowledged += keysPerPut;
     } catch (error) {
       const isFull = error instanceof RelevoError ? error.code === 'no-space' : isNoSpace(error);
+      // Another activity has filled the quota. This one waits for room, so that it writes something.
+      if (isFull && keys.acknowledged === 0) throw error;
       keys[isFull ? 'refused' : 'unknown'] += keysPerPut;
       if (!isFull) throw error;
     }

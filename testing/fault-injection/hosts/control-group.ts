@@ -11,6 +11,8 @@ export interface Limits {
 }
 
 const PERIOD_MICROSECONDS = 100_000;
+/** A group stands for a host with its own processor. So within its quota, it weighs this many times as much as other work. */
+const WEIGHT = 4;
 const REMOVAL_MS_MAX = 10_000;
 
 export class ControlGroup {
@@ -33,12 +35,14 @@ export class ControlGroup {
       writeFileSync(join(this.#memory, 'memory.max'), `${memory}M`);
       limitSwap('memory.swap.max', '0');
       writeFileSync(join(this.#cpu, 'cpu.max'), `${quota} ${PERIOD_MICROSECONDS}`);
+      writeFileSync(join(this.#cpu, 'cpu.weight'), String(100 * WEIGHT));
     } else {
       writeFileSync(join(this.#memory, 'memory.limit_in_bytes'), `${memory}M`);
       limitSwap('memory.memsw.limit_in_bytes', `${memory}M`);
       limitSwap('memory.swappiness', '0');
       writeFileSync(join(this.#cpu, 'cpu.cfs_period_us'), String(PERIOD_MICROSECONDS));
       writeFileSync(join(this.#cpu, 'cpu.cfs_quota_us'), String(quota));
+      writeFileSync(join(this.#cpu, 'cpu.shares'), String(1024 * WEIGHT));
     }
   }
 

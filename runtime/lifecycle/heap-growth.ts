@@ -68,7 +68,8 @@ export function collectWhenScarce({ runtime, clients, data, snapshots, log }: Me
 
 let exposedCollector: (() => void) | undefined;
 
-function collectGarbage(): void {
+/** Runs a full collection now. */
+export function collectGarbage(): void {
   if (exposedCollector === undefined) {
     // The flag adds the function `gc` only to contexts that are created after it.
     setFlagsFromString('--expose-gc');

@@ -20,6 +20,7 @@ import { join } from 'node:path';
 import zlib from 'node:zlib';
 import { DIRECTORY_MODE, FILE_MODE } from '../../../../runtime/config/index.js';
 import { syncDirectory } from '../../../../runtime/lifecycle/atomic-file.js';
+import { collectGarbage } from '../../../../runtime/lifecycle/heap-growth.js';
 import {
   useNativeCrc32,
   type DiskOperation,
@@ -98,6 +99,9 @@ function ignoreMissing<Value>(read: () => Value): Value | null {
   }
 }
 
+/** Only a file of the log is read in a larger piece. V8 would keep several unused ones before it frees any. */
+const LARGE_READ_BYTES = 8 * 1024 * 1024;
+
 function readRange(
   path: string,
   { offset, length }: { readonly offset: number; readonly length: number },
@@ -105,7 +109,9 @@ function readRange(
   const descriptor = openSync(path, 'r');
   try {
     const remaining = Math.max(0, fstatSync(descriptor).size - offset);
-    const data = new Uint8Array(Math.min(length, remaining));
+    const bytes = Math.min(length, remaining);
+    if (bytes > LARGE_READ_BYTES) collectGarbage();
+    const data = new Uint8Array(bytes);
     return data.subarray(0, readSync(descriptor, data, 0, data.length, offset));
   } finally {
     closeSync(descriptor);

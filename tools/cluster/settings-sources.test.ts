@@ -51,6 +51,7 @@ const SAMPLES: Readonly<Record<string, readonly [string, string]>> = {
   HISTORY_REVISIONS: ['3', '4'],
   HISTORY_BYTES: ['65KiB', '66KiB'],
   MAX_DATA_BYTES: ['65MiB', '66MiB'],
+  MAX_MEMORY: ['512MiB', '513MiB'],
   SESSION_TIMEOUT: ['2s', '3s'],
   LOGIN_TIMEOUT: ['20s', '30s'],
   MAX_TXN_OPS: ['3', '4'],

@@ -7,9 +7,23 @@ import type { Caller } from '../../../../core/session/frames.js';
 import type { KnownCaller } from '../../../../runtime/rpc/caller.js';
 import { SMALL_BYTES_MAX } from '../../api/core/index.js';
 import { responseDroppedError, type ReserveMemory } from '../../api/limits/unread-responses.js';
+import { collectGarbage } from '../../../../runtime/lifecycle/heap-growth.js';
 
 /** Makes a call. `tryReserve` gets the size of the arriving response, and cancels the call by returning false. */
 type LimitedCall = (tryReserve: (bytes: number) => boolean) => Promise<Uint8Array>;
+
+/** A response above this fraction of the pool may not fit beside the garbage of earlier ones. */
+const HUGE_FRACTION = 1 / 8;
+
+/** Collects garbage before a huge response fills its buffer. That happens too fast for the periodic collection. */
+export function collectBeforeHuge(pool: ClientMemory, call: LimitedCall): LimitedCall {
+  return (tryReserve) =>
+    call((bytes) => {
+      if (!tryReserve(bytes)) return false;
+      if (bytes > pool.bytesMax * HUGE_FRACTION) collectGarbage();
+      return true;
+    });
+}
 
 /** The caller of a read. It carries the read's reservation through the router to the member that answers. */
 export class ReadingCaller implements KnownCaller {
@@ -56,7 +70,10 @@ export async function receiveWriteResponse(
   const memory = pool.open({ address: 'etcd' }, 'responses');
   const response = { isDropped: false };
   try {
-    return await call((bytes) => {
+    return await collectBeforeHuge(
+      pool,
+      call,
+    )((bytes) => {
       if (bytes <= Math.max(SMALL_BYTES_MAX, memory.bytes)) return true;
       response.isDropped = pool.bytes - memory.bytes + bytes > pool.grantBytesMax;
       if (!response.isDropped) memory.resize(bytes);

@@ -41,7 +41,7 @@ import { unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
 import { clientTlsOptions } from '../../../../runtime/rpc/transport/client-tls.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
-import { ReadingCaller, receiveWriteResponse } from './incoming-responses.js';
+import { collectBeforeHuge, ReadingCaller, receiveWriteResponse } from './incoming-responses.js';
 import type { RouterEvent } from '../../core/types.js';
 import { ElectionWatch } from './election-watch.js';
 import { isTimeout, notConnectedError, toErrorReply, errorText } from './failures.js';
@@ -275,8 +275,10 @@ export class EtcdMember {
     const { timeoutMs, payload: message, caller } = request;
     const token = clientToken(caller);
     if (caller instanceof ReadingCaller) {
-      return caller.receive((tryReserve) =>
-        this.invoke(method, message, token, timeoutMs, tryReserve),
+      return caller.receive(
+        collectBeforeHuge(this.#cluster.memory, (tryReserve) =>
+          this.invoke(method, message, token, timeoutMs, tryReserve),
+        ),
       );
     }
     // A write without a session is not deduplicated.

@@ -125,3 +125,23 @@ test('without credit, the responses of the member wait', () => {
   stream.watch.grant(1);
   expect(stream.isReading).toBe(true);
 });
+
+test('a large response of etcd goes on in parts, and never with half a revision', () => {
+  const stream = new EtcdStream('3.7.4');
+  const value = new Uint8Array(600_000);
+  const fragments = [
+    [11, 11],
+    [11, 11],
+    [11, 12],
+    [13, 13],
+    [13, 14],
+  ];
+  const resumesAt = fragments.map((revisions) => {
+    const events = revisions.map((modRevision) => ({ kv: { modRevision, value } }));
+    stream.respond(20, { events, fragment: revisions !== fragments.at(-1) });
+    return stream.next;
+  });
+  expect(resumesAt).toEqual([11, 11, 11, 13, 15]);
+  const counts = stream.replies.map(({ payload }) => decode(WatchResponse, payload).events.length);
+  expect(counts).toEqual([0, 6, 4]);
+});

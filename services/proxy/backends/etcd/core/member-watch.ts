@@ -6,11 +6,12 @@
 import {
   emptyReply,
   failure,
+  NO_BYTES,
   Outcome,
   type Reply,
   type Request,
 } from '../../../../../core/session/frames.js';
-import { decode, encode, splitFields } from '../../../../../core/protobuf/index.js';
+import { decode, encode, totalLength } from '../../../../../core/protobuf/index.js';
 import {
   Position,
   WatchDetails,
@@ -26,6 +27,8 @@ import {
 
 /** etcd uses this watch id in responses that concern all watches of a stream. */
 const ALL_WATCHES = -1;
+/** The fragments of one response of etcd are joined up to this size. Then its complete revisions go ahead. */
+const JOINED_BYTES_MAX = 2 * 1024 * 1024;
 
 export interface WatchOptions {
   /** The newest revision that a client can know. */
@@ -59,6 +62,9 @@ export class MemberWatch {
   #hasSentFirstMessage: boolean;
   /** The member was behind when the watch began, so its next events are older than the watch. */
   #skipsOldEvents = false;
+  /** The events of the fragments that are not forwarded yet, and about their size. */
+  #heldEvents: Uint8Array[] = [];
+  #heldBytes = 0;
   #hasEnded = false;
 
   /** Sends the request at once. Throws a `MalformedMessage` if its payload or its position can't be decoded. */
@@ -82,6 +88,8 @@ export class MemberWatch {
       startRevision: this.#nextRevision,
       // Progress notifications keep the position of an idle watch up to date.
       progressNotify: true,
+      // A watch that is behind would get 1,000 revisions in one message, which may exceed the memory of the proxy.
+      fragment: true,
     };
     ports.send(encode(WatchRequest, { createRequest }));
   }
@@ -121,6 +129,26 @@ export class MemberWatch {
       this.end(this.#toResult(update));
       return;
     }
+    const joined = this.#joinFragments(update);
+    if (joined !== null) this.#receiveRevisions(joined);
+  }
+
+  /** Returns an update with only complete revisions, because a watch can resume only between two, or null for none. */
+  #joinFragments(update: WatchUpdate): WatchUpdate | null {
+    const held = this.#heldEvents;
+    if (!update.fragment && held.length === 0) return update;
+    for (const event of update.events) held.push(event);
+    this.#heldBytes += update.payload.length;
+    if (update.fragment && this.#heldBytes < JOINED_BYTES_MAX) return null;
+    this.#heldBytes = 0;
+    if (!update.fragment) return { ...update, events: held.splice(0) };
+    const incomplete = readEventRevision(held.at(-1) ?? NO_BYTES);
+    const completeCount = held.findIndex((event) => readEventRevision(event) === incomplete);
+    if (completeCount <= 0) return null;
+    return { ...update, revision: incomplete - 1, events: held.splice(0, completeCount) };
+  }
+
+  #receiveRevisions(update: WatchUpdate): void {
     const events = this.#skipsOldEvents
       ? update.events.filter((event) => readEventRevision(event) >= this.#nextRevision)
       : update.events;
@@ -153,16 +181,19 @@ export class MemberWatch {
     const response = encode(WatchResponse, {
       // etcd gives its newest revision, but the client must know up to where it has all events.
       header: { revision: this.#nextRevision - 1 },
-      events: events.flatMap((event) => splitFields(event).map(({ content }) => content)),
     });
     const details = encode(WatchDetails, {
       newestRevision: created ? Math.max(revision, this.#options.newest) : revision,
       isResponse: !created && watchId !== ALL_WATCHES,
     });
     // Concatenated protobuf messages merge, so the reader decodes both types from the same bytes.
-    reply.payload = new Uint8Array(response.length + details.length);
-    reply.payload.set(response);
-    reply.payload.set(details, response.length);
+    const parts = [response, ...events, details];
+    reply.payload = new Uint8Array(totalLength(parts));
+    let offset = 0;
+    for (const part of parts) {
+      reply.payload.set(part, offset);
+      offset += part.length;
+    }
     // The position is copied out of the encoder's buffer, because the router keeps it until the next message.
     const position = {
       revision: this.#nextRevision,

@@ -157,7 +157,8 @@ const ALONE: readonly Stage[] = [
   {
     name: 'small-host',
     lane: 'alone',
-    short: run('faults', 'small-host --seconds 10 --keys 50000'),
+    // Each activity occurs once. The smaller quota is full sooner.
+    short: run('faults', 'small-host --seconds 1 --keys 10000 --memory 384'),
     long: `bash scripts/on-node.sh 20 10 ${run('faults', 'small-host --seed $SEED --keys 300000')}`,
   },
   {

@@ -5,7 +5,7 @@ import { ClientMemory, type MemoryUse, type Reservation } from './client-memory.
 function pool(bytesMax: number) {
   const memory = new ClientMemory(bytesMax);
   const evicted: string[] = [];
-  const open = (owner: string, use: MemoryUse = 'requests', name = owner): Reservation =>
+  const open = (owner: string, use: MemoryUse = 'waiting', name = owner): Reservation =>
     memory.open({ address: owner.charAt(0), connection: owner }, use, () => evicted.push(name));
   const takeShare = (owner: string, use?: MemoryUse): number => {
     let bytes = 0;
@@ -39,18 +39,18 @@ test('waiting connections take turns, and a caller that has left gets nothing', 
   });
   waiters[3]?.release();
   for (let count = 0; count < 3; count += 1) memory.tick();
-  expect([memory.isShortOf('requests'), memory.isShortOf('responses')]).toEqual([true, false]);
+  expect([memory.isShortOf('waiting'), memory.isShortOf('responses')]).toEqual([true, false]);
   first.release();
   expect(order).toEqual(['a:1', 'a:2', 'a:1']);
   memory.tick();
   memory.tick();
-  expect(memory.isShortOf('requests')).toBe(false);
+  expect(memory.isShortOf('waiting')).toBe(false);
 });
 
 test('the address that holds the most loses its oldest calls, however small each is', () => {
   const { memory, evicted, open } = pool(100);
   open('y:1').resize(20);
-  for (const name of 'abcdefgh') open('x:1', 'requests', name).resize(10);
+  for (const name of 'abcdefgh') open('x:1', 'waiting', name).resize(10);
   expect(evicted).toEqual([]);
   open('z:1').resize(15);
   expect([evicted, memory.bytes]).toEqual([['a', 'b'], 95]);
@@ -58,7 +58,7 @@ test('the address that holds the most loses its oldest calls, however small each
 
 test('a waiting call is evicted first, and a running call last', () => {
   const { evicted, open } = pool(100);
-  const calls = ['running', 'arriving', 'waiting'].map((name) => open('x:1', 'requests', name));
+  const calls = ['running', 'arriving', 'waiting'].map((name) => open('x:1', 'waiting', name));
   calls.forEach((call, at) => call.resize(at === 0 ? 90 : 5));
   calls[0]?.evictLast();
   calls[2]?.wait(50, () => undefined);
@@ -93,7 +93,7 @@ test('the total is exact and within the limit, and every waiter is served when t
   fc.assert(
     fc.property(fc.array(step, { size: 'large' }), (steps) => {
       const { memory, open } = pool(100);
-      const create = (at: number) => open(`${at % 2}:${at % 3}`, at < 8 ? 'requests' : 'responses');
+      const create = (at: number) => open(`${at % 2}:${at % 3}`, at < 8 ? 'waiting' : 'responses');
       const all = Array.from({ length: 12 }, (_, at) => create(at));
       let waitingCount = 0;
       for (const [action, at, bytes] of steps) {

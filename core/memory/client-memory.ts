@@ -60,6 +60,8 @@ const CONNECTION_SHARE = 1 / 4;
 const NEWCOMER_SHARE = 2 / 3;
 /** An address may have this much even if others have taken the whole share of the use. */
 const LIGHT_SHARE = 1 / 16;
+/** Requests have smaller shares: they are copied on their way, and those that will wait behind them need room too. */
+const REQUESTS_FACTOR = 1 / 3;
 /** One grant leaves this fraction of the pool to the others, and `tick` evicts to free at most as much. */
 const HEADROOM = 1 / 8;
 /** Freed memory is offered to this many queues, so that thousands of ending calls do not block the process. */
@@ -209,7 +211,8 @@ export class ClientMemory {
     const [oldestWaiter = entry] = connection?.queues[use] ?? [];
     if (oldestWaiter !== entry && grantedBytes === 0) return false;
     const growth = bytes - entry.bytes;
-    const freeBytes = this.bytesMax - this.#bytes - growth;
+    const freeBytes =
+      (this.bytesMax - this.#bytes - growth) * (use === 'requests' ? REQUESTS_FACTOR : 1);
     const others = (account?: Account): number => (account?.grantedBytes[use] ?? 0) - grantedBytes;
     const ofConnection = owner.connection === undefined ? 0 : others(connection);
     const isLight = others(address) + bytes <= freeBytes * LIGHT_SHARE;

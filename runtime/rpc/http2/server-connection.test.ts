@@ -103,7 +103,7 @@ describe('large requests', () => {
 
   /** The share of one connection is two such requests. */
   function serveUploads() {
-    const memory = new ClientMemory(8 * MIB);
+    const memory = new ClientMemory(16 * MIB);
     const served = serve(echo, { keepaliveMs: Infinity }, { memory });
     const streamsOf = (type: number) =>
       served.socket.frames(type).flatMap(({ stream }) => stream || []);
@@ -122,9 +122,10 @@ describe('large requests', () => {
   });
 
   test('may use the default window, as before the SETTINGS arrive, but no more', async () => {
-    const { send, resets } = serveUploads();
+    const { send, resets, memory } = serveUploads();
     const more = frame(FrameType.data, 0, 5, part);
     await send(...ids(3).flatMap(begin), more, more);
+    expect(memory.bytesOf('requests')).toBe(2 * MIB + 65_535);
     expect(resets()).toEqual([]);
     await send(more);
     expect(resets()).toEqual([[5, ErrorCode.flowControl]]);

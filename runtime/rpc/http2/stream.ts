@@ -8,6 +8,7 @@ import { claimedSize, decompress } from '../server/decompression.js';
 import { LongMessage, type EncodedMessage } from '../transport/encoded-message.js';
 import { COMPRESSION_REFUSED } from '../transport/raw-messages.js';
 import {
+  DEFAULT_WINDOW_BYTES,
   Flag,
   FRAME_BYTES_MAX,
   FrameType,
@@ -271,14 +272,15 @@ export class Stream {
       const hasPrefix = keptBytes === 0 && neededBytes >= PREFIX_BYTES;
       const length = hasPrefix ? bytes.readUInt32BE(start + 1) : this.incomingBytes;
       const claimedBytes = PREFIX_BYTES + Math.min(length, this.#connection.limits.messageBytesMax);
-      const mayWait =
-        neededBytes <= this.firstWindowBytes && claimedBytes > 2 * this.firstWindowBytes;
+      // A client may use the default window until our SETTINGS arrive.
+      const waitingBytes = Math.max(
+        this.firstWindowBytes,
+        neededBytes > this.firstWindowBytes ? DEFAULT_WINDOW_BYTES : 0,
+      );
+      const mayWait = neededBytes <= waitingBytes && claimedBytes > 2 * waitingBytes;
       const larger = Buffer.allocUnsafe(
         claimedBytes >= neededBytes
-          ? Math.min(
-              mayWait ? this.firstWindowBytes : claimedBytes,
-              this.bufferFactor * neededBytes,
-            )
+          ? Math.min(mayWait ? waitingBytes : claimedBytes, this.bufferFactor * neededBytes)
           : 2 * neededBytes,
       );
       this.#receiveBuffer.copy(larger, 0, this.#start, this.#end);

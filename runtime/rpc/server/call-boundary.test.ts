@@ -55,7 +55,7 @@ const NESTED = new Map<number, Shape>();
 NESTED.set(1, NESTED);
 
 describe.each([true, false])('fastHttp2: %s', (fastHttp2) => {
-  const memory = new ClientMemory(10 * MIB);
+  const memory = new ClientMemory((fastHttp2 ? 24 : 10) * MIB);
   let echo: Echo;
   let session: ClientHttp2Session;
 

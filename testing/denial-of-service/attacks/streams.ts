@@ -34,8 +34,8 @@ const PEER_STREAMS_MAX = 4;
 const REFUSED_STREAM = 7;
 const BODIES = 300;
 const BODY_BYTES = 1024 * 1024;
-/** One connection gets a fifth of the memory for clients, which is 120 MiB at the proxy. */
-const BODIES_READ_MAX = 25;
+/** One connection gets less than a tenth of the memory for clients, which is 120 MiB at the proxy. */
+const BODIES_READ_MAX = 12;
 /** What stalled readers may leave unread at a proxy. Each of these streams holds at least 1 MiB. */
 const STALLED_MIB_MAX = 64;
 const READERS = 4;

@@ -31,6 +31,10 @@ import { peerOf } from '../../../../runtime/rpc/limits/port-memory.js';
 
 /** A larger body stays in the client and the kernel until it has its memory. */
 const SMALL_BODY_BYTES_MAX = 32 * 1024;
+/** Node.js reads this much of a body before a pause takes effect. */
+const READ_AHEAD_BYTES = 64 * 1024;
+/** A body exists as bytes, as text, and as parsed values at the same time. */
+const BODY_COPIES = 3;
 
 /** The input, output and limits of one call. */
 export interface Exchange {
@@ -245,7 +249,8 @@ class RequestReader {
     };
     this.#isWaiting = true;
     this.#bodyStream.pause();
-    this.#memory.expect(bytes, () => this.#bodyText.length, proceed);
+    this.#memory.buffered(this.#bodyText.length + READ_AHEAD_BYTES);
+    this.#memory.expect(BODY_COPIES * bytes, () => this.#bodyText.length, proceed);
   }
 
   #enforceBufferLimits(bytes: number): void {

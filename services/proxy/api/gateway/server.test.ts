@@ -91,7 +91,7 @@ test('a large body waits for its memory', async () => {
   const text = PUT.replace('length: 2', 'length: 90002') + ' '.repeat(90_000);
   const answer = answerTo(text, () => Promise.resolve(new Uint8Array(0)));
   while (!memory.isShortOf('requests')) await turn();
-  expect(memory.bytesOf('requests')).toBe(other.bytes);
+  expect(memory.bytesOf('requests')).toBe(other.bytes + 64 * 1024);
   other.release();
   // Two ticks end the shortage, so that a slow host does not make the body count as stalled.
   memory.tick();

@@ -62,7 +62,9 @@ export async function hoardMemory({ scene, isOver }: Activity): Promise<string> 
       { ':path': scene.schema.method(method).path, ...headers },
       IGNORE_RESPONSES,
     );
-  const nest = (inner: object): object => ({ success: Array(30).fill({ request_txn: inner }) });
+  const nest = (inner: object): object => ({
+    success: Array<object>(30).fill({ request_txn: inner }),
+  });
   const reads = waitingReads(scene, 'KV/Range', { key: Buffer.from('a') }, 8_000);
   const transactions = waitingReads(scene, 'KV/Txn', nest(nest(nest({}))), 140);
   for (const connection of connections) {

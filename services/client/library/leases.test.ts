@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { MemoryNode } from '../cli/testing/memory-node.js';
 import { Relevo, RelevoError } from '../index.js';
+import { awaitsReply } from '../../../core/session/frames.js';
 
 async function connected(): Promise<{ relevo: Relevo; node: MemoryNode }> {
   const node = new MemoryNode();
@@ -15,7 +16,8 @@ test('a lease is kept alive until its client stops', async () => {
   while (node.requests.length - before < 2) await pause(5);
   kept.stop();
   await expect(kept.ended).resolves.toBeNull();
-  expect(node.requests.length - before).toBe(2);
+  // The second renewal is cancelled if it is still in flight.
+  expect(node.requests.slice(before).filter(({ kind }) => awaitsReply(kind))).toHaveLength(2);
   await relevo.close();
 });
 

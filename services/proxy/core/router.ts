@@ -6,7 +6,6 @@
  * It is a deterministic state machine without I/O: it gets events and the time, and calls its ports (output callbacks).
  * The proxy's process and the simulator both run it. README.md has its contract.
  */
-import { ClientMemory } from '../../../core/memory/client-memory.js';
 import type { Reply } from '../../../core/session/frames.js';
 import { ElectionQueue } from './election-queue.js';
 import { Health, type TrackedNode } from './health.js';
@@ -43,13 +42,7 @@ export class Router {
   /** The last event left work in the queue, so the next tick is due at once. */
   #isDraining = false;
 
-  /** `memory` is the pool that limits waiting requests and watches. By default, they have no limit. */
-  constructor(
-    config: RouterConfig,
-    ports: RouterPorts,
-    rules: RouterRules = ROUTER_RULES,
-    memory = new ClientMemory(Infinity),
-  ) {
+  constructor(config: RouterConfig, ports: RouterPorts, rules: RouterRules = ROUTER_RULES) {
     const report: Report = (event) => ports.report(event);
     const health = new Health(config, report);
     const writes = new WriteRouting(config, rules, health, report);
@@ -59,7 +52,7 @@ export class Router {
     this.#config = config;
     this.#ports = ports;
     this.#duties = duties;
-    this.#clients = new ClientCalls(config, ports, this.work, memory);
+    this.#clients = new ClientCalls(config, ports, this.work);
     this.#dispatcher = new Dispatcher(config, rules, duties, this.#clients, this.work, report);
     this.#retries = new Retries(rules, duties, this.#dispatcher, this.#updateRoutes);
     this.#failovers = new FailoverMeter(

@@ -3,6 +3,7 @@
  * configuration, events, and *ports*: callbacks for the router's output. It reads the router's state from a view.
  */
 import type { NodeState, Outcome, Reply, Request, Welcome } from '../../../core/session/frames.js';
+import type { ClientMemory } from '../../../core/memory/client-memory.js';
 import type { MoreRequests } from '../../../core/diagnostics/request-log.js';
 import type { MeasuredFailover } from './metrics/failover-meter.js';
 import type { RequestType } from './requests/request-type.js';
@@ -94,6 +95,8 @@ export type RouterEvent =
   | { readonly type: 'stop' };
 
 export interface RouterPorts {
+  /** The pool that limits waiting requests and watches. Without it, they have no limit. */
+  readonly memory?: ClientMemory;
   /** Sends a batch. The router calls this at most once per node and event. */
   toNode(node: number, requests: Request[]): void;
   /** Sends a batch. The router calls this at most once per connection and event. */

@@ -63,7 +63,7 @@ import { LocalTransport } from './local-transport.js';
 import { addProxyMetrics } from './proxy-metrics.js';
 import { DashboardServer } from '../../../dashboard/server/server.js';
 import { ReportLog } from './report-log.js';
-import { Router, ROUTER_RULES } from '../core/router.js';
+import { Router } from '../core/router.js';
 import {
   ROUTER_DEFAULTS,
   type RouterEvent,
@@ -320,7 +320,7 @@ export class RunningProxy {
       toClient: (connection) => this.#clients.unread(connection),
     };
     const config = { ...ROUTER_DEFAULTS, ...this.#config, ...this.#backend.routerConfig };
-    return new Router(config, decorate(ports, unsent), ROUTER_RULES, this.#clientMemory);
+    return new Router(config, { ...decorate(ports, unsent), memory: this.#clientMemory });
   }
 
   /** Serves the session streams of Relevo's own clients. */

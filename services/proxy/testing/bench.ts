@@ -36,11 +36,12 @@ export class Bench {
   constructor(nodes: number[], config: BenchConfig = {}, rules?: RouterRules) {
     this.config = { ...ROUTER_DEFAULTS, nodes, ...config };
     this.memory = new ClientMemory(config.memoryBytes ?? Infinity);
-    this.router = new Router(this.config, this.ports(), rules, this.memory);
+    this.router = new Router(this.config, this.ports(), rules);
   }
 
   ports(): RouterPorts {
     return {
+      memory: this.memory,
       toNode: (node: number, requests: Request[]) => {
         this.sent.set(node, [...(this.sent.get(node) ?? []), ...requests]);
       },

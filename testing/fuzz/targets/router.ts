@@ -9,7 +9,7 @@ import {
 } from '../../../core/session/frames.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { ClientMemory } from '../../../core/memory/client-memory.js';
-import { Router, ROUTER_RULES } from '../../../services/proxy/core/router.js';
+import { Router } from '../../../services/proxy/core/router.js';
 import { ROUTER_DEFAULTS, type RouterEvent } from '../../../services/proxy/core/types.js';
 import { dataOfPiece, mutateData, pieceOfData } from '../mutations/data.js';
 import { someReply, someRequest, someState, someWelcome } from '../sources/frames.js';
@@ -99,25 +99,20 @@ class RouterHarness {
   readonly #newest = new Map<number, number>();
 
   constructor() {
-    this.router = new Router(
-      CONFIG,
-      {
-        toNode: (node, requests) => {
-          bytesOfAll(encodeRequests, requests);
-          for (const { id } of requests) this.#newest.set(node, id);
-        },
-        toClient: (client, replies) => {
-          bytesOfAll(encodeReplies, replies);
-          for (const reply of replies) this.#answered(client, reply);
-        },
-        report: (report) => {
-          if ('message' in report && typeof report.message === 'string')
-            checkMessage(report.message);
-        },
+    this.router = new Router(CONFIG, {
+      memory: this.#memory,
+      toNode: (node, requests) => {
+        bytesOfAll(encodeRequests, requests);
+        for (const { id } of requests) this.#newest.set(node, id);
       },
-      ROUTER_RULES,
-      this.#memory,
-    );
+      toClient: (client, replies) => {
+        bytesOfAll(encodeReplies, replies);
+        for (const reply of replies) this.#answered(client, reply);
+      },
+      report: (report) => {
+        if ('message' in report && typeof report.message === 'string') checkMessage(report.message);
+      },
+    });
     for (const connection of CLIENTS) this.handle({ type: 'client-opened', connection });
     for (const node of CONFIG.nodes) this.say({ say: 'welcome', node, welcome: WELCOME });
   }

@@ -4,7 +4,7 @@
  * The replies of one event go to each client in one batch.
  */
 import { receivedBytesMax } from '../../../../core/api/sizes.js';
-import type { ClientMemory } from '../../../../core/memory/client-memory.js';
+import { ClientMemory } from '../../../../core/memory/client-memory.js';
 import {
   Outcome,
   RequestKind,
@@ -50,8 +50,8 @@ export class ClientCalls {
   #lastConnection: number | null = null;
   #lastBatch: Reply[] = [];
 
-  constructor(config: RouterConfig, ports: RouterPorts, work: RouterWork, memory: ClientMemory) {
-    this.#memory = memory;
+  constructor(config: RouterConfig, ports: RouterPorts, work: RouterWork) {
+    this.#memory = ports.memory ?? new ClientMemory(Infinity);
     this.#config = config;
     this.#ports = ports;
     this.#log = new RequestLog((report) => ports.report(report));

@@ -12,6 +12,7 @@ import { ClientMemory } from '../../../../core/memory/client-memory.js';
 
 const silent: Handler = () => new Promise(() => undefined);
 
+let accepted: Socket;
 let memory: ClientMemory;
 beforeEach(() => {
   memory = new ClientMemory(2 ** 30);
@@ -36,10 +37,18 @@ async function afterSending<Result>(
   const requestLimits = { memory, stallTimeoutMs: 100, shapeOf: () => undefined };
   const gateway = createJsonGateway(
     endpoints,
-    { requestLimits, messageBytesMax: 100_000 },
+    { requestLimits, messageBytesMax: 1_000_000 },
     () => false,
   );
-  const server = createServer((socket) => gateway.emit('connection', socket));
+  const server = createServer((socket) => {
+    // As the client port does, after it has detected the protocol.
+    socket.once('data', (bytes) => {
+      accepted = socket.pause();
+      socket.unshift(bytes);
+      gateway.emit('connection', socket);
+      socket.resume();
+    });
+  });
   const client = connect(await listen(server, { host: '127.0.0.1', port: 0 }), '127.0.0.1');
   try {
     client.write(text);
@@ -85,13 +94,15 @@ test.each(['kv/put', 'watch'])(
 );
 
 test('a large body waits for its memory', async () => {
-  memory = new ClientMemory(1_000_000);
+  memory = new ClientMemory(10_000_000);
   const other = memory.open({ address: 'other' }, 'requests');
   other.tryGrow(memory.grantBytesMax);
-  const text = PUT.replace('length: 2', 'length: 90002') + ' '.repeat(90_000);
+  const text = PUT.replace('length: 2', 'length: 900002') + ' '.repeat(900_000);
   const answer = answerTo(text, () => Promise.resolve(new Uint8Array(0)));
   while (!memory.isShortOf('requests')) await turn();
   expect(memory.bytesOf('requests')).toBe(other.bytes + 64 * 1024);
+  for (let count = 0; count < 100; count += 1) await turn();
+  expect(accepted.bytesRead).toBeLessThan(300_000);
   other.release();
   // Two ticks end the shortage, so that a slow host does not make the body count as stalled.
   memory.tick();

@@ -3,6 +3,7 @@
  * messages are those of proto/etcd as JSON: bytes in base64, 64-bit numbers as text, names as in the .proto files.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import process from 'node:process';
 import { WebSocketServer } from 'ws';
 import type { GrpcServer } from '../../../../runtime/rpc/server/grpc-server.js';
 import { guardedHttp, HTTP_OPTIONS, send } from '../../../../runtime/telemetry/index.js';
@@ -51,6 +52,11 @@ export function createJsonGateway(
     options,
     guardedHttp('the JSON gateway', handleRequest, limits.memory),
   );
+  // Node's parser normally reads past the socket object. After the port has put its first bytes back, a pause then has
+  // no effect, and a waiting body is read without a limit. A listener for `data` makes the parser use the socket object.
+  // Node.js 24 does not need this, and would buffer twice as much.
+  if (Number.parseInt(process.versions.node) < 24)
+    server.on('connection', (socket) => socket.on('data', () => undefined));
   const webSockets = new WebSocketServer({
     noServer: true,
     maxPayload: messageBytesMax,

@@ -92,16 +92,20 @@ export class Scene {
   async holdLeases(): Promise<() => Promise<string[]>> {
     const failures: string[] = [];
     const ours = await connectAs(this.cluster, 'polite');
-    const kept = ours.lease.keepAlive((await ours.lease.grant(LEASE_SECONDS)).lease);
+    const { lease } = await ours.lease.grant(LEASE_SECONDS);
+    const kept = ours.lease.keepAlive(lease);
     const origin = this.originOf('polite');
     const etcd = new HonestClient(this.schema, this.proxyPort, origin, LEASE_SECONDS * 1_000);
     const { ID } = await etcd.call<{ ID: string }>('Lease/LeaseGrant', { TTL: LEASE_SECONDS });
+    // As in etcd, every user may revoke a lease without keys, and the hostile client tries that.
+    await ours.put(`${BALLAST}lease/ours`, '', { lease });
+    await etcd.call('KV/Put', { key: Buffer.from(`${BALLAST}lease/etcd`), lease: ID });
     const stopped = new AbortController();
     const renew = async (): Promise<void> => {
       while (!stopped.signal.aborted) {
         await pause(1_000);
         const { TTL = '0' } = await etcd.call<{ TTL?: string }>('Lease/LeaseKeepAlive', { ID });
-        if (Number(TTL) <= 0) throw new Error('it has expired');
+        if (Number(TTL) <= 0) throw new Error(`it had ended at ${new Date().toISOString()}`);
       }
     };
     const renewing = renew().catch((error: unknown) =>

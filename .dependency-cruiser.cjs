@@ -28,7 +28,7 @@ const FOR_ROLES = [
   'rules',
   'recent-revisions',
   'health/problems',
-  'requests/(validation|replies|request-context)',
+  'requests/(validation|replies|request-context|open-requests)',
   'auth/(audit|users)',
 ];
 

@@ -37,7 +37,9 @@ export type KeyQuery = Omit<Range, 'kind'>;
 export function readRange(store: Store, query: KeyQuery): RangeResult | null {
   const result = store.read({ kind: 'range', ...query });
   // The store's pairs have getters, which a message from the web worker would lose.
-  return result.kind === 'range' ? { ...result, pairs: result.pairs.map((pair) => plainPair(pair)) } : null;
+  return result.kind === 'range'
+    ? { ...result, pairs: result.pairs.map((pair) => plainPair(pair)) }
+    : null;
 }
 
 /**

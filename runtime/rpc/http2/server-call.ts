@@ -37,6 +37,8 @@ export interface CallOrigin extends Pick<StreamConnection, 'sendHeaders'> {
   /** The `host:port` of the client. */
   readonly peer: string;
   readonly services: Services;
+  /** All bytes received so far. Uploads share the link, so only the connection shows whether they progress. */
+  readonly bytesRead: number;
   /** `StreamingCall` documents these three methods. */
   abort(stream: Stream): void;
   refuse(stream: Stream): boolean;
@@ -143,7 +145,7 @@ export class ServerCall implements StreamListener {
   /** A stream of requests never waits, because it may carry keep-alives. */
   reserve(bytes: number, proceed: () => void): void {
     if (this.#streamingCall !== null) proceed();
-    else this.#ensureMemory().expect(bytes, () => this.#stream.undeliveredBytes, proceed);
+    else this.#ensureMemory().expect(bytes, () => this.#connection.bytesRead, proceed);
   }
 
   buffered(bytes: number): void {

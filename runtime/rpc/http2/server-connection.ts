@@ -133,6 +133,10 @@ export class ServerConnection extends Connection implements CallOrigin {
     socket.resume();
   }
 
+  get bytesRead(): number {
+    return this.socket.bytesRead;
+  }
+
   abort({ id }: Stream): void {
     if (this.streams.get(id) !== undefined) this.reset(id, ErrorCode.enhanceYourCalm, null);
   }

@@ -117,11 +117,6 @@ export class Stream {
     return this.#firstUnsent !== null;
   }
 
-  /** The received bytes that are not delivered yet. */
-  get undeliveredBytes(): number {
-    return this.#end - this.#start;
-  }
-
   /** The size of the message that has begun to arrive, or 0 if there is none. */
   get incomingBytes(): number {
     return this.#end - this.#start < PREFIX_BYTES

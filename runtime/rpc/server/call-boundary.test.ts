@@ -194,7 +194,7 @@ describe.each([true, false])('fastHttp2: %s', (fastHttp2) => {
     test('concurrent requests that are larger than the memory together all succeed', async () => {
       const body = prefixed(Buffer.alloc(MIB));
       const ends = await Promise.all(Array.from({ length: 40 }, () => call('/metadata', body)));
-      expect(ends.filter(({ code }) => code !== status.OK)).toEqual([]);
+      expect(ends.map(({ code }) => code)).toEqual(ends.map(() => status.OK));
     });
 
   test('a stream with its own codec takes no compressed messages', async () => {

@@ -50,7 +50,7 @@ export const requestBytes = (request: Request): number =>
   encodedBytes<Request>(proto.Request, request);
 
 export function encodeRequests(requests: readonly Request[], emit: (batch: Buffer) => void): void {
-  encodeBatches(proto.Request, requests, emit, omitSameCaller);
+  encodeBatches<Request>(proto.Request, requests, emit, omitSameCaller);
 }
 
 /** `sendable` replaces a reply that cannot be sent with an error reply. */
@@ -83,7 +83,7 @@ export function encodeSharedReplies(
   emitUpTo(replies.length);
 }
 
-function omitSameCaller(request: proto.Request, previous: proto.Request): proto.Request {
+function omitSameCaller(request: Request, previous: Request): proto.Request {
   const isSame = request.caller !== undefined && isSameCaller(request.caller, previous.caller);
   return isSame ? { ...request, caller: undefined, sameCaller: true } : request;
 }

@@ -53,7 +53,10 @@ import { Sessions } from './sessions.js';
 import { WriteThrottle, type WaitingWrite } from './write-throttle.js';
 
 const NO_SESSION = 0;
-const LONG_READ_REFUSAL = refused('invalid', 'this request changes nothing and visits many keys; send it as a read.');
+const LONG_READ_REFUSAL = refused(
+  'invalid',
+  'this request changes nothing and visits many keys; send it as a read.',
+);
 /** A proposed write is in memory several times: as a request, a command, a text, and a line of the log. */
 const WINDOW_FRACTION_OF_LOG = 1 / 8;
 /** Even a full store has this window, so that deletes still go out in batches. */

@@ -138,11 +138,8 @@ async function startLocked(
   const { vote } = recovered;
   const identity = { ...recovered.identity, ...(options.asksAgain && { askedToLead: false }) };
   const { clusterId } = identity;
-  const config = {
-    ...settings,
-    clusterId,
-    capacity: settings.dataBytesMax ?? settings.memory.data,
-  };
+  const capacity = settings.dataBytesMax ?? settings.memory.data;
+  const config = { ...settings, clusterId, capacity };
 
   // The replica reports while it is constructed, so these three need values before it exists.
   let transfers: LeadershipTransfers | null = null;

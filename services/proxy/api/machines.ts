@@ -162,6 +162,7 @@ class RunningCall implements CallPorts {
   readonly #ended: Promise<void>;
   #settle: (error: Error | null) => void = () => undefined;
   #openRequestCount = 0;
+  #hasSentDetached = false;
   #hasEnded = false;
   #isOutputFull = false;
   #timer: NodeJS.Timeout | undefined;
@@ -232,9 +233,13 @@ class RunningCall implements CallPorts {
     // The memory of the call covers one request, and only until the client leaves.
     const isCovered = !isDetached && this.#openRequestCount === 0;
     const memory = isCovered ? null : this.#pool.open(caller, 'waiting');
+    // A refusal would end a lease, or leave the key of a lock that nobody unlocks.
+    const isEssential = method.name === 'LeaseKeepAlive' || (isDetached && this.#hasSentDetached);
     this.#deliverResult(id, () => {
-      if (memory?.tryGrow(REQUEST_OVERHEAD_BYTES + 2 * request.length) === false)
-        throw apiError('overloaded');
+      const bytes = REQUEST_OVERHEAD_BYTES + 2 * request.length;
+      if (isEssential) memory?.resize(bytes);
+      else if (memory?.tryGrow(bytes) === false) throw apiError('overloaded');
+      this.#hasSentDetached ||= isDetached;
       this.#openRequestCount += 1;
       return limit.run(method, request, this.#call, send).finally(() => {
         this.#openRequestCount -= 1;

@@ -42,7 +42,9 @@ const replica = (keys: Record<string, typeof A>) => ({
 const COMPLETE = replica({ 'once-a': A, 'once-b': B });
 const KILL = { kind: 'kill-proxy', text: 'proxy', fromMs: 500, toMs: 1_000, terms: 1 } as const;
 const withGroup = (kills: number, throttledShare: number) =>
-  ({ system: { hardware: { groups: new Map([['ada', { kills, throttledShare }]]) } } }) as Evidence;
+  ({
+    system: { hardware: { groups: new Map([['ada', { kills, throttledShare }]]) } },
+  }) as unknown as Evidence;
 const GOOD: Partial<Evidence> = {
   ...withGroup(0, 0.5),
   row: CASES.vanish,

@@ -65,7 +65,9 @@ export class OpenRequests {
       last = this.#last = { connection, kind, caller, owner: ownerOf(connection, kind, caller) };
     }
     const isWatch = kind === RequestKind.watch;
-    const owner = isLarge ? { ...last.owner, connection: `large ${last.owner.connection}` } : last.owner;
+    const owner = isLarge
+      ? { ...last.owner, connection: `large ${last.owner.connection}` }
+      : last.owner;
     const reservation = this.memory.open(owner, isWatch ? 'watches' : 'waiting');
     // A watch has its keys a second time, in its topic.
     const bytes = (REQUEST_BYTES + countedRequestBytes(request)) * (isWatch ? 2 : 1);

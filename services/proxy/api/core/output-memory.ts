@@ -16,18 +16,26 @@ const BULK_FRACTION = 1 / 32;
 
 /** The methods are those of a `Reservation`. */
 export class OutputMemory {
-  /** The largest size that the pool ever grants. */
-  readonly bytesMax: number;
   /** Larger output is bulk. */
   readonly ordinaryBytesMax: number;
+  readonly #pool: ClientMemory;
   readonly #ordinary: Reservation;
   readonly #bulk: Reservation;
 
   constructor(pool: ClientMemory, owner: MemoryOwner, use: 'responses' | 'events') {
-    this.bytesMax = pool.grantBytesMax;
+    this.#pool = pool;
     this.ordinaryBytesMax = pool.bytesMax * BULK_FRACTION;
     this.#ordinary = pool.open(owner, use);
     this.#bulk = pool.open(owner, 'bulk');
+  }
+
+  /** The largest size that is worth waiting for. Watches and connections may keep their memory for ever. */
+  get bytesMax(): number {
+    const pool = this.#pool;
+    const lastingBytes = pool.bytesOf('watches') + pool.bytesOf('connections');
+    return Math.floor(
+      Math.min(pool.grantBytesMax, Math.max(pool.bytesMax / 4, pool.bytesMax - lastingBytes)),
+    );
   }
 
   tryGrow(bytes: number): boolean {

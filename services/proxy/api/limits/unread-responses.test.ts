@@ -49,6 +49,12 @@ test('any reads all end, and together never hold more than the pool', async () =
   );
 });
 
+test('a list does not wait for the memory of watches, which may never be free', async () => {
+  const { unread, read } = createProxy();
+  unread.pool.open({ address: 'b' }, 'watches').resize(20 * PART.length);
+  await expect(read('a1', 50).answered).rejects.toMatchObject({ code: 'response-too-large' });
+});
+
 test('an unread list makes other lists wait, but not a large value, and a call that ends stops waiting', async () => {
   const { unread, read } = createProxy();
   const first = read('a1', 44);

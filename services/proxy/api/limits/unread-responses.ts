@@ -81,7 +81,7 @@ export class UnreadResponses {
     signal.addEventListener('abort', () => memory.release());
     if (this.#awaitingHold.delete(response) || memory.tryGrow(response.length)) return;
     // The response of a write cannot be made again, so it may exceed the share of its client.
-    if (this.pool.bytes + response.length > memory.bytesMax) throw responseDroppedError();
+    if (this.pool.bytes + response.length > this.pool.grantBytesMax) throw responseDroppedError();
     memory.resize(response.length);
   }
 

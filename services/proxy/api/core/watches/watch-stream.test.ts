@@ -197,6 +197,36 @@ test('the parts of a revision count until they are read, and are dropped while t
   expect([sent(), proxy.memory.bytes]).toEqual([['0 @51: 51 51'], 0]);
 });
 
+test('a paused watch that is refused for lack of memory tries again', () => {
+  const { proxy, call, create, update, wait, sent } = openStream(1_000_000);
+  const other = proxy.memory.open({ address: 'other' }, 'requests');
+  other.resize(900_000);
+  create();
+  update(1, 50);
+  update(1, 51, 300_000);
+  wait(1_000);
+  call.fail(2, 'overloaded', 'no memory');
+  other.release();
+  wait(1_000);
+  update(3, 51, 300_000);
+  expect(sent()).toEqual(['0 @51: 51']);
+});
+
+test('a large revision continues while another watch has filled the output', () => {
+  const { call, create, update, sent } = openStream(1_000_000);
+  for (const id of [1, 2]) {
+    create();
+    update(id, 50);
+  }
+  update(1, 51, 100_000, true);
+  call.hasRoom = false;
+  update(2, 52, 10);
+  update(1, 51, 100_001);
+  call.hasRoom = true;
+  call.tell('drained');
+  expect(sent()).toEqual(['1 @52: 52', '0 @51: 51 51']);
+});
+
 test('a revision that can never fit ends its watch with the reason', () => {
   const { proxy, create, update, responses } = openStream(100_000);
   create();

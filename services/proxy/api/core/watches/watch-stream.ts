@@ -103,8 +103,8 @@ export class WatchStream implements CallMachine {
    * response.
    */
   readonly #compactedIds = new Set<Int64>();
-  /** The paused watches, each with its position. They get a new call at `#resumeAt`, if the client has read by then. */
-  readonly #paused = new Map<ServedWatch, Uint8Array | undefined>();
+  /** The paused watches. They get a new call at `#resumeAt`, if the client has read by then. */
+  readonly #paused = new Set<ServedWatch>();
   #resumeAt = Infinity;
   #nextWatchId = 0;
   #lastCallId = 0;
@@ -293,7 +293,8 @@ export class WatchStream implements CallMachine {
     else if (event.type === 'result') this.#receiveResult(watch, event.result, now);
     else {
       const update = this.#updates.read(event.payload, this.#backlog.updates);
-      if (this.#backlog.tryHold(update, this.#responses.isFull))
+      // A revision that has begun may continue. Otherwise a busy watch of this stream could interrupt it again and again.
+      if (this.#backlog.tryHold(update, this.#responses.isFull && watch.bufferedBytes === 0))
         this.#deliverOrBuffer({ watch, update, isResult: false }, now);
       else this.#pause(watch, update, event.position ?? NO_BYTES, now);
     }
@@ -301,6 +302,7 @@ export class WatchStream implements CallMachine {
 
   #receiveResult(watch: ServedWatch, result: Result, now: number): void {
     if (hasLostLogin(result)) this.#interrupt(readCancelReason(result));
+    else if (hasFailedWith(result, 'overloaded')) this.#resumeLater(watch, now);
     else if (result.outcome === 'ok')
       this.#deliverOrBuffer({ watch, update: parseUpdate(result.payload), isResult: true }, now);
     else this.#endWatch(watch, formatCancelReason(result), this.#compactRevisionFor(result));
@@ -366,21 +368,25 @@ export class WatchStream implements CallMachine {
       watch.dropIncomplete();
     }
     const { seenRevision, seenEpoch } = decode(Position, position);
-    this.#paused.set(
-      watch,
-      seenRevision === 0 ? undefined : encode(Position, { seenRevision, seenEpoch }).slice(),
-    );
+    watch.resumePosition =
+      seenRevision === 0 ? undefined : encode(Position, { seenRevision, seenEpoch }).slice();
+    this.#resumeLater(watch, now);
+  }
+
+  #resumeLater(watch: ServedWatch, now: number): void {
+    this.#endCall(watch);
+    this.#paused.add(watch);
     this.#resumeAt = Math.min(this.#resumeAt, now + PAUSE_MS);
   }
 
   #resumePaused(): void {
     this.#resumeAt = Infinity;
-    for (const [watch, position] of this.#paused) {
+    for (const watch of this.#paused) {
       watch.dropIncomplete();
       watch.unacknowledged = 0;
       watch.callId = this.#startCall(
         { ...watch.request, startRevision: watch.revision + 1 },
-        position,
+        watch.resumePosition,
       );
       this.#byCallId.set(watch.callId, watch);
     }

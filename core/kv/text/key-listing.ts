@@ -34,8 +34,9 @@ export class KeyListing {
     this.#text.addAscii(`# revision ${revision}\n`);
   }
 
-  /** Returns null if the store has not reached this revision, or has compacted it. */
+  /** Returns null if the store has not reached this revision, has compacted it, or has dropped its keys. */
   static at(store: Store, revision: number): KeyListing | null {
+    if (store.areKeysDropped) return null;
     const cursor = store.beginRange({ ...ALL_KEYS, revision });
     return 'kind' in cursor ? null : new KeyListing(cursor, revision);
   }

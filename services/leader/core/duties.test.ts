@@ -59,3 +59,11 @@ test('after a pause the leader first reads its keep-alives, but pauses cannot po
   expect(duties.deadline).toBe(3_250);
   expect(duties.postponeAfterPause(6_000)).toBe(false);
 });
+
+test('nothing expires while keep-alives wait for entries to be applied', () => {
+  const duties = new LeaderDuties(CONFIG, 0);
+  duties.check(viewOf(10, 10), 50);
+  duties.holdExpiries(20);
+  expect(duties.check(viewOf(19, 20), 10_000).commands).toEqual([]);
+  expect(duties.check(viewOf(20, 20), 10_050).commands).toMatchObject([{ kind: 'expire-session' }]);
+});

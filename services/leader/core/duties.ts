@@ -106,6 +106,11 @@ export class LeaderDuties {
     return this.#wasPostponed;
   }
 
+  /** Lets nothing expire until this index is applied. Call it while applying pauses, because keep-alives then wait. */
+  holdExpiries(index: number): void {
+    this.#lastExpiryIndex = index;
+  }
+
   /** Returns what to propose now. Call it at `deadline`. */
   check(view: LeaderView, now: number): LeaderDecision {
     this.#nextCheckAt = now + CHECK_EVERY_MS;

@@ -23,7 +23,11 @@ export interface LeadershipDependencies {
   readonly counters: ReplicaCounters;
   readonly raft: Raft;
   readonly catchUp: CatchUp;
-  readonly applier: { readonly store: Store; growth(snapshotBytes: number): LogGrowth };
+  readonly applier: {
+    readonly store: Store;
+    readonly entriesAllowed: number;
+    growth(snapshotBytes: number): LogGrowth;
+  };
   readonly records: MemberRecords;
   readonly writes: Writes;
 }
@@ -90,6 +94,7 @@ export class Leadership {
     if (this.#duties === null || this.#duties.postponeAfterPause(now)) return;
     const { raft, applier, records, writes, catchUp, counters } = this.#dependencies;
     const memberCommands = records.takeCommands(raft.membership, applier.store);
+    if (applier.entriesAllowed === 0) this.#duties.holdExpiries(raft.lastIndex);
     const { commands, marker } = this.#duties.check(this.#createView(), now);
     catchUp.poll(now);
     writes.throttle.setRate('follower', 1_000 * catchUp.writeRateMax);

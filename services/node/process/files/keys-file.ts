@@ -153,12 +153,14 @@ export class KeysFile {
     let writtenBytes = 0;
     let syncedBytes = 0;
     try {
-      for (let lines = listing.next(); lines !== null; lines = listing.next()) {
+      for (;;) {
+        if (this.#isClosed || listing.isAborted || store !== this.#source.store) return false;
+        const lines = listing.next();
+        if (lines === null) break;
         writtenBytes += lines.length;
         await file.writeFile(lines);
         const pauseMs = this.#schedule.pausedUntil - performance.now();
         if (pauseMs > 0) await pause(pauseMs);
-        if (this.#isClosed || listing.isAborted || store !== this.#source.store) return false;
         if (writtenBytes - syncedBytes < UNSYNCED_BYTES_MAX) continue;
         await file.datasync();
         syncedBytes = writtenBytes;

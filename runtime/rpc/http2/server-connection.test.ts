@@ -131,16 +131,18 @@ describe('large requests', () => {
     expect(resets()).toEqual([[5, ErrorCode.flowControl]]);
   });
 
-  test('lose their memory only if they make no progress while another one waits', async () => {
+  test('lose their memory only if their connection makes no progress while another one waits', async () => {
     jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] });
     const { send, streamsOf } = serveUploads();
     await send(...ids(2).flatMap(begin));
     jest.advanceTimersByTime(600_000);
     await send(...begin(5), ...ids(4).map(() => frame(FrameType.data, 0, 1, part)));
+    jest.advanceTimersByTime(15_000);
+    await turn();
     expect(streamsOf(FrameType.headers)).toEqual([]);
     jest.advanceTimersByTime(15_000);
     await turn();
-    expect(streamsOf(FrameType.headers)).toEqual([3]);
+    expect(streamsOf(FrameType.headers)).toEqual([1, 3]);
     expect(streamsOf(FrameType.windowUpdate)).toEqual([1, 3, 5]);
   });
 });

@@ -20,7 +20,7 @@ let dan: ClusterNode;
 beforeAll(async () => {
   cluster = await Cluster.start({
     dataDirectory: DIRECTORY,
-    ports: 'random',
+    ports: portsOfCluster(),
     clusterName: 'shop',
     environment: { QUIET_SNAPSHOT: '2s' },
   });

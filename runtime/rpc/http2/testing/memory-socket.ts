@@ -22,6 +22,7 @@ let lastPort = 0;
 /** `push` gives it received bytes. */
 export class MemorySocket extends Duplex {
   readonly remotePort = (lastPort += 1);
+  bytesRead = 0;
   bytesWritten = 0;
   /** False: no further write completes, until `readOn`. */
   isRead = true;
@@ -47,6 +48,11 @@ export class MemorySocket extends Duplex {
   readOn(): void {
     this.isRead = true;
     this.#completeWrite?.();
+  }
+
+  override push(chunk: Uint8Array | null): boolean {
+    this.bytesRead += chunk?.length ?? 0;
+    return super.push(chunk);
   }
 
   override _read(): void {

@@ -8,15 +8,24 @@ import process from 'node:process';
 import { runInNewContext } from 'node:vm';
 import type { MemoryBudget } from '../../core/memory/budget.js';
 
-/** The heap may grow by this much between full collections, clamped to the following percentages of its live size. */
-const GARBAGE_BYTES = 128 * 1024 * 1024;
-const PERCENT_MIN = 30;
+/** Garbage may grow by this much between full collections, or by the fraction of a large heap, but at most by the percentage. */
+const GARBAGE_BYTES = 96 * 1024 * 1024;
+const LARGE_HEAP_GARBAGE_FRACTION = 0.3;
 const PERCENT_MAX = 300;
 /**
  * Above this heap size, V8's incremental marking task is turned off. V8 plans half a second for the task. When marking is late,
  * allocations must do its work, which stalls the process for seconds. Without the task, the work is spread evenly.
  */
 const MARKING_TASK_BYTES_MAX = 512 * 1024 * 1024;
+
+/**
+ * Node 24 starts a full collection for every few dozen MiB of buffers, even if they die young. With large values that takes up to
+ * a third of the processor. With these flags, young collections free such buffers, and the others count like the heap.
+ */
+const BUFFER_FLAGS_OF_NODE_24 = [
+  '--scavenger-max-new-space-capacity-mb=8',
+  '--external-memory-accounted-in-global-limit',
+];
 
 /** Memory is scarce when less than this fraction of the part `runtime` is free. Then garbage may take the second fraction. */
 const SCARCE_FRACTION = 1 / 3;
@@ -34,9 +43,13 @@ export function afterFullCollections(collected: (liveBytes: number) => void): vo
 
 /** Adjusts the flags of the whole process now, and after each full collection. V8 reads them again for the next one. */
 export function limitHeapGrowth(): void {
+  const countsBuffers = parseInt(process.versions.node) === 24;
+  if (countsBuffers) BUFFER_FLAGS_OF_NODE_24.forEach((flag) => setFlagsFromString(flag));
   const adjust = (liveBytes: number): void => {
-    const percent = Math.min(PERCENT_MAX, Math.max(PERCENT_MIN, (100 * GARBAGE_BYTES) / liveBytes));
-    setFlagsFromString(`--heap-growing-percent=${Math.round(percent)}`);
+    const garbageBytes = Math.max(GARBAGE_BYTES, LARGE_HEAP_GARBAGE_FRACTION * liveBytes);
+    const bufferBytes = countsBuffers ? getHeapStatistics().external_memory : 0;
+    const percent = Math.min(PERCENT_MAX, (100 * garbageBytes) / (liveBytes + bufferBytes));
+    setFlagsFromString(`--heap-growing-percent=${Math.ceil(percent)}`);
     const negation = liveBytes > MARKING_TASK_BYTES_MAX ? 'no-' : '';
     setFlagsFromString(`--${negation}incremental-marking-task`);
   };

@@ -17,5 +17,4 @@ export {
   type DescriptorBudget,
 } from './open-files.js';
 export { UpdateThrottle } from './update-throttle.js';
-export { limitHeapGrowth } from './heap-growth.js';
 export { ownerProblem, userName } from './file-owner.js';

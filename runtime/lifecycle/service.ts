@@ -12,7 +12,7 @@ import { Logger, type LoggerOptions } from '../telemetry/logger.js';
 import { TlsProblem } from '../tls/index.js';
 import { optimiseEarlier } from './compiler.js';
 import { EXIT, StartRefused } from './exit.js';
-import { collectWhenScarce } from './heap-growth.js';
+import { collectWhenScarce, limitHeapGrowth } from './heap-growth.js';
 import { DirectoryHeld } from './lock/acquire.js';
 import { watchReadiness } from './readiness.js';
 import { SystemdNotifier } from './systemd.js';
@@ -68,6 +68,7 @@ export async function runService<Config extends ServiceConfig>(
     process.exitCode = EXIT.wrongSettings;
     return;
   }
+  limitHeapGrowth();
   // The configurations differ only in the node that they describe.
   if (configs[0] !== undefined) collectWhenScarce(configs[0].memory);
   for (const config of configs) {

@@ -15,7 +15,6 @@ import {
 import {
   watchReadiness,
   loadIdentities,
-  limitHeapGrowth,
   runService,
   chooseHttpIdentity,
   type RunningService,
@@ -79,8 +78,6 @@ async function serveWithRestarts(
   start: () => Promise<ServingNode>,
 ): Promise<RunningService> {
   let serving = await start();
-  // This comes after the start, because more garbage collections would slow the recovery.
-  limitHeapGrowth();
   let restarting = Promise.resolve();
   let restartedAt = -Infinity;
   const restartIfPossible = async (): Promise<void> => {

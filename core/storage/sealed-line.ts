@@ -6,6 +6,7 @@
  * without parsing. The lines of entries have the same tail (`log/entry-line.ts`).
  */
 import { crc32, readHex, writeHex } from './crc32.js';
+import { copies } from '../protobuf/index.js';
 
 /** The version of the file format. Each header contains it. */
 export const FORMAT = 1;
@@ -66,10 +67,24 @@ function parseBody(body: Uint8Array): unknown {
   }
 }
 
-/** Encodes a long text. It first assumes ASCII, which is twice as fast as `encode`, because no bytes are counted. */
-export function encodeUtf8(text: string): Uint8Array {
-  const bytes = new Uint8Array(text.length);
-  return encoder.encodeInto(text, bytes).read === text.length ? bytes : encoder.encode(text);
+/** Long texts are converted in blocks of about this size. V8 gives each string above 128 KiB new pages, which is several times slower. */
+export const TEXT_BLOCK_BYTES = 64 * 1024;
+
+/** Returns the end of the line with which the bytes from `from` on reach `blockBytes`, or the end of all bytes. */
+export function endOfBlock(bytes: Uint8Array, from: number, blockBytes: number): number {
+  const lineEnd = copies.indexOf(bytes, LINE_FEED, from + blockBytes - 1);
+  return lineEnd < 0 ? bytes.length : lineEnd + 1;
+}
+
+/** Encodes the texts into one buffer. It first assumes ASCII, which is twice as fast as `encode`, because no bytes are counted. */
+export function encodeUtf8(texts: readonly string[]): Uint8Array {
+  const bytes = new Uint8Array(texts.reduce((sum, text) => sum + text.length, 0));
+  let at = 0;
+  for (const text of texts) {
+    const { read } = encoder.encodeInto(text, bytes.subarray(at, (at += text.length)));
+    if (read < text.length) return encoder.encode(texts.join(''));
+  }
+  return bytes;
 }
 
 /** Returns null if the bytes are not UTF-8. */

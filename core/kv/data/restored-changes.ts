@@ -39,11 +39,9 @@ export function* restoreChanges(
     if (counter.left <= 0) yield;
     counter.total++;
     const at = order?.[position] ?? position;
-    const [item, revision, sub] = [
-      changes.items.get(at),
-      changes.revisions.get(at),
-      changes.subs.get(at),
-    ];
+    const item = changes.items.get(at);
+    const revision = changes.revisions.get(at);
+    const sub = changes.subs.get(at);
     const packed = changes.packedSizes.get(at);
     if (packed % 2 === 1) log.addDeletion(item, revision, sub, packed >>> 1);
     else log.addPut(item, revision, sub, packed >>> 1);

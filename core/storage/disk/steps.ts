@@ -23,7 +23,7 @@ export const damageError = (what: string): Refused =>
   new Refused({ code: 'damaged', message: `${what}. ${RESTORE_ADVICE}` });
 
 /** How much of a file is read at once, in bytes. */
-const READ_BYTES = 4 * 1024 * 1024;
+const READ_BYTES = 1024 * 1024;
 /** The size of a read if the whole file is needed. A segment of the log fits, so it need not be joined from parts. */
 const READ_FILE_BYTES = 32 * 1024 * 1024;
 

@@ -219,3 +219,22 @@ test('an entry that knows its line looks like any other', () => {
   expect(StoredEntry.pieceOf(entry)).not.toBeNull();
   expect(Object.keys(entry ?? {})).toEqual(['index', 'term', 'body']);
 });
+
+test('lines that fill several blocks of text survive, also if only a late one is not ASCII', () => {
+  const value = fc.tuple(fc.nat(90_000), fc.constantFrom('', '', 'é'));
+  fc.assert(
+    fc.property(fc.array(value, { minLength: 1, maxLength: 6 }), (values) => {
+      const list = values.map(([length, last], at): Entry => ({
+        index: logIndex(at + 1),
+        term: term(1),
+        body: { kind: 'command', text: `"put":"${'x'.repeat(length)}${last}"` },
+      }));
+      const cache = new LogCache({ base: BEGINNING, pieces: [] });
+      cache.append(list);
+      const decoded = decodeLines(NO_CHAIN, cache.lines(1, list.length));
+      expect(decoded).toEqual(list);
+      expect(StoredEntry.pieceOf(decoded[0])?.starts).toEqual(encodeEntries(NO_CHAIN, list).starts);
+    }),
+    { numRuns: 20 },
+  );
+});

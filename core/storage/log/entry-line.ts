@@ -17,7 +17,16 @@ import {
   type Membership,
 } from '../../raft/index.js';
 import { crc32, fromHex, hex, writeHex, CHECKSUM_DIGITS, readHex } from '../crc32.js';
-import { checksumAt, LINE_FEED, TAIL_BYTES, decodeUtf8, TAIL_START } from '../sealed-line.js';
+import {
+  checksumAt,
+  encodeUtf8,
+  endOfBlock,
+  TEXT_BLOCK_BYTES,
+  LINE_FEED,
+  TAIL_BYTES,
+  decodeUtf8,
+  TAIL_START,
+} from '../sealed-line.js';
 import { type PieceLines, StoredEntry, COMMA } from './stored-entry.js';
 
 /** The bytes are not the lines of consecutive entries. */
@@ -105,16 +114,20 @@ export function parseMembership(text: string): Membership | null {
   return membershipText(membership) === text ? membership : null;
 }
 
-/** Formats the lines of the entries [from, to), with zeros in place of the checksums, which need the encoded bytes. */
-export function formatLines(entries: readonly Entry[], from: number, to: number): string {
-  let text = '';
-  for (let at = from; at < to; at++) {
-    const entry = entries[at];
-    if (entry === undefined) break;
-    text +=
-      INDEX_KEY + entry.index + TERM_KEY + entry.term + ',' + encodeBody(entry.body) + BLANK_TAIL;
+/**
+ * Formats the lines of the entries [from, to), in blocks. They have zeros in place of the checksums, which
+ * need the encoded bytes.
+ */
+export function formatLines(entries: readonly Entry[], from: number, to: number): string[] {
+  const blocks: string[] = [];
+  for (let at = from, text = ''; at < to; at++) {
+    const { index, term: entryTerm, body } = entries[at] as Entry;
+    text += INDEX_KEY + index + TERM_KEY + entryTerm + ',' + encodeBody(body) + BLANK_TAIL;
+    if (text.length < TEXT_BLOCK_BYTES && at < to - 1) continue;
+    blocks.push(text);
+    text = '';
   }
-  return text;
+  return blocks;
 }
 
 /**
@@ -158,7 +171,7 @@ export function computeChain(
 
 /** Encodes entries that follow an entry with the checksum `previousChain`. */
 export function encodeEntries(previousChain: string, entries: readonly Entry[]): PieceLines {
-  const bytes = encoder.encode(formatLines(entries, 0, entries.length));
+  const bytes = encodeUtf8(formatLines(entries, 0, entries.length));
   const starts = [0];
   writeChecksums(bytes, 0, bytes.length, entries.length, fromHex(previousChain), starts);
   return { bytes, starts };
@@ -171,13 +184,16 @@ export function encodeEntries(previousChain: string, entries: readonly Entry[]):
 export function decodeLines(previousChain: string, bytes: Uint8Array): StoredEntry[] {
   const chain = fromHex(previousChain);
   if (chain < 0) throw new LinesMalformed(1, 'the chain value before it is not eight digits');
-  const text = decodeUtf8(bytes);
-  if (text === null) throw new LinesMalformed(1, 'the bytes are not UTF-8');
   const entries: StoredEntry[] = [];
   const starts = [0];
   const piece: PieceLines = { bytes, starts };
-  const cursor: LineCursor = { bytes, text, at: 0, textAt: 0, chain };
-  while (cursor.at < bytes.length) {
+  let blockStart = 0;
+  let cursor = decodeBlock(bytes, blockStart, chain, 1);
+  while (blockStart + cursor.at < bytes.length) {
+    if (cursor.at === cursor.bytes.length) {
+      blockStart += cursor.at;
+      cursor = decodeBlock(bytes, blockStart, cursor.chain, entries.length + 1);
+    }
     const entry = readEntry(cursor);
     if (typeof entry === 'string') throw new LinesMalformed(entries.length + 1, entry);
     const previous = entries[entries.length - 1];
@@ -188,11 +204,19 @@ export function decodeLines(previousChain: string, bytes: Uint8Array): StoredEnt
       );
     }
     entries.push(new StoredEntry(entry.index, entry.term, entry.body, piece, entries.length));
-    starts.push(cursor.at);
+    starts.push(blockStart + cursor.at);
   }
   // The copy frees the spare capacity of the array, which matters because most messages have few lines.
   piece.starts = starts.slice();
   return entries;
+}
+
+/** Returns a cursor for the next lines from the offset `from` on. `line` is the number of the first, for the error. */
+function decodeBlock(lines: Uint8Array, from: number, chain: number, line: number): LineCursor {
+  const bytes = lines.subarray(from, endOfBlock(lines, from, TEXT_BLOCK_BYTES));
+  const text = decodeUtf8(bytes);
+  if (text === null) throw new LinesMalformed(line, 'the bytes are not UTF-8');
+  return { bytes, text, at: 0, textAt: 0, chain };
 }
 
 /** A position between two lines. `text` is the decoded `bytes`. */

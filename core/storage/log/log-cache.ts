@@ -105,9 +105,8 @@ export class LogCache {
   }
 
   #appendNew(entries: readonly Entry[], from: number, to: number): void {
-    const text = formatLines(entries, from, to);
     const first = this.last.index + 1;
-    const { bytes, start, end } = this.#encodeText(text);
+    const { bytes, start, end } = this.#encodeText(formatLines(entries, from, to));
     const piece = this.#extendOrAddPiece(first, bytes, start);
     this.#bytesInMemory += end - start;
     const chain = writeChecksums(bytes, start, end, to - from, this.last.chain, piece.starts);
@@ -117,8 +116,9 @@ export class LogCache {
   /**
    * Encodes the text into the arena. A long text gets its own buffer, and so does one whose UTF-8 overflows the arena.
    */
-  #encodeText(text: string): { bytes: Uint8Array; start: number; end: number } {
-    if (text.length <= ARENA_TEXT_MAX) {
+  #encodeText(blocks: readonly string[]): { bytes: Uint8Array; start: number; end: number } {
+    const text = blocks[0] ?? '';
+    if (blocks.length === 1 && text.length <= ARENA_TEXT_MAX) {
       if (text.length > this.#arena.length - this.#arenaOffset) {
         this.#arena = new Uint8Array(ARENA_BYTES);
         this.#arenaOffset = 0;
@@ -128,7 +128,7 @@ export class LogCache {
       this.#arenaOffset += written;
       if (read === text.length) return { bytes: this.#arena, start, end: this.#arenaOffset };
     }
-    const bytes = encodeUtf8(text);
+    const bytes = encodeUtf8(blocks);
     return { bytes, start: 0, end: bytes.length };
   }
 

@@ -17,7 +17,7 @@ import {
 import { RecoveredPiece, type PieceReader } from './evicted-lines.js';
 import { segmentPath } from '../paths.js';
 import { readEntry, skipLine, type LineCursor } from './entry-line.js';
-import { LINE_FEED, startsWith, TAIL_BYTES, TAIL_START } from '../sealed-line.js';
+import { endOfBlock, LINE_FEED, startsWith, TAIL_BYTES, TAIL_START } from '../sealed-line.js';
 import type { StorageRules } from '../rules.js';
 import { createLazyEntry, StoredEntry, withLazyText } from './stored-entry.js';
 
@@ -67,7 +67,7 @@ export class Scan {
 export const isDamaged = ({ bad, confirmed }: Scan, rules: StorageRules): boolean =>
   bad !== null && (bad.isCorrupt || rules.isDamage(bad.expected, confirmed));
 
-/** How many bytes are decoded, and kept as one piece, at a time. */
+/** About how many bytes are decoded, and kept as one piece, at a time. */
 const BLOCK_BYTES = 256 * 1024;
 /** An entry takes about 300 bytes of the heap. After this many, commands are omitted, so that any log fits. */
 const COMPLETE_ENTRIES_MAX = 50_000;
@@ -213,7 +213,7 @@ export class LogScanner {
   #readBlock(file: SegmentFile, segment: Segment, firstLine: number): number {
     const { bytes } = file;
     const from = segment.size;
-    const block = bytes.subarray(from, endOfBlock(bytes, from));
+    const block = bytes.subarray(from, endOfBlock(bytes, from, BLOCK_BYTES));
     const text = decoder.decode(block);
     const cursor = { bytes: block, text, at: 0, textAt: 0, chain: this.scan.last.chain };
     const piece = new RecoveredPiece(segment, this.scan.last.index + 1, block.length);
@@ -345,14 +345,6 @@ function omitCommands(
     kept.push(Object.assign(entry, { omittedBefore: { term, entryAt } }));
   }
   return kept;
-}
-
-/** Returns the end of the last line that fits completely into a block. A longer line forms its own block. */
-function endOfBlock(bytes: Uint8Array, from: number): number {
-  const lastLineFeed = bytes.lastIndexOf(LINE_FEED, from + BLOCK_BYTES - 1);
-  const lineEnd =
-    lastLineFeed >= from ? lastLineFeed : bytes.indexOf(LINE_FEED, from + BLOCK_BYTES);
-  return lineEnd < 0 ? bytes.length : lineEnd + 1;
 }
 
 const BRACE = '{'.charCodeAt(0);

@@ -4,7 +4,7 @@
  * Files are processed in parts, so they may be larger than the memory.
  */
 import { crc32, fromHex, hex } from '../crc32.js';
-import { LINE_FEED, decodeUtf8, encodeUtf8 } from '../sealed-line.js';
+import { LINE_FEED, TEXT_BLOCK_BYTES, endOfBlock, decodeUtf8, encodeUtf8 } from '../sealed-line.js';
 import type { StateReader } from '../types.js';
 import { concatenate } from '../../collections/concatenate.js';
 
@@ -12,8 +12,6 @@ const encoder = new TextEncoder();
 
 /** Line numbers in messages start at 1, which is the header. */
 const FIRST_STATE_LINE = 2;
-/** Lines are collected up to about this number of characters before they are encoded. */
-const PART_CHARS = 64 * 1024;
 /** The limit for a line with its line feed. The largest key and value take 64 MiB, and V8's strings end at 512 MiB. */
 export const LINE_BYTES_MAX = 72 * 1024 * 1024;
 /** The reader holds the last complete line, and the beginning of the next one. */
@@ -46,11 +44,11 @@ export class LineFileWriter {
     if (3 * line.length >= LINE_BYTES_MAX) this.#checkLength(line);
     this.#lineCount += 1;
     this.#pendingText += `${line}\n`;
-    return this.#pendingText.length < PART_CHARS ? null : this.#takePart();
+    return this.#pendingText.length < TEXT_BLOCK_BYTES ? null : this.#takePart();
   }
 
   #checkLength(line: string): void {
-    const bytes = encodeUtf8(line).length;
+    const bytes = encoder.encode(line).length;
     if (bytes < LINE_BYTES_MAX) return;
     const limit = `the limit is ${LINE_BYTES_MAX - 1}`;
     throw new LineTooLong(
@@ -69,7 +67,7 @@ export class LineFileWriter {
   }
 
   #takePart(): Uint8Array {
-    const lines = encodeUtf8(this.#pendingText);
+    const lines = encodeUtf8([this.#pendingText]);
     const header = this.#header;
     this.#crc = crc32(lines, 0, lines.length, this.#crc);
     this.#header = null;
@@ -131,21 +129,32 @@ export class LineFileReader<Header> {
   feed(bytes: Uint8Array): void {
     this.#bytesRead += bytes.length;
     if (this.#firstError !== null) return;
-    if (bytes.includes(LINE_FEED)) {
-      const joined = concatenate([...this.#heldBack, bytes]);
+    const firstEnd = bytes.indexOf(LINE_FEED) + 1;
+    // The parts of a long line are joined only at its end, because otherwise that would take quadratic time.
+    if (firstEnd === 0) this.#holdBack(bytes);
+    else {
+      // Usually only the first line must be joined with earlier bytes, and the others are read without a copy.
+      const hasMoreLines = bytes.includes(LINE_FEED, firstEnd);
+      const joined = concatenate([
+        ...this.#heldBack,
+        hasMoreLines ? bytes.subarray(0, firstEnd) : bytes,
+      ]);
+      if (hasMoreLines) this.#readLines(joined);
+      const rest = hasMoreLines ? bytes.subarray(firstEnd) : joined;
       // `start` and `end` enclose the last complete line.
-      const end = joined.lastIndexOf(LINE_FEED);
-      const start = end <= 0 ? 0 : joined.lastIndexOf(LINE_FEED, end - 1) + 1;
-      this.#heldBack = [joined.slice(start)];
-      this.#heldBackBytes = joined.length - start;
-      this.#readLines(joined.subarray(0, start));
-    } else {
-      // The parts of a long line are not joined yet, because that would take quadratic time.
-      this.#heldBack.push(bytes.slice());
-      this.#heldBackBytes += bytes.length;
+      const end = rest.lastIndexOf(LINE_FEED);
+      const start = end <= 0 ? 0 : rest.lastIndexOf(LINE_FEED, end - 1) + 1;
+      [this.#heldBack, this.#heldBackBytes] = [[], 0];
+      this.#holdBack(rest.subarray(start));
+      this.#readLines(rest.subarray(0, start));
     }
     if (this.#heldBackBytes > HELD_BACK_BYTES_MAX)
       this.#fail(`line ${this.#nextLineNumber} has no end`);
+  }
+
+  #holdBack(bytes: Uint8Array): void {
+    this.#heldBack.push(new Uint8Array(bytes));
+    this.#heldBackBytes += bytes.length;
   }
 
   /** The number of the next line in the file, from 1. */
@@ -161,7 +170,14 @@ export class LineFileReader<Header> {
 
   /** Reads complete lines. The footer must not be among them. */
   #readLines(bytes: Uint8Array): void {
-    if (bytes.length === 0) return;
+    for (let from = 0; from < bytes.length && this.#firstError === null;) {
+      const end = endOfBlock(bytes, from, TEXT_BLOCK_BYTES);
+      this.#readBlock(bytes.subarray(from, end));
+      from = end;
+    }
+  }
+
+  #readBlock(bytes: Uint8Array): void {
     this.#crc = crc32(bytes, 0, bytes.length, this.#crc);
     let from = 0;
     if (this.#header === null) {

@@ -29,7 +29,7 @@ import { FileContent } from './file-content.js';
 export const SMALL_FILE_BYTES = 1024 * 1024;
 /** With this limit, `FileContent` computes only the size and the checksum. */
 const NO_COPY = 0;
-const READ_CHUNK_BYTES = 256 * 1024;
+const READ_CHUNK_BYTES = 1024 * 1024;
 /** `check` reads a written file back to verify it. This limits the average rate of those reads. */
 const REREAD_BYTES_PER_MS = 1024;
 /** An editor saves in several steps, and `rm -r` removes one file after the other. A repair waits this long first. */

@@ -81,9 +81,13 @@ export const FIRST_BYTES: readonly Attack[] = [
     (group) =>
       group.text.charCodeAt(0) === TLS_ALERT_RECORD ? 'a TLS alert, protocol_version' : undefined,
   ),
-  foreign(
-    'http-1',
-    () => Buffer.from('GET / HTTP/1.1\r\nhost: here\r\n\r\n'),
-    (group) => group.told[0],
-  ),
+  // The proxy serves HTTP/1.1 on this port, and may keep such a connection.
+  {
+    ...foreign(
+      'http-1',
+      () => Buffer.from('GET / HTTP/1.1\r\nhost: here\r\n\r\n'),
+      (group) => group.told[0],
+    ),
+    against: GRPC_FACES.filter((face) => face !== 'proxy'),
+  },
 ];

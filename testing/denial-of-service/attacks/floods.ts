@@ -97,9 +97,11 @@ const floods = FLOODS.map((flood): Attack => ({
     one.reset();
     const { goAway, error } = one;
     const told = goAway === null ? (error ?? '') : `GOAWAY ${goAway.code} ${goAway.text}`.trim();
+    // Node's HTTP/2 drops these frames and does not report them, so only the harm to others counts (docs/network.md).
+    const isUnseen = face === 'peer' && flood.name === 'priority-flood';
     return finding(`${sent} frames sent until it was closed`, told, {
       'the connection stays': !isClosed,
-      'the server read the whole flood': sent >= FRAMES_MAX,
+      'the server read the whole flood': sent >= FRAMES_MAX && !isUnseen,
       'it got no reason':
         flood.told !== null && !(goAway?.text.startsWith(flood.told) ?? error !== null),
     });

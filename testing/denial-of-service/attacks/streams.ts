@@ -13,6 +13,7 @@ import { finding, GRPC_FACES, streamPath, type Attack } from './attack.js';
 import { ReplyCount } from './reply-count.js';
 
 // As numbers, because that is what arrives.
+const OK: number = status.OK;
 const DEADLINE_EXCEEDED: number = status.DEADLINE_EXCEEDED;
 const RESOURCE_EXHAUSTED: number = status.RESOURCE_EXHAUSTED;
 
@@ -197,7 +198,7 @@ const abandoned: Attack = {
 const unaryFlood: Attack = {
   name: 'unary-ranges',
   against: ['proxy'],
-  // The proxy refuses a range only when the parts that it holds reach the limit.
+  // The ranges wait for memory. Each must be answered or refused, and the proxy must not grow with their number.
   p99MsFloor: 500,
   async play(target) {
     const connections = Array.from({ length: READERS }, () => new GrpcConnection(target));
@@ -210,7 +211,7 @@ const unaryFlood: Attack = {
     );
     const ends = await endsOf(calls, UNREAD_MS_MAX);
     for (const connection of connections) connection.destroy();
-    const wrong = ends.find(({ code }) => code !== RESOURCE_EXHAUSTED);
+    const wrong = ends.find(({ code }) => code !== OK && code !== RESOURCE_EXHAUSTED);
     return finding(`${calls.length} unary ranges of ${HUGE_MIB} MiB at once`, ends[0]?.details, {
       [`a range ended with ${wrong?.code} ${wrong?.details}`]: wrong !== undefined,
     });

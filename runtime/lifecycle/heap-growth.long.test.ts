@@ -60,21 +60,18 @@ test('a process near the end of its memory collects buffers long before V8 would
   expect((await promisify(execFile)(process.execPath, words)).stdout).toContain('forced');
 });
 
-needs('Node 24', process.versions.node.startsWith('24.'))('buffers that die young', () => {
-  async function countFullCollections(setUp: string): Promise<number> {
+needs('Node 20 or 24', /^2[04]\./.test(process.versions.node))('buffers that die young', () => {
+  test('need few full collections', async () => {
     const program = `
       import { setImmediate as turn } from 'node:timers/promises';
       import { afterFullCollections, limitHeapGrowth } from '${MODULE.href}';
-      ${setUp};
+      limitHeapGrowth();
       const kept = Buffer.alloc(200e6);
       afterFullCollections(() => console.log(kept.length));
       for (let n = 0; n < 3_000; n += 1) await turn(new Uint8Array(1e6));`;
     const words = ['--input-type=module', '--eval', program];
-    return (await promisify(execFile)(process.execPath, words)).stdout.split('\n').length;
-  }
-
-  test('need far fewer full collections', async () => {
-    const usual = await countFullCollections('');
-    expect(await countFullCollections('limitHeapGrowth()')).toBeLessThan(usual / 2);
+    const { stdout } = await promisify(execFile)(process.execPath, words);
+    // Node 24 alone needs about 40.
+    expect(stdout.split('\n').length).toBeLessThan(20);
   }, 60_000);
 });

@@ -42,6 +42,8 @@ const BATCHES_MAX = 32;
 /** For writing a snapshot: the maximum number of lines, and of keys that are skipped for each line. */
 const LINES_MAX = 500;
 const PASSED_PER_LINE = 8;
+/** The line of a busy session has up to 128 KiB. A batch of lines ends with the one that reaches 64 KiB. */
+const SESSION_BATCH_UNITS = unitsOf((64 + 128) * 1024);
 
 const WORDS: Readonly<Record<keyof Work, string>> = {
   restored: 'put a received state together',
@@ -70,7 +72,7 @@ export class BoundedWork implements Property {
       // One slice of entries, whose last entry may start another slice, and one slice for compaction.
       applied: 3 * sliceUnits + pair,
       answered: clients + RANGES_UNITS,
-      saved: lines * (2 * PASSED_PER_LINE + pair),
+      saved: Math.max(lines * (2 * PASSED_PER_LINE + pair), SESSION_BATCH_UNITS),
     };
   }
 

@@ -1,7 +1,7 @@
 /** Lets a test act as the client and the back end of one state machine of api/core, and records its output. */
 import type { Method } from '../../../core/api/methods.js';
 import { decode, encode, type Encodable, type MessageType } from '../../../core/protobuf/index.js';
-import { WatchRequest } from '../../../proto/generated/messages.js';
+import { Position, WatchRequest } from '../../../proto/generated/messages.js';
 import type { CallMachine, CallPorts, Failure } from '../api/core/index.js';
 
 export class RecordedCall implements CallPorts {
@@ -13,6 +13,8 @@ export class RecordedCall implements CallPorts {
   readonly watches: string[] = [];
   /** The start revision of each watch that the machine has opened. */
   readonly startRevisions: number[] = [];
+  /** For each of these watches, the revision at which it resumes, or 0 if it is new. */
+  readonly resumeRevisions: number[] = [];
   /** How the call has ended: null for success, and undefined while it is open. */
   ended: Failure | null | undefined;
   hasRoom = true;
@@ -67,8 +69,9 @@ export class RecordedCall implements CallPorts {
     });
   }
 
-  watch(id: number, request: Uint8Array): void {
+  watch(id: number, request: Uint8Array, position?: Uint8Array): void {
     this.watches.push(`watch ${id}`);
+    this.resumeRevisions.push(position ? decode(Position, position).revision : 0);
     this.startRevisions.push(decode(WatchRequest, request).createRequest?.startRevision ?? 0);
   }
 

@@ -26,8 +26,8 @@ export class ServedWatch {
   readonly createdAt: number;
   /** The id of its call at the back end. It is `NO_CALL` while the watch is paused for lack of memory. */
   callId: number;
-  /** The encoded `Position` with which a paused watch resumes. It lets the back end notice a replaced cluster. */
-  resumePosition: Uint8Array | undefined;
+  /** A paused watch resumes with this part of its `Position`. It lets the back end notice a replaced cluster. */
+  seen: { readonly seenRevision: number; readonly seenEpoch: number } | undefined;
   /** All events up to this revision have arrived. */
   revision: number;
   /** The client knows that it has all events up to this revision. */

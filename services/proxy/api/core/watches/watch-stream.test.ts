@@ -210,6 +210,8 @@ test('a paused watch that is refused for lack of memory tries again', () => {
   wait(1_000);
   update(3, 51, 300_000);
   expect(sent()).toEqual(['0 @51: 51']);
+  // Only a resumed watch gets the changes, and their previous values, that were compacted meanwhile.
+  expect(call.resumeRevisions).toEqual([0, 51, 51]);
 });
 
 test('a large revision continues while another watch has filled the output', () => {

@@ -368,8 +368,7 @@ export class WatchStream implements CallMachine {
       watch.dropIncomplete();
     }
     const { seenRevision, seenEpoch } = decode(Position, position);
-    watch.resumePosition =
-      seenRevision === 0 ? undefined : encode(Position, { seenRevision, seenEpoch }).slice();
+    watch.seen = { seenRevision, seenEpoch };
     this.#resumeLater(watch, now);
   }
 
@@ -384,9 +383,11 @@ export class WatchStream implements CallMachine {
     for (const watch of this.#paused) {
       watch.dropIncomplete();
       watch.unacknowledged = 0;
+      // It resumes as after a failover. A new watch would not get the changes that were compacted during the pause.
+      const revision = watch.revision + 1;
       watch.callId = this.#startCall(
-        { ...watch.request, startRevision: watch.revision + 1 },
-        watch.resumePosition,
+        { ...watch.request, startRevision: revision },
+        encode(Position, { revision, ...watch.seen }).slice(),
       );
       this.#byCallId.set(watch.callId, watch);
     }

@@ -31,7 +31,7 @@ import type { Environment } from './sources/names.js';
 import { openSources, type Sources } from './sources/sources.js';
 import { checkNodeTls, resolveTlsPaths } from './tls-check.js';
 import type { MemoryBudget } from '../../core/memory/budget.js';
-import { budgetMemory } from './host/capacity.js';
+import { budgetMemory, warnAboutMemory } from './host/capacity.js';
 
 /** If one of these is set, the node does not belong to the cluster that `npm start` keeps in the directory. */
 const CLUSTER_SELECTORS = ['NODES', 'CLUSTER_NAME', 'DATA_DIR'];
@@ -123,7 +123,12 @@ export function loadNodeConfig(
     adaptive: values.electionTimeout === 'auto',
     electionTimeoutMsMin: timeout.min,
     electionTimeoutMsMax: timeout.max,
-    warnings: [...sources.warnings, ...warnings, ...tlsWarnings],
+    warnings: [
+      ...sources.warnings,
+      ...warnings,
+      ...tlsWarnings,
+      ...warnAboutMemory(values.memoryBytesMax),
+    ],
   };
   checkQuorum(reader, values);
   checkEntry(reader, values, ownEntry, machine);

@@ -77,7 +77,7 @@ export function autoOr<Value>(parser: Parser<Value>): Parser<Value | 'auto'> {
 export function byteCount(min: number, max: number): Parser<number> {
   return {
     unit: 'size in bytes, KiB, MiB or GiB',
-    expected: `expected a size from ${formatBytes(min)} to ${formatBytes(max)}, such as 4096, 64KiB or 1.5MiB`,
+    expected: `expected a size from ${formatBytes(min)} to ${formatBytes(max)}, in bytes or with the unit KiB, MiB or GiB`,
     parse(text) {
       const match = /^(\d+(?:\.\d+)?)\s*([a-z]*)$/i.exec(text);
       const unit = UNIT_BYTES[(match?.[2] ?? '').toLowerCase()];

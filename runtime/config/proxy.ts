@@ -18,7 +18,7 @@ import type { ValuesOf } from './setting.js';
 import { openSources } from './sources/sources.js';
 import { checkProxyTls, resolveTlsPaths } from './tls-check.js';
 import type { MemoryBudget } from '../../core/memory/budget.js';
-import { budgetMemory } from './host/capacity.js';
+import { budgetMemory, warnAboutMemory } from './host/capacity.js';
 
 /** etcd splits a watch response that exceeds its maximum request size by more than this. */
 const GRPC_OVERHEAD_BYTES = 512 * 1024;
@@ -106,7 +106,7 @@ export function loadProxyConfig(
     name: values.name ?? `proxy-${values.port}`,
     nodeList: formatNodeList(values.nodes),
     ...resolveTlsPaths(values, directory),
-    warnings: [...sources.warnings, ...tlsWarnings],
+    warnings: [...sources.warnings, ...tlsWarnings, ...warnAboutMemory(values.memoryBytesMax)],
     backend: buildBackend(values, directory),
     dashboard: {
       isEnabled: values.dashboard,

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { tmpdir, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
-import { cgroupLimit } from './capacity.js';
+import { cgroupLimit, warnAboutMemory } from './capacity.js';
 
 test.each([
   ['version 1', '4:memory:/a/b\n0::/\n', 'memory/', 'memory.limit_in_bytes', '9223372036854771712'],
@@ -23,4 +23,9 @@ test.each([
   } finally {
     rmSync(root, { recursive: true });
   }
+});
+
+test('only a MAX_MEMORY above that of the host gets a warning', () => {
+  expect([null, 2 ** 20].flatMap(warnAboutMemory)).toEqual([]);
+  expect(warnAboutMemory(totalmem() + 1)).toEqual([expect.stringContaining('MAX_MEMORY is more')]);
 });

@@ -22,10 +22,22 @@ export function budgetMemory(
   );
 }
 
+/** Returns a sentence for the log if MAX_MEMORY is more than the process can ever get. */
+export function warnAboutMemory(configuredBytes: number | null): string[] {
+  const bytes = Math.min(totalmem(), containerMemory());
+  if (configuredBytes === null || configuredBytes <= bytes) return [];
+  return [
+    `MAX_MEMORY is more than the ${Math.floor(bytes / 2 ** 20)}MiB of this host or container, so the system may kill the process; lower it, or remove it`,
+  ];
+}
+
+const containerMemory = (): number =>
+  Math.min(process.constrainedMemory() || Infinity, cgroupLimit());
+
 /** Returns what the system leaves of the host's memory, or the limit of the container or the service if that is lower. */
 function hostMemory(): number {
   const systemBytes = Math.min(SYSTEM_BYTES, Math.floor(totalmem() * SYSTEM_FRACTION_MAX));
-  return Math.min(totalmem() - systemBytes, process.constrainedMemory() || Infinity, cgroupLimit());
+  return Math.min(totalmem() - systemBytes, containerMemory());
 }
 
 /**

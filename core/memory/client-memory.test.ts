@@ -58,12 +58,23 @@ test('the address that holds the most loses its oldest calls, however small each
 
 test('a waiting call is evicted first, and a running call last', () => {
   const { evicted, open } = pool(100);
-  const calls = ['running', 'arriving', 'waiting'].map((name) => open('x:1', 'waiting', name));
+  const calls = ['running', 'arriving', 'waiting'].map((name) => open('x:1', 'requests', name));
   calls.forEach((call, at) => call.resize(at === 0 ? 90 : 5));
   calls[0]?.evictLast();
   calls[2]?.wait(50, () => undefined);
   open('x:2').resize(20);
   expect(evicted).toEqual(['waiting', 'arriving', 'running']);
+});
+
+test('a burst of requests loses some that wait, and not the connection with all its calls', () => {
+  const { evicted, open } = pool(100);
+  open('x:1', 'calls', 'connection').resize(70);
+  for (const name of 'abcd') {
+    const request = open('x:1', 'requests', name);
+    request.resize(10);
+    request.wait(50, () => undefined);
+  }
+  expect(evicted).toEqual(['a']);
 });
 
 test('a caller that fills the pool without asking loses it to one that waits', () => {

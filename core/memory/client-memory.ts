@@ -286,14 +286,14 @@ export class ClientMemory {
     return true;
   }
 
-  /** Each victim is from the largest use of the largest connection of the largest address. */
+  /** Each victim is from the largest connection of the largest address. */
   #evictDownTo(bytesMax: number): void {
     if (this.#bytes <= bytesMax) return;
     const largestChild = (account?: Account): Account | undefined =>
       findLargest(account?.children.values() ?? [], (child) => child.evictableBytes);
     while (this.#bytes > bytesMax) {
-      const uses = Object.values(largestChild(largestChild(this.#root))?.evictable ?? {});
-      const victim = chooseVictim(findLargest(uses, ({ bytes }) => bytes)?.entries ?? []);
+      const connection = largestChild(largestChild(this.#root));
+      const victim = connection && chooseVictim(connection);
       if (victim === undefined) break;
       victim.isReleased = true;
       this.#dequeue(victim);
@@ -340,17 +340,17 @@ export class ClientMemory {
   }
 }
 
-/** Returns the oldest entry that has only waited so far, or else the oldest that may go first, or else the oldest. */
-function chooseVictim(entries: Iterable<Entry>): Entry | undefined {
-  let victim: Entry | undefined;
-  for (const entry of entries) {
-    if (entry.waiter !== null) return entry;
-    if (victim === undefined || (victim.isEvictedLast && !entry.isEvictedLast)) victim = entry;
-    // Without a waiter, the rest of a long set cannot change the choice.
-    const waiterCount = entry.accounts?.[2].queues[entry.use]?.size ?? 0;
-    if (waiterCount === 0 && !victim.isEvictedLast) break;
-  }
-  return victim;
+/**
+ * Returns a request that has only waited so far, because its loss does the least harm. Without one, it returns the oldest
+ * entry of the largest use, and prefers one that may go first.
+ */
+function chooseVictim({ queues, evictable }: Account): Entry | undefined {
+  for (const waiter of queues.requests ?? [])
+    if (waiter.evict !== undefined && waiter.bytes > 0) return waiter;
+  const entries = findLargest(Object.values(evictable), ({ bytes }) => bytes)?.entries ?? [];
+  for (const entry of entries) if (!entry.isEvictedLast) return entry;
+  const [oldest] = entries;
+  return oldest;
 }
 
 function findLargest<Item>(

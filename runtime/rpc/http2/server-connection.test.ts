@@ -174,6 +174,30 @@ test('a reader that has stalled keeps its stream until the memory is needed', as
   expect(resets()).toEqual([[1, ErrorCode.enhanceYourCalm]]);
 });
 
+test.each([
+  [20_000, 1],
+  [200_000, 0],
+])(
+  'while others wait, reading %i bytes of 4 MB in each second causes %i resets',
+  async (bytes, count) => {
+    jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] });
+    const memory = new ClientMemory(2 ** 30);
+    const { send, resets } = serve(
+      (_call, respond) => respond(null, Buffer.alloc(4e6)),
+      { keepaliveMs: Infinity, keepsStalledReaders: true, stallTimeoutMs: 5_000 },
+      { memory },
+    );
+    memory.open({ address: 'other' }, 'bulk').tryGrow(memory.bytesMax);
+    await send(call(1));
+    for (let second = 0; second < 12; second += 1) {
+      await send(...[0, 1].map((id) => frame(FrameType.windowUpdate, 0, id, uint32(bytes))));
+      jest.advanceTimersByTime(1_000);
+      await turn();
+    }
+    expect(resets()).toHaveLength(count);
+  },
+);
+
 test('when unread responses fill the memory, their connection is closed', async () => {
   jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate', 'queueMicrotask'] });
   const { send, connection } = serve(

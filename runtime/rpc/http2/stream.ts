@@ -17,6 +17,9 @@ import {
   type FrameBuffer,
 } from './frames.js';
 
+/** Reading counts as progress from this fraction of the queued bytes on, so that a trickle cannot hold much memory for long. */
+const PROGRESS_FRACTION = 1 / 8;
+
 export interface CallStatus {
   readonly code: number;
   readonly details: string;
@@ -66,7 +69,7 @@ interface UnsentChunk {
 /** Each message begins with one byte that says whether it is compressed, and four with its length. */
 const PREFIX_BYTES = 5;
 /** Further messages wait for the next turn of the event loop, so that other streams are served too. */
-const MESSAGES_PER_TURN = 256;
+const MESSAGES_PER_TURN = 32;
 
 export class Stream {
   /** The id is 0 while a client waits until it may open the stream. */
@@ -96,6 +99,8 @@ export class Stream {
   #firstUnsent: UnsentChunk | null = null;
   #lastUnsent: UnsentChunk | null = null;
   #progressBytes = 0;
+  /** The most `unsentBytes` since the send queue was empty. */
+  #peakUnsentBytes = 0;
   #trailers: Buffer | null = null;
   /** Received bytes that are not delivered yet, from `#start` to `#end`. Bytes before `#end` never change. */
   #receiveBuffer: Buffer = NO_BYTES;
@@ -185,13 +190,14 @@ export class Stream {
     const isDone = chunk.bytes.length === 0;
     const isLast = isDone && chunk.isLast;
     this.#connection.output().add(FrameType.data, isLast ? Flag.endStream : 0, this.id, part);
+    this.#peakUnsentBytes = Math.max(this.#peakUnsentBytes, this.unsentBytes);
     this.unsentBytes -= part.length;
     if (isDone) this.#dequeue(chunk);
-    // Only a whole frame counts as progress, so that a client cannot keep a stream alive by reading single bytes.
     this.#progressBytes += part.length;
-    if (this.#progressBytes >= FRAME_BYTES_MAX || !this.hasUnsent) {
+    const stepBytes = Math.max(FRAME_BYTES_MAX, this.#peakUnsentBytes * PROGRESS_FRACTION);
+    if (this.#progressBytes >= stepBytes || !this.hasUnsent)
       this.#progressBytes = this.stalledMs = 0;
-    }
+    if (!this.hasUnsent) this.#peakUnsentBytes = 0;
     this.#recordSent(part.length, isLast);
     if (isDone) chunk.sent?.();
     if (this.#trailers !== null) this.finish(this.#trailers);

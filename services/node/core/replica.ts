@@ -62,7 +62,7 @@ import {
   type ReplicaConfig,
 } from './replica-config.js';
 import { ReplicaCounters, type ReplicaLoad } from './replica-counters.js';
-import { Backlog, unitsToParse } from './requests/backlog.js';
+import { Backlog } from './requests/backlog.js';
 import type { RequestContext } from './requests/request-context.js';
 import { RequestHandler } from './requests/request-handler.js';
 import { buildState, buildStatus, type StatusView } from './status/status.js';
@@ -183,7 +183,7 @@ export class Replica {
     for (const storageEvent of events) this.#onStorageEvent(storageEvent);
     if (this.#health.failure === null || HANDLED_AFTER_FAILURE.has(event.type))
       this.#dispatch(event);
-    if (!this.#backlog.isEmpty) this.#drainBacklog();
+    if (now >= this.#backlog.deadline) this.#drainBacklog();
     this.#work.countAs('received');
     if (this.#health.failure === null) this.#advance();
     else this.#advanceAfterFailure();
@@ -197,11 +197,13 @@ export class Replica {
 
   /** Returns when the next `tick` is due, in ms. That time has already come if work is pending. */
   deadline(): number {
-    if (!this.#backlog.isEmpty) return this.#now;
+    const backlogAt = this.#backlog.deadline;
+    if (backlogAt <= this.#now) return this.#now;
     if (this.#health.failure !== null)
-      return Math.min(this.#health.checkAt, this.#requests.deadline);
+      return Math.min(backlogAt, this.#health.checkAt, this.#requests.deadline);
     if (this.#hasMoreWork) return this.#now;
     return Math.min(
+      backlogAt,
       this.raft.deadline(),
       this.storage.deadline(),
       this.#leadership.deadline,
@@ -392,8 +394,8 @@ export class Replica {
     let parseUnits = 0;
     const isBudgetSpent = (): boolean =>
       store.workDone + this.#requests.replies.units + parseUnits >= workLimit;
-    this.#backlog.drain(isBudgetSpent, (batch, request) => {
-      parseUnits += unitsToParse(request);
+    this.#backlog.drain(this.#now, isBudgetSpent, (batch, request, units) => {
+      parseUnits += units;
       this.#work.countBytes(request.payload.length);
       this.#requests.handleFromClient(batch, request, context, this.#now);
     });

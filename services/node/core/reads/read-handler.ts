@@ -48,6 +48,7 @@ import { Watches } from '../watches/watches.js';
 import { bytesOfPairs, isRange, LongRanges, stallTimeoutMs, type LongRead } from './long-ranges.js';
 import { PendingReads, type WaitingRead } from './pending-reads.js';
 import { encodePosition, isFromOtherHistory, resume, seenAt } from './positions.js';
+import { SIMPLE_FIELDS_MAX } from '../requests/complex-requests.js';
 
 const RETRY_MS = 20;
 /** A larger answer is sent in parts, in turn with others. */
@@ -121,6 +122,14 @@ export class ReadHandler {
     now: number,
   ): void {
     const { store, failure } = context;
+    // A large transaction may have waited long for its turn, and is expensive to decode.
+    if (
+      request.payload.length > SIMPLE_FIELDS_MAX &&
+      this.#replies.open.isCancelled({ connection, id: request.id })
+    ) {
+      this.#replies.cancelled({ connection, id: request.id });
+      return;
+    }
     const operation = resume(validateRequest(request, this.#config.limits), request.position);
     if (!isRead(operation)) {
       this.#replies.refused({ connection, id: request.id }, wrongKindRefusal(operation));

@@ -1,5 +1,9 @@
 import { NO_BYTES, RequestKind, type Request } from '../../../../core/session/frames.js';
 import { Backlog } from './backlog.js';
+import { METHODS } from '../../../../core/api/methods.js';
+import { encode } from '../../../../core/protobuf/index.js';
+import { TxnRequest } from '../../../../proto/generated/messages.js';
+import { countFields, SIMPLE_FIELDS_MAX } from './complex-requests.js';
 
 const PROXY = 2;
 
@@ -24,9 +28,10 @@ const burst = (connection: number, from: number, count: number) => ({
 });
 
 /** What one event handles, if it may handle `most` requests: each as `connection: id`. */
-function event(backlog: Backlog, most = Infinity): string[] {
+function event(backlog: Backlog, most = Infinity, now = 0): string[] {
   const handled: string[] = [];
   backlog.drain(
+    now,
     () => handled.length >= most,
     ({ connection, isProxy }, { id }) => {
       expect(isProxy).toBe(connection === PROXY);
@@ -63,4 +68,38 @@ test('what is too much for one event waits for the next, before what comes later
   expect(backlog.isEmpty).toBe(true);
   backlog.add(burst(1, 1, 2_000));
   expect(event(backlog)).toHaveLength(1_024);
+});
+
+const nest = (requestTxn: object) => ({
+  failure: Array.from({ length: 40 }, () => ({ requestTxn })),
+});
+const NESTED = encode(TxnRequest, nest(nest({}))).slice();
+
+const transaction = (id: number, address: string, payload: Uint8Array = NESTED): Request => ({
+  ...(requests(id, 1)[0] as Request),
+  method: METHODS.Txn.number,
+  payload,
+  caller: { address },
+});
+
+test('the cost of a transaction follows its operations, and not its values', () => {
+  const count = (payload: Uint8Array): number => countFields(transaction(1, 'a', payload));
+  expect(count(NESTED)).toBe(SIMPLE_FIELDS_MAX + 1);
+  expect(count(encode(TxnRequest, { success: [{ requestPut: { value: NESTED } }] }))).toBe(2);
+  expect(count(NESTED.subarray(0, 400))).toBe(2 * (2 + 2 * 40));
+});
+
+test('complex transactions have rests between them, take turns, and let other requests pass', () => {
+  const backlog = new Backlog();
+  const complex = ['a', 'a', 'a', 'b'].map((address, at) => transaction(at + 1, address));
+  backlog.add({ connection: PROXY, isProxy: true, requests: [...complex, ...requests(5, 1)] });
+  expect(event(backlog)).toEqual(['2: 1', '2: 5']);
+  // The first takes 50 ms, and the second 10 ms.
+  const handled = [50, 399, 400, 410, 479, 480, 490].map((now) =>
+    event(backlog, Infinity, now).join(),
+  );
+  expect(handled).toEqual(['', '', '2: 2', '', '', '2: 4', '']);
+  expect(backlog.isEmpty).toBe(false);
+  backlog.forget(PROXY);
+  expect(backlog.isEmpty).toBe(true);
 });

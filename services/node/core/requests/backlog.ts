@@ -2,37 +2,40 @@
  * Keeps the requests that `Replica` has received and not handled yet, because one event may handle only a limited
  * number. Connections take turns, so a burst from one client delays neither other clients nor heartbeats.
  */
-import { METHODS } from '../../../../core/api/methods.js';
 import { RequestKind, type Request } from '../../../../core/session/frames.js';
 import { BYTES_OF_UNIT } from '../../../../core/kv/index.js';
 import type { ConnectionId, ReplicaEvent } from '../ports.js';
+import { ComplexRequests, countFields, SIMPLE_FIELDS_MAX } from './complex-requests.js';
 import { detachRequest } from './open-requests.js';
 import { NEW_WATCH_UNITS } from './replies.js';
 
 /** The most requests that one event handles (a few ms of work), and the most from one connection while others wait. */
 const REQUESTS_MAX = 1_024;
 const REQUESTS_PER_TURN = 256;
-/** A large transaction may consist of thousands of tiny operations, whose bytes take much longer than those of a value. */
-const LARGE_TXN_BYTES = 4 * 1024;
-const LARGE_TXN_FACTOR = 16;
 
 /** The waiting requests of one connection. */
 export type RequestBatch = Omit<Extract<ReplicaEvent, { type: 'requests' }>, 'type'>;
 
-/** Returns the work to parse a request, in units of 256 bytes, rounded down. `REQUESTS_MAX` limits tiny ones. */
-export function unitsToParse({ kind, method, payload }: Request): number {
-  const units = Math.floor(payload.length / BYTES_OF_UNIT);
-  if (method === METHODS.Txn.number && payload.length > LARGE_TXN_BYTES)
-    return units * LARGE_TXN_FACTOR;
-  return kind === RequestKind.watch ? units + NEW_WATCH_UNITS : units;
+/** Gets a request with the work to parse it, in units (`work.ts`). `REQUESTS_MAX` limits tiny ones, which have 0. */
+type Handler = (sender: Omit<RequestBatch, 'requests'>, request: Request, units: number) => void;
+
+interface Complex {
+  readonly sender: RequestBatch;
+  readonly request: Request;
 }
 
 export class Backlog {
   /** The waiting requests of each connection, in the order of their turns. */
   readonly #batches = new Map<ConnectionId, RequestBatch>();
+  readonly #complex = new ComplexRequests<Complex>();
 
   get isEmpty(): boolean {
-    return this.#batches.size === 0;
+    return this.deadline === Infinity;
+  }
+
+  /** When `drain` is due, in ms. */
+  get deadline(): number {
+    return this.#batches.size > 0 ? -Infinity : this.#complex.deadline;
   }
 
   add(batch: RequestBatch): void {
@@ -47,10 +50,12 @@ export class Backlog {
 
   forget(connection: ConnectionId): void {
     this.#batches.delete(connection);
+    this.#complex.removeIf(({ sender }) => sender.connection === connection);
   }
 
   /** Passes requests to `handle` until `isFull` returns true, or the maximum for one event is reached. */
-  drain(isFull: () => boolean, handle: (batch: RequestBatch, request: Request) => void): void {
+  drain(now: number, isFull: () => boolean, handle: Handler): void {
+    this.#passComplex(now, handle);
     const batches = this.#batches;
     for (let remaining = REQUESTS_MAX; remaining > 0 && !isFull();) {
       const [batch] = batches.values();
@@ -59,7 +64,8 @@ export class Backlog {
       const turnMax = batches.size === 1 ? remaining : Math.min(remaining, REQUESTS_PER_TURN);
       const end = Math.min(requests.length, turnMax);
       let handledCount = 0;
-      while (handledCount < end && !isFull()) handle(batch, requests[handledCount++] as Request);
+      while (handledCount < end && !isFull())
+        this.#pass(batch, requests[handledCount++] as Request, now, handle);
       remaining -= handledCount;
       // A Map keeps the order of insertion, so the remaining requests of this connection move to the end.
       batches.delete(connection);
@@ -67,5 +73,23 @@ export class Backlog {
         batches.set(connection, { ...batch, requests: requests.slice(handledCount) });
       }
     }
+  }
+
+  #pass(batch: RequestBatch, request: Request, now: number, handle: Handler): void {
+    const fields = countFields(request);
+    if (fields <= SIMPLE_FIELDS_MAX) {
+      const extraUnits = request.kind === RequestKind.watch ? NEW_WATCH_UNITS : fields;
+      handle(batch, request, Math.floor(request.payload.length / BYTES_OF_UNIT) + extraUnits);
+      return;
+    }
+    const caller = request.caller?.address ?? String(batch.connection);
+    const sender = { ...batch, requests: [] };
+    this.#complex.add(caller, { sender, request: detachRequest(request) });
+    this.#passComplex(now, handle);
+  }
+
+  #passComplex(now: number, handle: Handler): void {
+    const next = this.#complex.take(now);
+    if (next !== null) handle(next.sender, next.request, SIMPLE_FIELDS_MAX);
   }
 }

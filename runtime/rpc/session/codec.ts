@@ -83,7 +83,7 @@ export function encodeSharedReplies(
   emitUpTo(replies.length);
 }
 
-function omitSameCaller(request: Request, previous: Request): proto.Request {
+function omitSameCaller(request: Request, previous: Request): Request {
   const isSame = request.caller !== undefined && isSameCaller(request.caller, previous.caller);
   return isSame ? { ...request, caller: undefined, sameCaller: true } : request;
 }

@@ -6,7 +6,7 @@ const ENTRY_BYTES = 100_000;
 const snapshotAt = (index: number) => ({ index, size: 10_000 * ENTRY_BYTES }) as SnapshotMeta;
 
 /** A leader whose only follower is 1,000 entries behind the newest snapshot. */
-function createLeader(sending: object | null = null, log = 1e8) {
+function createLeader(sending: object | null = null, log = 1e8, trailingBytes = 0) {
   const peer = { node: 2, matchIndex: 1_000, lastContactAt: 0, gone: false, sending };
   const disk = { spareBytes: Infinity, kept: [] as readonly number[] };
   const raft = {
@@ -18,7 +18,7 @@ function createLeader(sending: object | null = null, log = 1e8) {
   const catchUp = new CatchUp({
     config: {
       electionTimeoutMsMax: 2_000,
-      trailingBytes: 0,
+      trailingBytes,
       memory: { ...divideMemory(1e9, 'node'), log },
     },
     ports: { spareDiskBytes: () => disk.spareBytes },
@@ -61,6 +61,13 @@ test('the kept log is limited by its bytes, the memory of its index, and the fre
   disk.spareBytes = raft.snapshot.size;
   catchUp.poll(1);
   expect([disk.kept, catchUp.keepAfter(raft.snapshot, 1)]).toEqual([[], Infinity]);
+});
+
+test('the log between two snapshots is kept, even if it is much larger than the state', () => {
+  const { catchUp } = createLeader(SENDING, 1e8, 640 * ENTRY_BYTES);
+  // A snapshot follows a little later than SNAPSHOT_BYTES demands.
+  const next = { ...snapshotAt(1_500 + 700), size: ENTRY_BYTES };
+  expect(catchUp.keepAfter(next, 0)).toBe(1_500);
 });
 
 test('writes slow down until a follower that is as fast as the clients is level', () => {

@@ -27,7 +27,10 @@ interface Sample {
 const INTERVAL_MS = 1_000;
 /** Nothing is kept for a follower that was silent for this number of election timeouts. */
 const SILENT_TIMEOUTS_MAX = 10;
-/** The kept log may be this many times as large as the snapshot. Beyond that, a newer snapshot is faster. */
+/**
+ * The kept log may be this many times as large as the snapshot and SNAPSHOT_BYTES together. Beyond that, a newer snapshot
+ * is faster. It must exceed the log between two snapshots, because a transfer may begin just before the next one.
+ */
 const KEPT_LOG_FACTOR = 2;
 /** After this many intervals with a limit, one interval without it shows how much the clients want to write now. */
 const LIMITED_INTERVALS_MAX = 9;
@@ -93,7 +96,7 @@ export class CatchUp {
   #canKeepLog(after: number, snapshot: SnapshotMeta | null): boolean {
     if (snapshot === null) return true;
     const { config, raft, storage } = this.#dependencies;
-    const bytesMax = Math.max(config.trailingBytes, KEPT_LOG_FACTOR * snapshot.size);
+    const bytesMax = KEPT_LOG_FACTOR * (snapshot.size + config.trailingBytes);
     return (
       after >= raft.firstIndex - 1 &&
       snapshot.index - after <= replicationLimits(config).keptEntries &&

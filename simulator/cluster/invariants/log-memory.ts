@@ -1,6 +1,6 @@
 /**
  * The log frees memory after a snapshot. The entries that it keeps for followers take no more bytes than the setting
- * allows, however large the values are. Only a leader may keep twice the size of the snapshot for one that catches up.
+ * allows, however large the values are. Only a leader may keep more, for a follower that catches up.
  */
 import type { Replica } from '../state-machines.js';
 import { PropertyBroken } from './broken.js';
@@ -26,7 +26,9 @@ export class LogMemory implements Property {
     if (replica.raft.durableIndex < snapshot.index) return;
     this.snapshots.set(id, snapshot.index);
     const bytes = bytesBehind(replica, snapshot.index);
-    const most = Math.max(this.trailingBytes, this.haveLed.has(id) ? 2 * snapshot.size : 0);
+    const most = this.haveLed.has(id)
+      ? 2 * (snapshot.size + this.trailingBytes)
+      : this.trailingBytes;
     if (bytes <= most) return;
     throw new PropertyBroken(
       'log memory',

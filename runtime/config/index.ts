@@ -2,7 +2,12 @@
 export { listenError, portHolder } from './host/busy-port.js';
 export { type ClientConfig, loadClientConfig } from './client.js';
 export { dataDirectorySetting } from './host/data-directory.js';
-export { settingsDirectory, invocationDirectory, misspeltVariables } from './sources/dot-env.js';
+export {
+  checkSettingName,
+  settingsDirectory,
+  invocationDirectory,
+  misspeltVariables,
+} from './sources/dot-env.js';
 export { envExample, nodeUsage, proxyUsage } from './env-example.js';
 export { DIRECTORY_MODE, FILE_MODE } from './host/file-modes.js';
 export { hostRole, type HostRole } from './host/host-role.js';

@@ -3,9 +3,7 @@
  * which each one starts. `Cluster` then runs this plan. The nodes are saved in the data directory (`record.ts`), so
  * that a later run reuses them.
  */
-import { existsSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join, resolve } from 'node:path';
 import {
   loadNodeConfig,
   formatNodeList,
@@ -30,6 +28,7 @@ import {
   type PortChoice,
 } from './ports.js';
 import type { Placement, ProcessSettings } from './process.js';
+import { programFile } from './programs.js';
 import {
   LOG_DIRECTORY,
   newRecord,
@@ -258,7 +257,7 @@ function buildProcessSettings(
     name,
     kind,
     launcher: placement?.launcher ?? [],
-    program: join(programRoot(), programDirectory, 'main.js'),
+    program: programFile(programDirectory),
     environment: {
       ...Object.fromEntries(inherited),
       ...placement?.environment,
@@ -379,11 +378,4 @@ async function requireFreePort(setting: string, port: number, isFree: IsFree): P
     'port-busy',
     `port ${port} (${setting}) is in use by ${portHolder(port)}; stop that process, or set ${setting} to a free port.`,
   );
-}
-
-/** The directory of the compiled programs: two levels above this file, or dist/ if this runs from its source. */
-function programRoot(): string {
-  const above = join(dirname(fileURLToPath(import.meta.url)), '../..');
-  const built = join(above, 'dist');
-  return import.meta.url.endsWith('.ts') && existsSync(built) ? built : above;
 }

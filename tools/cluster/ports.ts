@@ -3,7 +3,7 @@
  * fixed distances, so its client port determines the others.
  */
 import { randomInt } from 'node:crypto';
-import { createServer } from 'node:net';
+import { createServer, type Server } from 'node:net';
 import { HTTP_PORT_OFFSET, PEER_PORT_OFFSET } from '../../runtime/config/index.js';
 
 export const FIRST_NODE_PORT = 6787;
@@ -15,6 +15,10 @@ const RANDOM_FIRST = 5_000;
 const RANDOM_TRIES = 200;
 /** How many ports are tried, from the preferred one on. */
 const SEARCH_WIDTH = 1_000;
+
+/** `reservePorts` divides this range into blocks: one port as a lock, five for nodes, and two for a proxy. */
+const RESERVABLE: PortRange = { first: BLOCK_LAST, end: 12_768 };
+const RESERVED_WIDTH = 8;
 
 /** Browsers and Node's fetch do not connect to these ports (WHATWG Fetch, "port blocking"; those above 5,000). */
 const BLOCKED: ReadonlySet<number> = new Set([
@@ -85,14 +89,42 @@ export async function choosePort(
   );
 }
 
+/**
+ * Reserves a range of free ports until this process ends, by listening on the port before it. No other caller on this
+ * host gets the range, even while its ports are unused: before a node starts, and after it was killed.
+ */
+export async function reservePorts(): Promise<PortRange> {
+  const blocks = (RESERVABLE.end - RESERVABLE.first) / RESERVED_WIDTH;
+  // With a random start, a leftover client of an earlier cluster rarely reaches the next one.
+  const offset = randomInt(blocks);
+  for (let i = 0; i < blocks; i += 1) {
+    const lockPort = RESERVABLE.first + ((offset + i) % blocks) * RESERVED_WIDTH;
+    const lock = await tryListen(lockPort, '127.0.0.1');
+    if (lock === null) continue;
+    lock.unref();
+    const first = lockPort + 1;
+    const block = Array.from({ length: RESERVED_WIDTH - 1 }, (_, at) => portsFrom(first + at));
+    if (await allFree(block, isPortFree)) return { first, end: first + block.length };
+    lock.close();
+  }
+  throw new Error(
+    `found no free ports between ${RESERVABLE.first} and ${RESERVABLE.end}; at most ${blocks} test clusters can ` +
+      'run at once, so call stop() after each test.',
+  );
+}
+
 /** Whether a process could listen on the port now. */
-export function isPortFree(port: number, host = '127.0.0.1'): Promise<boolean> {
+export async function isPortFree(port: number, host = '127.0.0.1'): Promise<boolean> {
+  const server = await tryListen(port, host);
+  if (server !== null) await new Promise((resolve) => server.close(resolve));
+  return server !== null;
+}
+
+function tryListen(port: number, host: string): Promise<Server | null> {
   return new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', () => resolve(false));
-    server.listen({ port, host, exclusive: true }, () => {
-      server.close(() => resolve(true));
-    });
+    const server = createServer((socket) => socket.destroy());
+    server.once('error', () => resolve(null));
+    server.listen({ port, host, exclusive: true }, () => resolve(server));
   });
 }
 

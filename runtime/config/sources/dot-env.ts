@@ -75,7 +75,7 @@ export function readDotEnv(
   }
   const values = parse(text);
   for (const name of Object.keys(values)) {
-    const expected = strictness === 'ours' ? checkName(name) : checkClientName(name);
+    const expected = strictness === 'ours' ? checkSettingName(name) : checkClientName(name);
     if (expected !== null) problems.push({ name, given: `in ${file}`, expected });
   }
   problems.push(...findInvalidLines(text, file, strictness));
@@ -87,7 +87,8 @@ export function readDotEnv(
   return values;
 }
 
-function checkName(name: string): string | null {
+/** Returns null for the name of a setting. For any other name, it says what to do. */
+export function checkSettingName(name: string): string | null {
   if (ALL_NAMES.includes(name)) return null;
   const advice = adviceForVariable(name);
   if (advice !== null) return advice;
@@ -101,7 +102,7 @@ function checkName(name: string): string | null {
 
 function checkClientName(name: string): string | null {
   const isForRelevo = name.startsWith(PREFIX) || nearest(name, CLIENT_NAMES) !== null;
-  return isForRelevo ? checkName(name) : null;
+  return isForRelevo ? checkSettingName(name) : null;
 }
 
 /**

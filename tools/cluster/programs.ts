@@ -1,0 +1,12 @@
+/** Finds the programs that the launcher starts. */
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+/** Returns the compiled `main.ts` of a folder, such as `services/proxy`. If this runs from its source, that is in dist/. */
+export function programFile(folder: string): string {
+  const above = join(dirname(fileURLToPath(import.meta.url)), '../..');
+  const built = join(above, 'dist');
+  const root = import.meta.url.endsWith('.ts') && existsSync(built) ? built : above;
+  return join(root, folder, 'main.js');
+}

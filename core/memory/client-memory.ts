@@ -20,6 +20,7 @@ export const MEMORY_USES = [
   'downloads',
   'watches',
   'events',
+  'prefetched',
 ] as const;
 export type MemoryUse = (typeof MEMORY_USES)[number];
 

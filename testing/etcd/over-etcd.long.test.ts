@@ -83,7 +83,9 @@ async function proxyBefore(
 
 /** Returns a list that grows: the key of each event, `progress` for a message without events, and `ended`. */
 async function watch(address: string, keys: Partial<WatchCreateRequest>): Promise<string[]> {
-  const client = new Client(address, credentials.createInsecure());
+  const client = new Client(address, credentials.createInsecure(), {
+    'grpc.max_receive_message_length': -1,
+  });
   const { path, requestSerialize } = WatchService.watch;
   const stream = client.makeBidiStreamRequest(path, requestSerialize, (bytes) =>
     WatchResponse.decode(bytes),
@@ -267,6 +269,45 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
       expect(await statusOf('state')).toBe(expected);
     },
     TEST_MS_MAX,
+  );
+
+  test('forged tokens are refused at once, and do not stop other writes', async () => {
+    const etcd = await startEtcd(() => ['--bcrypt-cost=4']);
+    const { address, client } = await proxyBefore(etcd.addresses, { BACKEND_USER: 'root:secret' });
+    const root = { name: 'root', password: 'secret' };
+    await client.call('Auth/UserAdd', { ...root, options: {} });
+    await client.call('Auth/UserGrantRole', { user: 'root', role: 'root' });
+    await client.call('Auth/AuthEnable');
+    const post = async (path: string, body: object, authorization = ''): Promise<string> => {
+      const request = { method: 'POST', body: JSON.stringify(body), headers: { authorization } };
+      return (await fetch(`http://${address}/v3/${path}`, request)).text();
+    };
+    for (const path of ['kv/put', 'kv/range']) {
+      expect(await post(path, { key: 'YQ==' }, 'forged.99999999')).toContain('invalid auth token');
+    }
+    const { token } = JSON.parse(await post('auth/authenticate', root)) as { token: string };
+    expect(await post('kv/put', { key: 'YQ==' }, token)).toContain('revision');
+  });
+
+  test.each(['true', 'false'])(
+    'watches get a history that exceeds the memory of the proxy (FAST_HTTP2=%s)',
+    async (FAST_HTTP2) => {
+      const etcd = await startEtcd();
+      const { address } = await proxyBefore(etcd.addresses, { FAST_HTTP2, MAX_MEMORY: '384MiB' });
+      const keys = Array.from({ length: 20 }, (_, at) => `key-${at}`);
+      for (const key of keys) {
+        const body = JSON.stringify({ key: btoa(key), value: btoa('x'.repeat(1_000_000)) });
+        await (await fetch(`http://${address}/v3/kv/put`, { method: 'POST', body })).text();
+      }
+      const all = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), startRevision: 1 };
+      const watches = await Promise.all(keys.map(() => watch(address, all)));
+      await until(
+        'all events have come',
+        () => watches.every(({ length }) => length >= keys.length),
+        TEST_MS_MAX,
+      );
+      expect(watches).toEqual(keys.map(() => keys));
+    },
   );
 
   test.each(['wiped', 'restarted'])(

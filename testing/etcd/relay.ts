@@ -24,6 +24,13 @@ export class Relay {
     for (const socket of this.#sockets) socket.destroy();
   }
 
+  /** Resets all connections, and returns their number. */
+  reset(): number {
+    const open = [...this.#sockets].filter(({ destroyed }) => !destroyed);
+    for (const socket of open) socket.resetAndDestroy();
+    return open.length;
+  }
+
   #pass(socket: Socket, target: string): void {
     const [host = '', port] = target.split(':');
     this.#sockets.add(socket);

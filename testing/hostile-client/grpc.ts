@@ -34,7 +34,7 @@ export function openSocket(port: number, origin: Origin, protocol: 'h2' | 'http/
 }
 
 export function openConnection(port: number, origin: Origin): ClientHttp2Session {
-  return connect(`https://${HOST}:${port}`, {
+  return connect(`${origin.tls === null ? 'http' : 'https'}://${HOST}:${port}`, {
     createConnection: () => openSocket(port, origin, 'h2'),
     maxSessionMemory: 1_000,
   }).on('error', ignore);

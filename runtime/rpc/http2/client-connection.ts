@@ -32,6 +32,8 @@ export interface ClientOptions {
   readonly names?: HostNames | undefined;
   /** The size of the largest response. The default is in CLIENT_LIMITS. */
   readonly messageBytesMax?: number;
+  /** The time between two PINGs, and the time for the answer to one. The defaults are in CLIENT_LIMITS. */
+  readonly keepaliveMs?: number | undefined;
   /** An open connection to use, on which the preface was already sent. The fuzzer and tests pass one in memory. */
   readonly socket?: Socket;
 }
@@ -88,10 +90,15 @@ export class ClientConnection extends Connection {
       tls = null,
       names = HOST_NAMES,
       messageBytesMax = CLIENT_LIMITS.messageBytesMax,
+      keepaliveMs,
     } = options;
     super(
       options.socket ?? dial(address, tls, names),
-      { ...CLIENT_LIMITS, messageBytesMax },
+      {
+        ...CLIENT_LIMITS,
+        messageBytesMax,
+        ...(keepaliveMs && { keepaliveMs, keepaliveTimeoutMs: keepaliveMs }),
+      },
       TICK_MS,
       [
         [Setting.enablePush, 0],
@@ -100,6 +107,12 @@ export class ClientConnection extends Connection {
     );
     this.#address = address;
     this.#isSecure = tls !== null;
+  }
+
+  /** Whether another call can begin without waiting for one to end. */
+  get hasRoom(): boolean {
+    const calls = this.streams.size + this.#queuedCalls.size;
+    return this.refusal === null && calls < Math.min(this.theirStreamsMax, STREAMS_MAX);
   }
 
   get remoteAddress(): string {

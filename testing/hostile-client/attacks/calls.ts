@@ -27,7 +27,7 @@ const METADATA: Readonly<Record<string, readonly string[]>> = {
   'content-type': ['application/grpc+proto', 'application/grpc-web', 'application/json'],
   ':method': ['GET', 'PUT'],
   ':path': ['/', '//', '/__proto__/constructor', '/v3/kv/range', '/metrics'],
-  token: ['', 'root', '0'.repeat(64), 'a'.repeat(9_000), '\xff'],
+  token: ['', 'root', 'a.99999999999', '0'.repeat(64), 'a'.repeat(9_000), '\xff'],
   authorization: ['root', 'Bearer root', 'Basic cm9vdDpyb290'],
   'relevo-request-id': ['1:1', '0:0', '7:9007199254740993', '1:', 'a'.repeat(9_000)],
   hasleader: ['true', ''],

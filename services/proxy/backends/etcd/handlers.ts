@@ -110,10 +110,14 @@ function createDefragmentHandler(members: EtcdMembers): UnaryHandler {
 /** Streams a snapshot. `connectedMembers` lists the busy leader last, so a follower is preferred. */
 function createSnapshotHandler(members: EtcdMembers): ServerStreamHandler {
   return async (request, { caller, signal }, responses) => {
-    const download = members.connectedMembers[0]?.downloadSnapshot(request, clientToken(caller));
-    if (download === undefined) throw apiError('no-leader');
-    signal.addEventListener('abort', () => download.cancel());
     try {
+      const download = await members.connectedMembers[0]?.downloadSnapshot(
+        request,
+        clientToken(caller),
+      );
+      if (download === undefined) throw apiError('no-leader');
+      signal.addEventListener('abort', () => download.cancel());
+      if (signal.aborted) download.cancel();
       for await (const part of download) {
         responses.write(part as Uint8Array);
         await responses.drained();

@@ -4,7 +4,7 @@
  */
 import type { Client } from '@grpc/grpc-js';
 import { CLUSTER_REPLACED } from '../../../../core/api/errors.js';
-import { METHODS } from '../../../../core/api/methods.js';
+import type { ClientMemory } from '../../../../core/memory/client-memory.js';
 import { decode } from '../../../../core/protobuf/index.js';
 import {
   failure,
@@ -14,26 +14,34 @@ import {
   type Request,
 } from '../../../../core/session/frames.js';
 import { Position, type StatusResponse } from '../../../../proto/generated/messages.js';
-import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
+import type { ClientConnection } from '../../../../runtime/rpc/session/index.js';
 import type { EtcdHistory } from './core/history.js';
-import { MemberWatch, type MemberWatchPorts } from './core/member-watch.js';
+import type { MemberWatch, MemberWatchPorts } from './core/member-watch.js';
 import { ProgressRounds } from './core/progress-rounds.js';
 import { hasOrderedProgress } from './core/releases.js';
 import { toErrorReply } from './failures.js';
-import { createAuthMetadata, clientToken } from './login.js';
+import { clientToken } from './login.js';
+import { openFastCall, openGrpcCall } from './watch-calls.js';
+import { WatchReader } from './watch-reader.js';
 
 /** A new stream takes grpc-js about a millisecond, so thousands at once would block the event loop. */
 const WATCHES_PER_TURN = 16;
+/** etcd punishes frequent PINGs on a quiet connection. The polls of the status find a lost member much earlier. */
+const KEEPALIVE_MS = 20_000;
 
 interface WatchedMember {
   readonly client: Client | null;
   readonly status: StatusResponse | null;
   readRevision(): Promise<number>;
+  checkToken(token: string): Promise<string>;
+  openConnection(keepaliveMs: number): ClientConnection;
   reply(reply: Reply): void;
 }
 
 interface WatchedCluster extends Pick<MemberWatchPorts, 'recordHeader'> {
   readonly history: EtcdHistory;
+  readonly memory: ClientMemory;
+  readonly fastHttp2: boolean;
 }
 
 export class MemberWatches {
@@ -43,6 +51,8 @@ export class MemberWatches {
   readonly #open = new Map<number, MemberWatch>();
   /** The watches that wait for a stream. The router sends no further frame for them before their first reply. */
   readonly #waiting: Request[] = [];
+  /** Watches have their own connections, so that they take no streams from other calls. */
+  #connections: ClientConnection[] = [];
   readonly progress = new ProgressRounds(this.#open);
 
   constructor(member: WatchedMember, cluster: WatchedCluster) {
@@ -66,7 +76,8 @@ export class MemberWatches {
 
   /** Forgets all watches after the loss of the connection. The router resumes them at another member. */
   clear(): void {
-    this.#open.clear();
+    for (const watch of this.#open.values()) watch.cancel();
+    for (const connection of this.#connections.splice(0)) connection.destroy('the member is lost');
     this.#waiting.length = 0;
   }
 
@@ -85,40 +96,48 @@ export class MemberWatches {
       const seen = decode(Position, request.position ?? NO_BYTES);
       const isSameHistory =
         this.#cluster.history.contains(seen) ?? seen.seenRevision <= (await member.readRevision());
-      // If the connection was lost during the read, the router resumes the watch at another member.
+      const token = await member.checkToken(clientToken(request.caller));
+      // If the connection was lost during a read, the router resumes the watch at another member.
       if (member.client !== client) return;
-      if (isSameHistory) this.#openStream(client, request);
+      if (isSameHistory) this.#startReader(client, request, token);
       else member.reply(clusterReplacedReply(request.id));
     } catch (error) {
       if (member.client === client) member.reply(toErrorReply(request.id, error, false));
     }
   }
 
-  #openStream(client: Client, request: Request): void {
-    const metadata = createAuthMetadata(clientToken(request.caller));
-    const stream = client.makeBidiStreamRequest(METHODS.Watch.path, asBuffer, asBuffer, metadata);
-    const ports: MemberWatchPorts = {
-      send: (message) => void stream.write(message),
-      read: (isReading) => {
-        if (isReading) stream.resume();
-        else stream.pause();
-      },
-      close: () => stream.cancel(),
-      recordHeader: (header) => this.#cluster.recordHeader(header),
-      reply: (reply) => {
-        if (!reply.more) this.#open.delete(request.id);
-        this.#member.reply(reply);
-      },
-    };
+  #startReader(client: Client, request: Request, token: string): void {
     const { seenRevision: newest, seenEpoch: epoch } = this.#cluster.history.seen;
     const isOrdered = hasOrderedProgress(this.#member.status?.version ?? '');
-    const watch = new MemberWatch(request, ports, { newest, epoch, isOrdered });
-    this.#open.set(request.id, watch);
-    const fail = (error: unknown): void => watch.end(toErrorReply(request.id, error, false));
-    stream.on('data', (response: Uint8Array) => watch.receive(response));
-    stream.on('error', fail);
-    // `toErrorReply` recognises this text as a shutdown of the member, so the router resumes the watch elsewhere.
-    stream.on('end', () => fail({ details: 'stream terminated' }));
+    const reader = new WatchReader(
+      request,
+      { newest, epoch, isOrdered },
+      {
+        pool: this.#cluster.memory,
+        openCall: (events) =>
+          this.#cluster.fastHttp2
+            ? openFastCall(this.#findConnection(), token, events)
+            : openGrpcCall(client, token, events),
+        recordHeader: (header) => this.#cluster.recordHeader(header),
+        reply: (reply) => {
+          if (!reply.more) this.#open.delete(request.id);
+          if (this.#member.client === client) this.#member.reply(reply);
+        },
+      },
+    );
+    this.#open.set(request.id, reader.watch);
+    reader.open();
+  }
+
+  #findConnection(): ClientConnection {
+    const existing = this.#connections.find(({ hasRoom }) => hasRoom);
+    if (existing !== undefined) return existing;
+    const connection = this.#member.openConnection(KEEPALIVE_MS);
+    this.#connections = [
+      ...this.#connections.filter(({ refusal }) => refusal === null),
+      connection,
+    ];
+    return connection;
   }
 }
 

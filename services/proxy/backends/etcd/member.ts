@@ -44,7 +44,7 @@ import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
 import { collectBeforeHuge, ReadingCaller, receiveWriteResponse } from './incoming-responses.js';
 import type { RouterEvent } from '../../core/types.js';
 import { ElectionWatch } from './election-watch.js';
-import { isTimeout, notConnectedError, toErrorReply, errorText } from './failures.js';
+import { isTimeout, notConnectedError, toErrorReply, errorText, wasRefused } from './failures.js';
 import type { EtcdHistory } from './core/history.js';
 import type { OwnUser } from './core/own-user.js';
 import {
@@ -56,6 +56,7 @@ import {
   type Invoke,
 } from './login.js';
 import { MemberWatches } from './member-watches.js';
+import { TokenCheck } from './token-check.js';
 import {
   SESSION_TTL_SECONDS,
   SessionExpired,
@@ -101,6 +102,7 @@ export interface MemberContext {
   readonly user: OwnUser;
   readonly history: EtcdHistory;
   readonly voterCount: number;
+  readonly hasLeader: boolean;
   /** The certificate that the proxy presents to etcd, or null without TLS. */
   readonly identity: TlsIdentity | null;
   displayName(node: number): string;
@@ -122,6 +124,8 @@ export class EtcdMember {
   readonly #log: Log;
   readonly #writeTarget: WriteTarget;
   #client: Client | null = null;
+  /** Each connection has a new one, because a wiped member has a shorter log. */
+  #tokens = new TokenCheck(() => this.#readCommitIndex());
   /** Our faster HTTP/2 client, for keep-alives and the KV service, which are nearly all calls. It opens lazily. */
   #fastConnection: ClientConnection | null = null;
   /** The replies of this turn of the event loop, which become one event of the router. */
@@ -179,8 +183,11 @@ export class EtcdMember {
   #disconnect(): void {
     clearTimeout(this.#timer);
     this.#electionWatch.close();
-    this.#client?.close();
+    const client = this.#client;
     this.#client = null;
+    this.#tokens = new TokenCheck(() => this.#readCommitIndex());
+    this.watches.clear();
+    client?.close();
     this.#fastConnection?.destroy('the connection to the member was closed');
   }
 
@@ -205,6 +212,32 @@ export class EtcdMember {
     timeoutMs: number,
     tryReserve?: (bytes: number) => boolean,
   ): Promise<Uint8Array> {
+    const call = (checked: string) => this.#call(method, message, checked, timeoutMs, tryReserve);
+    return this.#tokens.isHarmless(token) ? call(token) : this.checkToken(token).then(call);
+  }
+
+  /** Resolves with the token to send in place of a client's token. Rejects if the member has no leader. */
+  checkToken(token: string): Promise<string> {
+    return this.#tokens.check(token);
+  }
+
+  async #readCommitIndex(): Promise<number> {
+    try {
+      // Even a read that etcd refuses has waited for the leader's commit index.
+      await this.readRevision().catch((error: unknown) => {
+        if (!wasRefused(error)) throw error;
+      });
+      const status = await this.asProxy(POLL_TIMEOUT_MS)('Status', NO_BYTES);
+      return decode(StatusResponse, status).raftIndex;
+    } catch {
+      // With this error, the router tries another member.
+      throw notConnectedError();
+    }
+  }
+
+  #call(
+    ...[method, message, token, timeoutMs, tryReserve]: Parameters<EtcdMember['invoke']>
+  ): Promise<Uint8Array> {
     const client = this.#client;
     if (client === null) return Promise.reject(notConnectedError());
     const { path } = METHODS[method];
@@ -226,19 +259,27 @@ export class EtcdMember {
 
   #openFastConnection(): ClientConnection {
     // `refusal` is null while the connection accepts calls.
-    if (this.#fastConnection?.refusal === null) return this.#fastConnection;
-    this.#fastConnection = new ClientConnection(this.address, {
-      tls: clientTlsOptions(this.#cluster.identity, this.address),
-      names: this.#cluster.hostNames,
-      messageBytesMax: Infinity,
-    });
+    if (this.#fastConnection?.refusal !== null) this.#fastConnection = this.openConnection();
     return this.#fastConnection;
   }
 
+  /** Opens another connection with our own HTTP/2. The caller must destroy it. */
+  openConnection(keepaliveMs?: number): ClientConnection {
+    return new ClientConnection(this.address, {
+      tls: clientTlsOptions(this.#cluster.identity, this.address),
+      names: this.#cluster.hostNames,
+      messageBytesMax: Infinity,
+      keepaliveMs,
+    });
+  }
+
   /** Starts the download of a snapshot. Returns undefined if the member is not connected. */
-  downloadSnapshot(request: Uint8Array, token: string): ClientReadableStream<Buffer> | undefined {
+  async downloadSnapshot(
+    request: Uint8Array,
+    token: string,
+  ): Promise<ClientReadableStream<Buffer> | undefined> {
     const { path } = METHODS.Snapshot;
-    const metadata = createAuthMetadata(token);
+    const metadata = createAuthMetadata(await this.checkToken(token));
     return this.#client?.makeServerStreamRequest(path, asBuffer, asBuffer, request, metadata);
   }
 
@@ -301,7 +342,7 @@ export class EtcdMember {
   asProxy(timeoutMs: number): Invoke {
     const { user } = this.#cluster;
     return (...request) =>
-      invokeAsProxy(user, (...call) => this.invoke(...call, timeoutMs), ...request);
+      invokeAsProxy(user, (...call) => this.#call(...call, timeoutMs), ...request);
   }
 
   /** Returns the cluster's current revision, from a linearizable read. */
@@ -335,6 +376,7 @@ export class EtcdMember {
       this.#lastPollError = '';
       this.#pollTimeouts = 0;
       this.status = status;
+      this.#tokens.advance(status.raftIndex);
       if (status.leader !== 0) this.#electionWatch.open(client);
       this.#cluster.recordStatus(this.id, status);
       if (!this.#isConnected) this.#onConnected(client, status);
@@ -344,6 +386,8 @@ export class EtcdMember {
       if (this.#client !== client) return;
       this.#logPollError(error);
       if (isTimeout(error)) this.#pollTimeouts += 1;
+      if (isTimeout(error) && !this.#cluster.hasLeader && !this.#isConnected)
+        this.#cluster.user.forgetToken();
       if (!this.#isConnected || this.#pollTimeouts >= POLL_TIMEOUTS_MAX) {
         this.#onLost();
         return;
@@ -411,7 +455,6 @@ export class EtcdMember {
     this.#flushReplies();
     this.#disconnect();
     this.status = null;
-    this.watches.clear();
     if (this.#isConnected) {
       this.#isConnected = false;
       this.#log('warn', 'member lost', { member: this.address });

@@ -32,6 +32,7 @@ class EtcdStream {
       newest,
       isOrdered: hasOrderedProgress(version),
     });
+    this.watch.start(true);
     this.respond(10, { created: true });
   }
 

@@ -1,7 +1,7 @@
 /**
  * Translates one watch at a member of etcd into the messages that the router expects from a node. Each message gets a
  * *position*, from which another member can resume the watch. So a watch survives the loss of its member without
- * missing or repeating an event. ../member-watches.ts connects this class to a gRPC stream.
+ * missing or repeating an event. ../watch-reader.ts connects this class to a gRPC stream.
  */
 import {
   emptyReply,
@@ -55,6 +55,7 @@ export class MemberWatch {
   readonly #requestId: number;
   readonly #ports: MemberWatchPorts;
   readonly #options: WatchOptions;
+  readonly #clientRequest: WatchRequest['createRequest'];
   /** Flow control: how many more messages the router accepts. A request with credit 0 means no limit. */
   #credit: number;
   /** The first revision whose events were not sent yet. It is 0 until it is known. */
@@ -62,12 +63,13 @@ export class MemberWatch {
   #hasSentFirstMessage: boolean;
   /** The member was behind when the watch began, so its next events are older than the watch. */
   #skipsOldEvents = false;
-  /** The events of the fragments that are not forwarded yet, and about their size. */
+  /** The events of the fragments that are not forwarded yet. */
   #heldEvents: Uint8Array[] = [];
-  #heldBytes = 0;
+  /** The size of the fragments since the last search for complete revisions. */
+  #joinedBytes = 0;
   #hasEnded = false;
 
-  /** Sends the request at once. Throws a `MalformedMessage` if its payload or its position can't be decoded. */
+  /** Throws a `MalformedMessage` if its payload or its position can't be decoded. */
   constructor(
     { id, payload, position, credit }: Request,
     ports: MemberWatchPorts,
@@ -81,6 +83,23 @@ export class MemberWatch {
     const resumeRevision = position === undefined ? 0 : decode(Position, position).revision;
     this.#hasSentFirstMessage = resumeRevision > 0;
     this.#nextRevision = resumeRevision || (clientRequest?.startRevision ?? 0);
+    this.#clientRequest = clientRequest;
+  }
+
+  /** The size of the events of a revision that has not arrived completely. */
+  get heldBytes(): number {
+    return totalLength(this.#heldEvents);
+  }
+
+  /** Forgets an incomplete revision, because its stream was closed. */
+  dropIncomplete(): void {
+    this.#heldEvents = [];
+    this.#joinedBytes = 0;
+  }
+
+  /** Starts or resumes the watch on a new stream. With `fragment`, etcd splits its large responses. */
+  start(fragment: boolean): void {
+    const clientRequest = this.#clientRequest;
     const createRequest = {
       ...clientRequest,
       // As in etcd, an empty key stands for the smallest key.
@@ -88,10 +107,9 @@ export class MemberWatch {
       startRevision: this.#nextRevision,
       // Progress notifications keep the position of an idle watch up to date.
       progressNotify: true,
-      // A watch that is behind would get 1,000 revisions in one message, which may exceed the memory of the proxy.
-      fragment: true,
+      fragment,
     };
-    ports.send(encode(WatchRequest, { createRequest }));
+    this.#ports.send(encode(WatchRequest, { createRequest }));
   }
 
   /** Allows more messages. A credit of 0 asks for a message, even if nothing has changed. */
@@ -138,9 +156,9 @@ export class MemberWatch {
     const held = this.#heldEvents;
     if (!update.fragment && held.length === 0) return update;
     for (const event of update.events) held.push(event);
-    this.#heldBytes += update.payload.length;
-    if (update.fragment && this.#heldBytes < JOINED_BYTES_MAX) return null;
-    this.#heldBytes = 0;
+    this.#joinedBytes += update.payload.length;
+    if (update.fragment && this.#joinedBytes < JOINED_BYTES_MAX) return null;
+    this.#joinedBytes = 0;
     if (!update.fragment) return { ...update, events: held.splice(0) };
     const incomplete = readEventRevision(held.at(-1) ?? NO_BYTES);
     const completeCount = held.findIndex((event) => readEventRevision(event) === incomplete);

@@ -29,6 +29,11 @@ export class OwnUser {
     this.#user = user;
   }
 
+  /** Call it when a member does not answer: a wiped member waits without end for the log index in an old token. */
+  forgetToken(): void {
+    this.#token = '';
+  }
+
   /**
    * Yields the steps of one request. The caller passes in the response to each step, or throws its error into the
    * generator. It logs in whenever etcd demands it, because a token expires after some minutes, and a restarted member

@@ -1,0 +1,49 @@
+/**
+ * Keeps forged tokens from blocking the calls to one member of etcd. A simple token of etcd ends with the log index of
+ * its login, as in `aBcD.17`. Before the member checks it, it waits until it has applied that index, without a time limit
+ * (`isValidSimpleToken` in etcd's server/auth). Calls with a huge index would thus fill the proxy's streams and windows.
+ */
+
+/** etcd refuses this token at once, or ignores it if it has no users. */
+export const INVALID_TOKEN = 'invalid';
+
+export class TokenCheck {
+  readonly #readCommitIndex: () => Promise<number>;
+  /** The log is committed at least up to this index. */
+  #knownIndex = 0;
+  #lastRead: Promise<unknown> = Promise.resolve();
+  /** The read that has not begun yet. All tokens that arrive until then share it. */
+  #nextRead: Promise<void> | null = null;
+
+  /** `readCommitIndex` must be linearizable, because the login may have happened at another member. */
+  constructor(readCommitIndex: () => Promise<number>) {
+    this.#readCommitIndex = readCommitIndex;
+  }
+
+  /** Whether the token can be sent without `check`. */
+  isHarmless(token: string): boolean {
+    return Number(/^[^.]*\.(\d+)\s*$/.exec(token)?.[1] ?? 0) <= this.#knownIndex;
+  }
+
+  /** Records the commit index in the member's status. */
+  advance(index: number): void {
+    this.#knownIndex = Math.max(this.#knownIndex, index);
+  }
+
+  /** Resolves with the token to send in place of this one. Rejects if the commit index can't be read. */
+  async check(token: string): Promise<string> {
+    if (!this.isHarmless(token)) await this.#read();
+    return this.isHarmless(token) ? token : INVALID_TOKEN;
+  }
+
+  /** A read that is already on its way may be older than the login. */
+  #read(): Promise<void> {
+    if (this.#nextRead !== null) return this.#nextRead;
+    this.#nextRead = this.#lastRead.then(async () => {
+      this.#nextRead = null;
+      this.advance(await this.#readCommitIndex());
+    });
+    this.#lastRead = this.#nextRead.catch(() => undefined);
+    return this.#nextRead;
+  }
+}

@@ -2,6 +2,7 @@
 // Tests may import anything; nothing imports tests.
 
 const { isPure, isNotPure } = require('./scripts/pure-files.cjs');
+const { dependencies } = require('./scripts/small-install/package.json');
 
 const TEST = '\\.test\\.ts$|^testing/|/testing/';
 const MAIN = '(^|/)main\\.ts$';
@@ -235,10 +236,15 @@ module.exports = {
     },
     {
       name: 'no-development-package-in-production',
-      comment: 'Hosts install only what is in `dependencies`.',
+      comment:
+        '`npm start` installs only the `dependencies` of scripts/small-install/package.json.',
       severity: 'error',
       from: { path: '^(core|runtime|services|dashboard/server)/', pathNot: TEST },
-      to: { dependencyTypes: ['npm-dev'], dependencyTypesNot: ['type-only'] },
+      to: {
+        dependencyTypes: ['npm-dev'],
+        dependencyTypesNot: ['type-only'],
+        pathNot: Object.keys(dependencies).map((name) => `node_modules/${name}/`),
+      },
     },
   ],
   options: {

@@ -2,9 +2,10 @@
 // millisecond to load a module, and a node has 700, so a bundle starts in half the time.
 import { build } from 'esbuild';
 import { cpSync } from 'node:fs';
-import { BUNDLED_PROTOS, PROGRAM_OPTIONS } from './artefact/bundle.js';
+import { BUNDLED_PROTOS, PROGRAM_OPTIONS } from './package/bundle.js';
 
 const PROGRAMS = [
+  'tools/command/main.ts',
   ...['leader', 'follower', 'proxy', 'client'].map((name) => `services/${name}/main.ts`),
   ...['leader', 'follower'].map((name) => `services/node/faults/${name}/main.ts`),
   ...['leader', 'follower', 'proxy'].map((name) => `testing/failpoints/entries/${name}.ts`),
@@ -15,7 +16,7 @@ await build({
   entryPoints: PROGRAMS,
   outdir: 'dist',
   outbase: '.',
-  // As in the artefact, so that the code finds the .proto files and the page from there.
+  // As in the package, so that the code finds the .proto files and the page from there.
   chunkNames: 'lib/bin/shared-[hash]',
   write: true,
   metafile: false,

@@ -1,11 +1,11 @@
-// `node scripts/run.js [--dev] FILE [ARGUMENTS]`: runs setup.js, and then the program in FILE. The program runs in this
+// `node scripts/run.js [--pack|--dev] FILE [ARGUMENTS]`: runs setup.js, and then the program in FILE. The program runs in this
 // process, so it gets the signals and sets the exit status. Like setup.js, this file must parse on Node 12.
 import { spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath, pathToFileURL, URL } from 'node:url';
 
-const setupOptions = process.argv[2] === '--dev' ? process.argv.splice(2, 1) : [];
+const setupOptions = ['--pack', '--dev'].includes(process.argv[2]) ? process.argv.splice(2, 1) : [];
 const setup = fileURLToPath(new URL('setup.js', import.meta.url));
 const { status } = spawnSync(process.execPath, [setup, ...setupOptions], { stdio: 'inherit' });
 if (status !== 0) process.exit(status === null ? 1 : status);

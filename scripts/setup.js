@@ -1,6 +1,6 @@
 // Runs before every command: checks the version of Node, installs packages if the lock file has changed, and builds if
 // a source has changed. It needs no packages itself, and prints only what it does. Running Relevo needs few packages;
-// `--dev` also installs those for tests and checks.
+// `--pack` also installs those that write the package's types, and `--dev` those for tests and checks.
 // Node 12, which Ubuntu 22.04 has, must be able to parse this file: it may use no `await` at the top level, `?.` or `??`.
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -12,6 +12,15 @@ import { fileURLToPath } from 'node:url';
 const INSTALLED = 'node_modules/.relevo-lock';
 const UNFINISHED = 'unfinished';
 const BUILT = 'dist/.stamp';
+/**
+ * Each set of packages contains those before it. Our package bundles its code and must install without a registry, so
+ * package.json has only devDependencies. The workspace scripts/small-install selects the smaller sets from them.
+ */
+const SETS = [
+  { name: 'production', size: '50 MB', flags: ['--omit=dev'] },
+  { name: 'pack', size: '75 MB', flags: ['--include=dev', '--workspace=scripts/small-install'] },
+  { name: 'dev', size: 'with those for tests, 400 MB', flags: ['--include=dev'] },
+];
 
 process.chdir(join(dirname(fileURLToPath(import.meta.url)), '..'));
 refuseOldNode();
@@ -21,7 +30,7 @@ if (process.argv.includes('--help')) {
   );
   process.exit(0);
 }
-setUp(process.argv.includes('--dev')).catch((error) => {
+setUp(SETS.find(({ name }) => process.argv.includes(`--${name}`)) || SETS[0]).catch((error) => {
   console.error(`relevo: ${error.message}`);
   process.exit(1);
 });
@@ -36,30 +45,29 @@ function refuseOldNode() {
   process.exit(2);
 }
 
-async function setUp(needsDev) {
+async function setUp(needed) {
   const { stampOfSources } = await import('./sources.js');
   const { alone } = await import('./setup-lock.js');
   const hash = createHash('sha256').update(readFileSync('package-lock.json')).digest('hex');
-  const stampOf = (withDev) =>
-    `${hash} ${process.platform} ${process.arch} ${withDev ? 'dev' : 'production'}`;
-  const isInstalled = () => [stampOf(true), stampOf(needsDev)].includes(textOf(INSTALLED));
+  const stampOf = ({ name }) => `${hash} ${process.platform} ${process.arch} ${name}`;
+  const isInstalled = () =>
+    SETS.slice(SETS.indexOf(needed)).map(stampOf).includes(textOf(INSTALLED));
   // Code that uses a new message can't be built before that message is generated.
   const isBuilt = () => process.argv.includes('--no-build') || textOf(BUILT) === stampOfSources();
   if (isInstalled() && isBuilt()) return;
   await alone(async () => {
     if (!isInstalled()) {
       // Packages for tests stay where they were installed before.
-      const withDev = needsDev || existsSync('node_modules/jest');
-      install(withDev);
-      writeFileSync(INSTALLED, stampOf(withDev));
+      const set = existsSync('node_modules/jest') ? SETS[SETS.length - 1] : needed;
+      install(set);
+      writeFileSync(INSTALLED, stampOf(set));
     }
     if (!isBuilt()) await import('./build.js');
   });
 }
 
-function install(withDev) {
-  const what = withDev ? 'with those for tests, 350 MB' : '50 MB';
-  console.error(`relevo: installing packages (${what}; only once) ...`);
+function install({ size, flags }) {
+  console.error(`relevo: installing packages (${size}; only once) ...`);
   const begun = Date.now();
   const before = textOf(INSTALLED) || UNFINISHED;
   // npm would take a package that is half unpacked for complete.
@@ -72,7 +80,9 @@ function install(withDev) {
   // linters need a newer Node than Relevo does.
   const words = [
     'install',
-    withDev ? '--include=dev' : '--omit=dev',
+    ...flags,
+    // `npm pack --dry-run` passes its flag on.
+    '--no-dry-run',
     '--no-save',
     '--ignore-scripts',
     '--no-engine-strict',

@@ -20,7 +20,7 @@ const dashboardInputs = ['dashboard', 'simulator/scenarios', 'testing/mutants/ke
 const ofTheBuild = [
   'scripts/build.js',
   'scripts/programs.js',
-  'scripts/artefact/bundle.js',
+  'scripts/package/bundle.js',
   'package.json',
   'package-lock.json',
 ];

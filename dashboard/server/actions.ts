@@ -10,6 +10,7 @@ import { RelevoError, type Compare, type Relevo } from '../../services/client/in
 import type { ClusterClient, Via } from './cluster-client.js';
 import type { ClusterWatch } from './status/cluster-watch.js';
 import { PROCESS_ACTIONS, type ProcessAction } from './supervisor.js';
+import { COMMAND_NAMES } from '../../runtime/text/command-names.js';
 
 const KEY_CHARACTERS_MAX = 4_096;
 const VALUE_CHARACTERS_MAX = 65_536;
@@ -176,7 +177,7 @@ async function controlProcess(
 ): Promise<ActionAnswer> {
   if (supervisor === null) {
     const reason =
-      'the dashboard can control processes only in a cluster of npm start; on a deployment, use systemctl on the ' +
+      `the dashboard can control processes only in a cluster of ${COMMAND_NAMES.start}; on a deployment, use systemctl on the ` +
       'host, and relevo member';
     return { ok: false, reason };
   }

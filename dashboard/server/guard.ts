@@ -70,7 +70,7 @@ export class Guard {
     const presented = queryToken ?? String(headerValue ?? '');
     if (matchesToken(presented, token)) return null;
     const text =
-      'the token is missing or wrong; open the complete address that npm start printed, including the part after #';
+      'the token is missing or wrong; open the complete address of the dashboard, including the part after #';
     return { status: 401, text };
   }
 

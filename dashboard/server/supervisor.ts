@@ -4,13 +4,14 @@
  * the same user can open.
  */
 import { request } from 'node:http';
+import { COMMAND_NAMES } from '../../runtime/text/command-names.js';
 
 const POLL_INTERVAL_MS = 250;
 const PROXY_ID = 0;
 const TIMEOUT_MS = 15_000;
 /** The limit of an answer, in characters. The longest answer is the beginning of a file, encoded as JSON. */
 const ANSWER_LENGTH_MAX = 4 * 1024 * 1024;
-const UNREACHABLE = 'cannot reach the program that started the processes (npm start)';
+const UNREACHABLE = `cannot reach the program that started the processes (${COMMAND_NAMES.start})`;
 
 /** `GET /processes` returns an array of these. */
 export interface SupervisedProcess {

@@ -17,6 +17,7 @@ import { DirectoryHeld } from './lock/acquire.js';
 import { watchReadiness } from './readiness.js';
 import { SystemdNotifier } from './systemd.js';
 import { onSignals } from './signals.js';
+import { COMMAND_NAMES } from '../text/command-names.js';
 
 interface ServiceConfig {
   readonly name: string;
@@ -76,7 +77,7 @@ export async function runService<Config extends ServiceConfig>(
   }
   const names = configs.map(({ name }) => name).sort();
   console.error(
-    `All nodes of this machine are running already: ${names.join(', ')}. Stop one of them, or npm start, with Ctrl+C in its terminal.`,
+    `All nodes of this machine are running already: ${names.join(', ')}. Stop one of them, or ${COMMAND_NAMES.start}, with Ctrl+C in its terminal.`,
   );
   process.exit(EXIT.wrongSettings);
 }

@@ -8,7 +8,7 @@ test.each(['leader', 'follower', 'proxy'])('npm run %s passes the flag', (name) 
 test.each([
   'deploy/aws/instance/systemd/relevo-node.service',
   'deploy/aws/instance/systemd/relevo-proxy.service',
-  'scripts/artefact/launch.js',
+  'scripts/package/launch.js',
 ])('%s has the same flag', (file) => {
   expect(textOf(file)).toContain(YOUNG_GENERATION_FLAG);
 });

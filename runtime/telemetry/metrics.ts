@@ -40,7 +40,7 @@ function toSamples(name: string, bounds: readonly number[], reading: BucketReadi
  */
 const EVENT_LOOP_SAMPLE_MS = 100;
 
-/** The commit from which an artefact was built. `scripts/artefact/bundle.js` replaces this expression. */
+/** The commit from which an artefact was built. `scripts/package/bundle.js` replaces this expression. */
 const COMMIT = process.env.RELEVO_COMMIT ?? '';
 
 /** The pause after gathering the metrics is this multiple of the time that it took, but at most `PAUSE_MS_MAX`. */

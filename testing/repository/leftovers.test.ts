@@ -8,7 +8,7 @@ const LEFTOVERS: readonly (readonly [what: string, pattern: RegExp, where: RegEx
   ["a path of a developer's machine", developersPath(), /./],
   [
     "a developer's registry",
-    new RegExp(word('"resolved": "(?!https://registry.npm', 'js.org/)')),
+    new RegExp(word('"resolved": "(?!https://registry.npm', 'js.org/|scripts/)')),
     /package-lock\.json$/,
   ],
 ];

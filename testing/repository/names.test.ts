@@ -23,7 +23,8 @@ describe('names', () => {
   test.each(Object.entries(bin))(
     'the command %s exists, and names Node as its interpreter',
     (_name, file) => {
-      expect(textOf(file)).toMatch(/^#!\/usr\/bin\/env node\n/);
+      const source = file.replace(/.*lib\/bin\/(.*)\.mjs$/, 'scripts/package/$1.js');
+      expect(textOf(source)).toMatch(/^#!\/usr\/bin\/env node\n/);
     },
   );
 

@@ -49,6 +49,7 @@ const RULES = [
   'eslint.config.js',
   '.dependency-cruiser.cjs',
   'scripts/pure-files.cjs',
+  'scripts/small-install/package.json',
 ];
 
 /** Creates a temporary directory with the project's rules, its packages, and only these `files`. */

@@ -7,6 +7,7 @@ import type { Cluster } from './cluster.js';
 import type { Control } from './control.js';
 import { PROXY_HTTP_PORT, PROXY_PORT } from './layout.js';
 import { FIRST_NODE_PORT } from './ports.js';
+import { COMMAND_NAMES } from '../../runtime/text/command-names.js';
 
 /** Returns the lines to print before the processes start. They explain every deviation from the defaults. */
 export function startLines(cluster: Cluster): readonly string[] {
@@ -18,7 +19,7 @@ export function startLines(cluster: Cluster): readonly string[] {
   const [firstNode] = nodes;
   if (settings.ignored.length > 0) {
     lines.push(
-      `ignored, because npm start sets these for each process: ${settings.ignored.join(', ')}`,
+      `ignored, because ${COMMAND_NAMES.start} sets these for each process: ${settings.ignored.join(', ')}`,
     );
   }
   if (!reused && settings.nodes === null && firstNode?.port !== FIRST_NODE_PORT) {

@@ -4,6 +4,7 @@
  */
 import { Command, InvalidArgumentError } from 'commander';
 import { resolve } from 'node:path';
+import { COMMAND_NAMES } from '../../runtime/text/command-names.js';
 
 export interface StartOptions {
   readonly nodes?: number;
@@ -38,7 +39,7 @@ export function parseStartOptions(
   directory: string,
   write: (text: string) => void,
 ): StartOptions {
-  const program = new Command('npm start --')
+  const program = new Command(COMMAND_NAMES.startWithFlags)
     .description('Starts a cluster and a proxy on this machine, and opens a prompt.')
     .allowExcessArguments(false)
     .exitOverride()

@@ -9,6 +9,7 @@ import { computeClusterId, DIRECTORY_MODE, portHolder } from '../../runtime/conf
 import { FIRST_NODE_PORT, isPortFree, portsFrom, type NodePorts } from './ports.js';
 import { writeAtomically } from '../../runtime/lifecycle/atomic-file.js';
 import { ClusterError } from './error.js';
+import { COMMAND_NAMES } from '../../runtime/text/command-names.js';
 
 const RECORD_FILE = 'cluster.json';
 export const LOG_DIRECTORY = 'logs';
@@ -125,7 +126,7 @@ function refuseForeignDirectory(dataDirectory: string): void {
   if (found === undefined) return;
   throw new ClusterError(
     'foreign-directory',
-    `${dataDirectory} contains "${found}" but no ${RECORD_FILE}, so npm start did not make it; ` +
+    `${dataDirectory} contains "${found}" but no ${RECORD_FILE}, so ${COMMAND_NAMES.start} did not make it; ` +
       'choose an empty directory with --data DIR.',
   );
 }

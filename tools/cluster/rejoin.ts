@@ -7,6 +7,7 @@ import type { Cluster, ClusterNode } from './cluster.js';
 import { ClusterError } from './error.js';
 import { explainExit, LogReader, findMessage } from './log-reader.js';
 import { findReadinessProblem } from './readiness.js';
+import { COMMAND_NAMES } from '../../runtime/text/command-names.js';
 
 const POLL_MS = 20;
 
@@ -72,7 +73,7 @@ export function describeRejoin(name: string, cluster: Cluster, result: RejoinRes
       return (
         `${name} is running (pid ${pid}), but the other nodes reject it: ${result.message}\n` +
         `To solve this: stop ${name}, restore its old data in ${cluster.node(name).dataDirectory}, and start ${name}. ` +
-        'Or delete all data with npm start -- --fresh.'
+        `Or delete all data with ${COMMAND_NAMES.startWithFlags} --fresh.`
       );
     case 'no-majority': {
       const total = cluster.nodes.length;

@@ -13,6 +13,7 @@ import {
 import { ClusterError } from './error.js';
 import { nodeSettings, proxySettings, type Layout } from './layout.js';
 import type { ProcessSettings } from './process.js';
+import { COMMAND_NAMES } from '../../runtime/text/command-names.js';
 
 const ELECTION_FLAG = '--election';
 const ELECTION_FORM =
@@ -37,14 +38,14 @@ function checkSingleHost({ local, options }: Layout): readonly Problem[] {
   const hosts = new Set(nodes?.map(({ host }) => host));
   if (hosts.size > 1 || [...hosts].some((host) => !isLoopback(host))) {
     const expected =
-      'npm start runs all nodes on this machine, so all must have the same address, such as 127.0.0.1; to use several ' +
-      'machines, start each node on its own with npm run follower';
+      `${COMMAND_NAMES.start} runs all nodes on this machine, so all must have the same address, such as 127.0.0.1; to use several ` +
+      `machines, start each node on its own with ${COMMAND_NAMES.node}`;
     problems.push(problem('NODES', quote([...hosts].join(', ')), expected));
   }
   const tls = unread.find((each) => each.startsWith('TLS_DIR '));
   if (tls !== undefined && options.tls !== true) {
     const expected =
-      'this directory is for one process, but npm start runs several; remove the setting and use --tls, which creates a ' +
+      `this directory is for one process, but ${COMMAND_NAMES.start} runs several; remove the setting and use --tls, which creates a ` +
       'directory for each';
     problems.push(problem(tls, '', expected));
   }
@@ -52,8 +53,7 @@ function checkSingleHost({ local, options }: Layout): readonly Problem[] {
     OWN_CERTIFICATES.some(({ name }) => each.startsWith(`${name} `)),
   );
   if (certificateSetting !== undefined) {
-    const expected =
-      'npm start makes its own certificates with --tls; to use yours, start the services with npm run follower and npm run proxy';
+    const expected = `${COMMAND_NAMES.start} makes its own certificates with --tls; to use yours, start the services with ${COMMAND_NAMES.node} and ${COMMAND_NAMES.proxy}`;
     problems.push(problem(certificateSetting, '', expected));
   }
   return problems;

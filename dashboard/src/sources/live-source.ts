@@ -71,7 +71,7 @@ export class LiveSource implements Source {
     if (!this.about.control) return t('read-only: the setting CONTROL of the proxy is off');
     return this.api.dashboardToken === null
       ? t(
-          'read-only: the token is missing. Open the complete address that npm start printed, including the part after #',
+          'read-only: the token is missing. Open the complete address of the dashboard, including the part after #',
         )
       : null;
   }

@@ -205,9 +205,9 @@ export const DATA_TEXTS = {
     'solo lectura: el ajuste CONTROL del proxy está desactivado',
     'lecture seule : le réglage CONTROL du proxy est désactivé',
   ],
-  'read-only: the token is missing. Open the complete address that npm start printed, including the part after #':
+  'read-only: the token is missing. Open the complete address of the dashboard, including the part after #':
     [
-      'solo lectura: falta el código de acceso. Abra la dirección completa que mostró npm start, con la parte que sigue a #',
-      'lecture seule : le jeton manque. Ouvrez l’adresse complète affichée par npm start, avec la partie après #',
+      'solo lectura: falta el código de acceso. Abra la dirección completa del panel, con la parte que sigue a #',
+      'lecture seule : le jeton manque. Ouvrez l’adresse complète du tableau de bord, avec la partie après #',
     ],
 } as const;

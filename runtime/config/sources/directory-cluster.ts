@@ -17,6 +17,7 @@ import { DIRECTORY_MODE, FILE_MODE } from '../host/file-modes.js';
 import { isAlive } from '../host/machine.js';
 import { formatNodeList, PEER_PORT_OFFSET } from '../node-list.js';
 import type { GivenValue, Sources } from './sources.js';
+import { COMMAND_NAMES } from '../../text/command-names.js';
 
 /** The default directory of the cluster of `npm start`. */
 export const DATA_ROOT = 'data';
@@ -68,7 +69,7 @@ export function findDirectoryCluster(dataRoot: string): DirectoryCluster {
   if (first === undefined) {
     if (readSavedCluster(dataRoot) === null) return { type: 'none' };
     const problem =
-      `the cluster of this directory (${dataRoot}) is not running; start it with npm start, or name the proxy of ` +
+      `the cluster of this directory (${dataRoot}) is not running; start it with ${COMMAND_NAMES.start}, or name the proxy of ` +
       'another cluster with --endpoints HOST:PORT';
     return { type: 'unreachable', problem };
   }

@@ -1,6 +1,6 @@
 /**
  * Connects the command line to the real process: its arguments, signals, streams and exit code. Both entry points
- * (`main.ts` and `package/main.ts`) call it, each with its own list of commands.
+ * (`main.ts` and `tools/command/main.ts`) call it, each with its own list of commands.
  */
 import process from 'node:process';
 import { printable } from '../../../core/text/safe-text.js';

@@ -10,7 +10,7 @@ const FILES = readdirSync(FOLDER).filter((file) => !file.endsWith('.test.ts'));
 const isCommand = (value: unknown): value is Command =>
   typeof value === 'object' && value !== null && 'usage' in value && 'run' in value;
 
-test('every command in this folder is listed in remote.ts or index.ts', async () => {
+test('every command in this folder is listed in index.ts', async () => {
   const modules = await Promise.all(FILES.map((file) => import(FOLDER + file) as Promise<object>));
   const found = modules.flatMap((module) => Object.values(module).filter(isCommand));
   // `completion` is made from the list itself.

@@ -1,19 +1,63 @@
-/** All commands of `relevo`, in the order of the help: those of `remote.ts`, and then those for operators. */
+/** Lists the commands of `relevo`. */
+import type { Command } from '../command.js';
+import { auth, role, user } from './auth.js';
+import { backup } from './backup.js';
+import { cas } from './cas.js';
 import { certs } from './certs.js';
+import { cluster } from './cluster.js';
+import { completionCommand } from './completion.js';
+import { del } from './del.js';
 import { doctor } from './doctor.js';
 import { files } from './files.js';
+import { get } from './get.js';
+import { history } from './history.js';
 import { inspect } from './inspect.js';
+import { leader } from './leader.js';
+import { lease } from './lease.js';
+import { elect, lock } from './lock.js';
+import { ls } from './ls.js';
+import { member } from './member.js';
+import { probe } from './probe.js';
 import { recover } from './recover.js';
-import { withRemoteCommands } from './remote.js';
 import { restore } from './restore.js';
 import { rolling } from './rolling.js';
+import { set } from './set.js';
+import { transfer } from './transfer.js';
+import { watch } from './watch.js';
 
-export const COMMANDS = withRemoteCommands([
-  restore,
-  recover,
-  files,
-  inspect,
-  rolling,
-  doctor,
-  certs,
-]);
+/** Returns the client's commands followed by `others`, in the order of the help. */
+export function commandsWith(others: readonly Command[]): readonly Command[] {
+  const commands: readonly Command[] = [
+    set,
+    get,
+    del,
+    ls,
+    cas,
+    history,
+    lease,
+    watch,
+    lock,
+    elect,
+    cluster,
+    leader,
+    probe,
+    transfer,
+    member,
+    auth,
+    user,
+    role,
+    backup,
+    restore,
+    recover,
+    files,
+    inspect,
+    rolling,
+    doctor,
+    certs,
+    ...others,
+    completionCommand(() => commands),
+  ];
+  return commands;
+}
+
+export const COMMANDS = commandsWith([]);

@@ -18,6 +18,7 @@ import type { Operators } from './operators.js';
 import { SUBSCRIBERS_MAX, type Observation } from './observation.js';
 import type { FaultInjector } from '../environment.js';
 import { toEnglish } from '../../../../core/events/phrase.js';
+import { COMMAND_NAMES } from '../../../../runtime/text/command-names.js';
 
 export interface ObserverDependencies {
   readonly operators: Operators;
@@ -38,7 +39,7 @@ const TOO_MANY_SUBSCRIBERS: GrpcError = {
 };
 const FAULT_INJECTION_DISABLED: GrpcError = {
   code: status.PERMISSION_DENIED,
-  details: 'this node does not accept injected faults; only the nodes of npm start do',
+  details: `this node does not accept injected faults; only the nodes of ${COMMAND_NAMES.start} do`,
 };
 
 export function observerService(dependencies: ObserverDependencies): ObserverServer {

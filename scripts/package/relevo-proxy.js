@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// The command `relevo-proxy` of the artefact, beside the bundled programs.
+// The command `relevo-proxy` of the package, beside the bundled programs.
 import { launch } from './launch.js';
 
 await launch('./proxy.mjs');

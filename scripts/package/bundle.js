@@ -1,0 +1,155 @@
+// Bundles the programs and the library with all their imports. Code that programs share goes into separate chunks.
+import { spawnSync } from 'node:child_process';
+import { readFileSync, readdirSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
+import { basename } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { build } from 'esbuild';
+
+/** The folders whose main.ts is a program of the package. tools/cluster/programs.ts finds them there. */
+const PROGRAMS = [
+  ...['leader', 'follower', 'proxy', 'client'].map((name) => `services/${name}`),
+  ...['leader', 'follower'].map((name) => `services/node/faults/${name}`),
+  ...['command', 'cluster', 'cluster/test-supervisor'].map((name) => `tools/${name}`),
+];
+
+/** The sources of `relevo` and `relevo/testing`. */
+export const MODULES = {
+  index: 'services/client/package/index.ts',
+  testing: 'tools/cluster/test-cluster.ts',
+};
+
+// CommonJS packages use `require` and `__dirname`, which ES modules do not have. Two packages look for their files in
+// `__dirname/../../proto`. From `lib/bin/`, this is the package's `proto/`.
+const COMMONJS = [
+  '#!/usr/bin/env node',
+  "import { createRequire as relevoRequire } from 'node:module';",
+  "import { fileURLToPath as relevoPath } from 'node:url';",
+  'const require = relevoRequire(import.meta.url);',
+  "const __dirname = relevoPath(new URL('.', import.meta.url));",
+].join('\n');
+
+const OPTIONS = {
+  // The caller may be in another folder.
+  absWorkingDir: fileURLToPath(new URL('../..', import.meta.url)),
+  write: false,
+  bundle: true,
+  // A bundle names its sources. These names must be the same if node_modules is a link.
+  preserveSymlinks: true,
+  platform: 'node',
+  target: 'node20',
+  metafile: true,
+  logLevel: 'error',
+};
+
+export const PROGRAM_OPTIONS = {
+  ...OPTIONS,
+  splitting: true,
+  format: 'esm',
+  banner: { js: COMMONJS },
+};
+
+/** The .proto files of these two packages, and where a bundle needs them. */
+export const BUNDLED_PROTOS = [
+  ['node_modules/grpc-health-check/proto', 'proto'],
+  ['node_modules/@grpc/reflection/build/proto/grpc', 'proto/grpc'],
+];
+
+/**
+ * Turns `require('fs')` of a bundled CommonJS package into an import. The library cannot use `createRequire` as the
+ * programs do: it needs `import.meta.url`, which is lost when an app is bundled again.
+ */
+const importBuiltins = {
+  name: 'import-builtins',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^[a-z]/ }, ({ path, kind }) =>
+      kind === 'require-call' && isBuiltin(path)
+        ? { path: path.replace('node:', ''), namespace: 'builtin' }
+        : null,
+    );
+    bundler.onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({
+      contents: `import builtin from 'node:${path}'; module.exports = builtin;`,
+    }));
+  },
+};
+
+/** Returns all bundles of the package, and the licences of the packages in them, each as { name, data }. */
+export async function bundlePackage() {
+  const define = {
+    'process.env.RELEVO_PACKAGED': '"true"',
+    // For the metric relevo_build_info.
+    'process.env.RELEVO_COMMIT': JSON.stringify(commit()),
+  };
+  const programs = await build({
+    ...PROGRAM_OPTIONS,
+    define,
+    entryPoints: PROGRAMS.map((folder) => ({
+      in: `${folder}/main.ts`,
+      out: folder.split('/').slice(1).join('-'),
+    })),
+    outdir: 'lib/bin',
+    outExtension: { '.js': '.mjs' },
+    chunkNames: 'shared-[hash]',
+  });
+  const library = { ...OPTIONS, define, entryPoints: MODULES, outdir: 'lib/api' };
+  const modules = await build({
+    ...library,
+    format: 'esm',
+    outExtension: { '.js': '.mjs' },
+    plugins: [importBuiltins],
+  });
+  const common = await build({
+    ...library,
+    format: 'cjs',
+    outExtension: { '.js': '.cjs' },
+    inject: ['scripts/package/module-url.js'],
+  });
+  // The dashboard is built already. This only finds the packages in it.
+  const dashboard = await build({
+    ...OPTIONS,
+    entryPoints: ['dashboard/src/main.tsx'],
+    outdir: 'site',
+    format: 'esm',
+  });
+  const inputs = [programs, modules, dashboard].flatMap(({ metafile }) =>
+    Object.keys(metafile.inputs),
+  );
+  return [
+    ...filesOf(programs, 'lib/bin'),
+    ...filesOf(modules, 'lib/api'),
+    ...filesOf(common, 'lib/api'),
+    { name: 'LICENCES.txt', data: licences([...inputs, 'node_modules/bcryptjs']) },
+  ];
+}
+
+/** The current commit, with a + if files were changed since; empty outside a repository. */
+function commit() {
+  const git = (...words) => spawnSync('git', words, { encoding: 'utf8' });
+  const { status, stdout } = git('rev-parse', '--short=12', 'HEAD');
+  if (status !== 0) return '';
+  return stdout.trim() + (git('status', '--porcelain').stdout === '' ? '' : '+');
+}
+
+function filesOf({ outputFiles }, folder) {
+  return outputFiles.map(({ path, contents }) => ({
+    name: `${folder}/${basename(path)}`,
+    data: contents,
+  }));
+}
+
+/** The licence texts of all bundled packages. Most licences require that their text is distributed with the code. */
+function licences(inputs) {
+  const packages = new Set(
+    inputs
+      .map((path) => /^(?:.*\/)?node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0])
+      .filter((folder) => folder !== undefined),
+  );
+  return [...packages].sort().map(licence).join('\n');
+}
+
+function licence(folder) {
+  const { name, version, license } = JSON.parse(readFileSync(`${folder}/package.json`, 'utf8'));
+  const file = readdirSync(folder).find((each) => /^(licen[cs]e|copying)/i.test(each));
+  const text = file === undefined ? '' : readFileSync(`${folder}/${file}`, 'utf8').trim();
+  return `=== ${name} ${version} (${license})\n\n${text}\n`;
+}

@@ -1,0 +1,65 @@
+/** Makes the package with `npm pack`, and installs it as a user does. Neither needs a network. */
+import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { PROGRAM } from '../../../core/session/versions.js';
+import { REPOSITORY, repositoryFiles } from '../../fault-injection/repository.js';
+
+export const PACKAGE_NAME = `relevo-${PROGRAM.release}.tgz`;
+
+/** Runs npm in `cwd`, and returns its standard output. Throws if it fails. */
+export function npm(cwd: string, ...words: string[]): string {
+  const flags = ['--no-audit', '--no-fund', '--loglevel=error'];
+  return execFileSync('npm', [...flags, ...words], { cwd, encoding: 'utf8', stdio: 'pipe' });
+}
+
+/** Copies these files of the repository to a temporary folder that shares its packages. The caller removes the folder. */
+export function copyRepository(files: readonly string[]): string {
+  const copy = mkdtempSync(join(tmpdir(), 'relevo-clone-'));
+  for (const file of files) cpSync(join(REPOSITORY, file), join(copy, file), { recursive: true });
+  symlinkSync(join(REPOSITORY, 'node_modules'), join(copy, 'node_modules'), 'junction');
+  return copy;
+}
+
+/**
+ * Returns the path of the package, and keeps the file until a source changes. It packs a copy of the repository, so it
+ * cannot disturb tests that run at the same time.
+ */
+export function packageFile(): string {
+  const sources = repositoryFiles().filter((file) => !/^(docs|examples)\/|\.test\.ts$/.test(file));
+  const hash = createHash('sha256');
+  for (const file of sources) hash.update(file).update(readFileSync(join(REPOSITORY, file)));
+  const file = join(REPOSITORY, 'dist/packed', hash.digest('hex').slice(0, 16), PACKAGE_NAME);
+  if (existsSync(file)) return file;
+  // With these two, the copy needs no build of its own.
+  const copy = copyRepository([...sources, 'dist/site', 'dist/.stamp']);
+  try {
+    mkdirSync(dirname(file), { recursive: true });
+    const own = mkdtempSync(`${file}-`);
+    npm(copy, 'pack', '--no-ignore-scripts', '--pack-destination', own);
+    renameSync(join(own, PACKAGE_NAME), file);
+    return file;
+  } finally {
+    rmSync(copy, { recursive: true, force: true });
+  }
+}
+
+/** Returns a new temporary project that has installed only the package, with an empty cache. The caller removes it. */
+export function installPackage(): string {
+  const project = mkdtempSync(join(tmpdir(), 'relevo-project-'));
+  writeFileSync(join(project, 'package.json'), '{ "name": "mine", "private": true }');
+  npm(project, 'install', '--offline', '--cache', join(project, '.npm'), packageFile());
+  return project;
+}

@@ -183,7 +183,7 @@ describe('NODES', () => {
     '1=a:1,1=b:2',
     '1=a:1,2=a:1',
     '1=a:1,',
-    '1=a:60000',
+    '1=a:60000/70000',
     '1=a b:1',
     listOf(10),
   ])('%s is refused by name', (NODES) => {
@@ -205,12 +205,6 @@ describe('contradictions', () => {
   const cases: [string, Record<string, string>, string, RegExp][] = [
     ['a peer port that differs from NODES', { PEER_PORT: '7000' }, 'PEER_PORT', /16787.*\/7000/],
     ['one port twice', { HTTP_PORT: '6787' }, 'HTTP_PORT', /three different ports/],
-    [
-      'a port too high for HTTP',
-      { RELEVO_PORT: '50000' },
-      'HTTP_PORT',
-      /is 70000, but the highest port is 65535; set HTTP_PORT/,
-    ],
     [
       'an address that other machines cannot reach',
       { NODES: '10.0.0.5,10.0.0.6', NODE_ID: '1', HOST: '127.0.0.1', PLAINTEXT: 'all' },
@@ -458,4 +452,18 @@ test('an error for a variable of another program names the prefixed variable', (
   const { message } = new ConfigError(problemsOf(() => node([], foreign)));
   expect(message).toContain('set RELEVO_HOST, which has priority');
   expect(node([], { ...foreign, RELEVO_HOST: '127.0.0.1' }).host).toBe('127.0.0.1');
+});
+
+test.each([
+  [45_535, 55_535, 65_535],
+  [45_536, 55_536, 25_536],
+  [65_535, 55_535, 45_535],
+])('a node on port %d has the default ports %d and %d', (port, peerPort, httpPort) => {
+  const NODES = `1=127.0.0.1:${port}`;
+  expect(loadNodeConfig([], { NODES }, directory)).toMatchObject({
+    port,
+    peerPort,
+    httpPort,
+    nodeList: NODES,
+  });
 });

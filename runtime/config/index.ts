@@ -16,6 +16,7 @@ export {
   computeClusterId,
   HTTP_PORT_OFFSET,
   listsConflict,
+  offsetPort,
   type NodeAddress,
   parseNodeAddress,
   formatNodeAddress,

@@ -59,6 +59,8 @@ export interface LocalCluster {
   readonly proxyHttpPort: number | null;
   /** Given settings that are ignored, because `npm start` chooses them for each process: `PORT (environment)`. */
   readonly ignored: readonly string[];
+  /** Sentences about variables that are misspelt, or meant for another program. */
+  readonly warnings: readonly string[];
   /** Problems with the settings above. Each started process validates its other settings itself. */
   readonly problems: readonly Problem[];
 }
@@ -81,6 +83,7 @@ export function readLocalCluster(environment: Environment, directory: string): L
       const given = sources.given(name);
       return given === undefined ? [] : [`${name} (${given.from})`];
     }),
+    warnings: [...sources.warnings],
     problems: reader.problems,
   };
 }

@@ -13,6 +13,11 @@ export const DEFAULT_PORT = 6787;
 export const PEER_PORT_OFFSET = 10_000;
 export const HTTP_PORT_OFFSET = 20_000;
 
+/** Returns a default port of a node. If the sum is not a port, the offset is subtracted instead. */
+export function offsetPort(port: number, offset: number): number {
+  return port + offset <= PORT_MAX ? port + offset : port - offset;
+}
+
 export const NODES_MAX = 9;
 export const NODE_ID_MAX = 2 ** 31 - 1;
 const CLUSTER_ID_DIGITS = 8;
@@ -96,7 +101,7 @@ export const parseNodeList = (text: string): readonly NodeAddress[] | null => no
 
 /** Formats `host:port`, followed by `/peerPort` if the peer port is not the default. */
 export function formatNodeAddress({ host, port, peerPort }: Omit<NodeAddress, 'id'>): string {
-  const peerPortSuffix = peerPort === port + PEER_PORT_OFFSET ? '' : `/${peerPort}`;
+  const peerPortSuffix = peerPort === offsetPort(port, PEER_PORT_OFFSET) ? '' : `/${peerPort}`;
   return endpointText(host, port) + peerPortSuffix;
 }
 
@@ -105,7 +110,8 @@ export function parseNodeAddress(text: string): Omit<NodeAddress, 'id'> | null {
   const match = /^([^/]+)(?:\/(\d{1,5}))?$/.exec(text);
   const endpoint = parseEndpoint(match?.[1] ?? '');
   if (endpoint === null) return null;
-  const peerPort = match?.[2] === undefined ? endpoint.port + PEER_PORT_OFFSET : Number(match[2]);
+  const peerPort =
+    match?.[2] === undefined ? offsetPort(endpoint.port, PEER_PORT_OFFSET) : Number(match[2]);
   return peerPort >= 1 && peerPort <= PORT_MAX ? { ...endpoint, peerPort } : null;
 }
 

@@ -19,11 +19,12 @@ import {
   DEFAULT_PORT,
   HTTP_PORT_OFFSET,
   formatNodeList,
+  offsetPort,
   quorumSize,
   type NodeAddress,
 } from './node-list.js';
 import { withDirectoryCluster } from './sources/directory-cluster.js';
-import { PORT_MAX, type MsRange } from './parsers.js';
+import type { MsRange } from './parsers.js';
 import { deepFreeze, SettingsReader } from './reader.js';
 import { CLUSTER_SETTINGS, NODE_SETTINGS } from './settings/index.js';
 import type { ValuesOf } from './setting.js';
@@ -114,7 +115,7 @@ export function loadNodeConfig(
     host: values.host ?? (ownEntry === undefined ? '' : defaultListenAddress(ownEntry)),
     port,
     peerPort: values.peerPort ?? ownEntry?.peerPort ?? 0,
-    httpPort: values.httpPort ?? port + HTTP_PORT_OFFSET,
+    httpPort: values.httpPort ?? offsetPort(port, HTTP_PORT_OFFSET),
     nodeList: formatNodeList(values.nodes),
     clusterId: computeClusterId(values.clusterName, values.nodes),
     clusterIsNew: values.clusterState === 'new',
@@ -215,11 +216,6 @@ function checkPorts(
       ? null
       : `expected ${ownEntry.peerPort}, which is this node's peer port in NODES; or write ` +
         `${ownEntry.id}=${ownEntry.host}:${ownEntry.port}/${peerPortNumber} in NODES on every node and proxy`,
-  );
-  reader.check([httpPort, port, nodes, nodeId], () =>
-    httpPortNumber > PORT_MAX
-      ? `PORT + ${HTTP_PORT_OFFSET} is ${httpPortNumber}, but the highest port is ${PORT_MAX}; set HTTP_PORT`
-      : null,
   );
   reader.check([httpPort, port, peerPort, nodes, nodeId], () =>
     new Set([clientPortNumber, peerPortNumber, httpPortNumber]).size === 3

@@ -17,6 +17,7 @@ export function startLines(cluster: Cluster): readonly string[] {
   if (reused)
     lines.push(`using the existing data in ${dataDirectory} (to start without it, use --fresh)`);
   const [firstNode] = nodes;
+  lines.push(...settings.warnings);
   if (settings.ignored.length > 0) {
     lines.push(
       `ignored, because ${COMMAND_NAMES.start} sets these for each process: ${settings.ignored.join(', ')}`,

@@ -4,7 +4,7 @@
  */
 import { randomInt } from 'node:crypto';
 import { createServer, type Server } from 'node:net';
-import { HTTP_PORT_OFFSET, PEER_PORT_OFFSET } from '../../runtime/config/index.js';
+import { HTTP_PORT_OFFSET, offsetPort, PEER_PORT_OFFSET } from '../../runtime/config/index.js';
 
 export const FIRST_NODE_PORT = 6787;
 
@@ -48,7 +48,11 @@ export type PortChoice = 'standard' | 'random' | PortRange;
 export type IsFree = (port: number) => Promise<boolean>;
 
 export function portsFrom(port: number): NodePorts {
-  return { port, peerPort: port + PEER_PORT_OFFSET, httpPort: port + HTTP_PORT_OFFSET };
+  return {
+    port,
+    peerPort: offsetPort(port, PEER_PORT_OFFSET),
+    httpPort: offsetPort(port, HTTP_PORT_OFFSET),
+  };
 }
 
 /** Finds consecutive ports for `count` nodes. All were free when they were tested. */

@@ -66,7 +66,7 @@ describe('the folder where .env is read', () => {
 
 describe('R11 a .env with an unknown name', () => {
   test('is an error for node and proxy, with the most similar name', () => {
-    write(stood, 'NODE_ID=6788\nELECTON_TIMEOUT=1s\nPROXY_PROT=1\nCOLOUR=red\n');
+    write(stood, 'NODES=127.0.0.1\nELECTON_TIMEOUT=1s\nPROXY_PROT=1\nCOLOUR=red\n');
     for (const load of [loadNodeConfig, loadProxyConfig]) {
       const complaint = complaintOf(() => load([], {}, stood));
       expect(complaint).toContain('3 settings are wrong');
@@ -90,7 +90,7 @@ describe('R11 a .env with an unknown name', () => {
   });
 
   test("may belong to another program in a client's folder; only misspelt client settings are errors", () => {
-    write(stood, 'DATABASE_URL=x\nKEY="a\nb"\nRELEVO_COLOUR=red\nRELVO_TIMEOUT=5s\n');
+    write(stood, 'DATABASE_URL=x\nKEY="a\nb"\nRELEVO_ENDPOINT=a\nRELVO_TIMEOUT=5s\n');
     const complaint = complaintOf(() => loadClientConfig([], {}, stood));
     expect(complaint).toContain('2 settings are wrong');
     expect(complaint).toMatch(/RELVO_TIMEOUT is in .*did you mean RELEVO_TIMEOUT\?/);
@@ -100,6 +100,40 @@ describe('R11 a .env with an unknown name', () => {
 
   test('unknown names in the environment are ignored', () => {
     expect(complaintOf(() => loadNodeConfig([], { ELECTON_TIMEOUT: '1s' }, stood))).toBe('');
+  });
+});
+
+describe("an application's .env", () => {
+  const APPLICATION =
+    'DATABASE_URL=postgres://a:b#c@db\nPORT=3000\nHOST=0.0.0.0\nLOG_LEVEL=silly\nSMTP_PORT=25\n' +
+    'REQUEST_TIMEOUT=5000\nRELAY_TIMEOUT=1\nRELEVO_URL=a\nETCD_NAME=a\nKEY="a\nb"\n';
+
+  test.each([loadNodeConfig, loadProxyConfig, loadClientConfig])(
+    'changes nothing for %p',
+    (load) => {
+      const before = { ...load([], {}, stood), warnings: [] };
+      write(stood, APPLICATION);
+      expect({ ...load([], {}, stood), warnings: [] }).toEqual(before);
+    },
+  );
+
+  test('is recognized by its package.json, if all its names are also ours', () => {
+    write(stood, 'PORT=3000\nLOG_LEVEL=silly\n');
+    writeFileSync(join(stood, 'package.json'), '{ "name": "relevo" }');
+    expect(complaintOf(() => loadNodeConfig([], {}, stood))).toContain('LOG_LEVEL is "silly"');
+    writeFileSync(join(stood, 'package.json'), '{ "name": "shop" }');
+    const { port, warnings } = loadNodeConfig([], {}, stood);
+    expect(port).toBe(6787);
+    expect(warnings.join()).toContain('ignores its PORT, LOG_LEVEL');
+  });
+
+  test('may have our settings, and a misspelt one is pointed out', () => {
+    write(stood, `${APPLICATION}RELEVO_LOG_LEVEL=warn\nNODE_ID=6788\nELECTON_TIMEOUT=1s\n`);
+    const config = loadNodeConfig([], {}, stood);
+    expect(config).toMatchObject({ logLevel: 'warn', nodeId: 6788 });
+    expect(config.warnings.join()).toContain('did you mean ELECTION_TIMEOUT?');
+    write(stood, `${APPLICATION}RELEVO_LOG_LEVL=warn\n`);
+    expect(complaintOf(() => loadNodeConfig([], {}, stood))).toContain('mean RELEVO_LOG_LEVEL?');
   });
 });
 

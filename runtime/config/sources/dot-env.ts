@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path';
 import { parse } from 'dotenv';
 import { ownerProblem } from '../../lifecycle/file-owner.js';
 import { adviceForVariable } from '../etcd-flags.js';
+import { belongsToApplication, COMMON_NAMES } from './application-env.js';
 import { variableNames, PREFIX, type Environment } from './names.js';
 import { nearest } from '../../text/nearest.js';
 import type { Problem } from '../problem.js';
@@ -15,8 +16,8 @@ import { CLIENT_SETTINGS, NODE_SETTINGS, PROXY_SETTINGS } from '../settings/inde
 export const DOT_ENV = '.env';
 
 /**
- * Says how strictly a file is checked. A node or a proxy uses `ours`: every line must be a Relevo setting. A client uses `any`,
- * because the file in its working directory may belong to another program. Then only the client's names are checked.
+ * Says how strictly a file is checked. A node or a proxy uses `ours`: every line must be a Relevo setting, unless the file
+ * belongs to an application. A client uses `any`: only the client's names are checked.
  */
 export type DotEnvStrictness = 'ours' | 'any';
 
@@ -24,6 +25,7 @@ export type DotEnvStrictness = 'ours' | 'any';
 const ALL_NAMES = [NODE_SETTINGS, PROXY_SETTINGS, CLIENT_SETTINGS]
   .flatMap(listNames)
   .flatMap(variableNames);
+const BARE_NAMES = ALL_NAMES.map((name) => name.replace(PREFIX, ''));
 const CLIENT_NAMES = listNames(CLIENT_SETTINGS);
 /** Matches the start of a line. The groups are the name and, if there is a separator, the value. */
 const ASSIGNMENT = /^\s*(?:export\s+)?([\w.-]+)\s*(?:(?:=|:\s)\s*(.*))?/;
@@ -52,11 +54,12 @@ export function settingsDirectory(environment: Environment, workingDirectory: st
   return existsSync(join(workingDirectory, DOT_ENV)) ? workingDirectory : userDirectory;
 }
 
-/** Returns the settings in the file; empty if there is no file. Adds the problems of the file to `problems`. */
+/** Returns the settings in the file; empty if there is no file. Adds to `problems` and to `warnings`. */
 export function readDotEnv(
   directory: string,
   strictness: DotEnvStrictness,
   problems: Problem[],
+  warnings: Set<string>,
 ): Environment {
   const file = join(directory, DOT_ENV);
   let text: string;
@@ -74,17 +77,47 @@ export function readDotEnv(
     return {};
   }
   const values = parse(text);
+  const isShared = belongsToApplication(values, directory, isForeign);
+  const isIgnored = (name: string): boolean => isShared && COMMON_NAMES.includes(name);
   for (const name of Object.keys(values)) {
     const expected = strictness === 'ours' ? checkSettingName(name) : checkClientName(name);
-    if (expected !== null) problems.push({ name, given: `in ${file}`, expected });
+    if (expected === null) continue;
+    if (!isShared || isMisspeltWithPrefix(name))
+      problems.push({ name, given: `in ${file}`, expected });
+    else if (!isForeign(name)) warnings.add(`${name} in ${DOT_ENV} is ignored: ${expected}`);
   }
-  problems.push(...findInvalidLines(text, file, strictness));
+  const ignored = Object.keys(values).filter(isIgnored);
+  if (ignored.length > 0) {
+    warnings.add(
+      `${DOT_ENV} belongs to an application, so Relevo ignores its ${ignored.join(', ')}; ` +
+        `to use such a setting, give it the prefix ${PREFIX}`,
+    );
+  }
+  const isForRelevo = (name: string): boolean =>
+    strictness === 'any'
+      ? CLIENT_NAMES.flatMap(variableNames).includes(name)
+      : !isShared || (ALL_NAMES.includes(name) && !isIgnored(name));
+  problems.push(...findInvalidLines(text, file, isForRelevo));
   // The loop above misses the name __proto__, because it never becomes a key of the parsed object.
   if (strictness === 'ours' && PROTO_LINE.test(text)) {
     const expected = 'no setting has this name; remove the line';
     problems.push({ name: '__proto__', given: `in ${file}`, expected });
   }
-  return values;
+  return Object.fromEntries(Object.entries(values).filter(([name]) => !isIgnored(name)));
+}
+
+/** Returns true for a name that resembles no setting of Relevo or etcd. */
+function isForeign(name: string): boolean {
+  if (ALL_NAMES.includes(name) || name.startsWith(PREFIX)) return false;
+  return adviceForVariable(name) === null && nearest(name.toUpperCase(), ALL_NAMES) === null;
+}
+
+/** Matches RELEVO_TIMEOT and RELVO_TIMEOUT. An application may have a RELEVO_URL or a RELAY_TIMEOUT of its own. */
+function isMisspeltWithPrefix(name: string): boolean {
+  const end = name.indexOf('_') + 1;
+  return (
+    nearest(name.slice(0, end), [PREFIX]) !== null && nearest(name.slice(end), BARE_NAMES) !== null
+  );
 }
 
 /** Returns null for the name of a setting. For any other name, it says what to do. */
@@ -112,12 +145,11 @@ function checkClientName(name: string): string | null {
 function findInvalidLines(
   text: string,
   file: string,
-  strictness: DotEnvStrictness,
+  isForRelevo: (name: string) => boolean,
 ): readonly Problem[] {
   return text.split(/\r?\n/).flatMap((line, index) => {
     const [, name = '', value] = ASSIGNMENT.exec(line) ?? [];
-    const isForRelevo = strictness === 'ours' || CLIENT_NAMES.flatMap(variableNames).includes(name);
-    if (!isForRelevo || BLANK_OR_COMMENT.test(line)) return [];
+    if (!isForRelevo(name) || BLANK_OR_COMMENT.test(line)) return [];
     if (value !== undefined && !CUT_BY_HASH.test(value)) return [];
     const given = ALL_NAMES.includes(name) ? `"${name} ..." (${file})` : `in ${file}`;
     const expected =
@@ -130,10 +162,9 @@ function findInvalidLines(
 
 /** Returns a warning for each `RELEVO_` variable that resembles a setting. It is not an error, because a script may use it. */
 export function misspeltVariables(environment: Environment): readonly string[] {
-  const known = ALL_NAMES.map((name) => name.replace(PREFIX, ''));
   return Object.keys(environment).flatMap((name) => {
     if (!name.startsWith(PREFIX) || /\W/.test(name) || ALL_NAMES.includes(name)) return [];
-    const closest = nearest(name.slice(PREFIX.length), known);
+    const closest = nearest(name.slice(PREFIX.length), BARE_NAMES);
     return closest === null
       ? []
       : [`${name} in the environment is ignored; did you mean ${PREFIX}${closest}?`];

@@ -21,7 +21,7 @@ export interface Sources {
   given(name: string): GivenValue | undefined;
   /** Unknown flags, unknown names in .env, and an unreadable .env. */
   readonly problems: readonly Problem[];
-  /** Sentences about ignored environment variables. Calls of `given` can add to them. */
+  /** Sentences about ignored variables. Calls of `given` can add to them. */
   readonly warnings: ReadonlySet<string>;
 }
 
@@ -41,11 +41,11 @@ export function openSources(
 ): Sources {
   const problems: Problem[] = [];
   const flags = readFlags(table, argv, problems);
-  const dotEnvValues = readDotEnv(directory, strictness, problems);
   const warnings = new Set([
     ...etcdVariableWarnings(environment),
     ...misspeltVariables(environment),
   ]);
+  const dotEnvValues = readDotEnv(directory, strictness, problems, warnings);
   const given = (settingName: string): GivenValue | undefined => {
     if (flags.has(settingName)) return flags.get(settingName);
     for (const variable of findVariables(environment, 'environment', settingName)) {

@@ -1,0 +1,51 @@
+/**
+ * Recognizes the `.env` of an application, in whose folder a developer starts Relevo. Its `PORT` or `LOG_LEVEL` is not
+ * meant for Relevo, and its other names are not mistakes.
+ */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+/**
+ * The settings whose names are common in applications. There they count only with the prefix. DATA_DIR and the TLS
+ * settings are not listed: if Relevo ignored them by mistake, it would start without its data, or run with less protection.
+ */
+export const COMMON_NAMES: readonly string[] = [
+  'HOST',
+  'PORT',
+  'HTTP_PORT',
+  'PROXY_HOST',
+  'PROXY_PORT',
+  'LOG_LEVEL',
+  'LOG_FORMAT',
+  'CORS',
+  'BACKEND',
+  'HEARTBEAT',
+  'MAX_CONNECTIONS',
+  'MAX_MEMORY',
+  'MAX_SESSIONS',
+  'QUEUE_TIMEOUT',
+  'REQUEST_TIMEOUT',
+  'SESSION_TIMEOUT',
+];
+
+/**
+ * A file that names a cluster belongs to a server. Any other belongs to an application if it has a foreign name, or if
+ * `directory` is another npm package.
+ */
+export function belongsToApplication(
+  values: Readonly<Record<string, string>>,
+  directory: string,
+  isForeign: (name: string) => boolean,
+): boolean {
+  if ('NODES' in values || /^etcds?:/.test(values['BACKEND'] ?? '')) return false;
+  return Object.keys(values).some(isForeign) || isAnotherPackage(directory);
+}
+
+function isAnotherPackage(directory: string): boolean {
+  try {
+    const text = readFileSync(join(directory, 'package.json'), 'utf8');
+    return (JSON.parse(text) as { readonly name?: unknown }).name !== 'relevo';
+  } catch {
+    return false;
+  }
+}

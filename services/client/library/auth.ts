@@ -133,6 +133,6 @@ export class AuthCalls {
 
 function toPermission({ permType, key, rangeEnd }: WirePermission<Uint8Array>): Permission {
   const [access = 'read'] = [...PERMISSION_TYPES].find(([, type]) => type === permType) ?? [];
-  const end = rangeEnd.length === 0 ? null : new Uint8Array(rangeEnd);
-  return { key: new Uint8Array(key), end, access };
+  const end = rangeEnd.length === 0 ? null : Buffer.from(rangeEnd);
+  return { key: Buffer.from(key), end, access };
 }

@@ -142,6 +142,8 @@ export class Calls {
   login: UserLogin | null = null;
   #isClosed = false;
   #closeListeners: (() => void)[] = [];
+  /** Set when `close` waits for the pending calls. */
+  #onRemoved: ((waiter: Waiter) => void) | null = null;
   /** Set while `connect` waits for the first connection. */
   #onConnected: (() => void) | null = null;
   #onLost: ((reason: string, rejected: boolean) => void) | null = null;
@@ -295,8 +297,11 @@ export class Calls {
     };
   }
 
-  /** Waits for the pending calls, and ends the session and the connection. Aborts after `timeoutMs`. */
-  close(timeoutMs: number): Promise<void> {
+  /**
+   * Waits for the pending calls, then for `lastCalls`, and ends the session and the connection. Aborts after `timeoutMs`.
+   * `lastCalls` must not reject.
+   */
+  close(timeoutMs: number, lastCalls: (() => Promise<unknown>) | null = null): Promise<void> {
     if (this.#isClosed) return Promise.resolve();
     return new Promise((resolve) => {
       const timer = setTimeout(() => this.abort(), timeoutMs);
@@ -304,7 +309,21 @@ export class Calls {
         clearTimeout(timer);
         resolve();
       });
-      this.#handle({ type: 'close' });
+      if (this.#closeListeners.length > 1) return;
+      const close = (): void => this.#handle({ type: 'close' });
+      if (lastCalls === null) close();
+      else void this.#drain().then(lastCalls).then(close);
+    });
+  }
+
+  /** Waits for the calls that are pending now, except for streams, which may never end. */
+  async #drain(): Promise<void> {
+    const pending = new Set(this.#waiters.values().filter(({ inbox }) => inbox === null));
+    if (pending.size === 0) return;
+    await new Promise<void>((resolve) => {
+      this.#onRemoved = (waiter) => {
+        if (pending.delete(waiter) && pending.size === 0) resolve();
+      };
     });
   }
 
@@ -395,7 +414,9 @@ export class Calls {
   }
 
   /** Removes the call, so that its caller gets no further message. */
-  #removeWaiter(callId: number, { inbox, signal, onAbort }: Waiter): void {
+  #removeWaiter(callId: number, waiter: Waiter): void {
+    const { inbox, signal, onAbort } = waiter;
+    this.#onRemoved?.(waiter);
     this.#waiters.delete(callId);
     inbox?.clear();
     if (onAbort !== null) signal?.removeEventListener('abort', onAbort);

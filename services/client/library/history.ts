@@ -1,7 +1,7 @@
 /** Implements `client.history`. etcd's API has no such request, so a watch from an old revision replays the changes. */
 import type { Calls } from './calls.js';
 import { RelevoError } from './error.js';
-import { deletedKey } from './results.js';
+import { deletedKey, putKey } from './results.js';
 import type { Change, Data, GetResult, HistoryOptions, KeyHistory } from './types.js';
 import { Watch } from './watch.js';
 
@@ -73,7 +73,7 @@ async function readUntil(
     // The history omits `previous`, which would repeat the change before.
     const isPut = change.kind === 'put';
     newestChanges.push(
-      isPut ? { ...change, previous: null } : deletedKey(change.key, change.revision, null),
+      isPut ? putKey(change.pair, null) : deletedKey(change.key, change.revision, null),
     );
     if (newestChanges.length > limit) newestChanges.shift();
   };
@@ -82,14 +82,14 @@ async function readUntil(
       // The put that wrote the oldest remaining value is compacted, so it is rebuilt from the previous pair.
       const { previous } = change;
       if (isCompacted && totalCount === 0 && previous !== null) {
-        record({ kind: 'put', pair: previous, previous: null });
+        record(putKey(previous, null));
       }
       record(change);
     }
     if (revision < current.revision || isPartial) continue;
     // The key has not changed since the compaction, so its current value is its whole history.
     if (isCompacted && totalCount === 0 && current.pair !== null) {
-      record({ kind: 'put', pair: current.pair, previous: null });
+      record(putKey(current.pair, null));
     }
     return { revision, from, changes: newestChanges, omitted: totalCount - newestChanges.length };
   }

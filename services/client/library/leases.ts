@@ -7,6 +7,7 @@ import { checkArguments } from './argument-checks.js';
 import { RelevoError } from './error.js';
 import { keysOfLease } from './large-responses.js';
 import { normalizeLeaseId } from './requests.js';
+import { withJsonLease } from './results.js';
 import { LEASE_SIGNATURES } from './signatures.js';
 import type {
   CallOptions,
@@ -49,7 +50,7 @@ export class LeaseCalls {
     // With the id 0, the cluster chooses one.
     const request = { TTL: ttl, ID: normalizeLeaseId(options.lease ?? 0) };
     const { response, written } = await callMethod(this.#calls, 'LeaseGrant', request, options);
-    return { ...written, lease: response.ID, ttl: response.TTL };
+    return withJsonLease({ ...written, lease: response.ID, ttl: response.TTL });
   }
 
   /** Ends the lease, and deletes all its keys in one revision. */
@@ -120,8 +121,13 @@ export class LeaseCalls {
     const { response } = await callMethod(this.#calls, 'LeaseTimeToLive', { ID }, options);
     // etcd's API reports a lease that has ended with a TTL of -1.
     if (response.TTL < 0) return null;
-    const keys = found.map((key) => new Uint8Array(key));
-    return { lease: response.ID, ttl: response.TTL, grantedTtl: response.grantedTTL, keys };
+    const keys = found.map((key) => Buffer.from(key));
+    return withJsonLease({
+      lease: response.ID,
+      ttl: response.TTL,
+      grantedTtl: response.grantedTTL,
+      keys,
+    });
   }
 
   /** Lists all leases in the order in which they were granted. */
@@ -133,7 +139,7 @@ export class LeaseCalls {
       leases.push(...response.leases);
       more = response.more;
     }
-    return leases.map(({ lease, ttl }) => ({ lease, ttl }));
+    return leases.map(({ lease, ttl }) => withJsonLease({ lease, ttl }));
   }
 }
 

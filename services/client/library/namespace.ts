@@ -6,7 +6,7 @@ import { checkArguments } from './argument-checks.js';
 import { Keyspace } from './keyspace.js';
 import type { Leases } from './leases.js';
 import { toWireBytes, endOfPrefix, toKeyRange, toSelector } from './requests.js';
-import { deletedKey, withKey } from './results.js';
+import { deletedKey, putKey, withJsonLease, withKey } from './results.js';
 import { NAMESPACE_SIGNATURES } from './signatures.js';
 import type {
   Change,
@@ -62,7 +62,9 @@ export class Namespace extends Keyspace implements Keys {
 
   async put(key: Data, value: Data, options?: PutOptions): Promise<PutResult> {
     const result = await this.#parent.put(this.#prefixKey(key), value, options);
-    return result.previous ? { ...result, previous: this.#stripPair(result.previous) } : result;
+    return result.previous
+      ? withJsonLease({ ...result, previous: this.#stripPair(result.previous) })
+      : result;
   }
 
   async get(key: Data, options?: ReadOptions): Promise<Pair | null> {
@@ -151,12 +153,12 @@ export class Namespace extends Keyspace implements Keys {
     };
   }
 
-  readonly #stripPair = (pair: Pair): Pair => withKey(pair, pair.key.slice(this.#prefix.length));
+  readonly #stripPair = (pair: Pair): Pair => withKey(pair, pair.key.subarray(this.#prefix.length));
 
   readonly #stripChange = (change: Change): Change => {
     const previous = change.previous && this.#stripPair(change.previous);
-    if (change.kind === 'put') return { kind: 'put', pair: this.#stripPair(change.pair), previous };
-    return deletedKey(change.key.slice(this.#prefix.length), change.revision, previous);
+    if (change.kind === 'put') return putKey(this.#stripPair(change.pair), previous);
+    return deletedKey(change.key.subarray(this.#prefix.length), change.revision, previous);
   };
 
   readonly #stripResult = (result: TxnOperationResult): TxnOperationResult => {

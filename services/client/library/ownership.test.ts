@@ -150,3 +150,39 @@ test('an election shows each leader, its values, and when there is none', async 
   stop.abort();
   expect(await next()).toBeUndefined();
 });
+
+describe('close()', () => {
+  let closing: Relevo;
+  beforeEach(async () => {
+    closing = await Relevo.over(node, ['memory']);
+  });
+
+  test('frees locks, leaderships and places in a queue, but no other lease', async () => {
+    const { lease } = await closing.lease.grant(600);
+    const held = await closing.lock('job', { ttl: 600 });
+    await closing.namespace('shop/').election('boss').campaign('ada', { ttl: 600 });
+    const waiting = closing.lock('job', { ttl: 600 }).catch((error: unknown) => error);
+    await untilCandidates(2);
+    await Promise.all([closing.close(), closing.close()]);
+    expect(await waiting).toMatchObject({ code: 'closed', outcome: 'not-done' });
+    expect((await relevo.range({ all: true })).count).toBe(0);
+    expect(await relevo.lease.list()).toEqual([{ lease, ttl: 600 }]);
+    await expect(held.release()).resolves.toBeUndefined();
+  });
+
+  test('keeps a lock while a write is unanswered, and ends in spite of that', async () => {
+    await closing.lock('job', { ttl: 600 });
+    node.mute = true;
+    const write = closing.put('a', '1').catch((error: unknown) => error);
+    await closing.close(50);
+    expect(await write).toMatchObject({ outcome: 'unknown' });
+    expect(await candidates()).toBe(1);
+  });
+
+  test('ends if the cluster is gone', async () => {
+    const held = await closing.lock('job', { ttl: 600 });
+    node.deaf = true;
+    await closing.close(50);
+    await expect(held[Symbol.asyncDispose]()).resolves.toBeUndefined();
+  });
+});

@@ -35,7 +35,10 @@ export interface Ownership extends AsyncDisposable {
    * too late, so guard critical writes with `isOwner` or `revision`.
    */
   readonly signal: AbortSignal;
-  /** Lets the next candidate win. It is idempotent. If it rejects, the ownership ends after its time to live. */
+  /**
+   * Lets the next candidate win. It is idempotent, and does nothing after the client's `close`. If it rejects, the
+   * ownership ends after its time to live.
+   */
   release(options?: CallOptions): Promise<void>;
 }
 
@@ -50,6 +53,27 @@ export interface Candidacy {
 const DEFAULT_TTL_SECONDS = 10;
 /** A candidate that gives up waits this long for its lease to be revoked. After that, the lease is left to expire. */
 const WITHDRAW_TIMEOUT_MS = 1_000;
+
+/** The candidates of each client that wait or own. A client and its namespaces share one `Leases`. */
+const activeCandidates = new WeakMap<Leases, Set<Candidate>>();
+const closedClients = new WeakSet<Leases>();
+
+/**
+ * Ends all candidacies of a client that closes. Returns a function that revokes their leases, or null if there are none.
+ * Call it after the writes in flight, so that these still happen under their locks.
+ */
+export function endCandidacies(leases: Leases): (() => Promise<unknown>) | null {
+  closedClients.add(leases);
+  const candidates = [...(activeCandidates.get(leases) ?? [])];
+  if (candidates.length === 0) return null;
+  for (const candidate of candidates) Candidate.handleClose(candidate);
+  return () => Promise.allSettled(candidates.map(({ lease }) => leases.revoke(lease)));
+}
+
+function throwIfClosed({ leases, name }: Candidacy): void {
+  if (!closedClients.has(leases)) return;
+  throw new RelevoError('closed', 'not-done', `the client was closed before it won ${name}`);
+}
 
 /** Enters as a candidate, and resolves when all older candidates are gone. */
 export async function acquire(candidacy: Candidacy, options: LockOptions): Promise<Candidate> {
@@ -109,7 +133,9 @@ class Candidate implements Ownership {
     this.lease = lease;
     this.#candidacy = candidacy;
     this.#limits = limits;
-    this.#keepAlive = candidacy.leases.keepAlive(lease, leftMs);
+    const { leases } = candidacy;
+    activeCandidates.set(leases, (activeCandidates.get(leases) ?? new Set<Candidate>()).add(this));
+    this.#keepAlive = leases.keepAlive(lease, leftMs);
     void this.#keepAlive.ended.then(
       (error) => error && this.#endOwnership(`its lease is lost: ${error.message}`),
     );
@@ -125,6 +151,7 @@ class Candidate implements Ownership {
     const { lease, ttl } = await leases
       .grant(options.ttl ?? DEFAULT_TTL_SECONDS, limits.options())
       .catch(limits.rethrow);
+    throwIfClosed(candidacy);
     const leftMs = requestedAt + 1_000 * ttl - performance.now();
     const candidate = new Candidate(candidacy, limits, lease, leftMs);
     await candidate.#withdrawOnError(async () => {
@@ -173,8 +200,14 @@ class Candidate implements Ownership {
     return isOldest;
   }
 
+  /** @internal */
+  static handleClose(candidate: Candidate): void {
+    candidate.#endOwnership('the client was closed');
+  }
+
   async release(options: CallOptions = {}): Promise<void> {
     this.#endOwnership('it was released');
+    if (closedClients.has(this.#candidacy.leases)) return;
     try {
       await this.#candidacy.leases.revoke(this.lease, options);
     } catch (error) {
@@ -226,6 +259,7 @@ class Candidate implements Ownership {
     try {
       return await step();
     } catch (error) {
+      throwIfClosed(this.#candidacy);
       const cause: unknown = this.signal.aborted ? this.signal.reason : error;
       await this.release({ timeoutMs: WITHDRAW_TIMEOUT_MS }).catch(() => undefined);
       return this.#limits.rethrow(cause);
@@ -233,6 +267,7 @@ class Candidate implements Ownership {
   }
 
   #endOwnership(reason: string): void {
+    activeCandidates.get(this.#candidacy.leases)?.delete(this);
     this.#keepAlive.stop();
     const message = `this client does not own ${this.#candidacy.name}: ${reason}`;
     this.#ownershipEnded.abort(new RelevoError('not-owner', 'refused', message));

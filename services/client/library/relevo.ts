@@ -15,6 +15,7 @@ import { Keyspace } from './keyspace.js';
 import { LeaseCalls, type Leases } from './leases.js';
 import { Login } from './login.js';
 import { Namespace } from './namespace.js';
+import { endCandidacies } from './ownership.js';
 import {
   toWireBytes,
   deleteRequest,
@@ -33,6 +34,7 @@ import {
   putResult,
   putWithPrevious,
   rangePart,
+  withJsonLease,
 } from './results.js';
 import { chooseIdentity } from './tls.js';
 import { CLIENT_SIGNATURES, CONNECT_SIGNATURES } from './signatures.js';
@@ -240,9 +242,12 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     return new Namespace(this, prefix);
   }
 
-  /** Waits for calls in flight (at most `timeoutMs`, default 5,000), ends the session, and closes the connection. */
+  /**
+   * Waits for calls in flight, then releases this client's locks and leaderships, and closes the connection. It takes
+   * at most `timeoutMs` (default 5,000); a lock that is not released by then expires. Leases from `lease.grant` stay.
+   */
   close(timeoutMs: number = CLOSE_TIMEOUT_MS): Promise<void> {
-    return this.#calls.close(timeoutMs);
+    return this.#calls.close(timeoutMs, endCandidacies(this.lease));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -265,7 +270,10 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     }
     const { lease } = await this.lease.grant(ttl, rest);
     try {
-      return { ...(await this.put(key, value, { ...rest, returnPrevious, lease })), lease };
+      return withJsonLease({
+        ...(await this.put(key, value, { ...rest, returnPrevious, lease })),
+        lease,
+      });
     } catch (error) {
       // If the put may have been applied, the lease must stay: revoking it would delete the key early.
       const mayBeApplied = error instanceof RelevoError && error.outcome === 'unknown';

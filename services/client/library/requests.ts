@@ -2,6 +2,7 @@
  * Turns the arguments of the library's methods into etcd's requests, which Relevo also uses on the wire. The arguments
  * have already passed the checks of `signatures.ts`. `results.ts` does the same for the responses.
  */
+import { isUint8Array } from 'node:util/types';
 import type { NewRequest } from '../../../core/api/methods.js';
 import { int64Of, type Encodable } from '../../../core/protobuf/index.js';
 import {
@@ -39,7 +40,7 @@ export const normalizeLeaseId = (lease: LeaseId): LeaseId =>
   typeof lease === 'bigint' ? int64Of(lease) : lease;
 
 export function toSelector(keys: Data | KeySelector): KeySelector {
-  return typeof keys === 'string' || keys instanceof Uint8Array ? { key: keys } : keys;
+  return typeof keys === 'string' || isUint8Array(keys) ? { key: keys } : keys;
 }
 
 /** Returns the fields with which etcd's requests select keys. An empty `rangeEnd` means only `key` itself. */

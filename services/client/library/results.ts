@@ -70,11 +70,25 @@ export function bytesJson(name: string, bytes: Uint8Array): Record<string, strin
 
 const INSPECT = Symbol.for('nodejs.util.inspect.custom');
 
+/** Does what `Buffer.from` does for bytes, without its slow search for the type of the argument. */
+function copyBytes(bytes: Uint8Array): Buffer {
+  const copy = Buffer.allocUnsafe(bytes.length);
+  copy.set(bytes);
+  return copy;
+}
+
+/** `JSON.stringify` throws for a bigint. This makes it write such a lease id of the result as text. */
+export function withJsonLease<Result extends { readonly lease?: LeaseId }>(result: Result): Result {
+  if (typeof result.lease !== 'bigint') return result;
+  const value = (): object => ({ ...result, lease: String(result.lease) });
+  return Object.defineProperty(result, 'toJSON', { value });
+}
+
 /** A pair owns copies of its bytes, so that the message that contained them can be freed. */
 class DecodedPair implements Pair {
   constructor(
-    readonly key: Uint8Array,
-    readonly value: Uint8Array,
+    readonly key: Buffer,
+    readonly value: Buffer,
     readonly createRevision: number,
     readonly modRevision: number,
     readonly version: number,
@@ -93,11 +107,15 @@ class DecodedPair implements Pair {
     try {
       return JSON.parse(UTF8.decode(this.value));
     } catch (error) {
-      const key = JSON.stringify(this.keyText ?? Buffer.from(this.key).toString('hex'));
+      const key = JSON.stringify(this.keyText ?? this.key.toString('hex'));
       throw new SyntaxError(`the value of the key ${escapeControl(key)} is not valid JSON`, {
         cause: error,
       });
     }
+  }
+
+  toString(): string {
+    return this.value.toString();
   }
 
   toJSON(): object {
@@ -112,17 +130,20 @@ class DecodedPair implements Pair {
   }
 }
 
-class DeletedKey {
-  readonly kind = 'delete';
-
+class KeyChange<Kind extends Change['kind']> {
   constructor(
-    readonly key: Uint8Array,
+    readonly kind: Kind,
+    readonly key: Buffer,
     readonly revision: number,
     readonly previous: Pair | null,
   ) {}
 
   get keyText(): string | null {
     return decodeUtf8(this.key);
+  }
+
+  toString(): string {
+    return `${this.kind} ${this.key.toString()}`;
   }
 
   toJSON(): object {
@@ -135,19 +156,36 @@ class DeletedKey {
   }
 }
 
-export function deletedKey(key: Uint8Array, revision: number, previous: Pair | null): Change {
-  return new DeletedKey(key, revision, previous);
+class PutChange extends KeyChange<'put'> {
+  constructor(
+    readonly pair: Pair,
+    previous: Pair | null,
+  ) {
+    super('put', pair.key, pair.modRevision, previous);
+  }
+
+  override toJSON(): object {
+    return { ...super.toJSON(), pair: this.pair };
+  }
 }
 
-export function withKey(pair: Pair, key: Uint8Array): Pair {
+export function putKey(pair: Pair, previous: Pair | null): Change {
+  return new PutChange(pair, previous);
+}
+
+export function deletedKey(key: Buffer, revision: number, previous: Pair | null): Change {
+  return new KeyChange('delete', key, revision, previous);
+}
+
+export function withKey(pair: Pair, key: Buffer): Pair {
   const { value, createRevision, modRevision, version, lease } = pair;
   return new DecodedPair(key, value, createRevision, modRevision, version, lease);
 }
 
 export function toPair(pair: KeyValue<Uint8Array>): Pair {
   const { createRevision, modRevision, version, lease } = pair;
-  const key = new Uint8Array(pair.key);
-  const value = new Uint8Array(pair.value);
+  const key = copyBytes(pair.key);
+  const value = copyBytes(pair.value);
   return new DecodedPair(key, value, createRevision, modRevision, version, lease);
 }
 

@@ -2,6 +2,7 @@
  * Declares which arguments each public method of the library accepts at run time. The classes pass these tables to
  * `checkArguments`. The compiler compares them with the methods and with `types.ts`, so they cannot drift apart.
  */
+import { isUint8Array } from 'node:util/types';
 import { escapeControl, isPem } from '../../../core/text/safe-text.js';
 import {
   is,
@@ -20,8 +21,8 @@ import {
 import type * as Api from './types.js';
 
 const isText = (value: unknown): value is string => typeof value === 'string';
-const isData = (value: unknown): boolean =>
-  typeof value === 'string' || value instanceof Uint8Array;
+/** `instanceof` would reject bytes from another realm, as in a Jest test. */
+const isData = (value: unknown): boolean => typeof value === 'string' || isUint8Array(value);
 const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
 
 // Each check returns null for a valid value, or else the end of an error message.

@@ -1,5 +1,5 @@
 /**
- * The library's public types. Keys and values are passed as text (UTF-8) or bytes. They are returned as bytes, and also
+ * The library's public types. Keys and values are passed as text (UTF-8) or bytes. They are returned as Buffers, and also
  * as text if they are UTF-8. Failures are `RelevoError`.
  */
 
@@ -147,16 +147,17 @@ export interface Changes {
   readonly isPartial: boolean;
 }
 
-export type Change =
-  | { readonly kind: 'put'; readonly pair: Pair; readonly previous: Pair | null }
-  | {
-      readonly kind: 'delete';
-      readonly key: Uint8Array;
-      /** The key as text; null if its bytes are not UTF-8. */
-      readonly keyText: string | null;
-      readonly revision: number;
-      readonly previous: Pair | null;
-    };
+/** One change of one key. It prints like a `Pair`. */
+export type Change = {
+  readonly key: Buffer;
+  /** The key as text; null if its bytes are not UTF-8. */
+  readonly keyText: string | null;
+  /** The revision of this change. */
+  readonly revision: number;
+  readonly previous: Pair | null;
+  /** The kind and the key, such as `put jobs/1`. */
+  toString(): string;
+} & ({ readonly kind: 'put'; readonly pair: Pair } | { readonly kind: 'delete' });
 
 export interface HistoryOptions extends CallOptions {
   /** The first revision whose changes you want. Default: as far back as possible. */
@@ -195,9 +196,9 @@ export interface RangePart {
  * not UTF-8 are shown in base64, as `key64` and `value64`.
  */
 export interface Pair {
-  readonly key: Uint8Array;
+  readonly key: Buffer;
   /** The value is empty if the range was read with `keysOnly`. */
-  readonly value: Uint8Array;
+  readonly value: Buffer;
   /** The key as text; null if its bytes are not UTF-8. */
   readonly keyText: string | null;
   /** The value as text; null if its bytes are not UTF-8. Decoded on each access. */
@@ -210,6 +211,8 @@ export interface Pair {
   readonly lease: LeaseId;
   /** Parses the value. Throws a `SyntaxError` that names the key. */
   json(): unknown;
+  /** The same as `value.toString()`. */
+  toString(): string;
 }
 
 /** How a call was answered. */
@@ -262,7 +265,7 @@ export interface LeaseStatus {
   /** The seconds that it was granted for. */
   readonly grantedTtl: number;
   /** The keys of the lease. The list is empty without the option `keys`. */
-  readonly keys: readonly Uint8Array[];
+  readonly keys: readonly Buffer[];
 }
 
 /** A lease that this client keeps alive. */
@@ -372,8 +375,8 @@ export type Access = 'read' | 'write' | 'read-write';
 
 /** Access to the keys from `key` up to, but not including, `end`. If `end` is null, it covers only `key`. */
 export interface Permission {
-  readonly key: Uint8Array;
-  readonly end: Uint8Array | null;
+  readonly key: Buffer;
+  readonly end: Buffer | null;
   readonly access: Access;
 }
 

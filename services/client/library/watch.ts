@@ -16,6 +16,7 @@ import { toKeyRange } from './requests.js';
 import {
   decodeResponse,
   deletedKey,
+  putKey,
   toPair,
   requireRevision,
   malformedResponseError,
@@ -119,8 +120,8 @@ function decodeChanges(payload: Uint8Array): Changes {
 function toChange({ type, kv, prevKv }: Event<Uint8Array>): Change {
   if (kv === undefined) throw malformedResponseError('a change has no key');
   const previous = prevKv === undefined ? null : toPair(prevKv);
-  if (type === EventType.PUT) return { kind: 'put', pair: toPair(kv), previous };
-  return deletedKey(new Uint8Array(kv.key), kv.modRevision, previous);
+  if (type === EventType.PUT) return putKey(toPair(kv), previous);
+  return deletedKey(Buffer.from(kv.key), kv.modRevision, previous);
 }
 
 function compactedError(oldestRevision: number): RelevoError {

@@ -17,7 +17,7 @@ async function readOneByOne(client: Relevo, key: string, from: number, to: numbe
   let last: string | null = null;
   for (let revision = from; revision <= to; revision += 1) {
     const pair = await client.get(key, { revision });
-    const line = pair && told({ kind: 'put', pair, previous: null });
+    const line = pair && `${pair.modRevision} ${pair.version} ${String(pair.text)}`;
     if (line !== null && line !== last) lines.push(line);
     if (line === null && last !== null) lines.push(`${revision} deleted`);
     last = line;

@@ -94,7 +94,7 @@ test('a backup taken under load is restored completely into a new cluster, at a 
   expect((await again.put('before-1', 'new')).revision).toBe(after.revision + 1);
   expect(await again.lease.timeToLive(lease, { keys: true })).toMatchObject({
     grantedTtl: 3_600,
-    keys: [new Uint8Array(Buffer.from('leased'))],
+    keys: [Buffer.from('leased')],
   });
   await again.lease.revoke(lease);
   expect(await again.get('leased')).toBeNull();

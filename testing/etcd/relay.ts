@@ -21,6 +21,16 @@ export class Relay {
   /** Ends all connections, and refuses new ones. */
   close(): void {
     this.#server.close();
+    this.reset();
+  }
+
+  /** From now on, the target's bytes do not reach the clients that are connected. */
+  dropResponses(): void {
+    for (const socket of this.#sockets) socket.cork();
+  }
+
+  /** Ends all connections. */
+  reset(): void {
     for (const socket of this.#sockets) socket.destroy();
   }
 

@@ -48,8 +48,18 @@ export function streamEnd(address: string, reason: EndReason | null): StreamEnd 
     rejected: REJECTION_CODES.has(reason.code),
     message: refused
       ? `nothing listens at ${address} (connection refused)`
-      : `${address}: ${addTlsHint(reason.details)}`,
+      : (explainBareEtcd(address, reason.details) ?? `${address}: ${addTlsHint(reason.details)}`),
   };
+}
+
+/** Returns advice if `details` is the error with which etcd answers a call of Relevo's services, and otherwise null. */
+export function explainBareEtcd(address: string, details: string): string | null {
+  if (!details.startsWith('unknown service relevo.v1.')) return null;
+  return (
+    `${address} seems to be etcd, which needs a Relevo proxy in front of it. Start one with ` +
+    `\`relevo-proxy --backend etcd://${address} --plaintext all --proxy-port 23790\`, and connect to 127.0.0.1:23790. ` +
+    'For TLS and users, see docs/over-etcd.md'
+  );
 }
 
 /** The TLS errors of grpc-js and OpenSSL, each with a hint that says what to do. */

@@ -12,6 +12,7 @@ import type {
 } from '../../../proto/generated/relevo/v1/admin.js';
 import type { CallOptions, ReadOptions, RelevoClient, WriteOptions } from '../index.js';
 import { parseBytes } from './output/bytes.js';
+import { AdminRefused } from './cluster/status-client.js';
 import type { Connections } from './connections.js';
 import { Interrupted } from './exit-code.js';
 import { Printer } from './output/printer.js';
@@ -62,7 +63,14 @@ export class Invocation {
 
   /** Lists the members as the leader knows them. */
   members(): Promise<MemberList> {
-    return this.#reportAttempt(this.#callAdmin((admin, timeoutMs) => admin.members(timeoutMs)));
+    const list = this.#callAdmin((admin, timeoutMs) =>
+      admin.members(timeoutMs).catch(async (error: unknown) => {
+        // Only etcd asks for a login here. The first attempt has none, because a login needs a leader.
+        if (!(error instanceof AdminRefused) || this.settings.user === null) throw error;
+        return admin.members(timeoutMs, await this.#getToken());
+      }),
+    );
+    return this.#reportAttempt(list);
   }
 
   /** Resolves with the new members when the change is committed. */

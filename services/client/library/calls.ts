@@ -347,6 +347,7 @@ export class Calls {
     const addresses = this.#endpoints.join(', ');
     return new Promise<void>((resolve, reject) => {
       let lastReason = 'no answer yet';
+      let rejectionsInARow = 0;
       const finish = (failure: RelevoError | null): void => {
         clearTimeout(timer);
         signal?.removeEventListener('abort', onAbort);
@@ -366,7 +367,8 @@ export class Calls {
       this.#onConnected = () => finish(null);
       this.#onLost = (reason, rejected) => {
         lastReason = reason;
-        if (!rejected || this.#endpoints.length > 1) return;
+        rejectionsInARow = rejected ? rejectionsInARow + 1 : 0;
+        if (rejectionsInARow < this.#endpoints.length) return;
         finish(new RelevoError('wrong-cluster', 'refused', reason));
       };
       if (signal?.aborted) {

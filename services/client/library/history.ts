@@ -33,7 +33,11 @@ export async function readHistory(
   for (let from = requestedFrom; ;) {
     const current = await readCurrent();
     const watch = new Watch(calls, { key }, { from, previous: true, signal: stopSignal });
-    const progressTimer = setInterval(() => watch.askProgress(), PROGRESS_INTERVAL_MS);
+    // The replay of an existing key ends with its last put. That also works with an etcd that reports no progress.
+    const progressTimer =
+      current.pair === null
+        ? setInterval(() => watch.askProgress(), PROGRESS_INTERVAL_MS)
+        : undefined;
     try {
       const history = await readUntil(watch, current, {
         from,
@@ -86,12 +90,17 @@ async function readUntil(
       }
       record(change);
     }
-    if (revision < current.revision || isPartial) continue;
+    if (revision < (current.pair?.modRevision ?? current.revision) || isPartial) continue;
     // The key has not changed since the compaction, so its current value is its whole history.
     if (isCompacted && totalCount === 0 && current.pair !== null) {
       record(putKey(current.pair, null));
     }
-    return { revision, from, changes: newestChanges, omitted: totalCount - newestChanges.length };
+    return {
+      revision: Math.max(revision, current.revision),
+      from,
+      changes: newestChanges,
+      omitted: totalCount - newestChanges.length,
+    };
   }
   return null;
 }

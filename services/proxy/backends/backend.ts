@@ -8,6 +8,7 @@ import type { AdminServer } from '../../../proto/generated/relevo/v1/admin.js';
 import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
 import type { ServerReadings } from '../../../runtime/telemetry/etcd-metrics.js';
 import type { Transport } from '../../client/index.js';
+import type { Endpoint } from '../api/dispatch.js';
 import type { Cluster, Handlers } from '../api/handler.js';
 import type { Upstream } from '../api/upstream.js';
 import type { Router, RouterConfig } from '../core/router.js';
@@ -52,6 +53,10 @@ export interface ProxyContext {
   readonly clientUrls: () => string[];
   readonly clusterView: () => ClusterView;
   readonly isStopping: () => boolean;
+  /** Returns the endpoints of the API, with their limits. They exist only after `createServices`. */
+  readonly endpoints: () => readonly Endpoint[];
+  /** The timeout of a request that names none. */
+  readonly requestTimeoutMs: number;
 }
 
 /** What the proxy offers to clients with this back end. */
@@ -62,9 +67,26 @@ export interface BackendServices {
   readonly admin: AdminServer;
   /** If this is absent, the dashboard checks its viewers through Relevo's own API. */
   readonly viewers?: Viewers;
-  /** If this is present, it answers the requests on session streams, and the router does not get them. */
-  readonly refuseSessionRequest?: (request: Request) => Reply;
+  /** If this is absent, the router gets the requests of session streams unchanged. */
+  readonly filterSession?: (ports: SessionPorts) => SessionFilter;
   readonly close?: () => void;
+}
+
+/** Stands between one session stream and the router, and may answer requests itself. */
+export interface SessionFilter {
+  fromClient(requests: readonly Request[]): void;
+  fromRouter(replies: readonly Reply[]): void;
+  close(): void;
+}
+
+export interface SessionPorts {
+  /** The IP address of the client, and a name for its stream that is unique in this process. */
+  readonly address: string;
+  readonly connection: string;
+  toRouter(request: Request): void;
+  toClient(reply: Reply): void;
+  /** Returns the size of the replies that the client has not accepted yet. */
+  unreadBytes(): number;
 }
 
 /** Decides who may see the dashboard. */

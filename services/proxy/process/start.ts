@@ -31,7 +31,7 @@ import {
   SESSION_LIMITS,
 } from '../../../runtime/rpc/session/index.js';
 import { requestShape } from '../../../runtime/rpc/limits/shapes.js';
-import { awaitsReply, type Request, type Welcome } from '../../../core/session/frames.js';
+import type { Request, Welcome } from '../../../core/session/frames.js';
 import { PROGRAM } from '../../../core/session/versions.js';
 import {
   addEtcdServerMetrics,
@@ -54,7 +54,12 @@ import { limitRequestSize } from '../api/limits/request-size.js';
 import { CutOffCalls } from '../api/cut-off-calls.js';
 import { explainRefusal } from '../api/grpc/transport-errors.js';
 import { Upstream } from '../api/upstream.js';
-import type { Backend, BackendServices, BackendStatus } from '../backends/backend.js';
+import type {
+  Backend,
+  BackendServices,
+  BackendStatus,
+  SessionFilter,
+} from '../backends/backend.js';
 import { UnreadResponses } from '../api/limits/unread-responses.js';
 import { WatchStreams } from '../api/machines.js';
 import { Nodes } from '../backends/nodes/nodes.js';
@@ -122,6 +127,8 @@ export class RunningProxy {
   readonly #backend: Backend & BackendStatus;
   readonly #services: BackendServices;
   readonly #clients: ClientStreams;
+  /** The back end's filter of each session stream, if it has any. */
+  readonly #filters = new Map<number, SessionFilter>();
   readonly #localTransport: LocalTransport;
   /** The API's clients inside the proxy. They act for all users, and `Upstream` chooses between them. */
   readonly #localCalls: Calls;
@@ -307,7 +314,9 @@ export class RunningProxy {
       toClient: (connection, replies) => {
         // `LocalTransport` gives its connections negative ids.
         const isLocal = connection < 0;
+        const filter = this.#filters.get(connection);
         if (isLocal) this.#localTransport.reply(connection, replies);
+        else if (filter !== undefined) filter.fromRouter(replies);
         else this.#clients.reply(connection, replies);
       },
       report: (report) => {
@@ -330,22 +339,35 @@ export class RunningProxy {
       welcome: () => this.#welcome(),
       refused: ({ address, why, count }) =>
         this.#log('warn', 'client refused', { address, message: why, count }),
-      opened: (connection, address) =>
-        events.handle({ type: 'client-opened', connection, address }),
+      opened: (connection, address) => this.#openStream(connection, address),
       requests: (connection, requests) => this.#receiveRequests(connection, requests),
-      closed: (connection) => events.handle({ type: 'client-closed', connection }),
+      closed: (connection) => {
+        this.#filters.get(connection)?.close();
+        this.#filters.delete(connection);
+        events.handle({ type: 'client-closed', connection });
+      },
       // No proxy stands in front of another one, so a caller that claims to be a proxy counts as a client.
       proxies: 'client',
     });
   }
 
+  #openStream(connection: number, address: string): void {
+    this.#eventLoop.handle({ type: 'client-opened', connection, address });
+    const filter = this.#services.filterSession?.({
+      address,
+      connection: `session ${connection}`,
+      toRouter: (request) =>
+        this.#eventLoop.handle({ type: 'client-requests', connection, requests: [request] }),
+      toClient: (reply) => this.#clients.reply(connection, [reply]),
+      unreadBytes: () => this.#clients.unread(connection),
+    });
+    if (filter !== undefined) this.#filters.set(connection, filter);
+  }
+
   #receiveRequests(connection: number, requests: Request[]): void {
-    const refuse = this.#services.refuseSessionRequest;
-    if (refuse === undefined) {
-      this.#eventLoop.handle({ type: 'client-requests', connection, requests });
-    } else {
-      this.#clients.reply(connection, requests.filter(({ kind }) => awaitsReply(kind)).map(refuse));
-    }
+    const filter = this.#filters.get(connection);
+    if (filter !== undefined) filter.fromClient(requests);
+    else this.#eventLoop.handle({ type: 'client-requests', connection, requests });
   }
 
   #createServices(): BackendServices {
@@ -359,6 +381,8 @@ export class RunningProxy {
       clientUrls: () => addresses().map((address) => `${scheme}://${address}`),
       clusterView: this.#clusterView,
       isStopping: () => this.#isStopping,
+      endpoints: () => this.#endpoints,
+      requestTimeoutMs: this.#config.requestTimeoutMs,
     });
   }
 

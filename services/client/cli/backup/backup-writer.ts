@@ -13,7 +13,7 @@ import { UsageError } from '../exit-code.js';
 import type { Output } from '../environment.js';
 
 /** The destination of a backup: an `AtomicFile` or a `BackupStream`. */
-type BackupOutput = Pick<AtomicFile, 'write' | 'restart' | 'commit' | 'abandon'>;
+export type BackupOutput = Pick<AtomicFile, 'write' | 'restart' | 'commit' | 'abandon'>;
 
 /** Sends a backup to standard output. Unlike a file, it cannot take back bytes that were written. */
 export class BackupStream implements BackupOutput {

@@ -19,6 +19,7 @@ import {
 } from '../../../../runtime/rpc/admin/admin.js';
 import { metadataOf } from '../../../../runtime/rpc/caller.js';
 import { OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
+import { explainBareEtcd } from '../../../../runtime/rpc/transport/stream-end.js';
 import type {
   AdminClient,
   ClusterResponse,
@@ -112,11 +113,11 @@ export class StatusClient {
   }
 
   /** Lists the members as the leader knows them. */
-  async members(timeoutMs: number): Promise<MemberList> {
+  async members(timeoutMs: number, token?: string): Promise<MemberList> {
     // `read` throws if the endpoint belongs to another cluster.
     if (this.#clusterId !== null) await this.read(timeoutMs);
     return this.#callWithFailover(timeoutMs, (client, options, done) =>
-      client.listMembers({}, new Metadata(), options, done),
+      client.listMembers({}, metadataOf({ token }), options, done),
     );
   }
 
@@ -181,9 +182,14 @@ export class StatusClient {
         const outcome = readOutcome(error);
         if (outcome === 'unknown') throw new AdminUnknown(describeError(error), { cause: error });
         if (outcome === 'refused') throw new AdminRefused(describeError(error), { cause: error });
-        lastError = error;
+        const advice = explainBareEtcd(
+          this.#endpoints[index] ?? '',
+          (error as Partial<ServiceError>).details ?? '',
+        );
+        lastError = advice === null ? error : new WrongCluster(advice);
       }
     }
+    if (lastError instanceof WrongCluster) throw lastError;
     throw new StatusUnavailable(describeError(lastError), { cause: lastError });
   }
 }
@@ -210,6 +216,10 @@ export function findLeader(response: ClusterResponse): NodeState | null {
     if (leader === null || state.term > leader.term) leader = state;
   }
   return leader;
+}
+
+export function isEtcdMember(state: NodeState | undefined): boolean {
+  return state?.release.startsWith('etcd-') === true;
 }
 
 /** Returns the name of a node, or `node ID` if it has not reported one. */

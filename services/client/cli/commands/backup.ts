@@ -12,7 +12,10 @@ import {
   type RangeResult,
 } from '../../index.js';
 import { AtomicFile } from '../../../../runtime/lifecycle/atomic-file.js';
-import { BackupStream, BackupWriter } from '../backup/backup-writer.js';
+import { BackupStream, BackupWriter, type BackupOutput } from '../backup/backup-writer.js';
+import { saveEtcdSnapshot } from '../backup/etcd-download.js';
+import { isEtcdMember } from '../cluster/status-client.js';
+import type { ClusterView } from '../../../../runtime/rpc/admin/admin.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, PreconditionFailed } from '../exit-code.js';
 import { Progress } from '../output/progress.js';
@@ -33,14 +36,12 @@ export const backup: Command<[string], { force?: true }> = {
     if (file !== '-') refuseExisting(file, force);
     // Check the permission first, so that a refused backup writes nothing.
     await readAuth(invocation, { secrets: false });
-    const { nodes, clusterId } = await invocation.status();
+    const cluster = await invocation.status();
     const output =
       file === '-'
         ? new BackupStream(invocation.cli.stdout)
         : new AtomicFile(file, { replaces: force });
-    const writer = new BackupWriter(output, clusterId);
-    let result: RangeResult;
-    let sha256: string;
+    let saved: Saved;
     const abandonAndExit = (signal: NodeJS.Signals): void => {
       output.abandon();
       // `once` has removed this listener, so the repeated signal ends the process.
@@ -48,30 +49,53 @@ export const backup: Command<[string], { force?: true }> = {
     };
     for (const signal of TERMINATION_SIGNALS) process.once(signal, abandonAndExit);
     try {
-      result = await copyKeys(invocation, writer);
-      await addLeasesAndAuth(invocation, writer);
-      sha256 = writer.end(result.count);
+      saved = await (cluster.nodes.some(({ state }) => isEtcdMember(state))
+        ? saveSnapshot(invocation, output)
+        : saveText(invocation, output, cluster));
     } finally {
       // This removes an unfinished file, and does nothing after `end`.
       output.abandon();
       for (const signal of TERMINATION_SIGNALS) process.off(signal, abandonAndExit);
     }
     if (file === '-') return ExitCode.ok;
-    const { revision, servedBy } = result;
-    const nodeName = nodes.find(({ state }) => state?.nodeId === servedBy)?.state?.name ?? servedBy;
-    const { keys, bytes } = writer;
     const { print } = invocation;
     if (print.isJson) {
-      print.json({ file, revision, keys, bytes, sha256, servedBy: nodeName });
+      print.json({ file, ...saved.fields });
     } else {
-      print.line(
-        `${file}: revision ${revision}, ${keys} keys, ${bytes} bytes, read from ${nodeName}`,
-      );
-      print.line(`sha256 ${sha256}`);
+      print.line(`${file}: ${saved.summary}`);
+      print.line(`sha256 ${saved.fields.sha256}`);
     }
     return ExitCode.ok;
   },
 };
+
+/** Describes a finished backup, as text and for JSON. */
+interface Saved {
+  readonly summary: string;
+  readonly fields: Record<string, unknown> & { readonly sha256: string };
+}
+
+async function saveText(
+  invocation: Invocation,
+  output: BackupOutput,
+  { nodes, clusterId }: ClusterView,
+): Promise<Saved> {
+  const writer = new BackupWriter(output, clusterId);
+  const { revision, servedBy, count } = await copyKeys(invocation, writer);
+  await addLeasesAndAuth(invocation, writer);
+  const sha256 = writer.end(count);
+  const nodeName = nodes.find(({ state }) => state?.nodeId === servedBy)?.state?.name ?? servedBy;
+  const { keys, bytes } = writer;
+  return {
+    summary: `revision ${revision}, ${keys} keys, ${bytes} bytes, read from ${nodeName}`,
+    fields: { revision, keys, bytes, sha256, servedBy: nodeName },
+  };
+}
+
+async function saveSnapshot(invocation: Invocation, output: BackupOutput): Promise<Saved> {
+  const fields = await saveEtcdSnapshot(invocation, output);
+  return { summary: `a snapshot of etcd, ${fields.bytes} bytes`, fields };
+}
 
 /**
  * Call this after `copyKeys`. A lease that ended in between is then missing, and `restore` omits its keys. Only the

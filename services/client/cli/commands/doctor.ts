@@ -8,6 +8,7 @@ import {
   hostRole,
   loadNodeConfig,
   loadProxyConfig,
+  type EtcdBackend,
   type HostRole,
   type NodeAddress,
 } from '../../../../runtime/config/index.js';
@@ -24,6 +25,7 @@ import {
   type Answer,
   type ExpectedCluster,
 } from '../doctor/cluster.js';
+import { checkEtcdMember } from '../doctor/etcd.js';
 import { checkDisk } from '../doctor/disk.js';
 import {
   badFinding,
@@ -55,7 +57,7 @@ export const doctor: Command<[], DoctorOptions> = {
     );
   },
   async run(invocation, _args, options) {
-    const { findings, view, wasQueried } = await runChecks(
+    const { findings, view, isUnavailable } = await runChecks(
       invocation,
       chooseRole(invocation, options),
     );
@@ -64,7 +66,7 @@ export const doctor: Command<[], DoctorOptions> = {
     else for (const finding of findings) print.line(formatFinding(invocation, finding));
     const health = view === null ? ExitCode.ok : exitCodeForHealth(view);
     if (health !== ExitCode.ok) return health;
-    if (view === null && wasQueried) return ExitCode.unavailable;
+    if (isUnavailable) return ExitCode.unavailable;
     return findings.some(({ grade }) => grade === 'bad') ? ExitCode.negative : ExitCode.ok;
   },
 };
@@ -95,33 +97,50 @@ interface CheckPlan {
   readonly dataDirectory: string | null;
   /** Warnings about settings that are ignored or look wrong. */
   readonly warnings: readonly string[];
+  /** The etcd cluster behind this proxy, or null. Its members are then the targets. */
+  readonly etcd: EtcdBackend | null;
 }
 
 interface DoctorReport {
   readonly findings: readonly Finding[];
   /** The state of the cluster, or null if no process answered or none was queried. */
   readonly view: ClusterView | null;
-  /** False if an invalid certificate prevented all queries. */
-  readonly wasQueried: boolean;
+  /** Whether processes were queried, and none of them can be used. */
+  readonly isUnavailable: boolean;
 }
 
 async function runChecks(invocation: Invocation, role: HostRole): Promise<DoctorReport> {
   const plan = planChecks(invocation, role);
-  const { targets, profiles, dataDirectory } = plan;
+  const { targets, profiles, dataDirectory, etcd } = plan;
   // This runs first and alone, because the time for reading certificates would otherwise count as network latency.
   const reachability = await Promise.all(targets.map(checkReachability));
-  const answers = await queryTargets(invocation, plan);
-  const view = answers === null ? null : combineAnswers(plan, answers);
+  const report = await (etcd === null ? checkCluster(invocation, plan) : checkEtcd(etcd));
   const findings = [
     checkNodeVersion(),
     ...plan.warnings.map((warning) => warnFinding('settings', warning, '')),
     ...checkCertificates(profiles),
     ...(dataDirectory === null ? [] : checkDisk(dataDirectory)),
     ...reachability.flat(),
+    ...report.findings,
+  ];
+  return { ...report, findings };
+}
+
+async function checkEtcd(etcd: EtcdBackend): Promise<DoctorReport> {
+  const findings = await Promise.all(
+    etcd.addresses.map((address) => checkEtcdMember(address, etcd)),
+  );
+  return { findings, view: null, isUnavailable: findings.every(({ grade }) => grade === 'bad') };
+}
+
+async function checkCluster(invocation: Invocation, plan: CheckPlan): Promise<DoctorReport> {
+  const answers = await queryTargets(invocation, plan);
+  const view = answers === null ? null : combineAnswers(plan, answers);
+  const findings = [
     ...(answers === null ? [CLUSTER_SKIPPED] : checkAnswers(plan, answers)),
     ...(view === null ? [] : checkHealth(view)),
   ];
-  return { findings, view, wasQueried: answers !== null };
+  return { findings, view, isUnavailable: answers !== null && view === null };
 }
 
 const CLUSTER_SKIPPED = skippedFinding(
@@ -186,13 +205,17 @@ function planChecks({ cli, settings }: Invocation, role: HostRole): CheckPlan {
       expected: null,
       dataDirectory: null,
       warnings: [],
+      etcd: null,
     };
   }
   const load = role === 'node' ? loadNodeConfig : loadProxyConfig;
   const config = load([], environment, directory);
   const { clusterName, nodes } = config;
+  const etcd = 'backend' in config ? config.backend : null;
   return {
-    targets: nodes.map((node) => nodeTarget(node, role === 'node')),
+    etcd,
+    targets:
+      etcd?.addresses.map(memberTarget) ?? nodes.map((node) => nodeTarget(node, role === 'node')),
     addresses: nodes.map(({ host, port }) => endpointText(host, port)),
     expected: { clusterName, nodes },
     // Accept any cluster here, because a wrong cluster is reported as a finding of its own.
@@ -220,6 +243,10 @@ function endpointTarget(endpoint: string): Target {
   const { host, port } = parseEndpoint(endpoint) ?? { host: endpoint, port: 0 };
   const ports = [{ ...CLIENT_PORT, port, otherPort: null }];
   return { name: endpoint, kind: 'proxy', host, ports, setting: 'RELEVO_ENDPOINTS' };
+}
+
+function memberTarget(address: string): Target {
+  return { ...endpointTarget(address), kind: 'node', setting: 'BACKEND' };
 }
 
 /** `needsPeerPort` is true if this host is a node too. */

@@ -78,12 +78,46 @@ async function add(
   { node, address }: MemberArguments,
 ): Promise<MemberList> {
   const before = await invocation.members();
+  if (isEtcd(before)) return addToEtcd(invocation, before, node, address);
   const joining = resolveNewMember(before, node, address);
   const isAlreadyLearner = before.members.some(({ id, learner }) => id === joining.id && learner);
   const after = isAlreadyLearner
     ? before
     : await changeWithRetry(invocation, { type: ADD, ...joining });
   invocation.print.note(joinInstructions(invocation, after, joining));
+  return after;
+}
+
+/** The members of etcd have peer URLs as their addresses. */
+const isEtcd = ({ members }: MemberList): boolean =>
+  members.some(({ address }) => address.includes('://'));
+
+async function addToEtcd(
+  invocation: Invocation,
+  before: MemberList,
+  name: string,
+  address: string,
+): Promise<MemberList> {
+  if (!/^https?:\/\//.test(address)) {
+    throw new UsageError(
+      'a member of etcd needs a name and a peer URL, as in: member add dee http://10.0.0.4:2380',
+    );
+  }
+  const isAlreadyLearner = before.members.some((each) => each.address === address && each.learner);
+  const after = isAlreadyLearner
+    ? before
+    : await changeWithRetry(invocation, { type: ADD, id: 0, address });
+  const peers = after.members.flatMap((each) =>
+    each.address
+      .split(',')
+      .map((url) => `${each.address === address ? name : each.name || each.id}=${url}`),
+  );
+  invocation.print.note(
+    `Start etcd on the new host, with these flags besides your usual ones:
+  --name ${name} --initial-advertise-peer-urls ${address} --initial-cluster-state existing --initial-cluster ${peers.join()}
+Then make it a voter:
+  ${invocation.cli.command} member promote ${name}`,
+  );
   return after;
 }
 
@@ -108,6 +142,11 @@ async function replace(
   { node, waitMs }: MemberArguments,
 ): Promise<MemberList> {
   const before = await invocation.members();
+  if (isEtcd(before)) {
+    throw new PreconditionFailed(
+      'a member of etcd cannot keep its id; use member remove, member add and member promote',
+    );
+  }
   const found = before.members.find((each) => hasNameOrId(each, node));
   // An interrupted run may have removed the node. Then only its id can name it.
   const isId = Number.isInteger(Number(node)) && Number(node) >= 1;

@@ -1,7 +1,7 @@
 /** The history of a key, compared with reads of every revision, before and after a compaction. */
 import fc from 'fast-check';
 import type { Change, Relevo } from '../../../services/client/index.js';
-import { withCluster } from '../temporary.js';
+import type { Clients } from './backends.js';
 
 const KEYS = ['a', 'b', 'never'] as const;
 
@@ -25,8 +25,8 @@ async function readOneByOne(client: Relevo, key: string, from: number, to: numbe
   return lines;
 }
 
-test('it is the same as the values at each revision, as far back as they exist', async () => {
-  await withCluster({}, async ({ cluster, connect }) => {
+export function historyCases({ connect, endpoint }: Clients, reportsProgress: boolean): void {
+  test('it is the same as the values at each revision, as far back as they exist', async () => {
     const client = await connect();
     const action = fc.record({ key: fc.constantFrom('a', 'b'), isPut: fc.boolean() });
     const seed = 42;
@@ -35,9 +35,11 @@ test('it is the same as the values at each revision, as far back as they exist',
       if (isPut) await client.put(key, `value ${at}`);
       else await client.delete(key);
     }
-    const { revision } = await client.getWithMeta('a');
+    await client.put('a', 'last');
+    await client.put('b', 'last');
+    const { revision } = await client.delete('b');
     const compare = async (from: number): Promise<void> => {
-      for (const key of KEYS) {
+      for (const key of reportsProgress ? KEYS : ['a']) {
         const history = await client.history(key);
         expect(history).toMatchObject({ revision, from, omitted: 0 });
         // What existed at the last compaction is known too.
@@ -48,6 +50,8 @@ test('it is the same as the values at each revision, as far back as they exist',
       }
     };
     await compare(1);
+    const missing = await client.history('never').catch((error: unknown) => error);
+    expect(missing).toMatchObject(reportsProgress ? { changes: [] } : { code: 'unimplemented' });
 
     const whole = await client.history('a');
     const newest = await client.history('a', { limit: 3 });
@@ -61,10 +65,10 @@ test('it is the same as the values at each revision, as far back as they exist',
     );
 
     for (const compacted of [revision - 15, revision]) {
-      const url = `http://${cluster.endpoints[0]}/v3/kv/compaction`;
+      const url = `http://${endpoint()}/v3/kv/compaction`;
       const body = JSON.stringify({ revision: compacted });
       expect(await fetch(url, { method: 'POST', body })).toMatchObject({ ok: true });
       await compare(compacted);
     }
   });
-});
+}

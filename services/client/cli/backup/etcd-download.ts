@@ -1,0 +1,85 @@
+/**
+ * `relevo backup` in front of etcd. It saves etcd's own snapshot, because only that has the passwords of the users.
+ * Both `relevo restore` and `etcdutl snapshot restore` read it.
+ */
+import { createHash } from 'node:crypto';
+import type { ServiceError } from '@grpc/grpc-js';
+import { METHODS } from '../../../../core/api/methods.js';
+import { CHECKSUM_BYTES } from '../../../../core/kv/index.js';
+import { decodeViews } from '../../../../core/protobuf/index.js';
+import { NO_BYTES } from '../../../../core/session/frames.js';
+import { adminClient } from '../../../../runtime/rpc/admin/admin.js';
+import { metadataOf } from '../../../../runtime/rpc/caller.js';
+import { OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
+import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
+import { RelevoError } from '../../index.js';
+import { loadIdentity } from '../../library/tls.js';
+import type { Invocation } from '../invocation.js';
+import { Progress } from '../output/progress.js';
+import type { BackupOutput } from './backup-writer.js';
+
+/** Commits the output if the snapshot's checksum holds. Returns its size, and the SHA-256 of all of it in hexadecimal. */
+export async function saveEtcdSnapshot(
+  invocation: Invocation,
+  output: BackupOutput,
+): Promise<{ bytes: number; sha256: string }> {
+  const progress = new Progress(invocation);
+  const hash = createHash('sha256');
+  let bytes = 0;
+  let isComplete = false;
+  for await (const blob of download(invocation)) {
+    // The last message is the checksum of those before it.
+    isComplete = blob.length === CHECKSUM_BYTES && hash.copy().digest().equals(blob);
+    hash.update(blob);
+    output.write(blob);
+    bytes += blob.length;
+    progress.update('wrote', bytes, null);
+    await invocation.cli.stdout.flush?.();
+  }
+  if (!isComplete)
+    throw new RelevoError('malformed', 'not-done', 'the snapshot of etcd has a wrong checksum');
+  output.commit();
+  return { bytes, sha256: hash.digest('hex') };
+}
+
+/** The user's timeout applies to the wait for each part. Throws a RelevoError. */
+async function* download(invocation: Invocation): AsyncGenerator<Uint8Array> {
+  const { tls, timeoutMs } = invocation.settings;
+  const { peer, token } = await invocation.client();
+  if (peer === null)
+    throw new RelevoError('connection-lost', 'not-done', 'the connection to the proxy was lost');
+  const identity = tls && loadIdentity(tls);
+  const client = adminClient(peer.endpoint, identity);
+  const { path, response } = METHODS.Snapshot;
+  const stream = client.makeServerStreamRequest(
+    path,
+    asBuffer,
+    asBuffer,
+    NO_BYTES,
+    metadataOf({ token }),
+  );
+  const cancel = (): void => stream.cancel();
+  const stall = (): void => void stream.destroy(new Error(`no data arrived for ${timeoutMs} ms`));
+  invocation.signal.addEventListener('abort', cancel);
+  let timer = setTimeout(stall, timeoutMs);
+  try {
+    for await (const message of stream) {
+      clearTimeout(timer);
+      yield decodeViews(response, message as Uint8Array).blob;
+      timer = setTimeout(stall, timeoutMs);
+    }
+  } catch (error) {
+    const { message, details = message, metadata } = error as Error & Partial<ServiceError>;
+    const text = `the snapshot of etcd was not saved: ${details}`;
+    throw metadata?.get(OUTCOME_TRAILER)[0] === 'refused'
+      ? new RelevoError('invalid', 'refused', text)
+      : new RelevoError('connection-lost', 'not-done', text);
+  } finally {
+    clearTimeout(timer);
+    invocation.signal.removeEventListener('abort', cancel);
+    // grpc-js reports the cancellation as an error.
+    stream.on('error', () => undefined).cancel();
+    client.close();
+    identity?.close();
+  }
+}

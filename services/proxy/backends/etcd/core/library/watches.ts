@@ -1,0 +1,25 @@
+/** Translates the beginning and the end of a library's watch. Its messages already have the form of session.proto. */
+import { decode, encode } from '../../../../../../core/protobuf/index.js';
+import { Outcome, type Reply } from '../../../../../../core/session/frames.js';
+import { Position, WatchResponse } from '../../../../../../proto/generated/messages.js';
+import { toFailureReply } from './error-codes.js';
+
+/** A position may come from another proxy, whose epochs mean nothing here (../history.ts). Throws a `MalformedMessage`. */
+export function withoutEpoch(position: Uint8Array): Uint8Array {
+  const { revision, seenRevision } = decode(Position, position);
+  return encode(Position, { revision, seenRevision });
+}
+
+/** To the library, a successful result means a compaction. etcd also refuses a watch in that form. */
+export function toWatchResult(reply: Reply): Reply {
+  const { outcome, code, message, payload } = reply;
+  if (outcome !== Outcome.ok) {
+    return toFailureReply(
+      { outcome: outcome === Outcome.refused ? 'refused' : 'not-done', code, message },
+      false,
+    );
+  }
+  const { compactRevision, cancelReason } = decode(WatchResponse, payload);
+  if (compactRevision > 0) return reply;
+  return toFailureReply({ outcome: 'refused', code: '', message: cancelReason }, false);
+}

@@ -1,0 +1,302 @@
+/**
+ * Serves one session stream of Relevo's library in front of etcd. Each request becomes a call of etcd's API. Only
+ * pings and watches go to the router directly, because it has their flow control and counts their memory.
+ */
+import { randomInt } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { METHODS } from '../../../../../core/api/methods.js';
+import { decodeViews, encode } from '../../../../../core/protobuf/index.js';
+import {
+  countedRequestBytes,
+  effectiveTimeoutMs,
+  emptyReply,
+  emptyRequest,
+  failure,
+  needsLogin,
+  Outcome,
+  RequestKind,
+  type Caller,
+  type Reply,
+  type Request,
+} from '../../../../../core/session/frames.js';
+import {
+  BATCH_BYTES_MAX,
+  SERVER_MESSAGE_BYTES_MAX,
+} from '../../../../../runtime/rpc/transport/channel-options.js';
+import { SMALL_BYTES_MAX } from '../../../api/core/index.js';
+import { apiError } from '../../../api/errors.js';
+import { OpenCall } from '../../../api/open-call.js';
+import * as errorReplies from '../../../core/requests/error-replies.js';
+import { classifyRequest } from '../../../core/requests/request-type.js';
+import type { ProxyContext, SessionFilter, SessionPorts } from '../../backend.js';
+import { toFailureReply } from '../core/library/error-codes.js';
+import { PART_BYTES, splitRange } from '../core/library/range-parts.js';
+import type { SessionTable } from '../core/library/session-table.js';
+import { toWatchResult, withoutEpoch } from '../core/library/watches.js';
+import { hasOrderedProgress } from '../core/releases.js';
+import type { EtcdMembers } from '../members.js';
+import { hideReservedKeys } from '../reserved-keys.js';
+import { AnyResponse } from '../transactions.js';
+import { toFailure } from './api-client.js';
+import { digestOf, isStale, type LibraryMethods } from './methods.js';
+
+/** The estimated memory of a call without its request. A write is kept as it came, and within its transaction. */
+const CALL_BYTES = 8 * 1024;
+const REQUEST_COPIES = 3;
+const SESSION_ID_END = 2 ** 48;
+const UNREAD_POLL_MS = 10;
+const TIMED_OUT = failure(0, Outcome.notDone, 'timeout', 'the request timed out; try again');
+/** A larger reply would break the client's connection, again at each retry. */
+const REPLY_BYTES_MAX = SERVER_MESSAGE_BYTES_MAX - BATCH_BYTES_MAX;
+const TOO_LARGE = failure(
+  0,
+  Outcome.refused,
+  'response-too-large',
+  `the response of etcd has more than ${REPLY_BYTES_MAX} bytes; ask for fewer keys, or without previous values`,
+);
+const NO_PROGRESS = failure(
+  0,
+  Outcome.refused,
+  'unimplemented',
+  'this etcd cannot tell when the history of a missing key is complete; upgrade it to 3.4.31, 3.5.13 or later, or use a watch',
+);
+/** A cheap read, whose error shows whether a token is still valid. */
+const LOGIN_CHECK = {
+  method: METHODS.Range.number,
+  payload: new Uint8Array(encode(METHODS.Range.request, { key: '\0', countOnly: true })),
+};
+
+/** What all streams of a proxy share. */
+export interface StreamDependencies extends Pick<ProxyContext, 'isStopping' | 'requestTimeoutMs'> {
+  readonly members: EtcdMembers;
+  readonly methods: LibraryMethods;
+  readonly sessions: SessionTable;
+}
+
+class SessionCall extends OpenCall {
+  /** A write outlives its connection, so that its retry gets the answer. */
+  isWrite = false;
+  /** How many more messages of a long range the client accepts. */
+  credit = Infinity;
+  onCredit: (() => void) | undefined;
+}
+
+export class SessionStream implements SessionFilter {
+  readonly #ports: SessionPorts;
+  readonly #shared: StreamDependencies;
+  /** The open calls and watches, by the id of their request. `result` replaces the one of the router. */
+  readonly #calls = new Map<number, SessionCall>();
+  readonly #watches = new Map<number, { readonly caller: Caller | undefined; result?: Reply }>();
+
+  constructor(ports: SessionPorts, shared: StreamDependencies) {
+    this.#ports = ports;
+    this.#shared = shared;
+  }
+
+  fromClient(requests: readonly Request[]): void {
+    for (const request of requests) {
+      const { id, kind } = request;
+      if (kind === RequestKind.grant || kind === RequestKind.cancel) this.#control(request);
+      else if (this.#calls.has(id) || this.#watches.has(id))
+        this.#reply(id, errorReplies.duplicateId(id));
+      else if (kind === RequestKind.ping) this.#ports.toRouter(request);
+      else if (kind === RequestKind.watch) this.#watch(request);
+      else if (classifyRequest(kind) === null) this.#reply(id, errorReplies.unknownKind(id, kind));
+      else this.#start(request);
+    }
+  }
+
+  fromRouter(replies: readonly Reply[]): void {
+    for (const reply of replies) {
+      const { id, more } = reply;
+      const watch = this.#watches.get(id);
+      if (more || watch === undefined) {
+        if (watch !== undefined && reply.payload.length > REPLY_BYTES_MAX) {
+          watch.result = TOO_LARGE;
+          // This is deferred, because the router is still handling its event.
+          queueMicrotask(() => this.#ports.toRouter(emptyRequest(id, RequestKind.cancel)));
+        }
+        if (watch?.result === undefined) this.#ports.toClient(reply);
+        continue;
+      }
+      this.#watches.delete(id);
+      const result = watch.result ?? toWatchResult(reply);
+      if (result.code === 'permission-denied') {
+        // Older releases of etcd also say this about an expired token, which the library would renew.
+        const check = {
+          ...emptyRequest(id, RequestKind.read),
+          ...LOGIN_CHECK,
+          caller: watch.caller,
+        };
+        this.#start(check, (read) =>
+          needsLogin(read) || read.outcome === Outcome.notDone ? read : result,
+        );
+      } else this.#reply(id, result);
+    }
+  }
+
+  close(): void {
+    for (const call of this.#calls.values()) if (!call.isWrite) call.end();
+  }
+
+  #reply(id: number, reply: Reply): void {
+    this.#ports.toClient({ ...reply, id });
+  }
+
+  /** Handles a grant or a cancellation. */
+  #control(request: Request): void {
+    const { id, kind, credit } = request;
+    const [call, watch] = [this.#calls.get(id), this.#watches.get(id)];
+    if (watch !== undefined) {
+      if (kind === RequestKind.grant && credit === 0 && !this.#reportsProgress())
+        watch.result = NO_PROGRESS;
+      this.#ports.toRouter(watch.result ? emptyRequest(id, RequestKind.cancel) : request);
+    } else if (call !== undefined && kind === RequestKind.grant) {
+      call.credit += credit;
+      call.onCredit?.();
+    } else if (call?.isWrite === false) call.end();
+  }
+
+  #reportsProgress(): boolean {
+    return this.#shared.members.connectedMembers.every(({ status }) =>
+      hasOrderedProgress(status?.version ?? ''),
+    );
+  }
+
+  #watch({ id, payload, position, credit, caller }: Request): void {
+    try {
+      const request = {
+        ...emptyRequest(id, RequestKind.watch),
+        method: METHODS.Watch.number,
+        payload: hideReservedKeys('Watch', payload),
+        position: position && withoutEpoch(position),
+        credit,
+        caller,
+      };
+      this.#watches.set(id, { caller });
+      this.#ports.toRouter(request);
+    } catch (error) {
+      this.#reply(id, toFailureReply(toFailure(error), false));
+    }
+  }
+
+  #start(request: Request, mapResult = (reply: Reply) => reply): void {
+    const { id, kind, credit, payload } = request;
+    const { members, requestTimeoutMs } = this.#shared;
+    const { address, connection } = this.#ports;
+    // Each kind has its own share, so that a client's writes leave room for the keep-alives of its leases.
+    const memory = members.memory.open({ address, connection: `${connection}/${kind}` }, 'waiting');
+    if (!memory.tryGrow(CALL_BYTES + REQUEST_COPIES * countedRequestBytes(request))) {
+      this.#reply(id, errorReplies.noMemory(id, members.memory.shortageText));
+      return;
+    }
+    const timeoutMs = effectiveTimeoutMs(request, requestTimeoutMs);
+    const call = new SessionCall(
+      { ...request.caller, address, connection },
+      Date.now() + timeoutMs,
+      [],
+    );
+    call.isWrite = kind === RequestKind.write;
+    if (credit > 0) call.credit = credit;
+    // The bytes are views, which would keep the whole received batch in memory.
+    const detached = { ...request, payload: new Uint8Array(payload), position: undefined };
+    void this.#run(detached, call, timeoutMs, mapResult).finally(() => memory.release());
+  }
+
+  async #run(
+    request: Request,
+    call: SessionCall,
+    timeoutMs: number,
+    mapResult: (reply: Reply) => Reply,
+  ): Promise<void> {
+    const { id } = request;
+    const timeout = { hasPassed: false };
+    const timer = setTimeout(() => {
+      timeout.hasPassed = true;
+      call.end();
+    }, timeoutMs).unref();
+    this.#calls.set(id, call);
+    const reply = await this.#answer(request, call);
+    this.#calls.delete(id);
+    this.#reply(id, mapResult(timeout.hasPassed && reply.code === 'cancelled' ? TIMED_OUT : reply));
+    // The API counts a large response until its call ends. That makes further large reads wait for a slow client.
+    if (reply.number > 0 || reply.payload.length > SMALL_BYTES_MAX) {
+      do await sleep(UNREAD_POLL_MS);
+      while (!call.aborted && this.#ports.unreadBytes() > PART_BYTES);
+    }
+    clearTimeout(timer);
+    call.end();
+  }
+
+  #answer(request: Request, call: SessionCall): Reply | Promise<Reply> {
+    const { kind, session, sequence, lowestAwaited, method, payload } = request;
+    const { sessions, methods } = this.#shared;
+    const identify = (): string => methods.identify(call.caller);
+    const now = performance.now();
+    if (kind === RequestKind.openSession)
+      return sessions.open(randomInt(1, SESSION_ID_END), identify(), call.caller, now);
+    if (kind === RequestKind.keepAlive) return sessions.keepAlive(session, identify(), now);
+    if (kind === RequestKind.closeSession) return sessions.close(session, identify());
+    if (!call.isWrite || session === 0) return this.#execute(request, call);
+    const write = {
+      session,
+      sequence,
+      lowestAwaited,
+      owner: identify(),
+      digest: `${method} ${digestOf(payload)}`,
+    };
+    return new Promise((resolve) => {
+      sessions.write(write, now, (done) => void this.#execute(request, call).then(done), resolve);
+    });
+  }
+
+  /** Never rejects: an error becomes a reply. */
+  async #execute(request: Request, call: SessionCall): Promise<Reply> {
+    const { members, methods, isStopping } = this.#shared;
+    if (isStopping()) return errorReplies.stopping(request.id);
+    try {
+      const payload = await methods.answer(request, call);
+      const { header } = decodeViews(AnyResponse, payload);
+      const reply = emptyReply(request.id, Outcome.ok);
+      reply.servedBy = members.toNodeId(header?.memberId ?? 0);
+      reply.linearizable = !isStale(request);
+      reply.payload = header === undefined ? this.#addHeader(payload) : payload;
+      if (!call.isWrite && header !== undefined && header.revision < request.minRevision) {
+        throw apiError(
+          'timeout',
+          `etcd has not reached revision ${request.minRevision}; try again`,
+        );
+      }
+      const isLong =
+        !call.isWrite && request.method === METHODS.Range.number && payload.length > PART_BYTES;
+      if (isLong) return await this.#sendParts(reply, call);
+      if (payload.length <= REPLY_BYTES_MAX) return reply;
+      return call.isWrite ? { ...TOO_LARGE, outcome: Outcome.unknown } : TOO_LARGE;
+    } catch (error) {
+      return toFailureReply(toFailure(error), call.isWrite);
+    }
+  }
+
+  #addHeader(response: Uint8Array): Uint8Array {
+    const { members } = this.#shared;
+    const header = members.header(members.history.revisions.newest);
+    return Buffer.concat([encode(AnyResponse, { header }), response]);
+  }
+
+  /** Sends all parts but the last, which is the result. They have no position, so a retry starts from the beginning. */
+  async #sendParts(whole: Reply, call: SessionCall): Promise<Reply> {
+    call.addEventListener('abort', () => call.onCredit?.());
+    let part = whole;
+    let number = 0;
+    for (const { fields, isLast } of splitRange(whole.payload)) {
+      while (!isLast && call.credit <= 0 && !call.aborted) {
+        await new Promise<void>((resolve) => (call.onCredit = resolve));
+      }
+      if (call.aborted) throw apiError('cancelled');
+      call.credit -= 1;
+      part = { ...whole, payload: Buffer.concat(fields), number: number++, more: !isLast };
+      if (!isLast) this.#ports.toClient(part);
+    }
+    return part;
+  }
+}

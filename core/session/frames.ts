@@ -194,6 +194,7 @@ export interface Welcome {
   sessionTimeoutMs: number;
   release: string;
   requestBytesMax?: number | undefined;
+  hasLocalSessions?: boolean | undefined;
 }
 
 export const NO_BYTES = new Uint8Array(0);

@@ -24,14 +24,13 @@ export class Relay {
     this.reset();
   }
 
+  refuseNew(): void {
+    this.#server.close();
+  }
+
   /** From now on, the target's bytes do not reach the clients that are connected. */
   dropResponses(): void {
     for (const socket of this.#sockets) socket.cork();
-  }
-
-  /** Ends all connections. */
-  reset(): void {
-    for (const socket of this.#sockets) socket.destroy();
   }
 
   /** Resets all connections, and returns their number. */

@@ -18,6 +18,8 @@ const DIAL_TIMEOUT_MS_MIN = 700;
 /** The backoff varies by this fraction in both directions, so that clients do not all dial at the same time. */
 const JITTER = 0.25;
 const JITTER_STEPS = 1024;
+/** A peer that answers no call is dialled again at most this often in a row. */
+const REDIALS_MAX = 5;
 
 export class Dialer {
   readonly #config: SessionConfig;
@@ -26,6 +28,8 @@ export class Dialer {
   #redialAt = 0;
   /** A proxy reports the node id 0. */
   #peerNodeId = 0;
+  #peerHasLocalSessions = false;
+  #redials = 0;
   #lastFailureReason = '';
   #replyTimeoutMs = REPLY_TIMEOUT_MS_MIN;
   #endpointIndex = 0;
@@ -55,6 +59,11 @@ export class Dialer {
     return this.#replyTimeoutMs;
   }
 
+  /** Whether only this peer can deduplicate the writes that were sent to it. */
+  get peerHasLocalSessions(): boolean {
+    return this.#peerHasLocalSessions;
+  }
+
   get peerIsNode(): boolean {
     return this.#peerNodeId !== 0;
   }
@@ -79,6 +88,7 @@ export class Dialer {
 
   /** Call this when the peer has answered a call. */
   resetReplyTimeout(): void {
+    this.#redials = 0;
     this.#replyTimeoutMs = REPLY_TIMEOUT_MS_MIN;
   }
 
@@ -115,7 +125,8 @@ export class Dialer {
     this.#ports.dial(this.#endpointIndex);
   }
 
-  onConnected({ nodeId }: Welcome): void {
+  onConnected({ nodeId, hasLocalSessions = false }: Welcome): void {
+    this.#peerHasLocalSessions = hasLocalSessions;
     this.#phase = 'up';
     this.#peerNodeId = nodeId;
     this.#failedDials = 0;
@@ -123,9 +134,11 @@ export class Dialer {
     this.#lastDialDurationMs = this.#dialStopwatch?.elapsedMs ?? 0;
   }
 
-  /** The next endpoint is dialled at `dueAt`, after at least `pauseMsMin`. */
-  onLost(reason: string, now: number, pauseMsMin: number): void {
-    const backoffPauseMs = this.#advanceEndpoint(this.#phase === 'up');
+  /** The next endpoint is dialled at `dueAt`, after at least `pauseMsMin`. With `prefersSame`, the lost one comes first. */
+  onLost(reason: string, now: number, pauseMsMin: number, prefersSame: boolean): void {
+    const redials = prefersSame && this.#redials < REDIALS_MAX;
+    this.#redials = redials ? this.#redials + 1 : 0;
+    const backoffPauseMs = redials ? 0 : this.#advanceEndpoint(this.#phase === 'up');
     this.#lastFailureReason = reason;
     this.#phase = 'pausing';
     this.#redialAt = now + Math.max(backoffPauseMs, pauseMsMin);

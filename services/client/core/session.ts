@@ -57,6 +57,8 @@ const EXPIRY_SCAN_MS_MIN = 5;
 const CLOSE_TIMEOUT_MS = 1_000;
 /** While pings run, events are closer together than this. A longer gap means that the event loop was blocked. */
 const EVENT_GAP_MS_MAX = 250;
+/** How much longer the client waits for a peer that it needs (`#needsPeer`). This covers a slow election of etcd. */
+const NEEDED_PEER_GRACE_MS = 5_000;
 /** The id of a ping on the connection. The ids of calls begin at 1. */
 const PING_ID = 0;
 /** The `id` of a call that is not in flight. */
@@ -86,6 +88,8 @@ export class ClientSession {
   /** The state is `closing` until all calls are settled, and then `ending` until the server has closed the session. */
   #state: 'open' | 'closing' | 'ending' | 'closed' = 'open';
   #closeDeadline = Infinity;
+  /** Since when the peer says that it has lost contact with the cluster, or null. */
+  #isolatedSince: number | null = null;
   /** A reply sets this to request a failover, which happens after the rest of its batch. */
   #pendingFailover: { readonly reason: string; readonly pauseMs: number } | null = null;
 
@@ -137,7 +141,7 @@ export class ClientSession {
         this.#onConnected(event.welcome, now);
         break;
       case 'lost':
-        this.#onLost(event.reason, now);
+        this.#onLost(event.reason, now, 0, this.#needsPeer());
         if (event.rejected && this.#config.endpoints === 1) this.#onRejected(event.reason);
         break;
       case 'replies':
@@ -216,6 +220,7 @@ export class ClientSession {
   }
 
   #onConnected(welcome: Welcome, now: number): void {
+    this.#isolatedSince = null;
     this.#pings.onConnected(now);
     this.#dialer.onConnected(welcome);
     this.#outgoing.connected(welcome);
@@ -224,8 +229,13 @@ export class ClientSession {
     this.#queue.requeueDue(Infinity);
   }
 
-  #onLost(reason: string, now: number, pauseMs = 0): void {
-    this.#dialer.onLost(reason, now, pauseMs);
+  /** Whether writes are in flight that would have an unknown outcome at any other peer. */
+  #needsPeer(): boolean {
+    return this.#dialer.peerHasLocalSessions && this.#outgoing.open.values().some(mayBeApplied);
+  }
+
+  #onLost(reason: string, now: number, pauseMs: number, prefersSame: boolean): void {
+    this.#dialer.onLost(reason, now, pauseMs, prefersSame);
     const retries: PendingCall[] = [];
     for (const call of this.#outgoing.takeAll().sort((a, b) => a.order - b.order)) {
       call.id = NOT_IN_FLIGHT;
@@ -272,6 +282,7 @@ export class ClientSession {
       this.#outgoing.quietSince = now;
       this.#dialer.resetReplyTimeout();
     }
+    if (hasQuorum) this.#isolatedSince = null;
     // A proxy without a majority still sends other replies. They must not postpone the next ping.
     if (hasQuorum || (hasCallReply && this.#pings.isAwaited)) this.#pings.onReply(now);
     if (this.#pendingFailover !== null) this.#failOver(now);
@@ -280,7 +291,10 @@ export class ClientSession {
   #receivePong({ outcome, message }: Reply, now: number): void {
     this.#pings.onReply(now);
     // A peer answers a ping with "not done" if it has lost contact with the cluster.
-    if (outcome === Outcome.notDone && this.#dialer.tryLeaveIsolatedPeer(now))
+    this.#isolatedSince = outcome === Outcome.notDone ? (this.#isolatedSince ?? now) : null;
+    if (this.#isolatedSince === null) return;
+    if (now < this.#isolatedSince + NEEDED_PEER_GRACE_MS && this.#needsPeer()) return;
+    if (this.#dialer.tryLeaveIsolatedPeer(now))
       this.#pendingFailover = { reason: message, pauseMs: 0 };
   }
 
@@ -451,7 +465,7 @@ export class ClientSession {
       this.#dialer.phase === 'dialing'
         ? this.#dialer.checkDialTimeout(now)
         : this.#pingAt() < Infinity && this.#pings.checkTimeout(now);
-    if (hasTimedOut) this.#disconnect(NO_ANSWER, now);
+    if (hasTimedOut) this.#disconnect(NO_ANSWER, now, 0, this.#needsPeer());
   }
 
   #ping(now: number): void {
@@ -459,17 +473,18 @@ export class ClientSession {
     this.#outgoing.batch.push(emptyRequest(PING_ID, RequestKind.ping));
   }
 
-  #disconnect(reason: string, now: number, pauseMs = 0): void {
+  #disconnect(reason: string, now: number, pauseMs = 0, prefersSame = false): void {
     this.#dialer.disconnect();
-    this.#onLost(reason, now, pauseMs);
+    this.#onLost(reason, now, pauseMs, prefersSame);
   }
 
   /** Returns when to fail over from a peer that answers only pings; Infinity without calls or other peers. */
   #replyDeadline(): number {
     const { unanswered, quietSince } = this.#outgoing;
-    const { phase, replyTimeoutMs } = this.#dialer;
+    const { phase, replyTimeoutMs, peerHasLocalSessions } = this.#dialer;
     const isWaiting = phase === 'up' && this.#config.endpoints > 1 && unanswered > 0;
-    return isWaiting ? quietSince + replyTimeoutMs : Infinity;
+    const graceMs = peerHasLocalSessions ? NEEDED_PEER_GRACE_MS : 0;
+    return isWaiting ? quietSince + replyTimeoutMs + graceMs : Infinity;
   }
 
   #onReplyTimeout(now: number): void {

@@ -130,7 +130,7 @@ export class LeaseCalls {
     });
   }
 
-  /** Lists all leases in the order in which they were granted. */
+  /** Lists all leases in the order in which they were granted. In front of etcd, they are sorted by id. */
   async list(options: CallOptions = {}): Promise<readonly Lease[]> {
     const leases: LeaseDescription[] = [];
     for (let more = true; more;) {

@@ -395,6 +395,7 @@ export interface AuthStatus {
   readonly users: readonly {
     readonly name: string;
     readonly roles: readonly string[];
+    /** It is always true in front of etcd, which does not tell. */
     readonly hasPassword: boolean;
     /** The bcrypt hash of the password, for a backup; empty unless you ask for `secrets`. */
     readonly verifier: string;

@@ -336,7 +336,10 @@ export class RunningProxy {
   #createClientStreams(): ClientStreams {
     const events = this.#eventLoop;
     return new ClientStreams(this.#server, {
-      welcome: () => this.#welcome(),
+      welcome: () => ({
+        ...this.#welcome(),
+        ...(this.#config.backend !== null && { hasLocalSessions: true }),
+      }),
       refused: ({ address, why, count }) =>
         this.#log('warn', 'client refused', { address, message: why, count }),
       opened: (connection, address) => this.#openStream(connection, address),

@@ -61,6 +61,21 @@ needsEtcd('one member', () => {
     expect(lock.signal.aborted).toBe(false);
   });
 
+  test('after a reset, a client with two proxies gets its answer from the one that has it', async () => {
+    const relay = await Relay.open(endpoint());
+    const [client, witness] = [
+      await connect({}, `${relay.address},${(await addProxy()).address}`),
+      await connect(),
+    ];
+    await client.put('reset', 'first');
+    relay.dropResponses();
+    const write = client.put('reset', 'second');
+    await until('it is applied', async () => (await witness.get('reset'))?.text === 'second');
+    relay.reset();
+    const { revision } = await write.finally(() => relay.close());
+    expect(await witness.get('reset')).toMatchObject({ version: 2, modRevision: revision });
+  });
+
   test('a write in flight at a proxy that dies is unknown, and is not sent again', async () => {
     const doomed = await addProxy();
     const relay = await Relay.open(doomed.address);
@@ -70,10 +85,11 @@ needsEtcd('one member', () => {
     ];
     await client.put('doomed', 'first');
     relay.dropResponses();
+    relay.refuseNew();
     const write = client.put('doomed', 'second').catch((error: unknown) => error);
     await until('it is applied', async () => (await witness.get('doomed'))?.text === 'second');
-    await doomed.process.kill();
     relay.close();
+    await doomed.process.kill();
     expect(await write).toMatchObject({ outcome: 'unknown', code: 'session-expired' });
     await client.put('doomed', 'third');
     expect(await witness.get('doomed')).toMatchObject({ version: 3 });

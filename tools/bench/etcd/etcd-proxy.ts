@@ -1,12 +1,12 @@
 /** A process of Relevo's proxy, in front of the members of an etcd cluster. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { choosePort } from '../../cluster/ports.js';
+import { programFile } from '../../cluster/programs.js';
 import { ClusterProcess, type Placement } from '../../cluster/index.js';
 import type { EtcdCluster } from './etcd-cluster.js';
 
-const PROGRAM = fileURLToPath(new URL('../../../services/proxy/main.js', import.meta.url));
+const PROGRAM = programFile('services/proxy');
 
 export interface ProxyPlace {
   /** The address for clients, as `host:port`. */

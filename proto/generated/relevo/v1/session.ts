@@ -215,6 +215,11 @@ export interface Welcome {
    * sum of this and 512 KiB. The default is 1.5 MiB.
    */
   requestBytesMax?: number | undefined;
+  /**
+   * Only this process knows the sessions that it opens, as in front of etcd. A write that is sent again to another endpoint
+   * has an unknown outcome.
+   */
+  hasLocalSessions?: boolean | undefined;
 }
 
 export interface Reply {
@@ -864,6 +869,7 @@ function createBaseWelcome(): Welcome {
     sessionTimeoutMs: 0,
     release: '',
     requestBytesMax: undefined,
+    hasLocalSessions: undefined,
   };
 }
 
@@ -895,6 +901,9 @@ export const Welcome: MessageFns<Welcome> = {
     }
     if (message.requestBytesMax !== undefined) {
       writer.uint32(72).uint32(message.requestBytesMax);
+    }
+    if (message.hasLocalSessions !== undefined) {
+      writer.uint32(80).bool(message.hasLocalSessions);
     }
     return writer;
   },
@@ -982,6 +991,14 @@ export const Welcome: MessageFns<Welcome> = {
             }
 
             message.requestBytesMax = reader.uint32();
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.hasLocalSessions = reader.bool();
             continue;
           }
         }

@@ -2,12 +2,11 @@
 import { randomBytes } from 'node:crypto';
 import process from 'node:process';
 import { InvalidArgumentError } from 'commander';
-import { RelevoError } from '../../index.js';
+import { hasCode } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { Display, type Verdict } from '../probe/display.js';
 import { Probe, type Summary } from '../probe/run.js';
-import { libraryStore, type ProbeStore } from '../probe/store.js';
 import { parseSeconds, parseWholeNumber } from '../option-values.js';
 import type { Command } from '../command.js';
 
@@ -54,8 +53,7 @@ export const probe: Command<[], { prefix: string; rate: number; seconds?: number
     try {
       return await runProbe(invocation, prefix, options.rate, options.seconds);
     } catch (error) {
-      // The library's code is `permission-denied`, and etcd's is `PERMISSION_DENIED`.
-      if (!(error instanceof RelevoError) || !/^permission.denied$/i.test(error.code)) throw error;
+      if (!hasCode(error, 'permission-denied')) throw error;
       throw new UsageError(
         `this user may not read and write the keys ${prefix}*; choose other keys with --prefix`,
       );
@@ -69,10 +67,12 @@ async function runProbe(
   writesPerSecond: number,
   durationSeconds: number | undefined,
 ): Promise<ExitCode> {
-  const store = await openStore(invocation, prefix);
+  const client = await invocation.client();
+  // This read checks the user's rights before the first output. It is stale, so that it needs no leader.
+  await client.range({ prefix }, { ...invocation.callOptions(), consistency: 'stale' });
   const display = new Display(invocation);
   const stop = new AbortController();
-  const probeRun = new Probe(invocation, store, {
+  const probeRun = new Probe(invocation, client, {
     prefix,
     writesPerSecond,
     stop: stop.signal,
@@ -91,37 +91,10 @@ async function runProbe(
     for (const signal of TERMINATION_SIGNALS) process.off(signal, abort);
     clearInterval(timer);
     display.clear();
-    store.close();
   });
   const verdict = decideVerdict(summary);
-  display.printSummary(summary, verdict, store.command);
+  display.printSummary(summary, verdict);
   return EXIT_CODES[verdict];
-}
-
-/** Connects with the client library. Falls back to etcd's API if the proxy is in front of an etcd cluster. */
-async function openStore(invocation: Invocation, prefix: string): Promise<ProbeStore> {
-  try {
-    const client = await invocation.client();
-    // This read tests whether the proxy accepts the library. It is stale, so that it needs no leader.
-    await client.range({ prefix }, { ...invocation.callOptions(), consistency: 'stale' });
-    return libraryStore(client, invocation.cli.command);
-  } catch (error) {
-    if (!(error instanceof RelevoError) || error.code !== 'unimplemented') throw error;
-  }
-  // This is loaded late, because etcd's messages would slow down the start of every command.
-  const { EtcdStore } = await import('../probe/etcd-store.js');
-  const store = new EtcdStore(invocation.settings);
-  try {
-    // This first read logs in. A login is slow, and must not be measured as a pause of the cluster.
-    await store.read(prefix, {
-      timeoutMs: invocation.settings.timeoutMs,
-      signal: invocation.signal,
-    });
-    return store;
-  } catch (error) {
-    store.close();
-    throw error;
-  }
 }
 
 function decideVerdict(summary: Summary): Verdict {

@@ -87,9 +87,9 @@ export class Display {
     if (this.#invocation.print.isInteractive) this.#invocation.cli.stdout.write(CLEAR_LINE);
   }
 
-  /** Prints the totals and the verdict. `command` is the program with which the user can delete leftover keys. */
-  printSummary(summary: Summary, verdict: Verdict, command: string): void {
-    const { print } = this.#invocation;
+  /** Prints the totals and the verdict. */
+  printSummary(summary: Summary, verdict: Verdict): void {
+    const { print, cli } = this.#invocation;
     if (print.isJson) {
       print.json({ time: new Date().toISOString(), event: 'summary', verdict, ...summary });
       return;
@@ -98,7 +98,9 @@ export class Display {
     for (const [name, value] of summaryRows(summary)) print.line(`${name.padEnd(15)}${value}`);
     print.line(print.colors[verdict === 'ok' ? 'green' : 'red'](VERDICT_TEXT[verdict]));
     if (summary.keysLeft === null) return;
-    print.line(`To remove the keys later: ${command} del --prefix ${shellQuote(summary.keysLeft)}`);
+    print.line(
+      `To remove the keys later: ${cli.command} del --prefix ${shellQuote(summary.keysLeft)}`,
+    );
   }
 }
 

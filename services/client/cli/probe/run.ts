@@ -9,10 +9,9 @@ import { ClusterChanges, type NodeStatus } from './core/cluster-changes.js';
 import type { ProbeEvent } from './core/events.js';
 import { Ledger, type WriteCounts } from './core/ledger.js';
 import { Pauses } from './core/pauses.js';
-import { RelevoError } from '../../index.js';
+import { RelevoError, type CallOptions, type RelevoClient } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { exitCodeForError, Interrupted } from '../exit-code.js';
-import type { CallLimits, ProbeStore } from './store.js';
 
 /** Nodes report their state to a proxy this often. */
 const STATUS_INTERVAL_MS = 100;
@@ -55,17 +54,17 @@ export interface Summary extends WriteCounts {
 
 export class Probe {
   readonly #invocation: Invocation;
-  readonly #store: ProbeStore;
+  readonly #client: RelevoClient;
   readonly #options: ProbeOptions;
   readonly #ledger: Ledger;
   readonly #pauses = new Pauses();
   /** Cancels the requests that are still in flight `FINISH_TIMEOUT_MS` after the stop signal. */
   readonly #requestAbort = new AbortController();
-  readonly #callLimits: CallLimits;
+  readonly #callLimits: Required<CallOptions>;
 
-  constructor(invocation: Invocation, store: ProbeStore, options: ProbeOptions) {
+  constructor(invocation: Invocation, client: RelevoClient, options: ProbeOptions) {
     this.#invocation = invocation;
-    this.#store = store;
+    this.#client = client;
     this.#options = options;
     this.#ledger = new Ledger(options.prefix);
     this.#callLimits = {
@@ -121,7 +120,7 @@ export class Probe {
     const write = this.#ledger.next();
     this.#pauses.onRequest(this.#now());
     try {
-      await this.#store.put(write.key, write.value, this.#callLimits);
+      await this.#client.put(write.key, write.value, this.#callLimits);
     } catch (error) {
       if (!(error instanceof RelevoError)) throw error;
       const { outcome } = error;
@@ -140,7 +139,13 @@ export class Probe {
   async #readAndVerify(): Promise<boolean> {
     this.#pauses.onRequest(this.#now());
     try {
-      const stored = await this.#store.read(this.#options.prefix, this.#callLimits);
+      const { pairs } = await this.#client.range(
+        { prefix: this.#options.prefix },
+        this.#callLimits,
+      );
+      const stored = new Map(
+        pairs.map(({ keyText, text, version }) => [keyText ?? '', { version, value: text }]),
+      );
       this.#report([...this.#pauses.onSuccess(this.#now()), ...this.#ledger.check(stored)]);
       return true;
     } catch (error) {
@@ -158,7 +163,7 @@ export class Probe {
   async #tryRemoveKeys(): Promise<boolean> {
     const limits = { timeoutMs: FINISH_TIMEOUT_MS, signal: new AbortController().signal };
     try {
-      await this.#store.remove(this.#options.prefix, limits);
+      await this.#client.delete({ prefix: this.#options.prefix }, limits);
       return true;
     } catch (error) {
       if (!(error instanceof RelevoError)) throw error;

@@ -1,8 +1,13 @@
-# A small image with the programs of Relevo. Build it in the folder of the repository:
-#   npm run artefact && docker build --file deploy/docker/Dockerfile --tag relevo .
+# A small image with the programs of Relevo. compose.yaml builds it, or run this in the folder of the repository:
+#   docker build --file deploy/docker/Dockerfile --tag relevo .
+FROM node:24-alpine AS build
+WORKDIR /source
+COPY . .
+RUN npm pack
+
 FROM node:24-alpine
-COPY dist/artefact/relevo-*.tgz /tmp/relevo.tgz
-RUN npm install --global /tmp/relevo.tgz && rm /tmp/relevo.tgz
+COPY --from=build /source/relevo-*.tgz /tmp/relevo.tgz
+RUN npm install --global --offline /tmp/relevo.tgz && rm /tmp/relevo.tgz
 RUN mkdir -m 700 /data && chown node:node /data
 USER node
 WORKDIR /data

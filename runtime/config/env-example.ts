@@ -59,6 +59,7 @@ const PRECEDENCE = `# --- All other settings have defaults that usually fit ---
 #
 # A process does not start if a setting is wrong, and prints all wrong settings. An unknown name in .env is
 # also an error. Unknown environment variables are ignored.
+# With the installed package, read relevo start for npm start, and relevo-proxy for npm run proxy.
 # npm start reads these settings too, except those that it must choose for each process (NODE_ID, PORT,
 # DATA_DIR, TLS_DIR and others).
 # Write times with a unit (500ms, 2s, 1m), and sizes in bytes or with a unit (4096, 64KiB, 1.5MiB).

@@ -38,6 +38,13 @@ test('git ignores the keys of authorities in any folder of any repository', asyn
   }
 });
 
-test('docker gets only the artefact', () => {
-  expect(textOf('.dockerignore').trim().split('\n')).toEqual(['*', '!dist/artefact/*.tgz']);
+test.each([
+  '.env',
+  'tools/.env',
+  'data/ada/keys.txt',
+  'mine/client.pem',
+  'deploy/aws/relevo-certificates/ca.pem',
+  'services/certs/client.key',
+])('docker does not get %s', (path) => {
+  expect(ignore().add(textOf('.dockerignore')).ignores(path)).toBe(true);
 });

@@ -1,10 +1,9 @@
 /**
- * Builds and uploads the artefact for `deploy` and `upgrade`. The artefact is the archive of one release that `npm run
- * artefact` makes. Every host downloads it from the cluster's bucket, and verifies its checksum.
+ * Builds and uploads the artefact for `deploy` and `upgrade`. The artefact is the archive of one release that `npm pack`
+ * makes. Every host downloads it from the cluster's bucket, and verifies its checksum.
  */
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { OperatorError } from './io.js';
 import type { OperatorIo } from './io.js';
@@ -33,16 +32,16 @@ export async function prepareArtefact(
   const sum = readFileSync(`${file}.sha256`, 'utf8').split(' ')[0] ?? '';
   if (!/^[0-9a-f]{64}$/.test(sum))
     throw new OperatorError(
-      `${file}.sha256 contains no SHA-256 checksum; npm run artefact writes this file`,
+      `${file}.sha256 contains no SHA-256 checksum; npm pack writes this file`,
     );
   const key = `artefacts/${basename(file, '.tgz')}-${sum.slice(0, KEY_CHECKSUM_DIGITS)}.tgz`;
   return { file, sha256: sum, key };
 }
 
 async function buildArtefact(io: OperatorIo): Promise<string> {
-  await io.runProgram(process.execPath, [join(ROOT, 'scripts/setup.js')]);
-  const out = await io.runProgram(process.execPath, [join(ROOT, 'scripts/artefact.js')]);
-  return out.split('\n')[0] ?? '';
+  const flags = ['--no-ignore-scripts', '--no-json', '--pack-destination', ROOT];
+  const out = await io.runProgram('npm', ['pack', ROOT, ...flags]);
+  return join(ROOT, out.trim().split('\n').at(-1) ?? '');
 }
 
 export async function upload(

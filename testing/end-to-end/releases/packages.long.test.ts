@@ -1,43 +1,25 @@
-/** The packages as other people install them: into an empty project, and as commands of a host. */
-import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+/** The package in an empty project: its types, its two module formats, bundlers, and its command. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  copyFileSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import process from 'node:process';
-import { fileURLToPath } from 'node:url';
-import { parse } from 'yaml';
-import { loadNodeConfig, loadProxyConfig } from '../../../runtime/config/index.js';
-import { chooseNodePorts, choosePort } from '../../../tools/cluster/ports.js';
-import { portsOfCluster, until, withCluster } from '../temporary.js';
+import { basename, join } from 'node:path';
+import { build } from 'esbuild';
+import { chooseNodePorts } from '../../../tools/cluster/ports.js';
+import { startCluster, type TestCluster } from '../../../tools/cluster/test-cluster.js';
+import { ROOT, runNode } from '../../repository/tree.js';
+import { portsOfCluster, until } from '../temporary.js';
+import { installPackage, packageFile } from './package.js';
 
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
-const PATH = process.env['PATH'] ?? '';
-
-let folder: string;
-
-beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'relevo-packages-'));
-});
-
-afterAll(() => {
-  rmSync(folder, { recursive: true, force: true });
-});
-
-/** The file that the script packs. */
-function pack(script: string): string {
-  const out = join(folder, script);
-  execFileSync(process.execPath, [join(ROOT, 'scripts', `${script}.js`), '--out', out], {
-    stdio: 'pipe',
-  });
-  return join(out, readdirSync(out).find((name) => name.endsWith('.tgz')) ?? 'none');
-}
-
-const npm = (at: string, ...words: string[]): string =>
-  execFileSync('npm', [...words, '--no-audit', '--no-fund', '--loglevel=error'], {
-    cwd: at,
-    encoding: 'utf8',
-    stdio: 'pipe',
-  });
+const RELEVO = 'node_modules/.bin/relevo';
 
 const MODULE = `
 import { Relevo, RelevoError, type Pair } from 'relevo';
@@ -52,120 +34,168 @@ console.log(pair?.text, error instanceof RelevoError && error.outcome, parts.joi
 await relevo.close();
 `;
 
-const COMMONJS = `
+const APP = `
 import { Relevo } from 'relevo';
 
-async function main(): Promise<void> {
-  const relevo = await Relevo.connect(ENDPOINT);
+void Relevo.connect(ENDPOINT).then(async (relevo) => {
+  await relevo.put('greeting', 'hello');
   console.log((await relevo.get('greeting'))?.text);
   await relevo.close();
-}
-void main();
+});
 `;
 
-test('the client installs into an empty, strict TypeScript project, and works there', async () => {
-  const file = pack('package');
-  const project = join(folder, 'project');
-  mkdirSync(project);
-  writeFileSync(join(project, 'package.json'), '{ "name": "mine", "private": true }');
-  npm(project, 'install', file);
-  const options = { module: 'nodenext', target: 'es2022', strict: true, outDir: 'out' };
-  const compilerOptions = { ...options, types: ['node'], exactOptionalPropertyTypes: true };
-  writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
-  await withCluster({ nodes: 1 }, ({ cluster }) => {
-    const endpoint = cluster.endpoints[0] ?? '';
-    const source = (text: string): string => text.replace('ENDPOINT', JSON.stringify(endpoint));
-    writeFileSync(join(project, 'module.mts'), source(MODULE));
-    writeFileSync(join(project, 'common.cts'), source(COMMONJS));
-    const run = (...words: string[]): string =>
-      execFileSync(process.execPath, words, { cwd: project, encoding: 'utf8', stdio: 'pipe' });
-    expect(run(join(ROOT, 'node_modules/typescript/bin/tsc'))).toBe('');
-    expect(run('out/module.mjs')).toBe('hello refused hello\n');
-    expect(run('out/common.cjs')).toBe('hello\n');
-    const command = join(project, 'node_modules/.bin/relevo');
-    const words = ['--endpoints', endpoint, 'get', 'greeting'];
-    expect(execFileSync(command, words, { cwd: project, encoding: 'utf8' })).toBe('hello\n');
-    return Promise.resolve();
-  });
-  const installed = join(project, 'node_modules/relevo');
-  const { dependencies } = JSON.parse(
-    readFileSync(join(installed, 'package.json'), 'utf8'),
-  ) as object & { readonly dependencies: object };
-  expect(Object.keys(dependencies)).toEqual(['@grpc/grpc-js']);
-  // The package has no server code: no consensus, no state machine and no storage.
-  const code = readdirSync(join(installed, 'lib')).map((name) =>
-    readFileSync(join(installed, 'lib', name), 'utf8'),
+let project: string;
+let cluster: TestCluster;
+
+beforeAll(async () => {
+  project = installPackage();
+  cluster = await startCluster();
+  write('app.mjs', APP);
+  write('app.cjs', APP.replace(/import (.*) from (.*);/, 'const $1 = require($2);'));
+}, 300_000);
+
+afterAll(async () => {
+  await cluster.stop();
+  rmSync(project, { recursive: true, force: true });
+});
+
+function write(name: string, text: string): void {
+  writeFileSync(join(project, name), text.replace('ENDPOINT', JSON.stringify(cluster.endpoint)));
+}
+
+/** Runs Node in the project, and returns its output. Throws with the output if it fails. */
+function run(...words: string[]): string {
+  const { status, output } = runNode(project, ...words);
+  if (status !== 0) throw new Error(output);
+  return output;
+}
+
+/** Runs a bundle in a folder that has no packages. */
+function runAlone(bundle: string): string {
+  const folder = mkdtempSync(join(tmpdir(), 'relevo-bundle-'));
+  try {
+    copyFileSync(join(project, bundle), join(folder, basename(bundle)));
+    return runNode(folder, basename(bundle)).output;
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+const tool = (path: string): string => join(ROOT, 'node_modules', path);
+const installed = (path: string): string =>
+  readFileSync(join(project, 'node_modules/relevo/dist/package', path), 'utf8');
+
+test('it has no dependency and no install script, but the licences of what it bundles', () => {
+  expect(
+    readdirSync(join(project, 'node_modules')).filter((name) => !name.startsWith('.')),
+  ).toEqual(['relevo']);
+  expect(readFileSync(join(project, 'package-lock.json'), 'utf8')).not.toContain(
+    'hasInstallScript',
   );
-  expect(code.join('\n')).not.toMatch(/class (Raft|Store|Storage|Replica|Router)\b/);
-}, 180_000);
+  expect(installed('LICENCES.txt').match(/(?<=^=== )\S+/gm)).toEqual(
+    expect.arrayContaining(['@grpc/grpc-js', 'winston', 'bcryptjs', 'preact']),
+  );
+});
 
-describe('the server, from one file', () => {
-  const services: ChildProcess[] = [];
+test('a strict TypeScript project can import and require it', () => {
+  const compilerOptions = {
+    module: 'node16',
+    target: 'es2022',
+    strict: true,
+    exactOptionalPropertyTypes: true,
+    outDir: 'out',
+  };
+  write('tsconfig.json', JSON.stringify({ compilerOptions }));
+  const testing = "export { startCluster, type TestCluster } from 'relevo/testing';";
+  write('module.mts', MODULE + testing);
+  write('common.cts', APP + testing);
+  expect(run(tool('typescript/bin/tsc'))).toBe('');
+  expect(run('out/module.mjs')).toBe('hello refused hello\n');
+  expect(run('out/common.cjs')).toBe('hello\n');
+});
 
-  afterAll(async () => {
-    const gone = services.map((child) => new Promise((resolve) => child.once('close', resolve)));
-    for (const child of services) child.kill();
-    await Promise.all(gone);
+test('publint and arethetypeswrong find no problem', () => {
+  expect(run(tool('.bin/publint'), 'run', packageFile(), '--strict')).toContain('All good');
+  expect(run(tool('.bin/attw'), packageFile(), '--no-definitely-typed')).toContain(
+    'No problems found',
+  );
+});
+
+test.each(['index.mjs', 'index.cjs'])('%s loads no server code', (name) => {
+  const code = installed(`lib/api/${name}`);
+  expect(code).not.toMatch(/(from |\brequire\(|import\()"\./);
+  // esbuild names each source in a comment.
+  expect(code).toMatch(/^\/\/ services\/client\/library\/relevo\.ts$/m);
+  const server =
+    /^\/\/ (core\/(raft|kv|storage)|services\/(?!client\/(core|library|package))|runtime\/(config|rpc\/server)|tools|dashboard).*/gm;
+  expect(code.match(server)).toBeNull();
+});
+
+test.each([
+  ['app.mjs', 'esm', 'out/esbuild.mjs'],
+  ['app.mjs', 'cjs', 'out/esbuild.cjs'],
+  ['app.cjs', 'cjs', 'out/esbuild.cjs'],
+] as const)('esbuild bundles %s as %s', async (entry, format, outfile) => {
+  const { warnings } = await build({
+    absWorkingDir: project,
+    entryPoints: [entry],
+    bundle: true,
+    minify: true,
+    platform: 'node',
+    format,
+    outfile,
   });
+  expect(warnings).toEqual([]);
+  expect(runAlone(outfile)).toBe('hello\n');
+});
 
-  /** The steps of the image, but in a folder of its own instead of in a container. */
-  test('is installed by the steps of the Dockerfile, and serves', async () => {
-    const image = readFileSync(join(ROOT, 'deploy/docker/Dockerfile'), 'utf8');
-    const install = /^RUN npm (install --global) \S+\.tgz/m.exec(image)?.[1] ?? 'no such step';
-    const prefix = join(folder, 'global');
-    npm(folder, ...install.split(' '), '--offline', '--prefix', prefix, pack('artefact'));
-    const bin = join(prefix, 'bin');
-    expect(readdirSync(bin).sort()).toEqual(['relevo', 'relevo-node', 'relevo-proxy']);
-    const [command = ''] = JSON.parse(/^CMD (.*)$/m.exec(image)?.[1] ?? '[]') as string[];
-    expect(execFileSync(join(bin, command), ['--help'], { encoding: 'utf8' })).toMatch(
-      /^Usage: relevo-node \[flags\]/,
-    );
+test.each(['app.mjs', 'app.cjs'])('webpack bundles %s', (entry) => {
+  const config = {
+    entry: `./${entry}`,
+    target: 'node',
+    mode: 'production',
+    optimization: { minimize: false },
+  };
+  const script = `require(process.argv[1])(${JSON.stringify(config)}, (error, stats) => console.log(error ?? stats.toString('errors-warnings')))`;
+  expect(run('--eval', script, tool('webpack')).trim()).toBe('');
+  expect(runAlone('dist/main.js')).toBe('hello\n');
+});
 
-    const range = portsOfCluster();
-    const [node = { port: 0, peerPort: 0, httpPort: 0 }] = await chooseNodePorts(1, range);
-    const taken = new Set([node.port, node.peerPort, node.httpPort]);
-    const proxyPort = await choosePort(2379, range, taken);
-    const httpPort = await choosePort(8080, range, new Set([...taken, proxyPort]));
-    const NODES = `1=127.0.0.1:${node.port}`;
-    const start = (program: string, settings: Readonly<Record<string, string>>): void => {
-      const env = { PATH, NODES, ...settings };
-      services.push(spawn(join(bin, program), [], { cwd: folder, env, stdio: 'ignore' }));
-    };
-    start(command, { NODE_ID: '1' });
-    start('relevo-proxy', { PROXY_PORT: `${proxyPort}`, PROXY_HTTP_PORT: `${httpPort}` });
-    await until('the proxy is ready', async () => {
-      const answer = await fetch(`http://127.0.0.1:${httpPort}/readyz`).catch(() => null);
-      return answer?.ok === true;
-    });
-    const relevo = (...words: string[]): string =>
-      execFileSync(join(bin, 'relevo'), ['--endpoints', `127.0.0.1:${proxyPort}`, ...words], {
-        cwd: folder,
-        env: { PATH },
-        encoding: 'utf8',
-      });
-    expect(relevo('set', '1', '1')).toMatch(/^OK/);
-    expect(relevo('get', '1')).toBe('1\n');
-  }, 120_000);
+test('the help has the command start', () => {
+  expect(run(RELEVO, '--help')).toMatch(/Commands: [^]*\bstart,/);
+  expect(run(RELEVO, 'help', 'start')).toMatch(/^Usage: relevo start \[options\][^]*--nodes/);
+  expect(() => run(RELEVO, '-o', 'json', 'start')).toThrow('before all options');
+});
 
-  test('accepts the settings of the compose file, and all its containers are one cluster', () => {
-    const text = readFileSync(join(ROOT, 'deploy/docker/compose.yaml'), 'utf8');
-    const { services: containers } = parse(text, { merge: true }) as {
-      readonly services: Readonly<
-        Record<string, { readonly environment: Readonly<Record<string, string | number>> }>
-      >;
-    };
-    const configs = Object.entries(containers).map(([name, { environment }]) => {
-      const settings = Object.fromEntries(
-        Object.entries(environment).map(([key, value]) => [key, String(value)]),
-      );
-      const load = name === 'proxy' ? loadProxyConfig : loadNodeConfig;
-      return load([], settings, folder);
-    });
-    expect(configs.map(({ host }) => host)).toEqual(configs.map(() => '0.0.0.0'));
-    expect(new Set(configs.map(({ clusterName }) => clusterName)).size).toBe(1);
-    const [first] = configs;
-    expect(first?.nodes.map(({ host }) => host)).toEqual(
-      Object.keys(containers).filter((name) => name !== 'proxy'),
-    );
+test('relevo start runs a cluster with a dashboard, and keeps its data in the project', async () => {
+  const [node, proxy] = await chooseNodePorts(2, portsOfCluster());
+  const env = {
+    PATH: process.env['PATH'],
+    NODES: `1=127.0.0.1:${node?.port}`,
+    PROXY_PORT: `${proxy?.port}`,
+    PROXY_HTTP_PORT: `${proxy?.httpPort}`,
+  };
+  const child = spawn(join(project, RELEVO), ['start'], {
+    cwd: project,
+    env,
+    stdio: ['ignore', 'pipe', 'inherit'],
   });
+  const closed = once(child, 'close');
+  let output = '';
+  child.stdout.on('data', (data: Buffer) => (output += data.toString()));
+  try {
+    await until('the cluster is ready', () => output.includes('try: '));
+    expect(run(RELEVO, 'set', '1', '1')).toMatch(/^OK/);
+    // A thread hashes the password, with a package that is not in the bundle.
+    run(RELEVO, 'user', 'add', 'ann:secret');
+    expect(run(RELEVO, 'user', 'list')).toContain('ann');
+    const page = await fetch(/dashboard: (\S+)/.exec(output)?.[1] ?? 'none');
+    expect(await page.text()).toContain('<script');
+  } finally {
+    child.kill();
+    await closed;
+  }
+  expect(child.exitCode).toBe(0);
+  expect(existsSync(join(project, 'data/ada/keys.txt'))).toBe(true);
+  expect(() => run(RELEVO, 'get', '1')).toThrow('start it with relevo start');
 });

@@ -182,7 +182,7 @@ export class FiveHosts {
     const files = { 'root/.npmrc': 'update-notifier=false\nprogress=false\n' };
     const instance = await this.#start(host, address, { files, mounts }, null);
     await instance.must(
-      'ln -s /opt/npm/bin/npm-cli.js /usr/bin/npm && ln -s /srv/relevo ~ && cd ~/relevo && rm -rf .env data certificates dist/artefact',
+      'ln -s /opt/npm/bin/npm-cli.js /usr/bin/npm && ln -s /srv/relevo ~ && cd ~/relevo && rm -rf .env data certificates relevo-*.tgz*',
     );
     return instance;
   }

@@ -1,7 +1,7 @@
 /** docs/ec2.md from top to bottom. Each command comes from the page; the steps add what a person does in the console. */
 import assert from 'node:assert/strict';
-import { cpSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { copyFileSync, readdirSync, readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { until } from '../machine/until.js';
 import { INSTALLED_STATE } from '../steps/rerun.js';
 import type { Step } from '../steps/step.js';
@@ -282,10 +282,10 @@ const userData: PageStep = {
   shows: 'five new hosts install themselves from URLs, with cloud-init',
   isLong: true,
   async run(world) {
-    cpSync(world.host('laptop').seen('/srv/relevo/dist/artefact'), world.downloads, {
-      recursive: true,
-    });
-    const file = readdirSync(world.downloads).findLast((name) => name.endsWith('.tgz')) ?? '';
+    const clone = world.host('laptop').seen('/srv/relevo');
+    const file = readdirSync(clone).findLast((name) => /^relevo-.*\.tgz$/.test(name)) ?? '';
+    for (const path of [file, `${file}.sha256`, 'deploy/aws/instance/install.sh'])
+      copyFileSync(join(clone, path), join(world.downloads, basename(path)));
     const roles = { ada: 'leader', proxy: 'proxy', client: 'client' } as Record<string, string>;
     await launchAnew(world, (name) =>
       world.page

@@ -2,7 +2,6 @@
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { must } from '../machine/commands.js';
 
@@ -16,14 +15,14 @@ export interface Artefact {
   readonly bytes: Buffer;
 }
 
-/** Builds the artefact as `npm run artefact` does. */
+/** Builds the artefact with `npm pack`. */
 export async function makeArtefact(folder: string): Promise<Artefact> {
-  const words = [join(ROOT, 'scripts/artefact.js'), '--out', folder];
-  const [file = ''] = (await must(process.execPath, words)).split('\n');
-  return read(file);
+  const words = ['pack', '--no-ignore-scripts', '--pack-destination', folder];
+  const output = await must('npm', words, { cwd: ROOT });
+  return read(join(folder, output.split('\n').at(-1) ?? ''));
 }
 
-/** Builds another release with changed files. The keys of `edits` are paths within the artefact. */
+/** Builds another release with changed files. The keys of `edits` are paths within an installed release. */
 export async function changedArtefact(
   { file }: Artefact,
   folder: string,
@@ -32,16 +31,15 @@ export async function changedArtefact(
   const work = join(folder, 'unpacked');
   mkdirSync(work, { recursive: true });
   await must('tar', ['-xzf', file, '-C', work]);
-  const [inner = ''] = (await must('ls', [work])).split('\n');
   for (const [path, edit] of Object.entries(edits)) {
-    const target = join(work, inner, path);
+    const target = join(work, 'package/dist/package', path);
     const before = readFileSync(target, 'utf8');
     const after = edit(before);
     if (after === before) throw new Error(`${path} is unchanged: the edit matches nothing in it`);
     writeFileSync(target, after);
   }
   const made = join(folder, basename(file));
-  await must('tar', ['-czf', made, '-C', work, inner]);
+  await must('tar', ['-czf', made, '-C', work, 'package']);
   const artefact = read(made);
   writeFileSync(`${made}.sha256`, `${artefact.sha256}  ${basename(made)}\n`);
   return artefact;

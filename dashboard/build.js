@@ -15,6 +15,8 @@ const SCRIPT_BYTES_MAX = 320_000;
 
 const ESBUILD_OPTIONS = {
   bundle: true,
+  // The hash in a file's name depends on the paths of its sources, and node_modules may be a link.
+  preserveSymlinks: true,
   format: 'esm',
   platform: 'browser',
   target: ['es2022'],

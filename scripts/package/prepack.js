@@ -60,7 +60,7 @@ function declarations() {
   return Object.keys(MODULES).flatMap((name, index) =>
     ['mts', 'cts'].map((ending) => ({
       name: `lib/api/${name}.d.${ending}`,
-      data: `/// <reference lib="esnext.disposable" />\n${texts[index]}`,
+      data: `/// <reference types="node" />\n/// <reference lib="esnext.disposable" />\n${texts[index]}`,
     })),
   );
 }

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import ignore from 'ignore';
 import { parse } from 'yaml';
 import { chooseNodePorts } from '../../../tools/cluster/ports.js';
+import { needs } from '../../jest/needs.js';
 import { repositoryFiles, textOf } from '../../repository/tree.js';
 import { portsOfCluster, until } from '../temporary.js';
 import { copyRepository, npm, PACKAGE_NAME, packageFile } from './package.js';
@@ -60,48 +61,50 @@ test('ports are published only on 127.0.0.1, and the proxy advertises that addre
   expect(services['proxy']?.environment['PROXY_ENDPOINTS']).toBe('127.0.0.1:2379');
 });
 
-test('the services become healthy, and the printed token opens the dashboard', async () => {
-  const names = Object.keys(services);
-  const ports = await chooseNodePorts(names.length, portsOfCluster());
-  const portsOf = (name: string) => ports[names.indexOf(name)];
-  const PATH = `${context}/global/bin:${process.env['PATH']}`;
-  const defaultCommand = JSON.parse(/^CMD (.*)$/m.exec(DOCKERFILE)?.[1] ?? '') as string[];
-  let output = '';
-  const running = names.map((name) => {
-    const cwd = mkdtempSync(join(context, name));
-    const own = {
-      PROXY_PORT: `${portsOf(name)?.port}`,
-      PROXY_HTTP_PORT: `${portsOf(name)?.httpPort}`,
-    };
-    // The services share this host, so each gets its own ports and folder.
-    const text = JSON.stringify(services[name])
-      .replaceAll('8080', own.PROXY_HTTP_PORT)
-      .replace(/(\w+):6787/g, (_, host: string) => `127.0.0.1:${portsOf(host)?.port}`)
-      .replaceAll('/data', cwd);
-    const { command = defaultCommand, environment, healthcheck } = JSON.parse(text) as Service;
-    const [program = '', ...words] = command;
-    const child = spawn(program, words, {
-      cwd,
-      env: { PATH, ...own, ...environment },
-      stdio: ['ignore', 'pipe', 'ignore'],
+needs('wget', spawnSync('wget', ['--help']).error === undefined)('the services', () => {
+  test('become healthy, and the printed token opens the dashboard', async () => {
+    const names = Object.keys(services);
+    const ports = await chooseNodePorts(names.length, portsOfCluster());
+    const portsOf = (name: string) => ports[names.indexOf(name)];
+    const PATH = `${context}/global/bin:${process.env['PATH']}`;
+    const defaultCommand = JSON.parse(/^CMD (.*)$/m.exec(DOCKERFILE)?.[1] ?? '') as string[];
+    let output = '';
+    const running = names.map((name) => {
+      const cwd = mkdtempSync(join(context, name));
+      const own = {
+        PROXY_PORT: `${portsOf(name)?.port}`,
+        PROXY_HTTP_PORT: `${portsOf(name)?.httpPort}`,
+      };
+      // The services share this host, so each gets its own ports and folder.
+      const text = JSON.stringify(services[name])
+        .replaceAll('8080', own.PROXY_HTTP_PORT)
+        .replace(/(\w+):6787/g, (_, host: string) => `127.0.0.1:${portsOf(host)?.port}`)
+        .replaceAll('/data', cwd);
+      const { command = defaultCommand, environment, healthcheck } = JSON.parse(text) as Service;
+      const [program = '', ...words] = command;
+      const child = spawn(program, words, {
+        cwd,
+        env: { PATH, ...own, ...environment },
+        stdio: ['ignore', 'pipe', 'ignore'],
+      });
+      child.stdout.on('data', (data: Buffer) => (output += data.toString()));
+      const isHealthy = (): boolean => spawnSync('sh', ['-c', healthcheck.test]).status === 0;
+      return { child, isHealthy, closed: once(child, 'close') };
     });
-    child.stdout.on('data', (data: Buffer) => (output += data.toString()));
-    const isHealthy = (): boolean => spawnSync('sh', ['-c', healthcheck.test]).status === 0;
-    return { child, isHealthy, closed: once(child, 'close') };
+    try {
+      await until(
+        'all are healthy',
+        () => output.includes('#token') && running.every(({ isHealthy }) => isHealthy()),
+      );
+      const set = `relevo --endpoints 127.0.0.1:${portsOf('proxy')?.port} set 1 1`;
+      expect(execSync(set, { cwd: context, env: { PATH }, encoding: 'utf8' })).toMatch(/^OK/);
+      const [, page, token] = /dashboard: (\S+)#token=(\S+)/.exec(output) ?? [];
+      expect((await fetch(`${page}api/state?token=${token}`)).status).toBe(200);
+      expect((await fetch(`${page}api/state`)).status).toBe(401);
+    } finally {
+      for (const { child } of running) child.kill('SIGKILL');
+      await Promise.all(running.map(({ closed }) => closed));
+    }
+    expect(running.filter(({ isHealthy }) => isHealthy())).toEqual([]);
   });
-  try {
-    await until(
-      'all are healthy',
-      () => output.includes('#token') && running.every(({ isHealthy }) => isHealthy()),
-    );
-    const set = `relevo --endpoints 127.0.0.1:${portsOf('proxy')?.port} set 1 1`;
-    expect(execSync(set, { cwd: context, env: { PATH }, encoding: 'utf8' })).toMatch(/^OK/);
-    const [, page, token] = /dashboard: (\S+)#token=(\S+)/.exec(output) ?? [];
-    expect((await fetch(`${page}api/state?token=${token}`)).status).toBe(200);
-    expect((await fetch(`${page}api/state`)).status).toBe(401);
-  } finally {
-    for (const { child } of running) child.kill('SIGKILL');
-    await Promise.all(running.map(({ closed }) => closed));
-  }
-  expect(running.filter(({ isHealthy }) => isHealthy())).toEqual([]);
 });

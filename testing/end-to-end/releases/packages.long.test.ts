@@ -104,6 +104,7 @@ test('a strict TypeScript project can import and require it', () => {
     strict: true,
     exactOptionalPropertyTypes: true,
     outDir: 'out',
+    typeRoots: [tool('@types')],
   };
   write('tsconfig.json', JSON.stringify({ compilerOptions }));
   const testing = "export { startCluster, type TestCluster } from 'relevo/testing';";
@@ -156,8 +157,8 @@ test.each(['app.mjs', 'app.cjs'])('webpack bundles %s', (entry) => {
     mode: 'production',
     optimization: { minimize: false },
   };
-  const script = `require(process.argv[1])(${JSON.stringify(config)}, (error, stats) => console.log(error ?? stats.toString('errors-warnings')))`;
-  expect(run('--eval', script, tool('webpack')).trim()).toBe('');
+  const script = `require(process.argv[1])(${JSON.stringify(config)}, (error, stats) => console.log(error ?? stats.toString({ preset: 'errors-warnings', colors: false })))`;
+  expect(run('--eval', script, tool('webpack'))).toBe('webpack compiled successfully\n');
   expect(runAlone('dist/main.js')).toBe('hello\n');
 });
 
@@ -187,7 +188,7 @@ test('relevo start runs a cluster with a dashboard, and keeps its data in the pr
     await until('the cluster is ready', () => output.includes('try: '));
     expect(run(RELEVO, 'set', '1', '1')).toMatch(/^OK/);
     // A thread hashes the password, with a package that is not in the bundle.
-    run(RELEVO, 'user', 'add', 'ann:secret');
+    run(RELEVO, 'user', 'add', 'ann', 'secret');
     expect(run(RELEVO, 'user', 'list')).toContain('ann');
     const page = await fetch(/dashboard: (\S+)/.exec(output)?.[1] ?? 'none');
     expect(await page.text()).toContain('<script');

@@ -70,13 +70,6 @@ export function bytesJson(name: string, bytes: Uint8Array): Record<string, strin
 
 const INSPECT = Symbol.for('nodejs.util.inspect.custom');
 
-/** Does what `Buffer.from` does for bytes, without its slow search for the type of the argument. */
-function copyBytes(bytes: Uint8Array): Buffer {
-  const copy = Buffer.allocUnsafe(bytes.length);
-  copy.set(bytes);
-  return copy;
-}
-
 /** `JSON.stringify` throws for a bigint. This makes it write such a lease id of the result as text. */
 export function withJsonLease<Result extends { readonly lease?: LeaseId }>(result: Result): Result {
   if (typeof result.lease !== 'bigint') return result;
@@ -184,8 +177,8 @@ export function withKey(pair: Pair, key: Buffer): Pair {
 
 export function toPair(pair: KeyValue<Uint8Array>): Pair {
   const { createRevision, modRevision, version, lease } = pair;
-  const key = copyBytes(pair.key);
-  const value = copyBytes(pair.value);
+  const key = Buffer.from(pair.key);
+  const value = Buffer.from(pair.value);
   return new DecodedPair(key, value, createRevision, modRevision, version, lease);
 }
 

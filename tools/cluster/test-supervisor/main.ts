@@ -57,15 +57,14 @@ async function run(command: Command): Promise<Started | string> {
   return name;
 }
 
-async function start(
-  nodes: number,
-  environment: Readonly<Record<string, string>>,
-): Promise<Started> {
-  for (const name of Object.keys(environment)) {
+async function start(nodes: number, settings: Readonly<Record<string, string>>): Promise<Started> {
+  const environment: Record<string, string> = {};
+  for (const [name, value] of Object.entries(settings)) {
     const problem = FIXED_SETTINGS.includes(prefixedName(name))
       ? 'a test cluster chooses this setting itself; remove it'
       : checkSettingName(name);
     if (problem !== null) throw new Error(`settings.${name}: ${problem}`);
+    environment[prefixedName(name)] = value;
   }
   const ports = await reservePorts();
   supervised = await Cluster.create({ dataDirectory: directory, nodes, environment, ports });

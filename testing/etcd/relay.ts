@@ -21,7 +21,7 @@ export class Relay {
   /** Ends all connections, and refuses new ones. */
   close(): void {
     this.#server.close();
-    this.reset();
+    for (const socket of this.#sockets) socket.destroy();
   }
 
   refuseNew(): void {

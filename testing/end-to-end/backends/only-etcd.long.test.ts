@@ -135,4 +135,11 @@ needsEtcd('three members', () => {
     await Promise.all(Array.from({ length: 20 }, write));
     expect(await client.get('count')).toMatchObject({ version: 200 });
   });
+
+  test('the command removes the dead member, and then the leader', async () => {
+    for (const line of ['member remove m1', 'transfer m0', 'member remove m0']) {
+      expect(await relevo(line)).toMatchObject({ exit: 0, stderr: '' });
+    }
+    expect((await relevo('member list')).stdout.match(/\bm\d/g)).toEqual(['m2']);
+  });
 });

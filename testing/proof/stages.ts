@@ -84,6 +84,13 @@ const ALONE: readonly Stage[] = [
     ),
     needs: [NEWEST_ETCD],
   },
+  {
+    name: 'library-over-etcd',
+    lane: 'alone',
+    short: `TEST_SIZE=1 ETCD=${NEWEST_ETCD} ${run('test:long', `etcd/library-faults ${REPORT}`)}`,
+    long: `TEST_SIZE=25 ETCD=${NEWEST_ETCD} ${run('test:long', `etcd/library-faults ${REPORT}`)}`,
+    needs: [NEWEST_ETCD],
+  },
   quick('smoke', 'alone', run('start', '--smoke')),
   {
     ...quick(

@@ -1,5 +1,4 @@
 // esbuild puts this in the place of `import.meta.url` in the CommonJS bundles.
-/* global __filename */
 import { pathToFileURL } from 'node:url';
 
 const url = /* @__PURE__ */ (() => pathToFileURL(__filename).href)();

@@ -55,7 +55,7 @@ function withCallInFlight(kind: RequestKind) {
     },
     0,
   );
-  return { session, dialled, sent };
+  return { session, dialled, sent, call };
 }
 
 test('it dials the proxy of its write again, but not for ever', () => {
@@ -85,4 +85,46 @@ test.each([
     );
   }
   expect([dialled, Math.floor(now / 1_000)]).toEqual([[0, 1], seconds]);
+});
+
+describe.each(['stopping', 'not-leader'] as const)('after the reply %s to another call', (code) => {
+  function withRefusedCall(timeoutMs: number) {
+    const { session, dialled, sent, call } = withCallInFlight(RequestKind.write);
+    session.handle(
+      { type: 'calls', calls: [{ ...call, callId: 2, kind: RequestKind.leaderRead, timeoutMs }] },
+      0,
+    );
+    const [write = 0, refused = 0] = sent
+      .splice(0)
+      .slice(-2)
+      .map(({ id }) => id);
+    session.handle({ type: 'replies', replies: [failure(refused, Outcome.notDone, code, '')] }, 0);
+    return { session, dialled, sent, call, write };
+  }
+
+  test('it sends no more calls, and leaves when its write is answered', () => {
+    const { session, dialled, sent, call, write } = withRefusedCall(0);
+    session.handle({ type: 'calls', calls: [{ ...call, callId: 3 }] }, STEP_MS);
+    expect([dialled, sent]).toEqual([[0], []]);
+    session.handle({ type: 'replies', replies: [emptyReply(write, Outcome.ok)] }, STEP_MS);
+    session.handle({ type: 'tick' }, 4 * STEP_MS);
+    expect(dialled).toEqual([0, 1]);
+  });
+
+  test.each([
+    [4_000, 2],
+    [60_000, 5],
+  ])('if that call has %i ms, it leaves after %i s', (timeoutMs, seconds) => {
+    const { session, dialled, sent } = withRefusedCall(timeoutMs);
+    let now = 0;
+    for (let ticks = 0; dialled.length === 1 && ticks < 1_000; ticks++) {
+      now = session.deadline();
+      session.handle({ type: 'tick' }, now);
+      session.handle(
+        { type: 'replies', replies: sent.splice(0).map(({ id }) => emptyReply(id, Outcome.ok)) },
+        now,
+      );
+    }
+    expect([dialled, Math.floor(now / 1_000)]).toEqual([[0, 1], seconds]);
+  });
 });

@@ -90,8 +90,12 @@ export class ClientSession {
   #closeDeadline = Infinity;
   /** Since when the peer says that it has lost contact with the cluster, or null. */
   #isolatedSince: number | null = null;
-  /** A reply sets this to request a failover, which happens after the rest of its batch. */
-  #pendingFailover: { readonly reason: string; readonly pauseMs: number } | null = null;
+  /**
+   * A reply sets this to request a failover, which happens after the rest of its batch. If the peer is needed, the client
+   * sends no more calls, and waits for the answers to its writes until `dueAt`.
+   */
+  #pendingFailover: { readonly reason: string; readonly pauseMs: number; dueAt: number } | null =
+    null;
 
   constructor(config: SessionConfig, ports: SessionPorts, rules: SessionRules = SESSION_RULES) {
     this.#config = config;
@@ -162,6 +166,7 @@ export class ClientSession {
         this.#abort();
         break;
     }
+    this.#failOverIfDue(now);
     if (now >= this.#earliestDeadline) this.#expireCalls(now);
     if (now >= this.#replyDeadline()) this.#onReplyTimeout(now);
     this.#advanceConnection(now);
@@ -174,7 +179,8 @@ export class ClientSession {
     return Math.min(
       this.#earliestDeadline,
       this.#dialer.phase === 'up'
-        ? this.#queue.nextSendAt(this.#lastEventAt, this.#state === 'open')
+        ? (this.#pendingFailover?.dueAt ??
+            this.#queue.nextSendAt(this.#lastEventAt, this.#state === 'open'))
         : this.#dialer.dueAt,
       this.#pingAt(),
       this.#replyDeadline(),
@@ -202,6 +208,7 @@ export class ClientSession {
     } else {
       this.#calls.set(request.callId, call);
       this.#queue.add(call);
+      this.#limitFailoverDelay(call, now);
       if (deadline < this.#earliestDeadline) this.#earliestDeadline = deadline;
     }
   }
@@ -235,6 +242,7 @@ export class ClientSession {
   }
 
   #onLost(reason: string, now: number, pauseMs: number, prefersSame: boolean): void {
+    this.#pendingFailover = null;
     this.#dialer.onLost(reason, now, pauseMs, prefersSame);
     const retries: PendingCall[] = [];
     for (const call of this.#outgoing.takeAll().sort((a, b) => a.order - b.order)) {
@@ -285,7 +293,6 @@ export class ClientSession {
     if (hasQuorum) this.#isolatedSince = null;
     // A proxy without a majority still sends other replies. They must not postpone the next ping.
     if (hasQuorum || (hasCallReply && this.#pings.isAwaited)) this.#pings.onReply(now);
-    if (this.#pendingFailover !== null) this.#failOver(now);
   }
 
   #receivePong({ outcome, message }: Reply, now: number): void {
@@ -295,7 +302,7 @@ export class ClientSession {
     if (this.#isolatedSince === null) return;
     if (now < this.#isolatedSince + NEEDED_PEER_GRACE_MS && this.#needsPeer()) return;
     if (this.#dialer.tryLeaveIsolatedPeer(now))
-      this.#pendingFailover = { reason: message, pauseMs: 0 };
+      this.#pendingFailover = { reason: message, pauseMs: 0, dueAt: now };
   }
 
   #receiveReply(reply: Reply, now: number): void {
@@ -431,24 +438,38 @@ export class ClientSession {
   /** Retries the call after a backoff, at another peer if that may help. */
   #scheduleRetry(call: PendingCall, reply: Reply, now: number): void {
     this.#queue.postpone(call, this.#retryAt(call, now));
-    this.#considerFailover(reply);
+    this.#considerFailover(reply, now);
   }
 
   #retryAt({ attempts }: PendingCall, now: number): number {
     return now + backoffMs(this.#config, attempts - 1);
   }
 
-  #considerFailover(reply: Reply): void {
+  #considerFailover(reply: Reply, now: number): void {
     if (this.#config.endpoints === 1 || !shouldFailOver(reply.code)) return;
     const pauseMs = reply.code === 'stopping' ? 0 : this.#config.retryMsMin;
-    this.#pendingFailover = { reason: reply.message, pauseMs };
+    const earlier = this.#pendingFailover;
+    this.#pendingFailover = {
+      reason: reply.message,
+      pauseMs,
+      dueAt: earlier?.dueAt ?? now + NEEDED_PEER_GRACE_MS,
+    };
+    if (earlier === null)
+      for (const call of this.#calls.values()) this.#limitFailoverDelay(call, now);
   }
 
-  #failOver(now: number): void {
+  /** A call keeps half of its time for the next peer. It may be the keep-alive of a lease that would expire. */
+  #limitFailoverDelay(call: PendingCall, now: number): void {
     const failover = this.#pendingFailover;
+    if (failover === null || mayBeApplied(call)) return;
+    failover.dueAt = Math.min(failover.dueAt, (now + call.deadline) / 2);
+  }
+
+  #failOverIfDue(now: number): void {
+    const failover = this.#pendingFailover;
+    if (failover === null || (now < failover.dueAt && this.#needsPeer())) return;
     this.#pendingFailover = null;
-    if (failover === null || this.#dialer.phase !== 'up') return;
-    this.#disconnect(failover.reason, now, failover.pauseMs);
+    if (this.#dialer.phase === 'up') this.#disconnect(failover.reason, now, failover.pauseMs);
   }
 
   /** Returns when to send or check a ping. It is Infinity if no call is open, or if there is no other peer. */
@@ -504,7 +525,7 @@ export class ClientSession {
       this.#writeSession.onOpened(reply.session, opening);
     } else if (shouldRetry(reply, this.#dialer.peerIsNode) || shouldWaitForRoom(opening, reply)) {
       this.#writeSession.onOpenFailed(now + this.#config.retryMsMin);
-      this.#considerFailover(reply);
+      this.#considerFailover(reply, now);
     } else {
       this.#writeSession.onOpenFailed();
       for (const call of this.#queue.writes) {
@@ -530,7 +551,8 @@ export class ClientSession {
     const needsConnection = this.#state === 'open' || this.#calls.size > 0;
     if (dialer.phase === 'pausing' && needsConnection && now >= dialer.dueAt) dialer.dial(now);
     if (dialer.phase === 'idle' && this.#calls.size > 0) dialer.dial(now);
-    if (dialer.phase === 'up') this.#queue.send(now, this.#state === 'open');
+    if (dialer.phase === 'up' && this.#pendingFailover === null)
+      this.#queue.send(now, this.#state === 'open');
     if (this.#state === 'closing' && this.#calls.size === 0) this.#closeSession(now);
     else if (this.#state === 'ending' && (dialer.phase !== 'up' || now >= this.#closeDeadline)) {
       this.#finishClosing();

@@ -81,6 +81,8 @@ import { ClientMemory } from '../../../core/memory/client-memory.js';
 const OTHER_SERVICES = ['relevo.v1.Session', 'relevo.v1.Admin'];
 /** How long requests in flight may take to finish when the proxy stops. */
 const DRAIN_TIMEOUT_MS = 3_000;
+/** How long clients with a session in this process get to leave. A write that meets a closed stream is unknown. */
+const LEAVE_TIMEOUT_MS = 500;
 const STOP_POLL_MS = 5;
 /** The clients inside the proxy get no window (0), because one caller could fill it for all others. */
 const LOCAL_WELCOME = {
@@ -272,6 +274,8 @@ export class RunningProxy {
     this.#setServing(false);
     this.#eventLoop.handle({ type: 'stop' });
     const drainDeadline = performance.now() + DRAIN_TIMEOUT_MS;
+    const leaveDeadline = performance.now() + LEAVE_TIMEOUT_MS;
+    while (this.#filters.size > 0 && performance.now() < leaveDeadline) await sleep(STOP_POLL_MS);
     // `inFlight` does not count running watches. They end in the next step.
     while (this.view().inFlight > 0 && performance.now() < drainDeadline) await sleep(STOP_POLL_MS);
     await this.#watchStreams.stop();

@@ -95,6 +95,18 @@ needsEtcd('one member', () => {
     expect(await witness.get('doomed')).toMatchObject({ version: 3 });
   });
 
+  test('no write fails when its proxy is stopped', async () => {
+    const stopping = await addProxy();
+    const client = await connect({}, `${stopping.address},${endpoint()}`);
+    let count = 0;
+    const write = async (): Promise<void> => {
+      for (; client.peer?.endpoint !== endpoint(); count++) await client.put('stop', 'v');
+    };
+    const stopped = until('it writes', () => count > 20).then(() => stopping.process.stop());
+    await Promise.all([stopped, ...Array.from({ length: 10 }, write)]);
+    expect(await client.get('stop')).toMatchObject({ version: count });
+  });
+
   // It fills the member, so it is the last one.
   test('a write over the quota is unknown, because etcd may have applied it', async () => {
     const client = await connect();

@@ -16,6 +16,18 @@ test.each(['', 'old.10', 'json.web.99'])('the token "%s" needs no read', async (
   expect(reads).toEqual([]);
 });
 
+test.each(['a.-1', 'a.+99', 'a.99 ', 'a\u012e99', 'a\nb'])(
+  'the malformed token %j never reaches etcd',
+  async (token) => {
+    const { tokens, reads } = atIndex10();
+    expect([tokens.isHarmless(token), await tokens.check(token), reads]).toEqual([
+      false,
+      INVALID_TOKEN,
+      [],
+    ]);
+  },
+);
+
 test('one read tells a new login from forged ones', async () => {
   const { tokens, reads } = atIndex10();
   const checks = ['new.11', 'forged.12', '.18446744073709551615'].map((each) => tokens.check(each));

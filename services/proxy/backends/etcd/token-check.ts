@@ -7,6 +7,15 @@
 /** etcd refuses this token at once, or ignores it if it has no users. */
 export const INVALID_TOKEN = 'invalid';
 
+/** Returns the index for which etcd would wait, or Infinity for a token that etcd cannot have made. */
+function awaitedIndex(token: string): number {
+  // A session can carry any text, but a header cannot: it would change other characters, or break its stream.
+  if (/[^!-~]/.test(token)) return Infinity;
+  const index = /^[^.]*\.([^.]*)$/.exec(token)?.[1] ?? '0';
+  // etcd 3.4 accepts a sign, and takes -1 as the highest index.
+  return /^\d+$/.test(index) ? Number(index) : Infinity;
+}
+
 export class TokenCheck {
   readonly #readCommitIndex: () => Promise<number>;
   /** The log is committed at least up to this index. */
@@ -22,7 +31,7 @@ export class TokenCheck {
 
   /** Whether the token can be sent without `check`. */
   isHarmless(token: string): boolean {
-    return Number(/^[^.]*\.(\d+)\s*$/.exec(token)?.[1] ?? 0) <= this.#knownIndex;
+    return awaitedIndex(token) <= this.#knownIndex;
   }
 
   /** Records the commit index in the member's status. */
@@ -32,6 +41,7 @@ export class TokenCheck {
 
   /** Resolves with the token to send in place of this one. Rejects if the commit index can't be read. */
   async check(token: string): Promise<string> {
+    if (awaitedIndex(token) === Infinity) return INVALID_TOKEN;
     if (!this.isHarmless(token)) await this.#read();
     return this.isHarmless(token) ? token : INVALID_TOKEN;
   }

@@ -125,6 +125,14 @@ function leaseCases({ connect }: Clients): void {
     await next.release();
   });
 
+  test('a client that closes frees its lock and its leadership', async () => {
+    const [first, second] = [await connect(), await connect()];
+    await first.lock('closed/lock', { ttl: 600 });
+    await first.election('closed/election').campaign('ada', { ttl: 600 });
+    await first.close();
+    expect(await second.range({ prefix: 'closed/' })).toMatchObject({ count: 0 });
+  });
+
   test('an observer follows an election', async () => {
     const election = (await connect()).election('election');
     const leadership = await election.campaign('ada');

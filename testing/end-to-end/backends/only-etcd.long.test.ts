@@ -125,13 +125,18 @@ needsEtcd('three members', () => {
   test('the command adds, moves and removes a member', async () => {
     const added = await relevo('member add dee http://127.0.0.1:1');
     expect(added.stderr).toContain('dee=http://127.0.0.1:1');
-    const [, id = ''] = /(\d+)\s+-\s+learner/.exec(added.stdout) ?? [];
+    const [, id = ''] = /member promote (\S+)/.exec(added.stderr) ?? [];
     expect((await relevo(`member promote ${id} --wait 1ms`)).stderr).toContain('still a learner');
     expect((await relevo(`member update ${id} http://127.0.0.1:2`)).stdout).toMatch(
       /127.0.0.1:2$/m,
     );
     expect((await relevo(`member remove ${id}`)).stdout.match(/voter|learner/g)).toHaveLength(3);
   });
+
+  test('rolling visits each member, and does not claim to know about restarts', async () => {
+    const { exit, stdout } = await relevo('rolling --run true');
+    expect([exit, stdout.match(/healthy after [\d.]+ s$/gm)?.length]).toEqual([0, 3]);
+  }, 60_000);
 
   test('the death of the leader is invisible, also with two proxies', async () => {
     expect(await relevo('transfer m1')).toMatchObject({ exit: 0, stderr: '' });

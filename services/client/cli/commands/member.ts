@@ -107,6 +107,8 @@ async function addToEtcd(
   const after = isAlreadyLearner
     ? before
     : await changeWithRetry(invocation, { type: ADD, id: 0, address });
+  // etcd learns the name only when the member has started.
+  const id = after.members.find((each) => each.address === address)?.id ?? name;
   const peers = after.members.flatMap((each) =>
     each.address
       .split(',')
@@ -116,7 +118,7 @@ async function addToEtcd(
     `Start etcd on the new host, with these flags besides your usual ones:
   --name ${name} --initial-advertise-peer-urls ${address} --initial-cluster-state existing --initial-cluster ${peers.join()}
 Then make it a voter:
-  ${invocation.cli.command} member promote ${name}`,
+  ${invocation.cli.command} member promote ${id}`,
   );
   return after;
 }

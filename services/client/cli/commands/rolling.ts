@@ -7,7 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
 import { healthText } from '../../../../runtime/rpc/admin/admin.js';
 import type { Invocation } from '../invocation.js';
-import { AdminUnknown, findLeader } from '../cluster/status-client.js';
+import { AdminUnknown, findLeader, isEtcdMember } from '../cluster/status-client.js';
 import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
 import { parseDurationMs, parseWholeNumber } from '../option-values.js';
 import { findVersionConflict, findUpgradeConflict } from '../cluster/compatibility.js';
@@ -121,8 +121,9 @@ async function restartNode(
   }
   const restartedPromptly = await waitForRestart(invocation, node);
   await waitUntilHealthy(invocation, options, `after ${name}`);
-  // On a slow host, the new process may appear only after `waitForRestart` has given up.
-  const restarted = restartedPromptly || (await hasNewProcess(invocation, node));
+  // On a slow host, the new process may appear only after `waitForRestart` has given up. etcd does not report restarts.
+  const restarted =
+    restartedPromptly || isEtcdMember(node) || (await hasNewProcess(invocation, node));
   const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1);
   print.line(`${name}: healthy after ${seconds} s${restarted ? '' : ' (it was not restarted)'}`);
 }

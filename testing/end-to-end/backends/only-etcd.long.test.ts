@@ -95,18 +95,6 @@ needsEtcd('one member', () => {
     expect(await witness.get('doomed')).toMatchObject({ version: 3 });
   });
 
-  test('no write fails when its proxy is stopped', async () => {
-    const stopping = await addProxy();
-    const client = await connect({}, `${stopping.address},${endpoint()}`);
-    let count = 0;
-    const write = async (): Promise<void> => {
-      for (; client.peer?.endpoint !== endpoint(); count++) await client.put('stop', 'v');
-    };
-    const stopped = until('it writes', () => count > 20).then(() => stopping.process.stop());
-    await Promise.all([stopped, ...Array.from({ length: 10 }, write)]);
-    expect(await client.get('stop')).toMatchObject({ version: count });
-  });
-
   // It fills the member, so it is the last one.
   test('a write over the quota is unknown, because etcd may have applied it', async () => {
     const client = await connect();
@@ -131,6 +119,23 @@ needsEtcd('three members', () => {
       /127.0.0.1:2$/m,
     );
     expect((await relevo(`member remove ${id}`)).stdout.match(/voter|learner/g)).toHaveLength(3);
+  });
+
+  test('no write fails when its proxy is stopped', async () => {
+    const stopping = await addProxy();
+    const client = await connect({}, `${stopping.address},${endpoint()}`);
+    await client.put('stop', 'v');
+    // Writers that await their answers move in step, so that no write would be in flight when another is refused.
+    const errors: Promise<unknown>[] = [];
+    const timer = setInterval(
+      () => errors.push(client.put('stop', 'v').then(() => null, String)),
+      1,
+    );
+    await until('it writes', () => errors.length > 50)
+      .then(() => stopping.process.stop())
+      .finally(() => clearInterval(timer));
+    expect((await Promise.all(errors)).filter(Boolean)).toEqual([]);
+    expect(await client.get('stop')).toMatchObject({ version: 1 + errors.length });
   });
 
   test('rolling visits each member, and does not claim to know about restarts', async () => {

@@ -121,6 +121,12 @@ export const DEFAULT_CALL: CallSettings = Object.freeze({
 /** One call may need several logins, because each change of the password invalidates the token. */
 const LOGINS_PER_CALL_MAX = 3;
 
+/** What a client needs to release its locks. Any other call after `close` could take effect without its lock. */
+const RELEASE_METHODS: readonly number[] = [
+  METHODS.LeaseRevoke.number,
+  METHODS.Authenticate.number,
+];
+
 /** The longest time that setTimeout can wait. */
 export const TIMER_MS_MAX = 2 ** 31 - 1;
 
@@ -141,6 +147,8 @@ export class Calls {
   /** Without a login, requests are anonymous unless their settings name a caller. */
   login: UserLogin | null = null;
   #isClosed = false;
+  /** Set when `close` keeps the session open for its last calls. */
+  #isReleasing = false;
   #closeListeners: (() => void)[] = [];
   /** Set when `close` waits for the pending calls. */
   #onRemoved: ((waiter: Waiter) => void) | null = null;
@@ -211,7 +219,10 @@ export class Calls {
   ): Promise<Result> {
     const { timeoutMs, minRevision, requestId, signal, onMessage, caller, position } = settings;
     checkTimeout(timeoutMs);
-    if (signal?.aborted) return Promise.reject(cancelledBeforeSendError(requestId));
+    if (signal?.aborted) return Promise.reject(notSentError('cancelled', requestId));
+    if (this.#isReleasing && !RELEASE_METHODS.includes(request.method)) {
+      return Promise.reject(notSentError('closed', requestId));
+    }
     const callId = (this.#lastCallId += 1);
     const streams = onMessage !== undefined;
     const call = {
@@ -299,7 +310,7 @@ export class Calls {
 
   /**
    * Waits for the pending calls, then for `lastCalls`, and ends the session and the connection. Aborts after `timeoutMs`.
-   * `lastCalls` must not reject.
+   * `lastCalls` may only revoke leases, and must not reject.
    */
   close(timeoutMs: number, lastCalls: (() => Promise<unknown>) | null = null): Promise<void> {
     if (this.#isClosed) return Promise.resolve();
@@ -311,6 +322,7 @@ export class Calls {
       });
       if (this.#closeListeners.length > 1) return;
       const close = (): void => this.#handle({ type: 'close' });
+      this.#isReleasing = lastCalls !== null;
       if (lastCalls === null) close();
       else void this.#drain().then(lastCalls).then(close);
     });
@@ -503,13 +515,16 @@ export class Calls {
 }
 
 /** If the cancelled call retries a write, its outcome is unknown, because the earlier attempt may have been applied. */
-function cancelledBeforeSendError(requestId: RequestId | null): RelevoError {
-  const why = 'the call was cancelled before it was sent';
+function notSentError(code: 'cancelled' | 'closed', requestId: RequestId | null): RelevoError {
+  const [why, remedy] =
+    code === 'closed'
+      ? ['this client is closed', 'connect again']
+      : ['the call was cancelled before it was sent', 'try again'];
   if (requestId === null || requestId === ONCE) {
-    return new RelevoError('cancelled', 'not-done', `${why}; nothing happened: try again`);
+    return new RelevoError(code, 'not-done', `${why}; nothing happened: ${remedy}`);
   }
   const text = `${why}; whether the write happened earlier is not known: repeat it under its request id`;
-  return new RelevoError('cancelled', 'unknown', text, formatRequestId(requestId));
+  return new RelevoError(code, 'unknown', text, formatRequestId(requestId));
 }
 
 /** Throws a TypeError for a time that no timer can measure. */

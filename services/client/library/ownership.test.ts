@@ -179,6 +179,20 @@ describe('close()', () => {
     expect(await candidates()).toBe(1);
   });
 
+  test('refuses a later write, which could otherwise happen without the lock', async () => {
+    await closing.lock('job', { ttl: 600 });
+    const first = closing.put('a', '1');
+    const closed = closing.close();
+    await first;
+    await expect(closing.put('a', '2')).rejects.toMatchObject({
+      code: 'closed',
+      outcome: 'not-done',
+    });
+    await closed;
+    expect(await relevo.get('a')).toMatchObject({ text: '1' });
+    expect(await candidates()).toBe(0);
+  });
+
   test('ends if the cluster is gone', async () => {
     const held = await closing.lock('job', { ttl: 600 });
     node.deaf = true;

@@ -53,7 +53,7 @@ export const WRITES: readonly SourceBug[] = [
     file: 'services/client/library/calls.ts',
     edits: [
       {
-        text: 'if (signal?.aborted) return Promise.reject(cancelledBeforeSendError(requestId));',
+        text: "if (signal?.aborted) return Promise.reject(notSentError('cancelled', requestId));",
         replacement: '',
       },
     ],

@@ -29,8 +29,8 @@ export const COMMON_NAMES: readonly string[] = [
 ];
 
 /**
- * A file that names a cluster belongs to a server. Any other belongs to an application if it has a foreign name, or if
- * `directory` is another npm package.
+ * A file that names a cluster belongs to a server. Any other belongs to the npm package in `directory`, which may be a
+ * clone of Relevo. Without a package, it belongs to an application if it has a foreign name.
  */
 export function belongsToApplication(
   values: Readonly<Record<string, string>>,
@@ -38,14 +38,15 @@ export function belongsToApplication(
   isForeign: (name: string) => boolean,
 ): boolean {
   if ('NODES' in values || /^etcds?:/.test(values['BACKEND'] ?? '')) return false;
-  return Object.keys(values).some(isForeign) || isAnotherPackage(directory);
+  return isAnotherPackage(directory) ?? Object.keys(values).some(isForeign);
 }
 
-function isAnotherPackage(directory: string): boolean {
+/** Returns null if the directory is not an npm package. */
+function isAnotherPackage(directory: string): boolean | null {
   try {
     const text = readFileSync(join(directory, 'package.json'), 'utf8');
     return (JSON.parse(text) as { readonly name?: unknown }).name !== 'relevo';
   } catch {
-    return false;
+    return null;
   }
 }

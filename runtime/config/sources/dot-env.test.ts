@@ -127,6 +127,12 @@ describe("an application's .env", () => {
     expect(warnings.join()).toContain('ignores its PORT, LOG_LEVEL');
   });
 
+  test('is never the file in a clone of Relevo, where an invented setting is an error', () => {
+    write(stood, 'ENABLE_ENCRYPTION=true\n');
+    writeFileSync(join(stood, 'package.json'), '{ "name": "relevo" }');
+    expect(complaintOf(() => loadNodeConfig([], {}, stood))).toContain('ENABLE_ENCRYPTION');
+  });
+
   test('may have our settings, and a misspelt one is pointed out', () => {
     write(stood, `${APPLICATION}RELEVO_LOG_LEVEL=warn\nNODE_ID=6788\nELECTON_TIMEOUT=1s\n`);
     const config = loadNodeConfig([], {}, stood);

@@ -20,7 +20,11 @@ test('CI runs every test file of the repository', () => {
   expect(textOf('deploy/aws/package.json')).toContain(' test/*.test.ts"');
   expect(shortFormOf('alerts')).toContain('alerts_test.yml');
   expect(shortFormOf('kubernetes-checks')).toContain('tally_test.go');
+  expect(textOf('testing/end-to-end/releases/examples.long.test.ts')).toContain(
+    'failover.test.mjs',
+  );
   const inCi = [
+    'examples/failover.test.mjs',
     ...['test', 'long-tests', 'computing-tests'].flatMap(filesOf),
     ...all.filter((file) => /^deploy\/aws\/test\/[^/]+\.test\.ts$/.test(file)),
     'deploy/monitoring/prometheus/alerts_test.yml',

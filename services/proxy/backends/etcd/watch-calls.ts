@@ -53,7 +53,7 @@ export function openGrpcCall(client: Client, token: string, events: WatchCallEve
   return {
     reportsMemory: false,
     send: (request) => void stream.write(request),
-    read: (isReading) => void (isReading ? stream.resume() : stream.pause()),
+    read: (isReading) => (isReading ? stream.resume() : stream.pause()),
     cancel: () => stream.cancel(),
   };
 }

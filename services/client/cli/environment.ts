@@ -41,8 +41,8 @@ export interface CliEnvironment {
   readonly userDirectory: string;
   readonly stdout: Output;
   readonly stderr: Output;
-  /** Reads all of standard input. */
-  readInput(): Promise<Uint8Array>;
+  /** Returns the bytes of standard input, in chunks. */
+  openInput(): AsyncIterable<Uint8Array>;
   readonly connect: (
     endpoints: readonly string[],
     options: ConnectOptions,

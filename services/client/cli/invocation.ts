@@ -2,6 +2,7 @@
  * An invocation is one run of a command. It gives the command its settings, connections and output, and applies the
  * global options (timeout, user, base64) to its requests, so that no command handles them itself.
  */
+import { arrayBuffer } from 'node:stream/consumers';
 import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
 import type {
   HashKeysRequest,
@@ -115,7 +116,7 @@ export class Invocation {
 
   /** Converts an argument to a value, from base64 with `--value64`. The argument `-` stands for standard input. */
   async value(argument: string): Promise<Uint8Array> {
-    if (argument === '-') return this.cli.readInput();
+    if (argument === '-') return new Uint8Array(await arrayBuffer(this.cli.openInput()));
     return parseBytes(argument, this.settings.valuesAreBase64);
   }
 

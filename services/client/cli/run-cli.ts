@@ -2,6 +2,7 @@
  * Chooses the mode of `relevo`. With a command it runs that command. Without one it opens the prompt on a terminal, and
  * otherwise runs standard input as a script.
  */
+import { text as readText } from 'node:stream/consumers';
 import { Command as Parser, CommanderError } from 'commander';
 import { Connections } from './connections.js';
 import { ExitCode } from './exit-code.js';
@@ -68,7 +69,7 @@ async function runScript(
   signal: AbortSignal,
 ): Promise<ExitCode> {
   const connections = new Connections(cli);
-  const text = new TextDecoder().decode(await cli.readInput());
+  const text = await readText(cli.openInput());
   let exit: ExitCode = ExitCode.ok;
   for (const line of text.split('\n')) {
     if (signal.aborted) return closeIfSafe(ExitCode.interrupted, connections);

@@ -2,7 +2,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { arrayBuffer } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { settingsDirectory, invocationDirectory } from '../../../runtime/config/index.js';
 import { Relevo } from '../index.js';
@@ -37,7 +36,7 @@ export function terminalEnvironment(): ProcessEnvironment {
     userDirectory: invocationDirectory(process.env, process.cwd()),
     stdout,
     stderr,
-    readInput: async () => new Uint8Array(await arrayBuffer(process.stdin)),
+    openInput: () => process.stdin,
     connect: (endpoints, options) => Relevo.connect(endpoints, options),
     openStatus: (endpoints, tls, clusterId) => new StatusClient(endpoints, tls, clusterId),
     now: () => performance.now(),

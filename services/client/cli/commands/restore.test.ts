@@ -1,8 +1,8 @@
 /** `relevo restore` with a snapshot of etcd. core/kv/etcd-snapshot tests what the new state contains. */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
+import { gunzipSync, gzipSync } from 'node:zlib';
 import { databaseOf, putAt } from '../../../../core/kv/etcd-snapshot/testing/databases.js';
 import { ExitCode } from '../exit-code.js';
 import { TestWorld } from '../testing/test-world.js';
@@ -22,6 +22,10 @@ afterEach(() => rmSync(world.userDirectory, { recursive: true }));
 function restore(bytes: Uint8Array, node: number, ...options: string[]) {
   const file = join(world.userDirectory, 'snapshot');
   writeFileSync(file, bytes);
+  return restoreFrom(file, node, ...options);
+}
+
+function restoreFrom(file: string, node: number, ...options: string[]) {
   const whose = ['--nodes', '1=127.0.0.1:1001,2=127.0.0.1:1002', '--node-id', String(node)];
   return world.run(
     'restore',
@@ -58,6 +62,29 @@ test('a history that the leader will shorten is reported', async () => {
   expect([exit, err]).toEqual([ExitCode.ok, expect.stringMatching(/5 revisions.*will compact/)]);
 });
 
+test('gzip and standard input give the same state as the file', async () => {
+  await restore(SNAPSHOT, 1);
+  await restore(gzipSync(SNAPSHOT), 2);
+  expect(stateOf(2)).toBe(stateOf(1));
+  for (const input of [SNAPSHOT, gzipSync(SNAPSHOT)]) {
+    rmSync(join(world.userDirectory, 'node-2'), { recursive: true });
+    world.input = input;
+    await restoreFrom('-', 2);
+    expect(stateOf(2)).toBe(stateOf(1));
+  }
+});
+
+test('an error names standard input, and not its temporary copy', async () => {
+  world.input = gzipSync('no backup\n');
+  expect((await restoreFrom('-', 1)).err).toContain('standard input: it has no footer');
+});
+
+test('a freshly mounted volume counts as empty', async () => {
+  mkdirSync(join(world.userDirectory, 'node-1/lost+found'), { recursive: true });
+  expect(await restore(SNAPSHOT, 1)).toMatchObject({ exit: ExitCode.ok });
+  expect((await restore(SNAPSHOT, 1)).err).toContain('is not empty');
+});
+
 const flipped = Buffer.from(SNAPSHOT);
 flipped.write('y', flipped.lastIndexOf('xxxx'));
 const many = Array.from({ length: 6_000 }, (_, at) => putAt(2, at, String(at)));
@@ -65,6 +92,7 @@ const many = Array.from({ length: 6_000 }, (_, at) => putAt(2, at, String(at)));
 test.each<[string, Uint8Array, string[], RegExp]>([
   ['a changed value', flipped, [], /SHA-256 does not match/],
   ['a file without its checksum', DATABASE, [], /without a checksum.*--skip-hash-check/],
+  ['half a gzip file', gzipSync(SNAPSHOT).subarray(0, 500), [], /snapshot: unexpected end of file/],
   ['half a file', SNAPSHOT.subarray(0, 50_000), [], /incomplete/],
   ['half a file, unchecked', SNAPSHOT.subarray(0, 50_000), ['--skip-hash-check'], /50000 of/],
   ['more than the quota', databaseOf({ key: many }), ['--skip-hash-check'], /MAX_DATA_BYTES=2MiB/],

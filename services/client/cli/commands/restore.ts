@@ -12,6 +12,7 @@ import { LineTooLong, restoreDirectory } from '../../../../core/storage/index.js
 import { BackupReader } from '../backup/backup-reader.js';
 import { makeDirectory } from '../files/disk-operations.js';
 import { EtcdSnapshotFile } from '../backup/etcd-snapshot-file.js';
+import { withPlainFile } from '../backup/plain-file.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { checkSize, listOmissions } from '../backup/restore-checks.js';
 import type { Invocation } from '../invocation.js';
@@ -60,17 +61,10 @@ export const restore: Command<[string, string?], Options> = {
     ];
     const config = loadNodeConfig(argv, invocation.cli.environment, invocation.cli.directory);
     requireEmpty(config.dataDirectory);
-    // This is null if the file is in Relevo's own format.
-    const etcdSnapshot = EtcdSnapshotFile.open(file, new Progress(invocation));
-    try {
-      const result =
-        etcdSnapshot === null
-          ? await restoreBackup(invocation, file, config, options)
-          : await restoreEtcdSnapshot(invocation, etcdSnapshot, config, options);
-      printResult(invocation, config, result);
-    } finally {
-      etcdSnapshot?.close();
-    }
+    const result = await withPlainFile(invocation, file, (path) =>
+      restoreFile(invocation, path, config, options),
+    );
+    printResult(invocation, config, result);
     return ExitCode.ok;
   },
 };
@@ -80,6 +74,22 @@ interface RestoreResult extends BackupTables {
   readonly keys: number;
   readonly revision: number;
   readonly keepsRevisions: boolean;
+}
+
+async function restoreFile(
+  invocation: Invocation,
+  file: string,
+  config: NodeConfig,
+  options: Options,
+): Promise<RestoreResult> {
+  // This is null if the file is in Relevo's own format.
+  const etcdSnapshot = EtcdSnapshotFile.open(file, new Progress(invocation));
+  if (etcdSnapshot === null) return restoreBackup(invocation, file, config, options);
+  try {
+    return await restoreEtcdSnapshot(invocation, etcdSnapshot, config, options);
+  } finally {
+    etcdSnapshot.close();
+  }
 }
 
 async function restoreBackup(
@@ -151,10 +161,14 @@ function deriveClusterId({ clusterName, clusterId }: NodeConfig, lines: Iterable
   return `${clusterName}-${hash.digest('hex').slice(0, 8)}`;
 }
 
+/** Leaves out lost+found, which a new file system has at its root. */
+const listEntries = (directory: string): string[] =>
+  readdirSync(directory).filter((name) => name !== 'lost+found');
+
 /** Accepts a missing directory, and one that has only lock files. */
 function requireEmpty(directory: string): void {
   if (!existsSync(directory)) return;
-  if (readdirSync(directory).every((name) => LOCK_FILES.test(name))) return;
+  if (listEntries(directory).every((name) => LOCK_FILES.test(name))) return;
   throw new UsageError(
     `${directory} is not empty; choose another with --data-dir, or move its files away`,
   );
@@ -177,7 +191,7 @@ async function writeDataDirectory(
       makeDirectory(dataDirectory, restoreDirectory(identity, voters, lines()));
     } catch (error) {
       // The parent directories stay, because the restore of another node may use them.
-      for (const entry of createsDirectory ? ['.'] : readdirSync(dataDirectory)) {
+      for (const entry of createsDirectory ? ['.'] : listEntries(dataDirectory)) {
         rmSync(join(dataDirectory, entry), { recursive: true, force: true });
       }
       throw error instanceof LineTooLong ? new UsageError(error.message) : error;

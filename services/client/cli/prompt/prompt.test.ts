@@ -48,7 +48,7 @@ class Desk {
       openStatus,
       stdout: shown,
       stderr: shown,
-      readInput: () => this.world.readInput(),
+      openInput: () => this.world.openInput(),
       now: () => this.world.now(),
     };
     this.prompt = new Prompt({

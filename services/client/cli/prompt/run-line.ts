@@ -84,9 +84,8 @@ function createLineEnvironment(cli: CliEnvironment, settings: Settings): CliEnvi
       RELEVO_KEY: files?.key ?? '',
       RELEVO_PLAINTEXT: plaintext,
     },
-    readInput: () =>
-      Promise.reject(
-        new UsageError('- cannot be used here, because standard input contains the commands'),
-      ),
+    openInput: () => {
+      throw new UsageError('- cannot be used here, because standard input contains the commands');
+    },
   };
 }

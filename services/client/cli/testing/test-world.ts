@@ -1,4 +1,5 @@
 /** The `CliEnvironment` for tests: a node in memory, and outputs that the test can read. */
+import { Readable } from 'node:stream';
 import { Relevo } from '../../index.js';
 import { runCli, type Terminal } from '../run-cli.js';
 import { COMMANDS } from '../commands/index.js';
@@ -65,8 +66,8 @@ export class TestWorld implements CliEnvironment {
   readonly stdout = this.#output(() => this.#out);
   readonly stderr = this.#output(() => this.#err);
 
-  readInput(): Promise<Uint8Array> {
-    return Promise.resolve(this.input);
+  openInput(): AsyncIterable<Uint8Array> {
+    return Readable.from([this.input]);
   }
 
   connect: CliEnvironment['connect'] = (endpoints, options) => {

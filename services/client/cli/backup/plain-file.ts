@@ -1,0 +1,61 @@
+/** A backup is read in several passes. So a pipe or a compressed file is first copied to a temporary file, in TMPDIR. */
+import { createReadStream, createWriteStream, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
+import { createGunzip } from 'node:zlib';
+import { WriteFailed } from '../../../../runtime/lifecycle/atomic-file.js';
+import { Interrupted, UsageError } from '../exit-code.js';
+import type { Invocation } from '../invocation.js';
+
+/** RFC 1952, section 2.3.1. */
+const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);
+
+/**
+ * Calls `use` with the path of a regular file that has the uncompressed bytes of `source`, which is a path or `-` for
+ * standard input. Throws a UsageError if the source can't be read, and `WriteFailed` if there is no room for the copy.
+ */
+export async function withPlainFile<Result>(
+  { cli, signal }: Invocation,
+  source: string,
+  use: (path: string) => Promise<Result>,
+): Promise<Result> {
+  const name = source === '-' ? 'standard input' : source;
+  let directory: string | undefined;
+  let path = source;
+  const createCopy = (file: string) => {
+    directory ??= mkdtempSync(join(tmpdir(), 'relevo-'));
+    path = join(directory, file);
+    return createWriteStream(path);
+  };
+  const prepare = async (): Promise<void> => {
+    if (source === '-' || !statSync(source).isFile()) {
+      const input = source === '-' ? cli.openInput() : createReadStream(source);
+      await pipeline(input, createCopy('input'), { signal });
+    }
+    if (GZIP_MAGIC.equals(await buffer(createReadStream(path, { start: 0, end: 1 })))) {
+      await pipeline(createReadStream(path), createGunzip(), createCopy('plain'), { signal });
+    }
+  };
+  try {
+    await prepare().catch((error: unknown) => {
+      throw signal.aborted ? new Interrupted() : explain(error as NodeJS.ErrnoException, name);
+    });
+    return await use(path);
+  } catch (error) {
+    // The user does not know the name of the copy.
+    if (error instanceof UsageError && path !== source)
+      error.message = error.message.replaceAll(path, () => name);
+    throw error;
+  } finally {
+    if (directory !== undefined) rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+function explain(error: NodeJS.ErrnoException, name: string): Error {
+  if (error instanceof UsageError) return error;
+  return error.syscall === 'write' || error.syscall === 'mkdtemp'
+    ? new WriteFailed(`a copy of ${name} to ${tmpdir()} (TMPDIR)`, error)
+    : new UsageError(`cannot read ${name}: ${error.message}`);
+}

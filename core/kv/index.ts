@@ -45,6 +45,7 @@ export { CHECKSUM_BYTES, hasChecksum } from './etcd-snapshot/schema.js';
 export { epochIdFrom, epochOf } from './epoch.js';
 export { FIRST_RELEASE_FORMAT } from './format-level.js';
 export { KeyListing } from './text/key-listing.js';
+export { ReadableBytes } from './text/readable-bytes.js';
 export type { Member } from './members.js';
 export { RangeMap } from './ranges/range-map.js';
 export { bytesToSelect, type RangeCursor } from './ranges/range-cursor.js';
@@ -62,7 +63,7 @@ export {
 } from './refusal.js';
 export { PROXY_OWNER } from './sessions/session-table.js';
 export { isBefore, isInsideRevision, startOf } from './data/history-position.js';
-export { keyLine } from './snapshot/state-lines.js';
+export { keyLine, parseStateLine } from './snapshot/state-lines.js';
 export { Store } from './store.js';
 export * from './types.js';
 export { isReadOnly } from './validation.js';

@@ -62,10 +62,7 @@ export class KeyListing {
     for (const pair of pairs) {
       if (!(pair instanceof StoredPair))
         throw new TypeError('a range with values has only stored pairs.');
-      text.addKey(pair.keyBytes);
-      text.addAscii(' = ');
-      text.addValue(pair.valueBytes);
-      text.addAscii('\n');
+      text.addLine(pair.keyBytes, pair.valueBytes);
     }
     this.#keyCount += pairs.length;
     return text.take();

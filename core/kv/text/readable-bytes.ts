@@ -7,6 +7,7 @@ import { toBytes, countContinuationBytes } from './conversions.js';
 import type { ByteString } from '../types.js';
 
 const SPACE = 0x20;
+const NUMBER_SIGN = 0x23;
 const EQUALS = 0x3d;
 const BACKSLASH = 0x5c;
 const ASCII_DEL = 0x7f;
@@ -57,9 +58,20 @@ export class ReadableBytes {
     for (let at = 0; at < text.length; at++) this.#bytes[this.#length++] = text.charCodeAt(at);
   }
 
-  /** An `=` after a space is escaped, so that the first ` = ` of a line always ends the key. */
+  addLine(key: Uint8Array, value: Uint8Array): void {
+    this.addKey(key);
+    this.addAscii(' = ');
+    this.addValue(value);
+    this.addAscii('\n');
+  }
+
+  /**
+   * An `=` after a space is escaped, so that the first ` = ` of a line always ends the key. So is a `#` at the start,
+   * which would begin a comment.
+   */
   addKey(key: Uint8Array): void {
-    if (key.includes(SPACE) || !this.#tryAddByTable(key)) this.#addEscaped(key, true);
+    if (key[0] === NUMBER_SIGN || key.includes(SPACE) || !this.#tryAddByTable(key))
+      this.#addEscaped(key, true);
   }
 
   addValue(value: Uint8Array): void {
@@ -110,8 +122,9 @@ export class ReadableBytes {
         if (isText && byte >= 0xc0) escapeUntil = at + countBytesToEscape(source, at);
         isLiteral = isText && at >= escapeUntil;
       } else if (byte > SPACE) {
-        const isSeparator = isKey && byte === EQUALS && (source[at - 1] ?? 0) === SPACE;
-        isLiteral = byte !== BACKSLASH && byte !== ASCII_DEL && !isSeparator;
+        const isSyntax =
+          isKey && (at === 0 ? byte === NUMBER_SIGN : byte === EQUALS && source[at - 1] === SPACE);
+        isLiteral = byte !== BACKSLASH && byte !== ASCII_DEL && !isSyntax;
       } else {
         // A space at either end could not be seen.
         isLiteral = byte === SPACE && at > 0 && at < last;

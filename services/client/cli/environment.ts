@@ -43,6 +43,8 @@ export interface CliEnvironment {
   readonly stderr: Output;
   /** Returns the bytes of standard input, in chunks. */
   openInput(): AsyncIterable<Uint8Array>;
+  /** Reads one line from the person at the terminal, if there is one. It is empty after Ctrl+D or the signal. */
+  readonly ask?: ((question: string, signal: AbortSignal) => Promise<string>) | undefined;
   readonly connect: (
     endpoints: readonly string[],
     options: ConnectOptions,

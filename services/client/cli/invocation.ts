@@ -96,6 +96,15 @@ export class Invocation {
     return client.token;
   }
 
+  /** Asks the person at the terminal, and reports a no. Throws Interrupted at Ctrl+C. */
+  async confirm(question: string): Promise<boolean> {
+    const answer = await this.cli.ask?.(`${question} [y/N] `, this.signal);
+    if (this.signal.aborted) throw new Interrupted();
+    const isYes = /^\s*y(es)?\s*$/i.test(answer ?? '');
+    if (!isYes) this.print.note('Nothing was changed.');
+    return isYes;
+  }
+
   callOptions(): CallOptions {
     return { timeoutMs: this.settings.timeoutMs, signal: this.signal };
   }

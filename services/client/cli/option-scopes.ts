@@ -14,7 +14,11 @@ export const OPTION_SCOPES: readonly { flag: string; owner?: string; usedBy: str
       'set, cas, del, lease grant, lease revoke, auth disable, user add, user password, user remove, user grant, user revoke, ' +
       'role add, role remove, role permit, role forbid',
   },
-  { flag: '--key64', usedBy: 'get, set, cas, del, ls, history, watch, role permit, role forbid' },
+  {
+    flag: '--key64',
+    usedBy:
+      'get, set, cas, del, ls, history, revert, undelete, export, import, watch, role permit, role forbid',
+  },
   { flag: '--value64', usedBy: 'set, cas, elect' },
   { flag: '--id', owner: 'lease', usedBy: 'lease grant' },
   { flag: '--once', owner: 'lease', usedBy: 'lease keep-alive' },

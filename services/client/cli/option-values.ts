@@ -14,6 +14,11 @@ export function parseWholeNumber(text: string): number {
   return value;
 }
 
+export function parsePositiveNumber(text: string): number {
+  if (/^[1-9]\d*$/.test(text)) return parseWholeNumber(text);
+  throw new InvalidArgumentError('Expected a whole number, 1 or more.');
+}
+
 /** Parses a signed decimal number of 64 bits. It refuses 0, which stands for no lease. */
 export function parseLeaseId(text: string): LeaseId {
   const id = /^-?\d{1,19}$/.test(text) ? BigInt(text) : 0n;

@@ -21,6 +21,8 @@ export interface Settings extends ClientConfig {
   readonly requestId: string | null;
   readonly keysAreBase64: boolean;
   readonly valuesAreBase64: boolean;
+  /** The given flags that lead to this cluster, for commands that are printed. `--user` is left out: it has a password. */
+  readonly connectionFlags: readonly string[];
 }
 
 /** The options that `loadClientConfig` checks, and its names for them. */
@@ -86,6 +88,7 @@ export function loadSettings(options: Options, cli: CliEnvironment): Settings {
     requestId: typeof id === 'string' ? id : null,
     keysAreBase64: options['key64'] === true,
     valuesAreBase64: options['value64'] === true,
+    connectionFlags: argv.filter((flag) => !/^--(user|timeout|consistency)=/.test(flag)),
   };
 }
 

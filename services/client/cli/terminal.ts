@@ -2,6 +2,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { isatty } from 'node:tty';
 import { fileURLToPath } from 'node:url';
 import { settingsDirectory, invocationDirectory } from '../../../runtime/config/index.js';
 import { Relevo } from '../index.js';
@@ -37,10 +39,25 @@ export function terminalEnvironment(): ProcessEnvironment {
     stdout,
     stderr,
     openInput: () => process.stdin,
+    ask: isatty(0) && stderr.isTerminal ? askAtTerminal : undefined,
     connect: (endpoints, options) => Relevo.connect(endpoints, options),
     openStatus: (endpoints, tls, clusterId) => new StatusClient(endpoints, tls, clusterId),
     now: () => performance.now(),
   };
+}
+
+function askAtTerminal(question: string, signal: AbortSignal): Promise<string> {
+  if (process.stdin.readableEnded) return Promise.resolve('');
+  // The terminal itself edits the line, so Ctrl+C stays a signal.
+  const lines = createInterface({
+    input: process.stdin,
+    output: process.stderr,
+    terminal: false,
+    signal,
+  });
+  return new Promise<string>((resolve) => {
+    lines.once('close', () => resolve('')).question(question, resolve);
+  }).finally(() => lines.close());
 }
 
 /** Reports a failed write, and returns the exit code (0 if none failed). A closed pipe (`| head`) gets no message. */

@@ -16,6 +16,7 @@ const ETCD = process.env['ETCD'] ?? 'etcd';
 const ETCD_VERSION = EtcdCluster.installed(ETCD);
 
 export const ROOT = { name: 'root', password: 'secret' };
+export const ETCD_REPORTS_PROGRESS = hasOrderedProgress(ETCD_VERSION ?? '');
 export const needsEtcd = needs('etcd', ETCD_VERSION !== null);
 
 interface Finished {
@@ -93,7 +94,5 @@ export function onBothBackends(
     const shared = sharedCluster({ nodes: 1 });
     defineTests(new Clients(() => shared().cluster.endpoints.join()), true);
   });
-  needsEtcd('in front of etcd', () =>
-    defineTests(sharedEtcd(1).clients, hasOrderedProgress(ETCD_VERSION ?? '')),
-  );
+  needsEtcd('in front of etcd', () => defineTests(sharedEtcd(1).clients, ETCD_REPORTS_PROGRESS));
 }

@@ -3,6 +3,7 @@ import { onBothBackends } from './backends.js';
 import { commandCases } from './command-cases.js';
 import { historyCases } from './history-cases.js';
 import { libraryCases } from './library-cases.js';
+import { undoCases } from './undo-cases.js';
 import { userCases } from './user-cases.js';
 
 onBothBackends((clients, reportsProgress) => {
@@ -10,5 +11,6 @@ onBothBackends((clients, reportsProgress) => {
   describe('the history', () => historyCases(clients, reportsProgress));
   describe('the library', () => libraryCases(clients));
   describe('the command', () => commandCases(clients));
+  describe('undo', () => undoCases(clients, reportsProgress));
   describe('users', () => userCases(clients));
 });

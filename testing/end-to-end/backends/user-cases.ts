@@ -4,7 +4,7 @@ import { ROOT, type Clients } from './backends.js';
 const APP = { name: 'app', password: 'a password' };
 const AS_ROOT = `--user ${ROOT.name}:${ROOT.password}`;
 
-export function userCases({ connect, relevo }: Clients): void {
+export function userCases({ connect, relevo, endpoint }: Clients): void {
   test('root sees all users, and others only themselves', async () => {
     const { auth } = await connect();
     await auth.addRole('app');
@@ -40,6 +40,18 @@ export function userCases({ connect, relevo }: Clients): void {
       await expect(client.watch('other').next()).rejects.toMatchObject(refusal);
       await expect(client.auth.addRole('other')).rejects.toMatchObject(refusal);
     }
+  });
+
+  test('a revert has the rights of its user', async () => {
+    const root = await connect({ user: ROOT });
+    for (const key of ['app/k', 'apple']) await root.put(key, 'v');
+    const { revision } = await root.delete({ prefix: 'app' });
+    const asApp = { RELEVO_ENDPOINTS: endpoint(), RELEVO_USER: `${APP.name}:${APP.password}` };
+    expect(await relevo(`revert ${revision} --yes`, asApp)).toMatchObject({ exit: 2, stdout: '' });
+    expect(await relevo(`revert ${revision} --prefix app/ --yes`, asApp)).toMatchObject({
+      exit: 0,
+    });
+    expect([(await root.get('app/k'))?.text, await root.get('apple')]).toEqual(['v', null]);
   });
 
   test('a session belongs to its user, with any login', async () => {

@@ -1,11 +1,16 @@
 /** `relevo del` deletes one key, or all keys with a prefix in one revision. */
-import type { KeySelector } from '../../index.js';
+import { endOfPrefix, hasCode } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import type { Command } from '../command.js';
 import { reportWritten, reportMissing } from '../output/results.js';
+import { formatBytes, keyAfter } from '../output/bytes.js';
+import { countKeys } from '../undo/preview.js';
+import { formatRevert } from '../undo/revert-command.js';
 
-export const del: Command<[string?], { prefix?: string }> = {
+const GROUPS_MAX = 10;
+
+export const del: Command<[string?], { prefix?: string; yes?: true }> = {
   name: 'del',
   aliases: ['delete'],
   usage: '[key]',
@@ -13,27 +18,70 @@ export const del: Command<[string?], { prefix?: string }> = {
   completes: 'key',
   failsFast: true,
   options(parser) {
-    parser.option('--prefix <prefix>', 'delete all keys that start with this text');
+    parser
+      .option('--prefix <prefix>', 'delete all keys that start with this text')
+      .option('-y, --yes', 'do not ask before deleting a prefix at a terminal');
   },
-  async run(invocation, [key], { prefix }) {
+  async run(invocation, [key], { prefix, yes }) {
     const { selector, name } = parseSelector(invocation, key, prefix);
     const client = await invocation.client();
+    // A retry must reach the cluster to get its answer, even if the keys are gone.
+    const asks = !yes && invocation.cli.ask !== undefined && invocation.settings.requestId === null;
+    if (asks && 'prefix' in selector) {
+      const count = await previewPrefix(invocation, selector.prefix).catch((error: unknown) => {
+        // A user may have the right to delete keys, but not to read them.
+        if (hasCode(error, 'permission-denied')) return null;
+        throw error;
+      });
+      if (count === 0) return reportMissing(invocation, name);
+      const keys = count === null ? 'all keys with this prefix' : countKeys(count);
+      if (!(await invocation.confirm(`Delete ${keys}?`))) return ExitCode.negative;
+    }
     const startedMs = invocation.cli.now();
     const result = await client.delete(selector, invocation.writeOptions());
     if (result.deleted === 0) return reportMissing(invocation, name);
+    const undo =
+      'prefix' in selector
+        ? formatRevert(invocation, [result.revision], selector.prefix)
+        : undefined;
     reportWritten(invocation, `deleted ${result.deleted}`, result, startedMs, {
       deleted: result.deleted,
+      undo,
     });
+    if (undo !== undefined && invocation.print.format === 'table')
+      invocation.print.note(`To undo: ${undo}`);
     return ExitCode.ok;
   },
 };
+
+/** Lists the keys, grouped up to their next `/`, so that `config` reveals `config-old/`. Returns their number. */
+async function previewPrefix(invocation: Invocation, prefix: Uint8Array): Promise<number> {
+  const client = await invocation.client();
+  const options = { ...invocation.callOptions(), keysOnly: true, limit: 1 };
+  let listed = 0;
+  for (let key = prefix, groups = 0; ; groups++) {
+    const { pairs, count } = await client.range({ key, end: endOfPrefix(prefix) }, options);
+    const first = pairs[0]?.key;
+    if (first === undefined || groups === GROUPS_MAX) {
+      if (count > 0) invocation.print.note(`  and ${count} more`);
+      return listed + count;
+    }
+    const group = first.subarray(0, first.indexOf('/', prefix.length) + 1);
+    const size = group.length === 0 ? 1 : (await client.range({ prefix: group }, options)).count;
+    invocation.print.note(
+      size > 1 ? `  ${formatBytes(group)} (${size} keys)` : `  ${formatBytes(first)}`,
+    );
+    listed += size;
+    key = size > 1 ? endOfPrefix(group) : keyAfter(first);
+  }
+}
 
 /** Returns the keys to delete, and their name for messages. Exactly one of `key` and `prefix` must be given. */
 function parseSelector(
   invocation: Invocation,
   key: string | undefined,
   prefix: string | undefined,
-): { selector: KeySelector; name: string } {
+): { selector: { prefix: Uint8Array } | { key: Uint8Array }; name: string } {
   if (prefix !== undefined && key === undefined) {
     // An empty prefix would delete all keys. In a script, this may be just a variable that was not set.
     if (prefix === '')

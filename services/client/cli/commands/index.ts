@@ -8,9 +8,11 @@ import { cluster } from './cluster.js';
 import { completionCommand } from './completion.js';
 import { del } from './del.js';
 import { doctor } from './doctor.js';
+import { exportKeys } from './export.js';
 import { files } from './files.js';
 import { get } from './get.js';
 import { history } from './history.js';
+import { importKeys } from './import.js';
 import { inspect } from './inspect.js';
 import { leader } from './leader.js';
 import { lease } from './lease.js';
@@ -20,6 +22,7 @@ import { member } from './member.js';
 import { probe } from './probe.js';
 import { recover } from './recover.js';
 import { restore } from './restore.js';
+import { revert, undelete } from './revert.js';
 import { rolling } from './rolling.js';
 import { set } from './set.js';
 import { transfer } from './transfer.js';
@@ -34,6 +37,10 @@ export function commandsWith(others: readonly Command[]): readonly Command[] {
     ls,
     cas,
     history,
+    revert,
+    undelete,
+    exportKeys,
+    importKeys,
     lease,
     watch,
     lock,

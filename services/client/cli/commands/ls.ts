@@ -1,8 +1,8 @@
 /** `relevo ls` lists the keys with a prefix. It reads all pages at the same revision, so the list is consistent. */
 import { Option } from 'commander';
-import { endOfPrefix } from '../../index.js';
-import type { Pair, KeySelector, RangeOptions, RangeResult, RelevoClient } from '../../index.js';
-import { formatBytes, keyAfter } from '../output/bytes.js';
+import type { Pair, RangeOptions } from '../../index.js';
+import { formatBytes } from '../output/bytes.js';
+import { readPages } from '../pages.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { bytesJson } from '../../library/results.js';
@@ -11,9 +11,6 @@ import { parseWholeNumber } from '../option-values.js';
 import type { Command } from '../command.js';
 
 const COLUMNS = ['KEY', 'VALUE', 'REVISION', 'VERSION'];
-const PAGE_SIZE = 1_000;
-/** A page also ends after about this many bytes, so that large values need little memory. */
-const PAGE_BYTES = 8 * 1024 * 1024;
 const LINE_FEED = new Uint8Array([0x0a]);
 
 export const ls: Command<[string?], { limit?: number; keys?: true; count?: true; rev?: number }> = {
@@ -66,7 +63,7 @@ async function reportPairs(
   let listed = 0;
   let count = 0;
   let revision = 0;
-  for await (const page of readPages(await invocation.client(), prefix, limit, range)) {
+  for await (const page of readPages(await invocation.client(), { prefix }, limit, range)) {
     const { pairs } = page;
     // The last page counts the keys from its start to the end of the range.
     count = listed + page.count;
@@ -101,58 +98,4 @@ function reportTotal({ print }: Invocation, listed: number, count: number, revis
 
 function pairRow({ key, value, modRevision, version }: Pair): readonly string[] {
   return [formatBytes(key), formatBytes(value), String(modRevision), String(version)];
-}
-
-type Page = Pick<RangeResult, 'pairs' | 'more' | 'count' | 'revision'>;
-
-/** Yields pages until it has `limit` pairs; 0 means no limit. There is at least one page, which may be empty. */
-async function* readPages(
-  client: RelevoClient,
-  prefix: Uint8Array,
-  limit: number,
-  options: RangeOptions,
-): AsyncGenerator<Page> {
-  const end = endOfPrefix(prefix);
-  // The server refuses an empty key, so an empty prefix starts at the smallest key, one zero byte.
-  let key = prefix.length === 0 ? new Uint8Array(1) : prefix;
-  let revision = options.revision ?? 0;
-  let remaining = limit;
-  for (;;) {
-    const size = limit === 0 ? PAGE_SIZE : Math.min(PAGE_SIZE, remaining);
-    const page = await readPage(client, { key, end }, { ...options, limit: size, revision });
-    // Revision 0 means the latest. The following pages must use the revision of the first page.
-    if (revision === 0) revision = page.revision;
-    yield { ...page, revision };
-    remaining -= page.pairs.length;
-    const last = page.pairs.at(-1);
-    if (!page.more || last === undefined || (limit !== 0 && remaining <= 0)) return;
-    key = keyAfter(last.key);
-  }
-}
-
-/** Cancels the call when the page has `PAGE_BYTES`, and further pairs arrive. The `count` of such a page is 0. */
-async function readPage(
-  client: RelevoClient,
-  keys: KeySelector,
-  options: RangeOptions,
-): Promise<Page> {
-  const pageIsFull = new Error('the page is full');
-  let pairs: Pair[] = [];
-  let bytes = 0;
-  let revision = 0;
-  const onPart: RangeOptions['onPart'] = (part) => {
-    if (part.isFirst) [pairs, bytes, revision] = [[], 0, part.revision];
-    for (const pair of part.pairs) {
-      if (bytes >= PAGE_BYTES) throw pageIsFull;
-      pairs.push(pair);
-      bytes += pair.key.length + pair.value.length;
-    }
-  };
-  try {
-    const result = await client.range(keys, { ...options, onPart });
-    return { ...result, pairs };
-  } catch (error) {
-    if (error !== pageIsFull) throw error;
-    return { pairs, revision, more: true, count: 0 };
-  }
 }

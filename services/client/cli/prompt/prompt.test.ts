@@ -232,3 +232,14 @@ function leader(name: string, term: number) {
     },
   };
 }
+
+test('a command asks at the prompt, and Ctrl+C ends only its question', async () => {
+  const desk = new Desk(folder);
+  await desk.type(`set a 1${ENTER}`, 'OK');
+  await desk.type(`del --prefix a${ENTER}`, 'Delete 1 key? [y/N]');
+  await desk.type(CTRL_C, 'relevo> ');
+  await desk.type(`del --prefix a${ENTER}`, 'Delete 1 key? [y/N]');
+  expect(await desk.type(`y${ENTER}`, 'To undo')).toContain('deleted 1');
+  desk.prompt.close();
+  await desk.ended;
+});

@@ -156,7 +156,16 @@ export class Prompt {
     this.#commandAbort = new AbortController();
     const { cli, settings, commands } = this.#options;
     const { signal } = this.#commandAbort;
-    await runLine(text, { cli, settings, commands, connections: this.#connections, signal });
+    const connections = this.#connections;
+    await runLine(text, { cli, settings, commands, connections, signal, ask: this.#ask });
     this.#commandAbort = null;
   }
+
+  /** Lines that were typed before the question do not answer it. */
+  readonly #ask = (question: string, signal: AbortSignal): Promise<string> =>
+    new Promise((resolve) => {
+      signal.addEventListener('abort', () => resolve(''));
+      if (signal.aborted) resolve('');
+      else this.#readline?.question(question, { signal }, resolve);
+    });
 }

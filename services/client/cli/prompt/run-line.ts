@@ -15,6 +15,8 @@ import type { CliEnvironment } from '../environment.js';
 export interface LineContext extends Omit<CommandContext, 'summary' | 'format'> {
   /** The defaults for the options of the line. */
   readonly settings: Settings;
+  /** The prompt owns the terminal, so it asks the questions of its commands. A script asks none. */
+  readonly ask?: CliEnvironment['ask'];
 }
 
 const SUMMARY =
@@ -24,7 +26,7 @@ const SUMMARY =
 /** Returns the exit code of the line. Errors are printed and not thrown. */
 export async function runLine(line: string, context: LineContext): Promise<ExitCode> {
   const { settings, commands } = context;
-  const cli = createLineEnvironment(context.cli, settings);
+  const cli = { ...createLineEnvironment(context.cli, settings), ask: context.ask };
   try {
     const words = splitWords(line);
     const [first] = words;

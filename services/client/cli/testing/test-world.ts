@@ -46,6 +46,7 @@ export class TestWorld implements CliEnvironment {
   userDirectory = '/nowhere';
   input: Uint8Array = new Uint8Array(0);
   isTerminal = false;
+  ask: CliEnvironment['ask'];
   commands: readonly Command[] = COMMANDS;
   columns = 80;
   cluster: HeardCluster | null = null;

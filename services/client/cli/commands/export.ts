@@ -1,0 +1,41 @@
+/** `relevo export` prints keys in the format of keys.txt, which `relevo import` reads. */
+import { ReadableBytes } from '../../../../core/kv/index.js';
+import type { Command } from '../command.js';
+import { ExitCode, UsageError } from '../exit-code.js';
+import { parseWholeNumber } from '../option-values.js';
+import { readPages } from '../pages.js';
+import { countKeys } from '../undo/preview.js';
+
+/** It names no revision and no time, so the file changes only with its keys. */
+const HEADER = String.raw`# Keys and values for "relevo import". Escapes: \\ \n \r \t \xNN`;
+
+export const exportKeys: Command<[string?], { rev?: number }> = {
+  name: 'export',
+  usage: '[prefix]',
+  summary: 'print keys and values as text that you can edit, and that import reads',
+  completes: 'key',
+  failsFast: true,
+  options(parser) {
+    parser.option('--rev <revision>', 'read the keys at this revision', parseWholeNumber);
+  },
+  async run(invocation, [argument = ''], { rev }) {
+    const { print } = invocation;
+    if (print.isJson) throw new UsageError('export prints only text; for JSON, use ls');
+    const keys = { prefix: invocation.key(argument) };
+    const options = { ...invocation.readOptions(), revision: rev ?? 0 };
+    const text = new ReadableBytes();
+    text.addAscii(`${HEADER}\n`);
+    let leased = 0;
+    for await (const { pairs } of readPages(await invocation.client(), keys, 0, options)) {
+      for (const { key, value } of pairs) text.addLine(key, value);
+      leased += pairs.filter(({ lease }) => lease !== 0).length;
+      print.bytes(text.take().slice());
+      await invocation.cli.stdout.flush?.();
+    }
+    if (leased > 0)
+      print.note(
+        `The text omits the lease of ${countKeys(leased)}. A key that import creates from it never expires.`,
+      );
+    return ExitCode.ok;
+  },
+};

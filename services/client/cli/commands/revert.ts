@@ -1,0 +1,119 @@
+/** `relevo revert` and `relevo undelete` write past values again. docs/undo.md has their rules. */
+import { hasCode } from '../../index.js';
+import type { Command } from '../command.js';
+import { ExitCode, PreconditionFailed, UsageError } from '../exit-code.js';
+import type { Invocation } from '../invocation.js';
+import { parsePositiveNumber } from '../option-values.js';
+import { readPairs } from '../pages.js';
+import { findNewest } from '../undo/newest-change.js';
+import { planState, planUndo, type State } from '../undo/plan.js';
+import { formatRevert } from '../undo/revert-command.js';
+import { addPlanOptions, runPlan, type PlanOptions } from '../undo/run-plan.js';
+
+const EXAMPLES = `
+Examples:
+  revert --prefix app/            undo the newest change of these keys
+  revert 42 --prefix app/         undo revision 42; history app/ lists the revisions
+  revert --prefix app/ --to 41    undo all changes after revision 41
+  revert --prefix app/ --to 10m   undo all changes of the last 10 minutes
+
+The exit code is 1 if you say no, or if a key was kept because of a later change.`;
+
+interface RevertOptions extends PlanOptions {
+  readonly prefix?: string;
+  readonly to?: number;
+}
+
+export const revert: Command<[string?], RevertOptions> = {
+  name: 'revert',
+  aliases: ['undo'],
+  usage: '[revision]',
+  summary: 'undo one revision, or bring a prefix back to a revision or a time; it asks first',
+  failsFast: true,
+  options(parser) {
+    parser
+      .option('--prefix <prefix>', 'change only the keys that start with this text')
+      .option('--to <moment>', 'undo all changes after this revision or time', parsePositiveNumber);
+    addPlanOptions(parser).addHelpText('after', EXAMPLES);
+  },
+  async run(invocation, [argument], options) {
+    const { to } = options;
+    if (argument !== undefined && to !== undefined)
+      throw new UsageError('give either a revision to undo or --to, not both');
+    if (argument === undefined && options.prefix === undefined)
+      throw new UsageError("expected a revision or --prefix PREFIX; --prefix '' means all keys");
+    const prefix = invocation.key(options.prefix ?? '');
+    if (to !== undefined) return revertTo(invocation, prefix, to, options);
+    if (argument === undefined) return undoNewest(invocation, prefix, 'change', options);
+    // A time here would look like "the last 10 minutes", but undo one revision.
+    if (
+      !/^\d{1,16}$/.test(argument) ||
+      !Number.isSafeInteger(Number(argument)) ||
+      Number(argument) < 2
+    ) {
+      throw new UsageError(
+        `"${argument}" is not the revision of a write; name keys with --prefix, and a time with --to`,
+      );
+    }
+    return undoRevision(invocation, prefix, Number(argument), options);
+  },
+};
+
+export const undelete: Command<[string], PlanOptions> = {
+  name: 'undelete',
+  usage: '<prefix>',
+  summary: 'undo the newest deletion of keys with this prefix; it asks first',
+  failsFast: true,
+  options: addPlanOptions,
+  run: (invocation, [prefix], options) =>
+    undoNewest(invocation, invocation.key(prefix), 'deletion', options),
+};
+
+async function revertTo(
+  invocation: Invocation,
+  prefix: Uint8Array,
+  revision: number,
+  options: RevertOptions,
+): Promise<ExitCode> {
+  const plan = await planState(invocation, prefix, readPast(invocation, prefix, revision));
+  const resume = formatRevert(invocation, ['--to', revision], prefix);
+  return runPlan(invocation, plan, { prefix, resume }, options);
+}
+
+async function undoNewest(
+  invocation: Invocation,
+  prefix: Uint8Array,
+  kind: 'change' | 'deletion',
+  options: PlanOptions,
+): Promise<ExitCode> {
+  const revision = await findNewest(invocation, prefix, kind);
+  if (revision === null) {
+    invocation.print.note(
+      `the history has no ${kind} of keys with this prefix; import reads older keys from a backup`,
+    );
+    return ExitCode.negative;
+  }
+  invocation.print.note(`The newest ${kind} is revision ${revision}.`);
+  return undoRevision(invocation, prefix, revision, options);
+}
+
+async function undoRevision(
+  invocation: Invocation,
+  prefix: Uint8Array,
+  revision: number,
+  options: RevertOptions,
+): Promise<ExitCode> {
+  const stateAt = (at: number): State => readPast(invocation, prefix, at);
+  const plan = await planUndo(invocation, stateAt(revision - 1), stateAt(revision));
+  const resume = formatRevert(invocation, [revision], prefix);
+  return runPlan(invocation, plan, { prefix, resume }, options);
+}
+
+async function* readPast(invocation: Invocation, prefix: Uint8Array, revision: number): State {
+  try {
+    yield* readPairs(invocation, { prefix }, revision);
+  } catch (error) {
+    if (!hasCode(error, 'revision-compacted')) throw error;
+    throw new PreconditionFailed(`the history no longer has revision ${revision}; import a backup`);
+  }
+}

@@ -1,0 +1,77 @@
+/** Reads a range of any size in pages, all at one revision. */
+import { endOfPrefix } from '../index.js';
+import type { Pair, KeySelector, RangeOptions, RangeResult, RelevoClient } from '../index.js';
+import type { Invocation } from './invocation.js';
+import { keyAfter } from './output/bytes.js';
+
+const PAGE_SIZE = 1_000;
+/** A page also ends after about this many bytes, so that large values need little memory. */
+const PAGE_BYTES = 8 * 1024 * 1024;
+
+type Span =
+  { readonly prefix: Uint8Array } | { readonly key: Uint8Array; readonly end: Uint8Array };
+type Page = Pick<RangeResult, 'pairs' | 'more' | 'count' | 'revision'>;
+
+/** Yields pages until it has `limit` pairs; 0 means no limit. There is at least one page, which may be empty. */
+export async function* readPages(
+  client: RelevoClient,
+  keys: Span,
+  limit: number,
+  options: RangeOptions,
+): AsyncGenerator<Page> {
+  const [start, end] =
+    'prefix' in keys ? [keys.prefix, endOfPrefix(keys.prefix)] : [keys.key, keys.end];
+  // The server refuses an empty key, so an empty prefix starts at the smallest key, one zero byte.
+  let key = start.length === 0 ? new Uint8Array(1) : start;
+  let revision = options.revision ?? 0;
+  let remaining = limit;
+  for (;;) {
+    const size = limit === 0 ? PAGE_SIZE : Math.min(PAGE_SIZE, remaining);
+    const page = await readPage(client, { key, end }, { ...options, limit: size, revision });
+    // Revision 0 means the latest. The following pages must use the revision of the first page.
+    if (revision === 0) revision = page.revision;
+    yield { ...page, revision };
+    remaining -= page.pairs.length;
+    const last = page.pairs.at(-1);
+    if (!page.more || last === undefined || (limit !== 0 && remaining <= 0)) return;
+    key = keyAfter(last.key);
+  }
+}
+
+/** Cancels the call when the page has `PAGE_BYTES`, and further pairs arrive. The `count` of such a page is 0. */
+async function readPage(
+  client: RelevoClient,
+  keys: KeySelector,
+  options: RangeOptions,
+): Promise<Page> {
+  const pageIsFull = new Error('the page is full');
+  let pairs: Pair[] = [];
+  let bytes = 0;
+  let revision = 0;
+  const onPart: RangeOptions['onPart'] = (part) => {
+    if (part.isFirst) [pairs, bytes, revision] = [[], 0, part.revision];
+    for (const pair of part.pairs) {
+      if (bytes >= PAGE_BYTES) throw pageIsFull;
+      pairs.push(pair);
+      bytes += pair.key.length + pair.value.length;
+    }
+  };
+  try {
+    const result = await client.range(keys, { ...options, onPart });
+    return { ...result, pairs };
+  } catch (error) {
+    if (error !== pageIsFull) throw error;
+    return { pairs, revision, more: true, count: 0 };
+  }
+}
+
+/** Yields the pairs in the order of their keys, by linearizable reads. Revision 0 means the latest. */
+export async function* readPairs(
+  invocation: Invocation,
+  keys: Span,
+  revision = 0,
+): AsyncGenerator<Pair> {
+  const options = { ...invocation.callOptions(), revision };
+  for await (const { pairs } of readPages(await invocation.client(), keys, 0, options))
+    yield* pairs;
+}

@@ -1,0 +1,73 @@
+/** Reads the input of `relevo import`, whose first bytes tell its format. */
+import { createReadStream, readFileSync } from 'node:fs';
+import { text } from 'node:stream/consumers';
+import { parseStateLine } from '../../../../core/kv/index.js';
+import { BackupReader, tryRead } from '../backup/backup-reader.js';
+import { EtcdSnapshotFile } from '../backup/etcd-snapshot-file.js';
+import { withPlainFile } from '../backup/plain-file.js';
+import { PreconditionFailed } from '../exit-code.js';
+import type { Invocation } from '../invocation.js';
+import { Progress } from '../output/progress.js';
+import { parseEtcdJson, parseKeyText } from './key-text.js';
+import type { Entry } from './plan.js';
+
+const HEAD_BYTES = 100;
+
+/** Returns the sorted entries with this prefix. Throws a UsageError if any part of the file is wrong. */
+export function readImportFile(
+  invocation: Invocation,
+  source: string,
+  prefix: Uint8Array,
+): Promise<Entry[]> {
+  const name = source === '-' ? 'standard input' : source;
+  return withPlainFile(invocation, source, async (path) => {
+    const entries = [];
+    for await (const entry of readEntries(invocation, path, name)) {
+      if (entry.key.subarray(0, prefix.length).equals(prefix)) entries.push(entry);
+    }
+    return entries;
+  });
+}
+
+async function* readEntries(
+  invocation: Invocation,
+  path: string,
+  name: string,
+): AsyncGenerator<Entry> {
+  const progress = new Progress(invocation);
+  const snapshot = EtcdSnapshotFile.open(path, progress);
+  if (snapshot !== null) {
+    try {
+      yield* parseStateLines(snapshot.lines(snapshot.check(false), false));
+      return;
+    } finally {
+      snapshot.close();
+    }
+  }
+  const head = await text(createReadStream(path, { end: HEAD_BYTES }));
+  if (/^\{"(backup|snapshot)":/.test(head)) {
+    const backup = new BackupReader(path, progress);
+    yield* parseStateLines(backup.keyLines(backup.check().head));
+    return;
+  }
+  // A failed program in a pipe leaves an empty input, for which --prune would delete everything.
+  if (head === '') throw new PreconditionFailed(`${name} is empty`);
+  if (head.startsWith('# outdated 0\n'))
+    throw new PreconditionFailed(`${name} has no keys yet; use export`);
+  if (head.startsWith('# outdated '))
+    invocation.print.note(`${name} is marked as outdated: it may lack the newest writes`);
+  const parse = /^\s*\{\s*"(header|kvs|count)"\s*:/.test(head) ? parseEtcdJson : parseKeyText;
+  yield* parse(
+    tryRead(name, () => readFileSync(path)),
+    name,
+  );
+}
+
+function* parseStateLines(lines: Iterable<string>): Generator<Entry> {
+  for (const line of lines) {
+    const parsed = parseStateLine(line);
+    if (parsed.kind !== 'key') continue;
+    const { key, value, lease } = parsed.pair;
+    yield { key: Buffer.from(key, 'latin1'), value: Buffer.from(value, 'latin1'), lease };
+  }
+}

@@ -1,0 +1,95 @@
+/** Parses the text of `export` and keys.txt (`core/kv/text/readable-bytes.ts`), and the JSON of `etcdctl get`. */
+import { int64Of } from '../../../../core/protobuf/index.js';
+import { PreconditionFailed } from '../exit-code.js';
+import { formatBytes } from '../output/bytes.js';
+import type { Entry } from './plan.js';
+
+const SHORT_ESCAPES: Readonly<Record<string, number>> = { '\\': 0x5c, n: 0x0a, r: 0x0d, t: 0x09 };
+const BYTE_ORDER_MARK = Buffer.from('\ufeff');
+
+/** `place` names the entry in an error, as in `keys.txt, line 3`. */
+type Placed = Entry & { readonly place: string };
+
+const invalid = (place: string, problem: string): Error =>
+  new PreconditionFailed(`${place}: ${problem}; nothing was changed`);
+
+/** Returns sorted entries. It ignores what editors add: a byte order mark, CRLF, and blanks around keys and values. */
+export function parseKeyText(bytes: Buffer, name: string): Entry[] {
+  const entries: Placed[] = [];
+  let start = bytes.subarray(0, 3).equals(BYTE_ORDER_MARK) ? 3 : 0;
+  for (let number = 1; start < bytes.length; number++) {
+    const lineFeed = bytes.indexOf(0x0a, start);
+    const end = lineFeed === -1 ? bytes.length : lineFeed;
+    const line = trimBlanks(bytes.toString('latin1', start, end));
+    start = end + 1;
+    if (line === '' || line.startsWith('#')) continue;
+    const place = `${name}, line ${number}`;
+    const at = line.search(/[ \t]=(?:[ \t]|$)/);
+    if (at === -1) throw invalid(place, 'expected KEY = VALUE, with a space on each side of =');
+    const key = decodeEscapes(trimBlanks(line.slice(0, at)), place);
+    entries.push({ key, value: decodeEscapes(trimBlanks(line.slice(at + 2)), place), place });
+  }
+  return sortUnique(entries);
+}
+
+/** `trim` would also remove the byte 0xa0, which ends characters such as à. */
+function trimBlanks(text: string): string {
+  let [start, end] = [0, text.length];
+  while (start < end && ' \t\r'.includes(text.charAt(start))) start++;
+  while (start < end && ' \t\r'.includes(text.charAt(end - 1))) end--;
+  return text.slice(start, end);
+}
+
+function decodeEscapes(text: string, place: string): Buffer {
+  const decoded = text.replace(/\\(x[\da-fA-F]{2}|.?)/gs, (_, escape: string) => {
+    const byte = escape.length === 3 ? parseInt(escape.slice(1), 16) : SHORT_ESCAPES[escape];
+    if (byte !== undefined) return String.fromCharCode(byte);
+    throw invalid(place, String.raw`a backslash must begin one of \\, \n, \r, \t and \xNN`);
+  });
+  return Buffer.from(decoded, 'latin1');
+}
+
+/** Returns the sorted entries of the output of `etcdctl get -w json`. */
+export function parseEtcdJson(bytes: Buffer, name: string): Entry[] {
+  let response: { kvs?: unknown; more?: unknown };
+  try {
+    // As a number, a lease id would lose its low bits.
+    response = JSON.parse(bytes.toString().replace(/("lease"\s*:\s*)(-?\d+)/g, '$1"$2"')) as object;
+  } catch (error) {
+    throw invalid(name, `cannot read its JSON: ${(error as Error).message}`);
+  }
+  const { kvs = [], more } = response;
+  if (!Array.isArray(kvs)) throw invalid(name, '"kvs" is not a list');
+  if (more === true) throw invalid(name, 'it is incomplete; run etcdctl get without --limit');
+  return sortUnique(
+    kvs.map((pair: Record<string, unknown> | null, index) => {
+      const place = `${name}, pair ${index + 1}`;
+      const { key = '', value = '', lease = '0' } = pair ?? {};
+      if (key === '') throw invalid(place, 'it has no key');
+      const id = typeof lease === 'string' && /^-?\d{1,19}$/.test(lease) ? BigInt(lease) : null;
+      if (id === null || id !== BigInt.asIntN(64, id))
+        throw invalid(place, 'its lease is not a number of 64 bits');
+      return {
+        key: decodeBase64(key, place),
+        value: decodeBase64(value, place),
+        lease: int64Of(id),
+        place,
+      };
+    }),
+  );
+}
+
+function decodeBase64(text: unknown, place: string): Buffer {
+  const bytes = Buffer.from(typeof text === 'string' ? text : '', 'base64');
+  if (bytes.toString('base64') !== text) throw invalid(place, 'its key or value is not base64');
+  return bytes;
+}
+
+function sortUnique(entries: Placed[]): Entry[] {
+  entries.sort((a, b) => a.key.compare(b.key));
+  return entries.map(({ place, ...entry }, index) => {
+    const previous = entries[index - 1];
+    if (!previous?.key.equals(entry.key)) return entry;
+    throw invalid(place, `the key ${formatBytes(entry.key)} is also in ${previous.place}`);
+  });
+}

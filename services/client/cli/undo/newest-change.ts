@@ -1,0 +1,70 @@
+/** Finds the revision to undo if the user names only a prefix. It replays no values, which may be many. */
+import { hasCode } from '../../index.js';
+import type { Watch } from '../../library/watch.js';
+import { Interrupted, PreconditionFailed } from '../exit-code.js';
+import type { Invocation } from '../invocation.js';
+
+/** A watch that is behind ignores a request for progress, so the request is repeated. */
+const PROGRESS_INTERVAL_MS = 20;
+
+/** Returns null if the history has no such revision. A `deletion` must include a key without a lease. */
+export async function findNewest(
+  invocation: Invocation,
+  prefix: Uint8Array,
+  kind: 'change' | 'deletion',
+): Promise<number | null> {
+  const client = await invocation.client();
+  const options = invocation.callOptions();
+  const newestPut = { sortBy: 'mod', descending: true, limit: 1, keysOnly: true } as const;
+  const current = await client.range(
+    { prefix },
+    { ...options, ...(kind === 'change' ? newestPut : { countOnly: true }) },
+  );
+  const lastPut = current.pairs[0]?.modRevision;
+  const deletions = await readDeletions(invocation, prefix, lastPut ?? 1, current.revision);
+  if (kind === 'change') return deletions.at(-1)?.revision ?? lastPut ?? null;
+  for (const { key, revision } of deletions.reverse()) {
+    const before = await client
+      .get(key, { ...options, revision: revision - 1 })
+      .catch((error: unknown) => {
+        if (hasCode(error, 'revision-compacted')) return null;
+        throw error;
+      });
+    if (before === null) break;
+    if (before.lease === 0) return revision;
+  }
+  return null;
+}
+
+/** Returns the deletions from the revision `from` up to at least `to`, as far as they are not compacted. */
+async function readDeletions(
+  invocation: Invocation,
+  prefix: Uint8Array,
+  from: number,
+  to: number,
+): Promise<{ key: Buffer; revision: number }[]> {
+  const client = await invocation.client();
+  const watch = client.watch(
+    { prefix },
+    { from, only: 'deletes', signal: invocation.signal },
+  ) as Watch;
+  const timer = setInterval(() => watch.askProgress(), PROGRESS_INTERVAL_MS);
+  const deletions = [];
+  try {
+    for await (const { revision, changes, isPartial } of watch) {
+      for (const change of changes) deletions.push(change);
+      if (revision >= to && !isPartial) return deletions;
+    }
+    throw new Interrupted();
+  } catch (error) {
+    if (hasCode(error, 'unimplemented')) {
+      throw new PreconditionFailed(
+        'this etcd is too old to search its history; give revert a revision, or --to',
+      );
+    }
+    if (watch.oldestRevision === null) throw error;
+  } finally {
+    clearInterval(timer);
+  }
+  return readDeletions(invocation, prefix, watch.oldestRevision, to);
+}

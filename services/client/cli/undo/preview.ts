@@ -1,0 +1,78 @@
+/** Describes a plan for the person who must confirm it. */
+import { formatBytes } from '../output/bytes.js';
+import type { Edit, Plan } from './plan.js';
+
+const LISTED_MAX = 20;
+const EXCERPT_BYTES = 60;
+/** An excerpt begins this far before the first difference. */
+const CONTEXT_BYTES = 20;
+
+export const countKeys = (count: number): string => (count === 1 ? '1 key' : `${count} keys`);
+
+/** Yields a line for every key that loses a value. The other lists are shortened, unless `listsAll` is set. */
+export function* describePlan(
+  { edits, expired, conflicts }: Plan,
+  listsAll: boolean,
+): Generator<string> {
+  function* list<Item>(
+    heading: string,
+    items: readonly Item[],
+    describe: (item: Item) => string,
+    limit = listsAll ? Infinity : LISTED_MAX,
+  ): Generator<string> {
+    if (items.length > 0) yield `${heading} (${countKeys(items.length)}):`;
+    for (const item of items.slice(0, limit)) yield `  ${describe(item)}`;
+    if (items.length > limit) yield `  and ${items.length - limit} more; --dry-run lists all`;
+  }
+  const { create, change, remove } = groupEdits(edits);
+  yield* list('Create', create, describeEdit);
+  yield* list('Change', change, describeEdit, Infinity);
+  yield* list('Delete', remove, describeEdit, Infinity);
+  yield* list('Do not bring back, because the lease has ended', expired, formatBytes);
+  yield* list(
+    'Keep, because of a later change; revert --to also undoes that',
+    conflicts,
+    formatBytes,
+  );
+}
+
+export function groupEdits(edits: readonly Edit[]): Record<'create' | 'change' | 'remove', Edit[]> {
+  return {
+    create: edits.filter(({ current }) => current === null),
+    change: edits.filter(({ current, target }) => current !== null && target !== null),
+    remove: edits.filter(({ target }) => target === null),
+  };
+}
+
+function describeEdit({ key, current, target }: Edit): string {
+  const shared = current && target ? commonPrefix(current.value, target.value).length : 0;
+  const start = shared < EXCERPT_BYTES - CONTEXT_BYTES ? 0 : shared - CONTEXT_BYTES;
+  const values = [current, target]
+    .filter((entry) => entry !== null)
+    .map(
+      ({ value, lease = current?.lease ?? 0 }) =>
+        excerpt(value, start) + (lease === 0 ? '' : ` (lease ${lease})`),
+    );
+  return `${formatBytes(key)} = ${values.join(' -> ')}`;
+}
+
+function excerpt(value: Buffer, start: number): string {
+  const [from, to] = [
+    startOfCharacter(value, start),
+    startOfCharacter(value, start + EXCERPT_BYTES),
+  ];
+  return `${from > 0 ? '...' : ''}${formatBytes(value.subarray(from, to))}${to < value.length ? '...' : ''}`;
+}
+
+/** Returns the bytes with which both begin, without a part of a UTF-8 character. */
+export function commonPrefix(a: Buffer, b: Buffer): Buffer {
+  const at = a.findIndex((byte, index) => byte !== b[index]);
+  return at === -1 ? a : a.subarray(0, startOfCharacter(a, at));
+}
+
+/** A UTF-8 character has up to three continuation bytes, which have the bits 10xxxxxx. */
+function startOfCharacter(bytes: Buffer, position: number): number {
+  let at = position;
+  while (at > Math.max(0, position - 3) && ((bytes[at] ?? 0) & 0xc0) === 0x80) at -= 1;
+  return at;
+}

@@ -1,0 +1,99 @@
+/** Writes the edits of a plan. Each transaction compares its keys with the revisions that the user has seen. */
+import { RelevoError, type Txn } from '../../index.js';
+import type { Invocation } from '../invocation.js';
+import type { Edit } from './plan.js';
+
+/** Servers accept 128 operations by default. In front of etcd, the proxy needs three of them to retry safely. */
+export const BATCH_KEYS = 125;
+/** Servers accept requests of 1,536 KiB by default. The rest is for the envelope. */
+const BATCH_BYTES = 1_500 * 1024;
+/** An upper bound for the encoding of one compare and one put, without their keys and value. */
+const EDIT_OVERHEAD_BYTES = 64;
+/** A few keep the cluster busy. More would only delay the writes of other clients. */
+const TRANSACTIONS_IN_FLIGHT = 4;
+
+/** The refusals that a part of the same transaction may not get. */
+const REASONS: Readonly<Record<string, string>> = {
+  'lease-not-found': 'a lease has just ended',
+  'too-large': 'the transaction is too large for this cluster; see --batch',
+  'too-many-operations': 'the transaction has too many keys for this cluster; see --batch',
+};
+
+export type Batch = readonly Edit[];
+
+export interface Outcome {
+  /** The number of keys whose write was acknowledged. */
+  written: number;
+  /** The revision of each acknowledged transaction, in ascending order. */
+  readonly revisions: number[];
+  readonly skipped: { readonly batch: Batch; readonly reason: string }[];
+  /** The errors that stopped the work. */
+  readonly errors: RelevoError[];
+}
+
+export function splitIntoBatches(edits: readonly Edit[], keysMax: number): Batch[] {
+  const batches: Edit[][] = [];
+  let bytes = 0;
+  for (const edit of edits) {
+    const size = EDIT_OVERHEAD_BYTES + 2 * edit.key.length + (edit.target?.value.length ?? 0);
+    const last = batches.at(-1);
+    const fits = last !== undefined && last.length < keysMax && bytes + size <= BATCH_BYTES;
+    if (fits) last.push(edit);
+    else batches.push([edit]);
+    bytes = fits ? bytes + size : size;
+  }
+  return batches;
+}
+
+/**
+ * A single batch is written completely or not at all. Several are not atomic anyway, so one that fails is halved until
+ * only the keys at fault are skipped. Otherwise one busy key would hold back its neighbours for ever.
+ */
+export async function writeBatches(
+  invocation: Invocation,
+  batches: readonly Batch[],
+): Promise<Outcome> {
+  const client = await invocation.client();
+  const outcome: Outcome = { written: 0, revisions: [], skipped: [], errors: [] };
+  const pending = [...batches].reverse();
+  const splitOrSkip = (batch: Batch, reason: string): void => {
+    const half = Math.floor(batch.length / 2);
+    if (batches.length === 1 || half === 0) outcome.skipped.push({ batch, reason });
+    else pending.push(batch.slice(half), batch.slice(0, half));
+  };
+  const writePending = async (): Promise<void> => {
+    for (let batch = pending.pop(); batch && outcome.errors.length === 0; batch = pending.pop()) {
+      try {
+        const { succeeded, revision } = await client.txn(toTxn(batch), invocation.callOptions());
+        if (succeeded) {
+          outcome.written += batch.length;
+          outcome.revisions.push(revision);
+        } else splitOrSkip(batch, 'another client has written since the preview');
+      } catch (error) {
+        if (!(error instanceof RelevoError)) throw error;
+        const reason = REASONS[error.code];
+        if (reason === undefined) outcome.errors.push(error);
+        else splitOrSkip(batch, reason);
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: TRANSACTIONS_IN_FLIGHT }, writePending));
+  outcome.revisions.sort((a, b) => a - b);
+  return outcome;
+}
+
+function toTxn(batch: Batch): Txn {
+  return {
+    compares: batch.map(({ key, current }) => ({
+      key,
+      target: 'mod',
+      result: 'equal',
+      number: current?.modRevision ?? 0,
+    })),
+    success: batch.map(({ key, current, target }) =>
+      target === null
+        ? { kind: 'delete', key }
+        : { kind: 'put', key, value: target.value, lease: target.lease ?? current?.lease ?? 0 },
+    ),
+  };
+}

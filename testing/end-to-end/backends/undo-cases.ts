@@ -1,0 +1,67 @@
+/** `undelete`, and `import` from each kind of file, with real programs as their writers. */
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { needsEtcd, type Clients } from './backends.js';
+
+const ALL_BYTES = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
+const PAIRS = [
+  { key: Buffer.concat([Buffer.from('#undo/'), ALL_BYTES]), value: ALL_BYTES },
+  { key: Buffer.from('#undo/a = b'), value: Buffer.from(' voilà') },
+  { key: Buffer.from('#undo/empty'), value: Buffer.of() },
+];
+
+export function undoCases(clients: Clients, reportsProgress: boolean): void {
+  const pathOf = (name: string): string => join(clients.directory, name);
+
+  async function succeed(line: string): Promise<string> {
+    const finished = await clients.relevo(line);
+    expect(finished).toEqual({ ...finished, exit: 0 });
+    return finished.stdout;
+  }
+
+  /** Writes the keys, calls `save`, deletes them, and runs the line. */
+  async function expectComeback(line: string, save?: () => unknown): Promise<void> {
+    const client = await clients.connect();
+    for (const { key, value } of PAIRS) await client.put(key, value);
+    await save?.();
+    await client.delete({ prefix: '#undo/' });
+    await client.put('elsewhere', 'later');
+    await succeed(`${line} --yes`);
+    const { pairs } = await client.range({ prefix: '#undo/' });
+    expect(pairs.map(({ key, value }) => ({ key, value }))).toEqual(PAIRS);
+  }
+
+  test('undelete finds the deletion, except with an old etcd', async () => {
+    if (reportsProgress) await expectComeback('undelete #undo/');
+    else expect((await clients.relevo('undelete #undo/')).stderr).toContain('too old');
+  });
+
+  test('import of an export', () =>
+    expectComeback('import text', async () =>
+      writeFileSync(pathOf('text'), await succeed('export #undo/')),
+    ));
+
+  test('import of a compressed backup', () =>
+    expectComeback('import copy.gz --prefix #undo/', async () => {
+      await succeed('backup copy');
+      writeFileSync(pathOf('copy.gz'), gzipSync(readFileSync(pathOf('copy'))));
+    }));
+
+  needsEtcd('with etcdctl', () => {
+    test('import of its JSON', () =>
+      expectComeback('import json', () => {
+        const words = [
+          '--endpoints',
+          clients.endpoint(),
+          'get',
+          '--prefix',
+          '#undo/',
+          '-w',
+          'json',
+        ];
+        writeFileSync(pathOf('json'), execFileSync('etcdctl', words));
+      }));
+  });
+}

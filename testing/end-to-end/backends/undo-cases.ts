@@ -63,5 +63,13 @@ export function undoCases(clients: Clients, reportsProgress: boolean): void {
         ];
         writeFileSync(pathOf('json'), execFileSync('etcdctl', words));
       }));
+
+    test('a revert to a compacted revision is refused', async () => {
+      const { revision } = await (await clients.connect()).delete({ prefix: '#undo/' });
+      execFileSync('etcdctl', ['--endpoints', clients.endpoint(), 'compact', String(revision)]);
+      const { exit, stderr } = await clients.relevo(`revert ${revision} --yes`);
+      expect(stderr).toContain(`no longer has revision ${revision - 1}`);
+      expect(exit).toBe(2);
+    });
   });
 }

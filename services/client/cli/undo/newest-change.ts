@@ -1,6 +1,7 @@
 /** Finds the revision to undo if the user names only a prefix. It replays no values, which may be many. */
+import assert from 'node:assert';
 import { hasCode } from '../../index.js';
-import type { Watch } from '../../library/watch.js';
+import { Watch } from '../../library/watch.js';
 import { Interrupted, PreconditionFailed } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 
@@ -44,10 +45,9 @@ async function readDeletions(
   to: number,
 ): Promise<{ key: Buffer; revision: number }[]> {
   const client = await invocation.client();
-  const watch = client.watch(
-    { prefix },
-    { from, only: 'deletes', signal: invocation.signal },
-  ) as Watch;
+  const watch = client.watch({ prefix }, { from, only: 'deletes', signal: invocation.signal });
+  // The public type `Watcher` cannot ask for progress.
+  assert(watch instanceof Watch);
   const timer = setInterval(() => watch.askProgress(), PROGRESS_INTERVAL_MS);
   const deletions = [];
   try {

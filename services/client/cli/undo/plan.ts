@@ -50,7 +50,7 @@ export async function planState(
 
 /** Plans to write these sorted entries, and to delete nothing. */
 export async function planPuts(invocation: Invocation, entries: readonly Entry[]): Promise<Plan> {
-  const puts = entries.map((target) => ({ key: target.key, target }));
+  const puts: Omit<Edit, 'current'>[] = entries.map((target) => ({ key: target.key, target }));
   const { edits, expired } = await dropEndedLeases(invocation, await withCurrent(invocation, puts));
   return { edits: edits.filter(({ target }) => target !== null), expired, conflicts: [] };
 }

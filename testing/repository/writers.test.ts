@@ -17,6 +17,8 @@ test('no command writes a file or a stream by itself', () => {
       (path) => /(?<!\.test)\.ts$/.test(path) && WRITE.test(readFileSync(join(ROOT, path), 'utf8')),
     );
   expect(writers.sort()).toEqual([
+    // It makes a temporary copy, which it removes.
+    'services/client/cli/backup/plain-file.ts',
     // It measures the disk with a file that it removes.
     'services/client/cli/doctor/disk.ts',
     // It carries out the operations of the storage, which has its own rules.

@@ -20,9 +20,13 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 . "$here/lib/settings.sh"
 # shellcheck source=lib/arguments.sh
 . "$here/lib/arguments.sh"
+# shellcheck source=lib/restore.sh
+. "$here/lib/restore.sh"
+# shellcheck source=lib/archive.sh
+. "$here/lib/archive.sh"
 
 release=$(cd "$here/.." && pwd -P)
-CERTIFICATES=''
+CERTIFICATES='' NEW_ARCHIVE_ENV='' RESTORE='' RESTORE_OPTIONS=()
 [[ $(id -u) == 0 ]] || fail 1 'this script needs root; run it with sudo'
 refuse_other_release "$release"
 if [[ ${1:-configured} != configured ]]; then configure "$@"; fi
@@ -34,14 +38,19 @@ make_user
 use_release "$release"
 if is_node; then
   learn_state
-  prepare_volume
+  # A restored node belongs to a new cluster, so it may have lost its old data.
+  if [[ -n $RESTORE ]]; then STATE=new prepare_volume; else prepare_volume; fi
 fi
 publish_name
 "$here/certificates.sh" "$CERTIFICATES"
 write_settings
+write_archive_settings "$NEW_ARCHIVE_ENV"
+# This comes before the units, so that a reboot after a failed restore does not start an empty node.
+if [[ -n $RESTORE ]]; then replace_data "$RESTORE" "${RESTORE_OPTIONS[@]}"; fi
 install_units
 # After a power cut a new unit could be empty, and systemd ignores an empty one.
 sync -f "$UNITS" "$SETTINGS" "$HOME_OF_RELEASES"
 start_service
 print_versions
 wait_for_service
+set_up_archive

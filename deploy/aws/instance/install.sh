@@ -22,6 +22,12 @@ NODES are the private addresses of all nodes, in the same order on every host:
   --plaintext            use no certificates: everyone who can reach the ports can read and write
   --certificates DIR     use TLS, with the directory that "relevo certs" made for this host
   --join                 join a cluster that already runs, after "relevo member add"
+  --archive LOCATION     keep a continuous backup in s3://BUCKET/PATH or in a folder; use it on one host; "off" ends it
+  --archive-env FILE     settings for --archive and --restore as NAME=value, such as the keys for S3
+  --restore SOURCE       start a node of a new cluster with the data of an archive, a backup or a snapshot of etcd
+  --at REVISION|TIME     with --restore: the moment in the archive, the same on all nodes; default: the newest
+  --keep-revisions       with --restore: as in "relevo restore", for a move from etcd
+  --replace-data         with --restore: move the data of this stopped node aside
   --artefact FILE|URL    default: the newest relevo-*.tgz next to this script
   --sha256 SUM           the checksum of the artefact; a URL needs it, and so does a file of another user
   --delete-data          with remove: delete the data too'
@@ -41,7 +47,7 @@ main() {
   while (($# > 0)); do
     case $1 in
       -h | --help) echo "$USAGE" && return ;;
-      --artefact=* | --sha256=* | --certificates=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" && continue ;;
+      --*=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" && continue ;;
       --artefact) artefact=${2:-} ;;&
       --sha256) sum=${2:-} ;;&
       --artefact | --sha256) if [[ -n ${2:-} ]]; then shift; else fail 2 "$1 needs a value"; fi ;;

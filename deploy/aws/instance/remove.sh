@@ -19,7 +19,7 @@ main() {
   for unit in "$UNITS"/relevo-*.{timer,service}; do
     [[ -e $unit ]] || continue
     systemctl disable -q --now "${unit##*/}"
-    rm "$unit"
+    rm -rf "$unit" "$unit.d"
   done
   systemctl daemon-reload
   rm -rf "$HOME_OF_RELEASES" "$SETTINGS" "$COMMAND" "$COMMAND-dashboard"

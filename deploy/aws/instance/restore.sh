@@ -15,6 +15,8 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 . "$here/lib/volume.sh"
 # shellcheck source=lib/settings.sh
 . "$here/lib/settings.sh"
+# shellcheck source=lib/restore.sh
+. "$here/lib/restore.sh"
 
 main() {
   local url=${1:-} new_name=${2:-} unit others
@@ -24,7 +26,9 @@ main() {
   unit=$(unit_of_role)
   [[ -n $unit ]] || fail 2 "this host is a $ROLE, but only nodes and proxies can be restored"
   if systemctl is-active -q "$unit"; then fail 1 "$unit is running; stop it on every host first, and run this script again"; fi
-  if is_node; then replace_data "$url" "$new_name"; fi
+  if is_node; then
+    aws s3 cp --only-show-errors "$url" - | replace_data - --cluster-name "$new_name"
+  fi
   others=$(sed '/^CLUSTER_NAME=/d' "$CONFIGURATION")
   printf '%s\n' "$others" "CLUSTER_NAME=$new_name" | write_file "$CONFIGURATION" 0644
   read_configuration
@@ -32,28 +36,6 @@ main() {
   write_settings
   sync -f "$SETTINGS"
   say "$NAME now belongs to $new_name; start $unit after you have restored all hosts"
-}
-
-# Restore into a directory on the same file system first, so that one rename activates the new data.
-replace_data() {
-  local url=$1 new_name=$2 work
-  work=$(mktemp -d "$DATA_ROOT/restore-XXXXXX")
-  # shellcheck disable=SC2064 # the directory's name as it is now
-  trap "rm -rf '$work'" EXIT
-  aws s3 cp --only-show-errors "$url" "$work/backup.jsonl.gz"
-  gunzip "$work/backup.jsonl.gz"
-  # The directory's .env says which node this is. Environment variables override it.
-  (
-    cd "$SETTINGS/relevo-node"
-    CLUSTER_NAME=$new_name "$COMMAND" \
-      restore "$work/backup.jsonl" --nodes "$NODES" "$work/data"
-  )
-  chown -R relevo:relevo "$work/data"
-  if [[ -e $DATA_ROOT/data ]]; then
-    mv -T "$DATA_ROOT/data" "$DATA_ROOT/before-restore-$(date -u +%Y%m%dT%H%M%SZ)"
-  fi
-  mv -T "$work/data" "$DATA_ROOT/data"
-  sync -f "$DATA_ROOT"
 }
 
 main "$@"

@@ -70,6 +70,7 @@ activate() {
   copy_units
   sync -f "$UNITS" "$HOME_OF_RELEASES"
   systemctl daemon-reload
+  if [[ -n $ARCHIVE ]]; then systemctl try-restart --no-block relevo-archive.service; fi
 }
 
 restart_and_wait() {

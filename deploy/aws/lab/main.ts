@@ -2,10 +2,12 @@
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { STEPS } from './course.js';
+import { allLost } from './five-hosts/backup-steps.js';
 import { PAGE_STEPS } from './five-hosts/steps.js';
 import { guard } from './guardian.js';
 import { runInside } from './inner.js';
 import type { Order } from './inner.js';
+import { run } from './machine/commands.js';
 import { missing } from './machine/permitted.js';
 import { rootFileSystem } from './machine/rootfs.js';
 import { MUTATIONS } from './template/mutations.js';
@@ -78,6 +80,12 @@ async function main(): Promise<number> {
         index === 0 || (only.length > 0 ? only.includes(name) : !(values.ci && isLong === true)),
     )
     .map(({ name }) => name);
+  if (steps.includes(allLost.name) && (await run('sh', ['-c', 'command -v weed'])).status !== 0) {
+    say(
+      `THE STEP ${allLost.name} CANNOT RUN HERE. Missing: the command weed (conda-forge package seaweedfs)`,
+    );
+    return 77;
+  }
   return guard({ world, base: folder, steps, keeps: values.keep, mutation: null }, say);
 }
 

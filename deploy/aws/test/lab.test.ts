@@ -54,11 +54,11 @@ describe('runbooks', () => {
 
   test('every marked block is used by a step, and every used block exists', () => {
     const marked = texts.flatMap(blocksOf).map(({ name }) => name);
-    const steps = readdirSync(STEP_FILES).map((name) =>
+    const steps = [...readdirSync(STEP_FILES), '../five-hosts/backup-steps.ts'].map((name) =>
       readFileSync(join(STEP_FILES, name), 'utf8'),
     );
     const taken = steps.flatMap((step) =>
-      [...step.matchAll(/take\('([\w.-]+)'\)/g)].map(([, name]) => name),
+      [...step.matchAll(/(?<!page\.)take\('([\w.-]+)'\)/g)].map(([, name]) => name),
     );
     assert.ok(marked.length >= 14);
     assert.deepEqual([...new Set(marked)].sort(), [...new Set(taken)].sort());

@@ -154,11 +154,11 @@ describe('restore', () => {
   const restore = () => host.run('restore.sh', 's3://b/backup.jsonl.gz', 'relevo-2');
 
   beforeEach(() => {
-    host.command('aws', '#!/usr/bin/env bash\necho backup | gzip >"${@: -1}"\n');
-    // restore FILE --nodes NODES DATA_DIR
+    host.command('aws', '#!/usr/bin/env bash\necho backup\n');
+    // restore - DATA_DIR --cluster-name NAME
     host.command(
       'relevo',
-      '#!/usr/bin/env bash\n[[ $1 == restore ]] && mkdir "$5" && cp "$2" "$5/identity.json"\n',
+      '#!/usr/bin/env bash\n[[ $1$2$5 == restore-relevo-2 ]] && mkdir "$3" && cat >"$3/identity.json"\n',
     );
     mkdirSync(host.path('data/data'));
     writeFileSync(host.path('data/data/identity.json'), 'old\n');
@@ -173,7 +173,7 @@ describe('restore', () => {
     assert.equal(host.read('data', kept ?? 'none', 'identity.json'), 'old\n');
     assert.match(host.read('etc/relevo-node/.env'), /^CLUSTER_NAME=relevo-2$/m);
     assert.match(host.read('etc/instance.conf'), /^CLUSTER_NAME=relevo-2$/m);
-    assert.ok(!existsSync(host.path('data/restore')));
+    assert.ok(!existsSync(host.path('data/restoring')));
   });
 
   test('is refused while the node runs, and under the old name', () => {

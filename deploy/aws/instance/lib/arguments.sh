@@ -5,12 +5,16 @@
 readonly NODE_PORT=6787 PROXY_PORT=2379
 readonly NODE_NAMES=(ada bob cy dee eve)
 
-# configure ROLE ADDRESSES OPTIONS...: writes $CONFIGURATION, and sets CERTIFICATES to a directory or to nothing.
+# configure ROLE ADDRESSES OPTIONS...: writes $CONFIGURATION, and sets the variables of the options that apply only to
+# this run: CERTIFICATES, NEW_ARCHIVE_ENV, RESTORE and RESTORE_OPTIONS.
 # Reports all problems at once, and changes nothing if there is one.
 configure() {
   local role=$1 addresses='' tls='' joins='' name=$1 nodes='' node_id='' endpoints='' problems=()
+  local archive replaces=''
+  archive=$(installed ARCHIVE)
   shift
   read_options "$@"
+  check_restore
   if [[ -z $addresses ]]; then
     problems+=("the private addresses are missing, for example: install.sh $role $(example_addresses)")
   elif [[ $role == client ]]; then
@@ -45,6 +49,16 @@ read_options() {
           problems+=("--certificates $CERTIFICATES: there is no client-ca.pem in it; give the directory that relevo certs made for this host")
         ;;
       --join) joins=yes ;;
+      --replace-data) replaces=yes ;;
+      --keep-revisions) RESTORE_OPTIONS+=("$1") ;;
+      --archive | --archive-env | --restore | --at)
+        if [[ -z ${2:-} || $2 == -* ]]; then
+          problems+=("$1 needs a value")
+        else
+          read_backup_option "$1" "$2"
+          shift
+        fi
+        ;;
       -*) problems+=("unknown option $1") ;;
       *)
         [[ -z $addresses ]] || problems+=("unexpected argument $1; separate addresses with commas, without spaces")
@@ -55,6 +69,54 @@ read_options() {
   done
   [[ $tls == on || $tls == off ]] ||
     problems+=('choose one: --certificates DIR for TLS, or --plaintext if you trust everyone who can reach the ports')
+}
+
+read_backup_option() {
+  case $1 in
+    --archive) read_archive "$2" ;;
+    --archive-env)
+      NEW_ARCHIVE_ENV=$2
+      if [[ ! -f $2 ]]; then
+        problems+=("$1 $2: there is no such file")
+      elif grep -qvE '^((export )?[A-Z][A-Z0-9_]*=|[[:space:]]*(#|$))' "$2"; then
+        problems+=("$1 $2: each line must be NAME=value")
+      fi
+      ;;
+    --restore)
+      RESTORE=$2
+      if [[ $2 != s3://* ]]; then RESTORE=$(readlink -e -- "$2") || problems+=("$1 $2: there is no such file or folder"); fi
+      ;;
+    --at)
+      RESTORE_OPTIONS+=("$1" "$2")
+      # A time like 10m would be another moment on each host.
+      [[ $2 =~ ^[0-9]+$|^[0-9]{4}- ]] || problems+=("$1 $2: expected a revision, or a time such as 2026-01-31T12:00:00Z")
+      ;;
+  esac
+}
+
+read_archive() {
+  archive=$1
+  if [[ $1 == off ]]; then
+    archive=''
+  elif [[ ! $1 =~ ^(s3:/)?/[A-Za-z0-9_.][A-Za-z0-9_./=+-]*$ ]]; then
+    problems+=("--archive $1: expected s3://BUCKET/PATH or an absolute path, of letters, digits and _./=+-")
+  elif [[ $1/ =~ ^/(home|root|tmp|var/tmp)/ ]]; then
+    problems+=("--archive $1: the service cannot see /${BASH_REMATCH[1]}; choose a folder such as /mnt/archive")
+  elif [[ $1/ == "$DATA_ROOT"/* ]]; then
+    problems+=("--archive $1: it would be deleted with the data; choose a folder such as /mnt/archive")
+  fi
+}
+
+check_restore() {
+  if [[ -z $RESTORE ]]; then
+    [[ -z $replaces${RESTORE_OPTIONS[*]} ]] || problems+=('--at, --keep-revisions and --replace-data need --restore')
+  elif [[ $role == proxy || $role == client || -n $joins ]]; then
+    problems+=('--restore is only for the nodes of a new cluster, and not for a proxy, a client or --join')
+  elif [[ -e $DATA_ROOT/data/identity.json && -z $replaces ]]; then
+    problems+=('this node has data. To keep it, leave out --restore. To replace it, stop all nodes, and add --replace-data')
+  elif [[ $(systemctl show --value --property=ActiveState relevo-node.service) =~ ^(de)?activ ]]; then
+    problems+=('this node is running. Before a restore, run this on all nodes: sudo systemctl stop relevo-node')
+  fi
 }
 
 read_proxies() {
@@ -154,8 +216,11 @@ write_configuration() {
   local state cluster_name
   state=$(installed STATE)
   if [[ ${state:-new} == new && -n $joins ]]; then state=joining; fi
-  cluster_name=$(installed CLUSTER_NAME)
+  # The data belongs to the name with which the service runs, and the user may have changed that name.
+  cluster_name=$(sed -n 's/^CLUSTER_NAME=//p' "$SETTINGS"/relevo-*/.env 2>/dev/null | tail -n 1) || true
+  : "${cluster_name:=$(installed CLUSTER_NAME)}"
   mkdir -p "$(dirname "$CONFIGURATION")"
   printf '%s\n' "ROLE=$role" "NAME=$name" "NODES=$nodes" "NODE_ID=$node_id" "ENDPOINTS=$endpoints" "TLS=$tls" \
-    "CLUSTER_NAME=$cluster_name" "STATE=${state:-new}" | grep -v '=$' | write_file "$CONFIGURATION" 0644
+    "CLUSTER_NAME=${cluster_name:-relevo}" "ARCHIVE=$archive" "STATE=${state:-new}" |
+    grep -vx '[A-Z_]*=' | write_file "$CONFIGURATION" 0644
 }

@@ -18,9 +18,10 @@
 # DNS_NAME      the name of this host in that zone
 # PARAMETERS    the path in the parameter store that only this host may read
 # BACKUP_URL    the s3://bucket/prefix to which this host writes backups
+# ARCHIVE       the s3://bucket/prefix or the folder in which this host keeps a continuous backup
 # LOG_GROUP     where the CloudWatch agent sends logs; empty: no agent
 readonly CONFIGURATION_KEYS='ROLE CLUSTER CLUSTER_NAME NAME NODES NODE_ID STATE TLS ENDPOINTS VOLUME_ID DEVICE ZONE_ID
-  DNS_NAME PARAMETERS BACKUP_URL LOG_GROUP'
+  DNS_NAME PARAMETERS BACKUP_URL ARCHIVE LOG_GROUP'
 
 readonly CONFIGURATION=${RELEVO_CONFIGURATION:-/etc/relevo/instance.conf}
 

@@ -28,7 +28,7 @@ export const FIVE = ['ada', 'bob', 'cy', 'proxy', 'client'] as const;
 
 const PRIVATE = '172.31.0';
 const PUBLIC = '203.0.113';
-const GATEWAY = `${PRIVATE}.1`;
+export const GATEWAY = `${PRIVATE}.1`;
 /** The memory that is available to processes on an instance with 512 MiB. */
 const MEMORY_MIB = 420;
 
@@ -46,6 +46,7 @@ export function ingressOfPage(text = readFileSync(PAGE, 'utf8')): readonly Ingre
 
 export class FiveHosts {
   readonly page = new Runbooks([PAGE]);
+  readonly runbooks = new Runbooks();
   readonly instances: Instance[] = [];
   /** What the hosts can download. */
   readonly downloads: string;
@@ -111,6 +112,12 @@ export class FiveHosts {
     await instance.must('useradd --create-home --shell /bin/bash --password "*" ubuntu');
     await this.reachable(instance);
     return instance;
+  }
+
+  /** Terminates all instances, and launches five empty ones. */
+  async launchAnew(userData?: (name: HostName) => string): Promise<void> {
+    await this.terminateAll();
+    await Promise.all(FIVE.map((name) => this.launch(name, userData?.(name))));
   }
 
   /** Launches an instance that has Node.js, and a clone in ~/relevo. */

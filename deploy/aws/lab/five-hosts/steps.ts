@@ -5,6 +5,7 @@ import { basename, join } from 'node:path';
 import { until } from '../machine/until.js';
 import { INSTALLED_STATE } from '../steps/rerun.js';
 import type { Step } from '../steps/step.js';
+import { allLost, restoreInPlace } from './backup-steps.js';
 import { BUCKET } from './downloads.js';
 import { FIVE } from './five-hosts.js';
 import type { FiveHosts, HostName } from './five-hosts.js';
@@ -64,14 +65,6 @@ async function sameKeys(world: FiveHosts, nodes: readonly HostName[], line: stri
   });
 }
 
-async function launchAnew(
-  world: FiveHosts,
-  userData: (name: HostName) => string | null,
-): Promise<void> {
-  await world.terminateAll();
-  await Promise.all(FIVE.map((name) => world.launch(name, userData(name))));
-}
-
 async function writesAndReads(world: FiveHosts): Promise<void> {
   const text = await typed(world, world.page.take('write'));
   assert.match(text, /^hello$/m);
@@ -82,7 +75,7 @@ const install: PageStep = {
   name: 'install',
   shows: 'a user with sudo installs five plain hosts over SSH, writes and reads',
   async run(world) {
-    await launchAnew(world, () => null);
+    await world.launchAnew();
     assert.notEqual((await world.host('ada').run('command -v node || command -v aws')).status, 0);
     await world.prependSshConfig(world.page.take('ssh-config'));
     await typed(world, world.page.take('key'));
@@ -263,7 +256,7 @@ const certificates: PageStep = {
   shows: 'five new hosts are installed with certificates; a client without one is refused',
   isLong: true,
   async run(world) {
-    await launchAnew(world, () => null);
+    await world.launchAnew();
     await typed(world, world.page.take('copy'));
     await typed(world, world.page.take('certificates'));
     await typed(world, world.page.take('install-tls'));
@@ -287,7 +280,7 @@ const userData: PageStep = {
     for (const path of [file, `${file}.sha256`, 'deploy/aws/instance/install.sh'])
       copyFileSync(join(clone, path), join(world.downloads, basename(path)));
     const roles = { ada: 'leader', proxy: 'proxy', client: 'client' } as Record<string, string>;
-    await launchAnew(world, (name) =>
+    await world.launchAnew((name) =>
       world.page
         .take('user-data')
         .replace('SCRIPT_URL', `${BUCKET}/install.sh?signature=a&expires=1`)
@@ -337,7 +330,7 @@ const fromClone: PageStep = {
   },
 };
 
-/** Each step needs those before it, except that the last three begin with new hosts. */
+/** Each step needs those before it, except that the last five begin with new hosts. */
 export const PAGE_STEPS: readonly PageStep[] = [
   install,
   dashboard,
@@ -350,5 +343,7 @@ export const PAGE_STEPS: readonly PageStep[] = [
   silent,
   certificates,
   userData,
+  allLost,
+  restoreInPlace,
   fromClone,
 ];

@@ -1,0 +1,56 @@
+# shellcheck shell=bash
+# Sets up relevo-archive.service, the continuous backup, for bootstrap.sh.
+
+readonly ARCHIVE_UNIT=relevo-archive.service
+readonly ARCHIVE_ENV=$SETTINGS/archive.env
+
+# write_archive_settings [FILE]: without a file, the settings of an earlier run stay.
+write_archive_settings() {
+  if [[ -n $1 ]]; then
+    tr -d '\r' <"$1" | sed 's/^export //' | write_file "$ARCHIVE_ENV"
+  elif [[ -n $ARCHIVE && ! -e $ARCHIVE_ENV ]]; then
+    write_file "$ARCHIVE_ENV" <<<'# Settings of relevo archive. After a change, run: sudo systemctl restart relevo-archive'
+  fi
+}
+
+# Starts, restarts or removes the service, so that it matches ARCHIVE.
+set_up_archive() {
+  local drop_in=$UNITS/$ARCHIVE_UNIT.d/location.conf started=$SETTINGS/archive-started file
+  if [[ -z $ARCHIVE ]]; then
+    [[ -e $drop_in ]] || return 0
+    systemctl disable -q --now "$ARCHIVE_UNIT"
+    rm -f "$drop_in" "$started"
+    systemctl daemon-reload
+    say 'this host no longer writes an archive; its files stay'
+    return
+  fi
+  if [[ $ARCHIVE == /* ]]; then prepare_archive_folder; fi
+  mkdir -p "${drop_in%/*}"
+  archive_drop_in | write_file "$drop_in" 0644
+  systemctl daemon-reload
+  systemctl enable -q "$ARCHIVE_UNIT"
+  for file in "$drop_in" "$ARCHIVE_ENV" "$SETTINGS/client.env" "$SETTINGS/tls"; do
+    if [[ $file -nt $started ]]; then
+      systemctl stop "$ARCHIVE_UNIT"
+      touch "$started"
+    fi
+  done
+  systemctl start "$ARCHIVE_UNIT"
+  say "started the archive in $ARCHIVE; check it with: relevo archive verify $ARCHIVE"
+}
+
+archive_drop_in() {
+  printf '%s\n' '[Service]' "Environment=LOCATION=$ARCHIVE"
+  if [[ $ARCHIVE == /* ]]; then printf '%s\n' "ReadWritePaths=$ARCHIVE" '[Unit]' "RequiresMountsFor=$ARCHIVE"; fi
+}
+
+# Only an empty folder gets a new owner, because a wrong argument may name a folder like /srv.
+prepare_archive_folder() {
+  mkdir -p "$ARCHIVE"
+  if [[ -z $(find "$ARCHIVE/" -mindepth 1 -maxdepth 1 ! -name lost+found) ]]; then
+    # A network file system may refuse this, and still let the service write.
+    if chown -f relevo:relevo "$ARCHIVE"; then chmod 0700 "$ARCHIVE"; fi
+  fi
+  runuser -u relevo -- test -w "$ARCHIVE" ||
+    fail 1 "the user relevo cannot write to $ARCHIVE. Choose an empty folder. If this one is an archive, run: sudo chown -R relevo $ARCHIVE"
+}

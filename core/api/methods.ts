@@ -116,6 +116,8 @@ const ROWS = {
   ChangeAlarm: { number: 82, route: 'write' },
   HeldRange: { number: 83, route: 'read' },
   RenewLeases: { number: 84, route: 'leaderRead' },
+  DescribeRevisions: { number: 85, route: 'read', http: ['relevo/revision/describe'] },
+  FindRevision: { number: 86, route: 'read', http: ['relevo/revision/find'] },
 } as const satisfies { readonly [Name in MethodName]: Row<RequestOf<Name>> };
 
 function authChange(number: number, path: string) {

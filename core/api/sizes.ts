@@ -32,3 +32,6 @@ export function countedBytesOfWrite(bytes: number): number {
 
 /** The most leases in one request of RenewLeases. */
 export const RENEWED_LEASES_MAX = 500;
+
+/** The most revisions in one request of `DescribeRevisions`. */
+export const DESCRIBED_REVISIONS_MAX = 500;

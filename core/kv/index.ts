@@ -71,3 +71,4 @@ export { BYTES_OF_UNIT, unitsOf, WorkCounter } from './work.js';
 export { inRange } from './data/key-range.js';
 export { bytesOfPair, dataBytesOf } from './data/stored-pair.js';
 export { withoutPairs } from './sessions/outline.js';
+export { clampTime } from './text/time.js';

@@ -49,7 +49,11 @@ import { TXN_READ_KEYS_MAX } from './ranges/answer-reader.js';
 import { writeSentAsRead } from './refusal.js';
 import { TxnCursor } from './txn-cursor.js';
 
+/** The fields of a command that say when it was proposed, and for whom. */
+type Stamped = Pick<Write, 'timeMs' | 'user'>;
+
 interface EntryInProgress {
+  readonly command: Stamped;
   readonly index: number;
   /** The work of one slice. */
   readonly units: number;
@@ -171,7 +175,10 @@ export class Store {
   }
 
   /** The sizes of the history, with which the leader schedules compactions. */
-  get sizes(): Pick<Keyspace, 'historyBytes' | 'compactedBytes' | 'revisionLeaving'> {
+  get sizes(): Pick<
+    Keyspace,
+    'historyBytes' | 'compactedBytes' | 'deletedBytes' | 'revisionLeaving'
+  > {
     return this.#state.keyspace;
   }
 
@@ -214,13 +221,16 @@ export class Store {
     }
     if (command.kind === 'write' && command.operation.kind === 'put') {
       this.#appliedIndex = index;
-      return applyPut(this.#state, command, command.operation, index);
+      const { revision } = this;
+      const applied = applyPut(this.#state, command, command.operation, index);
+      this.#stampIfChanged(revision, command);
+      return applied;
     }
     const steps =
       command.kind === 'write'
         ? applyWrite(this.#state, command, index)
         : expireLease(this.#state, command);
-    this.#entryInProgress = { index, units: this.#state.rules.sliceOf(units), steps };
+    this.#entryInProgress = { command, index, units: this.#state.rules.sliceOf(units), steps };
     return this.continueApply();
   }
 
@@ -229,13 +239,20 @@ export class Store {
     const entry = this.#entryInProgress;
     if (entry === null) throw new Error('no entry is being applied.');
     this.#state.keyspace.counter.beginSlice(entry.units);
+    const { revision } = this;
     const step = entry.steps.next();
+    this.#stampIfChanged(revision, entry.command);
     if (step.done !== true) return null;
     this.#entryInProgress = null;
     this.#appliedIndex = entry.index;
     // A compaction only marks old versions. `freeCompacted` removes them later.
     if (step.value.kind === 'compact') this.history.hasWork = true;
     return step.value;
+  }
+
+  #stampIfChanged(revisionBefore: number, { timeMs, user }: Stamped): void {
+    const { revision, timeline } = this.#state.keyspace;
+    if (revision > revisionBefore && timeMs !== undefined) timeline.add(revision, timeMs, user);
   }
 
   /** True while an entry is in progress. Reads see the state before it. */

@@ -18,6 +18,7 @@ const READ_METHODS: ReadonlySet<MethodName> = new Set([
   'Authenticate',
   'Range',
   'Watch',
+  'DescribeRevisions',
   'LeaseLeases',
   'LeaseTimeToLive',
   'MemberList',

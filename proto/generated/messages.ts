@@ -1759,6 +1759,78 @@ export const ListAlarmsRequest: MessageType<ListAlarmsRequest, ListAlarmsRequest
   [],
 );
 
+export interface DescribeRevisionsRequest<Bytes = string> {
+  revisions: RevisionKey<Bytes>[];
+}
+export const DescribeRevisionsRequest: MessageType<
+  DescribeRevisionsRequest,
+  DescribeRevisionsRequest<Uint8Array>
+> = messageType('relevo.v1.DescribeRevisionsRequest', () => ({ revisions: [] }), [
+  [1, 'revisions', 'message', { isRepeated: true, type: () => RevisionKey }],
+]);
+
+export interface RevisionKey<Bytes = string> {
+  revision: number;
+  key: Bytes;
+}
+export const RevisionKey: MessageType<RevisionKey, RevisionKey<Uint8Array>> = messageType(
+  'relevo.v1.RevisionKey',
+  (noBytes) => ({ revision: 0, key: noBytes }),
+  [
+    [1, 'revision', 'int64'],
+    [2, 'key', 'bytes'],
+  ],
+);
+
+export interface DescribeRevisionsResponse {
+  header?: ResponseHeader | undefined;
+  stamps: RevisionStamp[];
+  compactRevision: number;
+}
+export const DescribeRevisionsResponse: MessageType<
+  DescribeRevisionsResponse,
+  DescribeRevisionsResponse
+> = messageType(
+  'relevo.v1.DescribeRevisionsResponse',
+  () => ({ header: undefined, stamps: [], compactRevision: 0 }),
+  [
+    [1, 'header', 'message', { type: () => ResponseHeader }],
+    [2, 'stamps', 'message', { isRepeated: true, type: () => RevisionStamp }],
+    [3, 'compact_revision', 'int64'],
+  ],
+);
+
+export interface RevisionStamp {
+  revision: number;
+  timeMs: number;
+  user: string;
+}
+export const RevisionStamp: MessageType<RevisionStamp, RevisionStamp> = messageType(
+  'relevo.v1.RevisionStamp',
+  () => ({ revision: 0, timeMs: 0, user: '' }),
+  [
+    [1, 'revision', 'int64'],
+    [2, 'time_ms', 'int64'],
+    [3, 'user', 'string'],
+  ],
+);
+
+export interface FindRevisionRequest {
+  timeMs: number;
+}
+export const FindRevisionRequest: MessageType<FindRevisionRequest, FindRevisionRequest> =
+  messageType('relevo.v1.FindRevisionRequest', () => ({ timeMs: 0 }), [[1, 'time_ms', 'int64']]);
+
+export interface FindRevisionResponse {
+  header?: ResponseHeader | undefined;
+  revision: number;
+}
+export const FindRevisionResponse: MessageType<FindRevisionResponse, FindRevisionResponse> =
+  messageType('relevo.v1.FindRevisionResponse', () => ({ header: undefined, revision: 0 }), [
+    [1, 'header', 'message', { type: () => ResponseHeader }],
+    [2, 'revision', 'int64'],
+  ]);
+
 export interface WatchDetails {
   newestRevision: number;
   isResponse: boolean;
@@ -2211,6 +2283,20 @@ export const RPCS = {
     path: '/relevo.v1.Extensions/ListAlarms',
     request: ListAlarmsRequest,
     response: AlarmResponse,
+    requestStream: false,
+    responseStream: false,
+  },
+  DescribeRevisions: {
+    path: '/relevo.v1.Extensions/DescribeRevisions',
+    request: DescribeRevisionsRequest,
+    response: DescribeRevisionsResponse,
+    requestStream: false,
+    responseStream: false,
+  },
+  FindRevision: {
+    path: '/relevo.v1.Extensions/FindRevision',
+    request: FindRevisionRequest,
+    response: FindRevisionResponse,
     requestStream: false,
     responseStream: false,
   },

@@ -37,7 +37,7 @@ export interface Plan {
   readonly heartbeatMs: number;
   /** Nodes and proxies adapt their timeouts to the delays, as by default in production. Absent: no. */
   readonly adaptive?: boolean;
-  /** Leaders begin epochs, as in production. Absent: ids are log indexes, which keeps lessons and traces short. */
+  /** Leaders begin epochs and record times. Absent: ids are log indexes, which keeps lessons and traces short. */
   readonly hasEpochs?: boolean;
   /** See `RaftConfig`. */
   readonly hintPauses?: number;

@@ -53,11 +53,24 @@ export async function browses(site: Site): Promise<void> {
   await editsAndFollows(watched, other);
   await showsHostileBytes(watched, other);
   await deletesAFolder(watched, other);
+  await listsChanges(watched, other);
   await watched.press('Members');
   await watched.page.locator('.record').nth(2).waitFor();
   await watched.press('Alarms');
   await watched.page.getByText('There are no alarms').waitFor();
   await ended(watched);
+}
+
+async function listsChanges(watched: WatchedPage, other: Other): Promise<void> {
+  const rows = watched.page.locator('.changes .record');
+  for (const key of ['undo/a', 'undo/b']) await other.put(key, '');
+  await watched.press('Changes');
+  await watched.page.getByLabel('prefix').fill('undo/');
+  await watched.page.getByText(/Changes from revision \d+ on: 2\./).waitFor();
+  const range = { key: btoa('undo/'), range_end: btoa('undo0') };
+  const { header } = await other.call<{ header: { revision: string } }>('kv/deleterange', range);
+  await shows(rows.first(), '2 keys deleted');
+  await shows(rows.first(), `relevo revert ${header.revision} --prefix undo/`);
 }
 
 async function pagesAndSearches(watched: WatchedPage): Promise<void> {

@@ -54,6 +54,7 @@ export function applyBookkeeping(
       // A restored cluster jumps above all revisions that clients of the old cluster may have seen.
       if (epochs.source === 'restored') {
         keyspace.skipTo(revisionAfterRestore(keyspace.revision, command.clockUs));
+        keyspace.timeline.add(keyspace.revision, Math.floor(command.clockUs / 1_000));
       }
       state.epochs = withEpoch(epochs, command.id, keyspace.revision);
       return DONE;

@@ -21,6 +21,7 @@ import { MEMBER_FIELDS } from '../members.js';
 import { writeDefinition, type WriteOperation } from '../operations/index.js';
 import { WRITES } from '../operations/table.js';
 import { COUNT, parseCount, createPairParser, POSITIVE, TEXT } from '../text/fast-parser.js';
+import { formatTime, parseTime, timeField } from '../text/time.js';
 import type { Put } from '../types.js';
 
 function defineCodec<Kind extends Command['kind']>(
@@ -32,6 +33,7 @@ function defineCodec<Kind extends Command['kind']>(
 }
 
 const { optional, positive, requiredCount, requiredInt64, requiredString } = fields;
+const TIME = optional('time', timeField);
 
 /** The codecs of the commands that are not writes. Each write has its codec in its definition (`../operations/`). */
 export const BOOKKEEPING_CODECS = {
@@ -49,6 +51,7 @@ export const BOOKKEEPING_CODECS = {
   'expire-lease': defineCodec('expire-lease', {
     lease: requiredInt64('lease'),
     granted: requiredCount('granted'),
+    timeMs: TIME,
   }),
   login: defineCodec('login', {
     user: requiredString('user'),
@@ -66,11 +69,12 @@ export function encodeCommand(command: Command): string {
   if (command.kind !== 'write') return BOOKKEEPING_CODECS[command.kind].text.write(command);
   const operation = writeDefinition(command.operation).text.write(command.operation);
   const user = command.user === undefined ? '' : `,"user":${JSON.stringify(command.user)}`;
-  if (command.session === NO_SESSION) return operation + user;
+  const time = command.timeMs === undefined ? '' : `,"time":"${formatTime(command.timeMs)}"`;
+  if (command.session === NO_SESSION) return operation + time + user;
   // These fields deduplicate retries. `low` acknowledges earlier answers, and `sum` is the checksum of the request.
   const { session, sequence, lowestAwaited } = command;
   const sum = command.sum === undefined ? '' : `,"sum":${command.sum}`;
-  return `${operation},"session":${session},"seq":${sequence},"low":${lowestAwaited}${sum}${user}`;
+  return `${operation},"session":${session},"seq":${sequence},"low":${lowestAwaited}${sum}${time}${user}`;
 }
 
 /** Creates the command of an automatic compaction, without a session. It needs a `user` if authentication is on. */
@@ -99,11 +103,12 @@ export function decodeAnyCommand(text: string): Command {
   }
 }
 
-/** The groups after the value are: 1 lease, 2 previous, 3 session, 4 seq, 5 low, 6 sum, 7 user. */
+/** The groups after the value are: 1 lease, 2 previous, 3 session, 4 seq, 5 low, 6 sum, 7 time, 8 user. */
 const parsePut = createPairParser(
   '"put":{',
   `(?:,"lease":${COUNT})?(,"previous":true)?}` +
-    `(?:,"session":${POSITIVE},"seq":${POSITIVE},"low":${COUNT}(?:,"sum":${COUNT})?)?(?:,"user":${TEXT})?`,
+    `(?:,"session":${POSITIVE},"seq":${POSITIVE},"low":${COUNT}(?:,"sum":${COUNT})?)?` +
+    `(?:,"time":${TEXT})?(?:,"user":${TEXT})?`,
 );
 
 /** This is a fast path for a put with an ASCII key and no JSON escapes. Returns null for any other text. */
@@ -118,6 +123,8 @@ function decodePlainPut(text: string): Command | null {
   const sum = parseCount(after[6]);
   // `parseCount` returns -1 for a number above 2^53 - 1. The general parser handles that case.
   if (lease < 0 || session < 0 || sequence < 0 || lowestAwaited < 0 || sum < 0) return null;
+  const timeMs = after[7] === undefined ? undefined : parseTime(after[7]);
+  if (timeMs === -1) return null;
   const operation: Put = {
     kind: 'put',
     // A lookup compares the key often, which is slow for a substring.
@@ -128,9 +135,9 @@ function decodePlainPut(text: string): Command | null {
   };
   const command: Write =
     after[6] === undefined
-      ? { kind: 'write', session, sequence, lowestAwaited, operation }
-      : { kind: 'write', session, sequence, lowestAwaited, operation, sum };
-  return after[7] === undefined ? command : Object.assign(command, { user: after[7] });
+      ? { kind: 'write', session, sequence, lowestAwaited, operation, timeMs }
+      : { kind: 'write', session, sequence, lowestAwaited, operation, sum, timeMs };
+  return after[8] === undefined ? command : Object.assign(command, { user: after[8] });
 }
 
 function decodeByKind(json: JsonObject): Command {
@@ -144,7 +151,9 @@ function decodeByKind(json: JsonObject): Command {
 }
 
 function decodeWrite(json: JsonObject, operation: WriteOperation): Command {
-  const command = decodeSessionFields(json, operation);
+  const command = Object.assign(decodeSessionFields(json, operation), {
+    timeMs: TIME.read(json, 0),
+  });
   return json['user'] === undefined
     ? command
     : Object.assign(command, { user: readString(json, 'user') });

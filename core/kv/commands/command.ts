@@ -20,6 +20,8 @@ export type Command =
       readonly operation: WriteOperation;
       /** The checksum of the request, by default 0. A retry gets the stored answer only if its checksum is the same. */
       readonly sum?: number | undefined;
+      /** The leader's clock, in milliseconds since 1970 (`../data/timeline.ts`). */
+      readonly timeMs?: number | undefined;
       readonly user?: string;
     }
   /** Without `session`, the id is derived from the index of this entry. Only `owner` may use the session. */
@@ -28,7 +30,12 @@ export type Command =
   /** Ends a session, unless it was active after the entry `lastActivity`. */
   | { readonly kind: 'expire-session'; readonly session: number; readonly lastActivity: number }
   /** Ends a lease, unless the same id was granted again after the entry `granted`. */
-  | { readonly kind: 'expire-lease'; readonly lease: LeaseId; readonly granted: number }
+  | {
+      readonly kind: 'expire-lease';
+      readonly lease: LeaseId;
+      readonly granted: number;
+      readonly timeMs?: number | undefined;
+    }
   | LogIn
   /** Ends the login that began with the entry whose index is `login`. */
   | { readonly kind: 'expire-login'; readonly login: number }

@@ -42,6 +42,7 @@ export class ChangeLog {
   readonly #trimmedSums = new Column();
   #oldestIndex = 0;
   #totalBytes = 0;
+  #deletedBytes = 0;
   /** The prefix sum at the compacted revision. Compacted entries stay in memory until `removeOldest`. */
   #compactedBytes = 0;
   /** The prefix sum before `#oldestIndex`. */
@@ -62,8 +63,15 @@ export class ChangeLog {
   /** Adds the deletion of one or many keys. `bytes` is the size of their keys and values. */
   addDeletion(deleted: ChangedKeys, revision: number, sub: number, bytes: number): void {
     const keys = deleted instanceof KeyIndex ? deleted.size : 1;
+    const bytesBefore = this.#totalBytes;
     // Each key leaves two versions: its last pair, and the tombstone that marks the deletion.
     this.#add(deleted, revision, sub, bytes + 2 * BYTES_OF_VERSION * keys, keys);
+    this.#deletedBytes += this.#totalBytes - bytesBefore;
+  }
+
+  /** The size of all deletions that were ever added. */
+  get deletedBytes(): number {
+    return this.#deletedBytes;
   }
 
   #add(changed: ChangedKeys, revision: number, sub: number, bytes: number, keys: number): void {

@@ -11,6 +11,7 @@ import { KeyIndex } from './key-index.js';
 import { restoreChanges } from './restored-changes.js';
 import type { Handle } from './slabs.js';
 import { bytesOfPair, dataBytesOf, type StoredPair } from './stored-pair.js';
+import { Timeline } from './timeline.js';
 import type {
   ByteString,
   ChangesRead,
@@ -48,6 +49,7 @@ interface RangeQuery {
 export interface KeyspaceState {
   readonly revision: number;
   readonly compacted: number;
+  readonly timeline: Timeline;
   readonly bytes: number;
 }
 
@@ -60,6 +62,7 @@ const CHANGES_COUNTED_PER_UNIT = 4;
 export class Keyspace {
   /** The current and the deleted keys. */
   readonly allItems: Items;
+  readonly timeline: Timeline;
   #live: KeyIndex;
   #deleted: DeletedKeys;
   readonly #changes: ChangeLog;
@@ -70,7 +73,8 @@ export class Keyspace {
   #oldestHeld = 0;
   readonly counter: WorkCounter;
 
-  constructor(counter = new WorkCounter(), allItems = new Items()) {
+  constructor(counter = new WorkCounter(), allItems = new Items(), timeline = new Timeline()) {
+    this.timeline = timeline;
     this.counter = counter;
     this.allItems = allItems;
     this.#live = new KeyIndex(allItems);
@@ -104,7 +108,9 @@ export class Keyspace {
 
   /** Approximately how much memory the keys and their history take, in bytes. It is the same on all replicas. */
   get memory(): number {
-    return this.#bytes + this.#live.size * MEMORY_OF_KEY + this.#changes.bytes;
+    return (
+      this.#bytes + this.#live.size * MEMORY_OF_KEY + this.#changes.bytes + this.timeline.bytes
+    );
   }
 
   /** Approximately how many bytes a compaction of the whole history would free. */
@@ -118,6 +124,11 @@ export class Keyspace {
    */
   get compactedBytes(): number {
     return this.#changes.bytesBetween(this.#compacted, this.#compacted);
+  }
+
+  /** The bytes that deletions have added to the history since this node loaded its state. It never decreases. */
+  get deletedBytes(): number {
+    return this.#changes.deletedBytes;
   }
 
   /** Returns the approximate bytes of the compacted changes from `revision` on that are still in memory. */
@@ -293,6 +304,7 @@ export class Keyspace {
   compact(revision: number): void {
     this.#compacted = revision;
     this.#changes.compact(revision);
+    this.timeline.compact(revision);
   }
 
   /**
@@ -311,6 +323,7 @@ export class Keyspace {
   freeCompacted(steps: number, keepFrom: number): boolean {
     const lastToFree = Math.min(this.#compacted, keepFrom) - 1;
     this.#oldestHeld = Math.max(this.#oldestHeld, lastToFree);
+    this.timeline.freeBefore(lastToFree);
     for (let left = steps; ; left--) {
       const changed = this.#changes.oldestUpTo(lastToFree);
       if (changed === undefined) {
@@ -375,10 +388,10 @@ export class Keyspace {
     allItems: Items,
     live: KeyIndex,
     deleted: KeyIndex,
-    { revision, compacted, bytes }: KeyspaceState,
+    { revision, compacted, bytes, timeline }: KeyspaceState,
     counter: WorkCounter,
   ): Steps<Keyspace> {
-    const keyspace = new Keyspace(counter, allItems);
+    const keyspace = new Keyspace(counter, allItems, timeline);
     keyspace.#revision = revision;
     keyspace.#compacted = keyspace.#oldestHeld = compacted;
     keyspace.#live = live;

@@ -13,6 +13,7 @@ import { keepAlive, listLeaseKeys, listLeases, renewLeases, timeToLive } from '.
 import { login, newPassword } from './passwords.js';
 import { put } from './put.js';
 import { range } from './range.js';
+import { describeRevisions, findRevision } from './revision-queries.js';
 import { revoke } from './revoke.js';
 import { saveSnapshot } from './snapshot.js';
 import { txn } from './txn.js';
@@ -47,6 +48,8 @@ export const QUERIES = [
   auth.checkRights,
   describeCluster,
   listAlarms,
+  describeRevisions,
+  findRevision,
 ] as const;
 
 /** The node handles these requests itself, because they stream their response or need a password hash. */

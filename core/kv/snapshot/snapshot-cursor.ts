@@ -16,6 +16,7 @@ import {
   encodeOldVersion,
   parseStateLine,
   encodeSession,
+  encodeStamp,
   type StateHead,
 } from './state-lines.js';
 import { SnapshotMalformed } from './snapshot-restorer.js';
@@ -24,6 +25,7 @@ import { unitsOf } from '../work.js';
 import type { AuthContents } from '../auth/auth.js';
 import type { Member } from '../members.js';
 import type { SessionsView } from '../sessions/session-table.js';
+import type { Stamp } from '../data/timeline.js';
 import type { State } from '../state.js';
 
 /** Many keys produce no line. To stay short, a slice visits at most this many keys per requested line. */
@@ -49,11 +51,13 @@ function addLine(slice: Slice, line: string): void {
 type Section = 'head' | 'keys' | 'old' | 'tables' | 'end';
 
 function* tableLines(
+  stamps: Iterable<Stamp>,
   sessions: SessionsView,
   leases: Iterable<LeaseView>,
   auth: AuthContents,
   members: [node: number, Member][],
 ): Generator<string, void> {
+  for (const stamp of stamps) yield encodeStamp(stamp);
   for (let each = sessions.next(); each !== undefined; each = sessions.next()) {
     yield encodeSession(each);
   }
@@ -89,7 +93,8 @@ export class SnapshotCursor {
       members: members.size,
     };
     this.#sessions = sessions.view();
-    this.#tableLines = tableLines(this.#sessions, leases.view(), auth, [...members]);
+    const stamps = keyspace.timeline.view();
+    this.#tableLines = tableLines(stamps, this.#sessions, leases.view(), auth, [...members]);
     this.#onClose = onClose;
   }
 

@@ -10,6 +10,7 @@ import { Malformed } from '../text/json-readers.js';
 import { Keyspace } from '../data/keyspace.js';
 import { isGrantedBefore, LeaseTable, BEFORE_ALL_LEASES } from '../lease-table.js';
 import { KeyIndex } from '../data/key-index.js';
+import { Timeline, type Stamp } from '../data/timeline.js';
 import { SessionTable } from '../sessions/session-table.js';
 import { nextCompactAfter, parseStateLine, type StateHead } from './state-lines.js';
 import { NO_LEASE, type ByteString, type Pair } from '../types.js';
@@ -116,6 +117,8 @@ class StateBuilder {
   private lastSessionOpened = 0;
   private lastLease = BEFORE_ALL_LEASES;
   private lastMember = 0;
+  private lastStamped = 0;
+  private readonly timeline = new Timeline();
   /** The size of the current keys and values. */
   private bytes = 0;
   private readonly items = new Items();
@@ -141,6 +144,9 @@ class StateBuilder {
         return;
       case 'old':
         this.#addOldVersion(line.version, checkSubRevision(line.sub), head);
+        return;
+      case 'stamp':
+        this.#addStamp(line.stamp, head);
         return;
       case 'session': {
         const { sessions, lastSessionOpened } = this;
@@ -189,7 +195,8 @@ class StateBuilder {
       if (leases.get(lease) === undefined)
         throw new Malformed(`is missing: the line of lease ${lease}`);
     }
-    const keyspace = yield* Keyspace.restored(items, live, deleted, { ...head, bytes }, counter);
+    const state = { ...head, bytes, timeline: this.timeline };
+    const keyspace = yield* Keyspace.restored(items, live, deleted, state, counter);
     return {
       keyspace,
       leases,
@@ -242,6 +249,13 @@ class StateBuilder {
     if (currentItem === undefined) this.#addToDeletedKey(version, sub);
     else if (version.modRevision < currentItem.changedAt) currentItem.addOldVersion(version, sub);
     else throw new Malformed('follows a version newer than its key');
+  }
+
+  #addStamp({ revision, timeMs, user }: Stamp, head: StateHead): void {
+    checkOrder(this.lastStamped, revision);
+    if (revision > head.revision) throw new Malformed('is newer than the state');
+    this.lastStamped = revision;
+    this.timeline.add(revision, timeMs, user);
   }
 
   #addToDeletedKey(version: Pair, sub: number): void {

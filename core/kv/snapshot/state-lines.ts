@@ -3,8 +3,8 @@
  * examples.
  *
  * Each line is a JSON object. The first one, the head, has the revision and the size of the sections. The current keys
- * follow, then the older versions, the sessions, the leases, the users and the members. Equal states have equal lines,
- * so nodes can compare their snapshots by checksum.
+ * follow, then the older versions, their times, the sessions, the leases, the users and the members. Equal states have
+ * equal lines, so nodes can compare their snapshots by checksum.
  */
 import { ALARM_FIELDS, type Alarm } from '../alarms.js';
 import { decodeAuthLine, type AuthLine } from './auth-lines.js';
@@ -32,6 +32,8 @@ import { COUNT, parseCount, createPairParser, POSITIVE } from '../text/fast-pars
 import type { Answer, StoredAnswer } from '../sessions/stored-answer.js';
 import { OUTSTANDING_MAX, type Session, type SessionState } from '../sessions/session-table.js';
 import { NO_LEASE, type Pair, type RefusalCode, type LeaseView } from '../types.js';
+import type { Stamp } from '../data/timeline.js';
+import { timeField } from '../text/time.js';
 import { INITIAL_FORMAT } from '../format-level.js';
 
 /** The first line. Its text omits `leases` and all later fields while they have their initial value. */
@@ -59,6 +61,7 @@ export type StateLine =
   | { readonly kind: 'old'; readonly version: Pair; readonly sub: number }
   | { readonly kind: 'session'; readonly session: SessionState }
   | { readonly kind: 'lease'; readonly lease: LeaseView }
+  | { readonly kind: 'stamp'; readonly stamp: Stamp }
   | AuthLine
   | { readonly kind: 'member'; readonly node: number; readonly member: Member };
 
@@ -85,6 +88,14 @@ const HEAD_CODEC = fields.record<StateHead>({
 });
 
 const MEMBER_CODEC = fields.record(MEMBER_FIELDS);
+
+const STAMP_CODEC = fields.record<Stamp>({
+  revision: fields.positive('stamp'),
+  timeMs: timeField('time'),
+  user: fields.optional('by', fields.requiredString),
+});
+
+export const encodeStamp = (stamp: Stamp): string => `{${STAMP_CODEC.write(stamp)}}`;
 
 export function encodeHead(head: StateHead): string {
   const isImplied = head.nextCompact === nextCompactAfter(head.compacted);
@@ -171,6 +182,7 @@ export function parseJsonLine(text: string): StateLine {
     };
   }
   if (state !== undefined) return { kind: 'head', head: decodeHead(asObject(state, '"state"')) };
+  if (json['stamp'] !== undefined) return { kind: 'stamp', stamp: STAMP_CODEC.read(json, 0) };
   if (json['lease'] !== undefined) return { kind: 'lease', lease: decodeLease(json) };
   if (json['session'] !== undefined) return { kind: 'session', session: decodeSession(json) };
   const auth = decodeAuthLine(json);

@@ -37,6 +37,7 @@ data/           a snapshot: the whole state after the entry that its name gives.
   {"snapshot": {"state": {"end":   its first two lines, and its last
   {"key": {"key64":                a current key
   {"old":                          an earlier value of a key, or a deletion
+  {"stamp":                        when revisions were written, and by whom
   {"session": {"lease": {"member": a session of a client, a lease, a node
   {"auth": {"user": {"role": {"login":   users and their rights
 identity.json   {"identity": the ids of the cluster, of the node and of this directory

@@ -4,6 +4,7 @@
  */
 import { Refusal, splitStream, type ProxyApi } from '../sources/proxy-api.js';
 import { endOfPrefix, type Bytes } from './bytes.js';
+import type { RevisionSummary } from './changes.js';
 import {
   COUNT_ONLY,
   intersectRanges,
@@ -17,6 +18,8 @@ import {
 
 const PERMISSION_DENIED = 7;
 const PERMISSIONS_TTL_MS = 10_000;
+/** Longer keys would make the request for the stamps too large. Their revisions are shown without a user. */
+const STAMP_KEY_BYTES_MAX = 8_192;
 const ALL_KEYS: KeyRange = { from: '', to: null };
 
 type Fields<Name extends string> = Readonly<Partial<Record<Name, string>>>;
@@ -29,7 +32,23 @@ interface RangeResponse {
 }
 
 interface WatchMessage {
-  readonly result?: Fields<'compact_revision'> & { readonly events?: readonly { kv: KeyValue }[] };
+  readonly result?: Fields<'compact_revision'> & {
+    readonly canceled?: true;
+    readonly events?: readonly { kv: KeyValue }[];
+  };
+}
+
+interface WatchUpdate {
+  /** A deletion has version 0. */
+  readonly events: readonly Pair[];
+  /** The revision to which the watch skips because of a compaction, or 0. */
+  readonly compacted: number;
+}
+
+export interface Stamp {
+  readonly revision: number;
+  readonly time?: Date | undefined;
+  readonly user?: string | undefined;
 }
 
 export interface Lease {
@@ -126,22 +145,53 @@ export class Etcd implements KeyStore {
     onDeleted: (revisions: readonly number[]) => void,
     signal: AbortSignal,
   ): Promise<void> {
-    const body = {
-      create_request: { key: btoa(key), start_revision: revision, filters: ['NOPUT'] },
-    };
-    let compactRevision = 0;
-    for await (const line of splitStream(
-      await this.#api.open('v3/watch', { body, signal }),
-      '\n',
-    )) {
-      const { events = [], compact_revision = 0 } = (JSON.parse(line) as WatchMessage).result ?? {};
-      compactRevision = Number(compact_revision);
-      if (compactRevision > 0) break;
-      if (events.length > 0) onDeleted(events.map(({ kv }) => Number(kv.mod_revision)));
+    const request = { key: btoa(key), filters: ['NOPUT'] };
+    for await (const { events } of this.#watch(request, revision, signal))
+      if (events.length > 0) onDeleted(events.map(({ modRevision }) => modRevision));
+  }
+
+  watchPrefix(prefix: Bytes, revision: number, signal: AbortSignal): AsyncGenerator<WatchUpdate> {
+    const range = rangeFields({ from: prefix, to: endOfPrefix(prefix) });
+    return this.#watch({ ...range, fragment: true }, revision, signal);
+  }
+
+  async *#watch(
+    request: object,
+    revision: number,
+    signal: AbortSignal,
+  ): AsyncGenerator<WatchUpdate> {
+    const body = { create_request: { ...request, start_revision: revision } };
+    const response = await this.#api.open('v3/watch', { body, signal });
+    let compacted = 0;
+    for await (const line of splitStream(response, '\n')) {
+      const {
+        events = [],
+        compact_revision = 0,
+        canceled,
+      } = (JSON.parse(line) as WatchMessage).result ?? {};
+      compacted = Number(compact_revision);
+      yield { events: events.map(({ kv }) => toPair({ version: '0', ...kv })), compacted };
+      if (canceled === true) break;
     }
     // etcd cancels a watch that starts at a compacted revision. Retry from the oldest revision that it still has.
-    if (compactRevision > revision)
-      await this.followDeletions(key, compactRevision, onDeleted, signal);
+    if (compacted > revision) yield* this.#watch(request, compacted, signal);
+  }
+
+  /** Reads the times and users of revisions. Only Relevo's own nodes have them. */
+  async stamps(summaries: readonly RevisionSummary[]): Promise<Stamp[]> {
+    const revisions = summaries.map(({ revision, keys }) => ({
+      revision,
+      key: btoa(keys.find((key) => key.length <= STAMP_KEY_BYTES_MAX) ?? ''),
+    }));
+    const { stamps } = await this.#call<{ stamps: Fields<'revision' | 'time_ms' | 'user'>[] }>(
+      'relevo/revision/describe',
+      { revisions },
+    );
+    return stamps.map(({ revision, time_ms, user }) => ({
+      revision: Number(revision),
+      time: time_ms === undefined ? undefined : new Date(Number(time_ms)),
+      user,
+    }));
   }
 
   /** Writes a key and keeps its lease. Resolves with false if it differs from `expected` (null for a new key). */

@@ -8,7 +8,8 @@ import type { Expansion } from '../data/rows.js';
 import { LiveSource } from '../sources/live-source.js';
 import { source } from './store.js';
 
-export type Tab = 'keys' | 'leases' | 'members' | 'users' | 'alarms' | 'replicas' | 'files';
+export type Tab =
+  'keys' | 'changes' | 'leases' | 'members' | 'users' | 'alarms' | 'replicas' | 'files';
 
 const COLLAPSED: Expansion = { isOpen: new Map(), starts: new Map() };
 

@@ -58,6 +58,18 @@ export const DATA_TEXTS = {
     'Un enregistrement ne contient ni clés ni fichiers.',
   ],
   Keys: ['Claves', 'Clés'],
+  Changes: ['Cambios', 'Changements'],
+  '{keys} created': ['creado: {keys}', 'créé : {keys}'],
+  '{keys} changed': ['cambiado: {keys}', 'changé : {keys}'],
+  'to undo:': ['para deshacer:', 'pour annuler :'],
+  'Changes from revision {revision} on: {count}.': [
+    'Cambios desde la revisión {revision}: {count}.',
+    'Changements depuis la révision {revision} : {count}.',
+  ],
+  'For older changes, use relevo history.': [
+    'Para cambios anteriores, use relevo history.',
+    'Pour les changements plus anciens, utilisez relevo history.',
+  ],
   Leases: ['Concesiones', 'Baux'],
   Members: ['Miembros', 'Membres'],
   Users: ['Usuarios', 'Utilisateurs'],

@@ -36,10 +36,12 @@ import {
   rangePart,
   withJsonLease,
 } from './results.js';
+import { readStamps } from './revisions.js';
 import { chooseIdentity } from './tls.js';
 import { CLIENT_SIGNATURES, CONNECT_SIGNATURES } from './signatures.js';
 import { networkTransport, type Transport } from './transport.js';
 import type {
+  CallOptions,
   ConnectOptions,
   Data,
   DeleteOptions,
@@ -56,6 +58,8 @@ import type {
   RangeOptions,
   RangeResult,
   ReadOptions,
+  RevisionKey,
+  RevisionStamps,
   Txn,
   TxnOptions,
   TxnResult,
@@ -235,6 +239,23 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   history(key: Data, options: HistoryOptions = {}): Promise<KeyHistory> {
     const { from: _from, limit: _limit, ...callOptions } = options;
     return readHistory(this.#calls, key, () => this.getWithMeta(key, callOptions), options);
+  }
+
+  /** Reads when these revisions were written, and by whom. In front of etcd, it rejects with `unimplemented`. */
+  describeRevisions(
+    revisions: readonly RevisionKey[],
+    options: CallOptions = {},
+  ): Promise<RevisionStamps> {
+    return readStamps(this.#calls, revisions, options);
+  }
+
+  /**
+   * Finds the revision that was the newest at this time. Rejects with `revision-compacted` if the history does not go
+   * back that far, and with `unimplemented` in front of etcd.
+   */
+  async revisionAt(time: Date, options: CallOptions = {}): Promise<number> {
+    const request = { timeMs: time.getTime() };
+    return (await callMethod(this.#calls, 'FindRevision', request, options)).response.revision;
   }
 
   /** Returns a view of the keys with this prefix. It shares this connection, and is not a security boundary. */

@@ -2,7 +2,7 @@
  * Declares which arguments each public method of the library accepts at run time. The classes pass these tables to
  * `checkArguments`. The compiler compares them with the methods and with `types.ts`, so they cannot drift apart.
  */
-import { isUint8Array } from 'node:util/types';
+import { isDate, isUint8Array } from 'node:util/types';
 import { escapeControl, isPem } from '../../../core/text/safe-text.js';
 import {
   is,
@@ -250,8 +250,17 @@ export const NAMESPACE_SIGNATURES = {
   namespace: syncMethod('prefix', DATA),
 };
 
+/** It allows other fields, so that a `Change` can be passed. */
+const REVISION_KEY = is<Api.RevisionKey>('{ revision } or { revision, key }', (value) => {
+  const { revision, key = '' } = (value ?? {}) as Record<string, unknown>;
+  return typeof revision === 'number' && isCount(revision) && isData(key);
+});
+const DATE = is<Date>('a valid Date', (value) => isDate(value) && !Number.isNaN(value.getTime()));
+
 export const CLIENT_SIGNATURES = {
   ...NAMESPACE_SIGNATURES,
+  describeRevisions: asyncMethod('revisions, options', listOf(REVISION_KEY), CALL_OPTIONS),
+  revisionAt: asyncMethod('time, options', DATE, CALL_OPTIONS),
   close: asyncMethod('timeoutMs', TIMEOUT),
 };
 

@@ -181,6 +181,30 @@ export interface KeyHistory {
   readonly omitted: number;
 }
 
+/** Names a revision for `describeRevisions`. A `Change` has these fields. */
+export interface RevisionKey {
+  readonly revision: number;
+  /** A key that the revision has changed. You learn the user only with such a key, and must have the right to read it. */
+  readonly key?: Data;
+}
+
+export interface RevisionStamp {
+  readonly revision: number;
+  /** The time by the leader's clock. It is null if it is unknown, as for a compacted revision. */
+  readonly time: Date | null;
+  /** It is null if authentication was off, or a lease has expired. */
+  readonly user: string | null;
+}
+
+export interface RevisionStamps {
+  /** The newest revision. */
+  readonly revision: number;
+  /** The oldest revision that can be read. */
+  readonly oldest: number;
+  /** In the order of the request. */
+  readonly stamps: readonly RevisionStamp[];
+}
+
 /** Some pairs of a range, in order. All parts have the same revision. */
 export interface RangePart {
   readonly pairs: readonly Pair[];

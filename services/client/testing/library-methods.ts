@@ -22,6 +22,8 @@ const SAMPLES: readonly unknown[] = [
   'read',
   1,
   { prefix: 'a' },
+  [{ revision: 1 }],
+  new Date(0),
   { success: [{ kind: 'put', key: 'a', value: 'b' }] },
 ];
 

@@ -16,10 +16,18 @@ function leader(limits: Partial<HistoryLimits>, quota = Infinity) {
   let now = 0;
   const look = (): void => {
     const { revision, compactedRevision } = store;
-    const { historyBytes: bytes, compactedBytes } = store.sizes;
+    const { historyBytes: bytes, compactedBytes, deletedBytes } = store.sizes;
     const room = quota - store.memory + bytes;
     const revisionLeaving = (left: number): number => store.sizes.revisionLeaving(left);
-    const view = { revision, compactedRevision, bytes, compactedBytes, room, revisionLeaving };
+    const view = {
+      revision,
+      compactedRevision,
+      bytes,
+      compactedBytes,
+      deletedBytes,
+      room,
+      revisionLeaving,
+    };
     const due = schedule.poll(view, (now += 1_000));
     if (due !== null) driver.compact(due);
   };
@@ -47,7 +55,7 @@ test.each<[string, Partial<HistoryLimits>, number, [number, number]]>([
 });
 
 test('a large deletion at the compacted revision leaves the memory after the next write', () => {
-  const { driver, store, look } = leader({}, 100_000);
+  const { driver, store, look } = leader({}, 90_000);
   driver.do(put('large', 'x'.repeat(90_000)));
   driver.do(remove('large'));
   look();
@@ -55,4 +63,32 @@ test('a large deletion at the compacted revision leaves the memory after the nex
   driver.do(put('a', ''));
   look();
   expect(store.compactedRevision).toBe(4);
+});
+
+test.each([55, 90])(
+  'a deletion of %d percent of the quota stays until writes need the room',
+  (percent) => {
+    const { driver, store, look, run } = leader({}, 1_000_000);
+    driver.do(put('large', 'x'.repeat(percent * 10_000)));
+    look();
+    driver.do(remove('large'));
+    run(40);
+    expect(store.compactedRevision).toBe(0);
+    for (let key = 0; key < percent; key++) {
+      driver.do(put(`new/${key}`, 'x'.repeat(10_000)));
+      expect(store.memory).toBeLessThan(1_000_000);
+      look();
+    }
+  },
+);
+
+test.each([
+  ['a new leader spares a deletion too', 100_000, 0],
+  ['a deletion makes room in a full store', 90_000, 3],
+])('%s', (_, quota, compacted) => {
+  const { driver, store, look } = leader({}, quota);
+  driver.do(put('large', 'x'.repeat(90_000)));
+  driver.do(remove('large'));
+  look();
+  expect(store.compactedRevision).toBe(compacted);
 });

@@ -24,6 +24,8 @@ export interface HistoryView {
   readonly bytes: number;
   /** The memory that the compacted revision still takes. The next compaction frees it. */
   readonly compactedBytes: number;
+  /** A counter of the bytes that deletions have added to the history. */
+  readonly deletedBytes: number;
   /** The memory quota minus the memory in use, not counting old versions. It is Infinity without a quota. */
   readonly room: number;
   /** Returns the lowest revision whose compaction leaves at most `bytes` of old versions. */
@@ -39,6 +41,10 @@ export class CompactionSchedule {
   readonly #exemptFromSize: RecentRevisions;
   /** The revision of the last proposed compaction, so that it is not proposed twice. */
   #proposedRevision = 0;
+  /** The value of `deletedBytes` when the history last fitted into its room, or was compacted for that. */
+  #deletedBytesBefore = 0;
+  /** The free memory when the history outgrew its room, in bytes. It is null while the history fits. */
+  #freeBytesAtExcess: number | null = null;
 
   constructor(limits: HistoryLimits) {
     this.#limits = limits;
@@ -53,7 +59,7 @@ export class CompactionSchedule {
     const target = Math.max(
       Math.min(this.#targetForCount(history), this.#exemptFromCount.before(revision, now)),
       Math.min(this.#targetForSize(history), this.#exemptFromSize.before(revision, now)),
-      targetForRoom(history),
+      this.#spareDeletions(targetForRoom(history), history),
     );
     if (target <= Math.max(this.#proposedRevision, compactedRevision)) return null;
     this.#proposedRevision = target;
@@ -63,6 +69,24 @@ export class CompactionSchedule {
   /** Call it when Raft has refused the proposal, so that the compaction is due again. */
   onRefused(): void {
     this.#proposedRevision = 0;
+  }
+
+  /**
+   * A deletion turns data into history, but needs hardly any memory, and somebody may want to undo it. So this returns
+   * 0 instead of `target` until later writes have used as much as was deleted, or half of the free memory.
+   */
+  #spareDeletions(target: number, history: HistoryView): number {
+    const { room, bytes, compactedBytes, deletedBytes } = history;
+    const freeBytes = room - bytes - compactedBytes;
+    const sparedBytes = deletedBytes - this.#deletedBytesBefore;
+    if (target > 0) {
+      this.#freeBytesAtExcess ??= freeBytes;
+      const usedBytes = Math.max(0, this.#freeBytesAtExcess - freeBytes);
+      if (usedBytes < Math.min(sparedBytes, freeBytes)) return 0;
+    }
+    this.#deletedBytesBefore = deletedBytes;
+    this.#freeBytesAtExcess = null;
+    return target;
   }
 
   #targetForCount({ revision, compactedRevision }: HistoryView): number {

@@ -26,6 +26,7 @@ function viewOf(appliedIndex: number, lastIndex: number): LeaderView {
       compactedRevision: 0,
       bytes: 0,
       compactedBytes: 0,
+      deletedBytes: 0,
       room: Infinity,
       revisionLeaving: () => 0,
     },

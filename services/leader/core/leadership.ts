@@ -5,7 +5,7 @@
  * The first command of each leader begins an epoch: a random id for the revisions of its term. With it, clients notice
  * that a cluster was restored or replaced (`core/kv/epoch.ts`).
  */
-import { encodeCommand, epochIdFrom, ROOT, type Store } from '../../../core/kv/index.js';
+import { clampTime, encodeCommand, epochIdFrom, ROOT, type Store } from '../../../core/kv/index.js';
 import type { Raft, NodeId, EffectOf } from '../../../core/raft/index.js';
 import type { Ports } from '../../node/core/ports.js';
 import type { ReplicaConfig } from '../../node/core/replica-config.js';
@@ -92,14 +92,17 @@ export class Leadership {
   /** Proposes records of members, expiries, compactions and snapshot markers. Call it at the deadline. */
   performDuties(now: number): void {
     if (this.#duties === null || this.#duties.postponeAfterPause(now)) return;
-    const { raft, applier, records, writes, catchUp, counters } = this.#dependencies;
+    const { raft, applier, records, writes, catchUp, counters, ports } = this.#dependencies;
     const memberCommands = records.takeCommands(raft.membership, applier.store);
     if (applier.entriesAllowed === 0) this.#duties.holdExpiries(raft.lastIndex);
     const { commands, marker } = this.#duties.check(this.#createView(), now);
     catchUp.poll(now);
     writes.throttle.setRate('follower', 1_000 * catchUp.writeRateMax);
+    const timeMs = clampTime(ports.wallClockMs?.());
     for (const command of [...memberCommands, ...commands]) {
-      writes.proposals.addOwnCommand(command);
+      writes.proposals.addOwnCommand(
+        command.kind === 'expire-lease' ? { ...command, timeMs } : command,
+      );
       if (command.kind === 'expire-session') counters.sessionsExpired += 1;
       if (command.kind === 'expire-lease') counters.leasesExpired += 1;
     }
@@ -172,6 +175,7 @@ export class Leadership {
         compactedRevision,
         bytes,
         compactedBytes: store.sizes.compactedBytes,
+        deletedBytes: store.sizes.deletedBytes,
         revisionLeaving: (remainingBytes) => store.sizes.revisionLeaving(remainingBytes),
         room: quota - memory + bytes,
         user: store.auth.enabled ? ROOT : undefined,

@@ -11,6 +11,7 @@
  * session. So the requests that depend on them wait in the same throttle until then.
  */
 import {
+  clampTime,
   FIRST_RELEASE_FORMAT,
   isReadOnly,
   isWrite,
@@ -248,7 +249,7 @@ export class Writes {
 
     const { store } = context;
     const { session, caller } = request;
-    const write = createCommand(request, operation, user);
+    const write = createCommand(request, operation, user, this.#ports.wallClockMs?.());
     let refusal =
       session === NO_SESSION ? null : checkSessionAccess(request, user, store, this.#ports);
     if (refusal === null) this.#sessions.renew(session, context, now);
@@ -355,6 +356,7 @@ function createCommand(
   request: Request,
   operation: WriteOperation,
   user: string | undefined,
+  clockMs: number | undefined,
 ): Write {
   const { session, sequence, lowestAwaited } = request;
   const write = {
@@ -364,6 +366,7 @@ function createCommand(
     lowestAwaited: session === NO_SESSION ? 0 : lowestAwaited,
     operation,
     sum: session === NO_SESSION ? undefined : computeChecksum(operation, request),
+    timeMs: clampTime(clockMs),
   } as const;
   return user === undefined ? write : Object.assign(write, { user });
 }

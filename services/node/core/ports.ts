@@ -150,7 +150,7 @@ export interface Ports {
   secret?(): number;
   /** Without this port, nobody can set a password or log in. */
   readonly passwords?: Passwords;
-  /** Returns the milliseconds since 1970. A restored cluster takes its first revision from it (`core/kv/epoch.ts`). */
+  /** Returns the milliseconds since 1970, for the times of writes, and the first revision of a restored cluster. */
   wallClockMs?(): number;
   /** Returns the free bytes on the data disk, beyond its reserve. Without this port, the disk counts as unlimited. */
   spareDiskBytes?(): number;

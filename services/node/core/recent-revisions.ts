@@ -1,5 +1,5 @@
 /**
- * Finds the revisions that are younger than a given period. Revisions have no timestamps, so it samples the newest
+ * Finds the revisions that are younger than a given period. Their timestamps may be wrong, so it samples the newest
  * revision on the local clock. Until one period has passed, all revisions count as young. `CompactionSchedule` and
  * `Watches` use it to keep recent history.
  */

@@ -326,8 +326,10 @@ export class SimulatedNode extends Process implements PeersOwner {
       },
       clientMemory: new ClientMemory(clientBytesOf(plan)),
       digest: (token) => token,
-      ...(plan.hasEpochs === true && { secret: () => this.random.bits() }),
-      wallClockMs: () => WALL_CLOCK_MS + Math.floor(this.world.now),
+      ...(plan.hasEpochs === true && {
+        secret: () => this.random.bits(),
+        wallClockMs: () => WALL_CLOCK_MS + Math.floor(this.world.now),
+      }),
       passwords: simulatedPasswords(this.incarnationName, (ms, result) => {
         this.after(ms, () => this.step({ type: 'password', result }));
       }),

@@ -38,6 +38,34 @@ export function undoCases(clients: Clients, reportsProgress: boolean): void {
     else expect((await clients.relevo('undelete #undo/')).stderr).toContain('too old');
   });
 
+  test('history lists a prefix, and its times stand for revisions, except in front of etcd', async () => {
+    const client = await clients.connect();
+    await client.put('when/a', 'good');
+    const { revisions } = JSON.parse(await succeed('history when/ -o json')) as {
+      revisions: [{ time: string | null }];
+    };
+    const [{ time }] = revisions;
+    await client.put('when/a', 'bad');
+    await client.delete('when/a');
+    await client.put('when/b', 'new');
+    expect(await succeed('history when/ --diff')).toMatch(
+      /good -> bad.*deleted when.a = bad.*created when.b/s,
+    );
+    if (time === null) {
+      expect((await clients.relevo('get when/a --rev 1s')).stderr).toContain(
+        'etcd records no times',
+      );
+      return;
+    }
+    expect(await succeed(`get when/a --rev ${time}`)).toBe('good\n');
+    expect(await succeed(`ls when/ --keys --rev ${time}`)).toBe('when/a\n');
+    expect(await succeed(`export when/ --rev ${time}`)).toContain('when/a = good');
+    expect(await succeed(`watch when/ --count 1 --from ${time}`)).toContain('bad');
+    expect((await clients.relevo(`cas when/a x --rev ${time}`)).exit).toBe(1);
+    await succeed(`revert --prefix when/ --to ${time} --yes`);
+    expect(await succeed('ls when/ -o raw')).toBe('when/a\ngood\n');
+  });
+
   test('import of an export', () =>
     expectComeback('import text', async () =>
       writeFileSync(pathOf('text'), await succeed('export #undo/')),
@@ -70,6 +98,9 @@ export function undoCases(clients: Clients, reportsProgress: boolean): void {
       const { exit, stderr } = await clients.relevo(`revert ${revision} --yes`);
       expect(stderr).toContain(`no longer has revision ${revision - 1}`);
       expect(exit).toBe(2);
+      expect((await clients.relevo('history #undo/')).stderr).toContain(
+        `go back to revision ${revision}`,
+      );
     });
   });
 }

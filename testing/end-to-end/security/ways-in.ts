@@ -139,6 +139,7 @@ export const MAY_READ: Asks = {
   'read what a node has': ({ node }) => node.get(OWN, { consistency: 'stale' }),
   watch: ({ proxy }) => firstOf(proxy, OWN),
   'read the history of a key': ({ proxy }) => proxy.history(OWN),
+  'ask who changed a key': ({ proxy }) => proxy.describeRevisions([{ revision: 2, key: OWN }]),
   'etcd: Range': (caller) =>
     call(caller, KVClient, (client, ...others) => client.range(range(OWN), ...others)),
   'JSON gateway': (caller) => post(caller, OWN),
@@ -152,6 +153,8 @@ export const MAY_NOT: Asks = {
   'read all keys': ({ proxy }) => proxy.range({ all: true }),
   'watch another key': ({ proxy }) => firstOf(proxy, OTHER),
   'read the history of another key': ({ proxy }) => proxy.history(OTHER),
+  'ask who changed another key': ({ proxy }) =>
+    proxy.describeRevisions([{ revision: 2, key: OTHER }]),
   write: ({ proxy }) => proxy.put(OWN, '2'),
   'write at a node': ({ node }) => node.put(OWN, '2'),
   delete: ({ proxy }) => proxy.delete(OWN),

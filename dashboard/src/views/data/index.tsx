@@ -1,10 +1,11 @@
 /**
- * The Data view, also called the data browser. It offers only the tabs that the source supports: leases, members, users
- * and alarms need a running cluster, and replicas and files need access to Relevo's own nodes.
+ * The Data view, also called the data browser. It offers only the tabs that the source supports: changes, leases, members,
+ * users and alarms need a running cluster, and replicas and files need access to Relevo's own nodes.
  */
 import { live, tab, viewer, type Tab } from '../../state/data.js';
 import { cursor, isOverEtcd, seesCluster, source } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
+import { Changes } from './changes.js';
 import { Keys } from './keys.js';
 import { Alarms, Leases, Members, Users } from './lists.js';
 import { Files, Replicas } from './nodes.js';
@@ -18,6 +19,7 @@ export function DataView() {
   const tabs = (
     [
       ['keys', t('Keys'), <Keys store={store} />],
+      ['changes', t('Changes'), etcd && <Changes etcd={etcd} />],
       ['leases', t('Leases'), etcd && <Leases etcd={etcd} />],
       ['members', t('Members'), etcd && <Members etcd={etcd} />],
       ['users', t('Users'), etcd && <Users etcd={etcd} />],

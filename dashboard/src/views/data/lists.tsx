@@ -24,7 +24,7 @@ interface Props {
 }
 
 /** Users choose names and addresses, so they are escaped like keys. */
-const EscapedText = ({ text }: { text: string }) => (
+export const EscapedText = ({ text }: { text: string }) => (
   <bdi class="mono">{formatShortKey(fromText(text))}</bdi>
 );
 

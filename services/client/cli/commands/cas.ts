@@ -6,7 +6,7 @@ import type { Compare, Data, Pair, TxnResult } from '../../index.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { parseWholeNumber } from '../option-values.js';
+import { parseMoment, resolveMoment, type Moment } from '../moment.js';
 import { VALUES_HELP, type Command } from '../command.js';
 import { pairJson, reportWritten } from '../output/results.js';
 
@@ -16,7 +16,7 @@ const USAGE =
 
 interface CasOptions {
   readonly absent?: boolean;
-  readonly rev?: number;
+  readonly rev?: Moment;
 }
 
 export const cas: Command<[string, string[]], CasOptions> = {
@@ -29,9 +29,9 @@ export const cas: Command<[string, string[]], CasOptions> = {
     parser
       .option('--absent', 'write only if the key does not exist: cas KEY NEW --absent')
       .option(
-        '--rev <revision>',
-        'write only if this is the revision of the last change: cas KEY NEW --rev N',
-        parseWholeNumber,
+        '--rev <moment>',
+        'write only if this is the revision of the last change, or the key is unchanged since this time: cas KEY NEW --rev N',
+        parseMoment,
       )
       .addHelpText('after', VALUES_HELP);
   },
@@ -75,12 +75,20 @@ async function parseCondition(
   // As in etcd, a key that does not exist has version 0.
   if (absent) return { value, compare: { key, result, target: 'version', number: 0 } };
   if (revision !== undefined) {
-    return { value, compare: { key, result, target: 'mod', number: revision } };
+    const number =
+      typeof revision === 'number' ? revision : await lastChangeAt(invocation, key, revision);
+    return { value, compare: { key, result, target: 'mod', number } };
   }
   return {
     value,
     compare: { key, result, target: 'value', value: await invocation.value(oldArgument) },
   };
+}
+
+/** Returns the revision that the key had at this time, or 0 if it did not exist. */
+async function lastChangeAt(invocation: Invocation, key: Data, time: Date): Promise<number> {
+  const options = { ...invocation.callOptions(), revision: await resolveMoment(invocation, time) };
+  return (await (await invocation.client()).get(key, options))?.modRevision ?? 0;
 }
 
 /** Prints the current value. `result.pairsOmitted` means that the cluster could not return that value. */

@@ -399,32 +399,40 @@ describe('watch', () => {
 });
 
 describe('history', () => {
-  test('shows all changes of the key, also those before it was deleted', async () => {
-    for (const value of ['1', 'two words']) await world.run('set', 'a', value);
-    await world.run('set', 'ab', 'elsewhere');
-    await world.run('del', 'a');
-    await world.run('set', 'a', '3');
-    const { exit, out } = await world.run('history', 'a');
-    expect(exit).toBe(0);
-    expect(out).toBe('2\t1\t1\n3\t2\ttwo words\n5\t-\tdeleted\n6\t1\t3\n');
+  beforeEach(async () => {
+    for (const key of ['a', 'a', 'ab', 'other'])
+      await world.run('set', key, `v${world.node.revision}`);
+    await world.run('del', '--prefix', 'a');
   });
 
-  test('shows only the newest changes, and says so', async () => {
-    for (const value of ['1', '2', '3']) await world.run('set', 'a', value);
-    const { out } = await world.run('history', 'a', '--limit', '1', '-o', 'json');
-    expect(JSON.parse(out)).toEqual({
-      revision: 4,
-      from: 1,
-      omitted: 2,
-      changes: [
-        { event: 'put', key: 'a', value: '3', createRevision: 2, modRevision: 4, version: 3 },
+  test('shows each revision of a prefix, how far back one can go, and the undo', async () => {
+    expect(await world.run('history', 'a')).toMatchObject({
+      exit: 0,
+      out: '2\t-\t-\tcreated a = v1\n3\t-\t-\tchanged a = v2\n4\t-\t-\tcreated ab = v3\n6\t-\t-\tdeleted 2 keys: a, ab\n',
+      err: 'You can go back to revision 1, the empty store.\nTo undo the last one: relevo revert 6 --prefix a\n',
+    });
+  });
+
+  test('shows the old and new values of one key', async () => {
+    const { out } = await world.run('history', 'a', '--exact', '--diff', '--from', '3');
+    expect(out).toBe('revision 3\n  changed a = v1 -> v2\nrevision 6\n  deleted a = v2\n');
+  });
+
+  test('finds the newest revisions behind many others, and says that there are more', async () => {
+    for (let count = 0; count < 13; count++) await world.run('set', 'other', '');
+    const { out } = await world.run('history', 'a', '--limit', '2', '-o', 'json');
+    expect(JSON.parse(out)).toMatchObject({
+      more: true,
+      revisions: [
+        { revision: 4, created: 1 },
+        { revision: 6, deleted: 2 },
       ],
     });
   });
 
   test('of an unknown key: exit code 1', async () => {
     const { exit, out, err } = await world.run('history', 'nope');
-    expect({ exit, out, err }).toEqual({ exit: 1, out: '', err: 'no change of nope is known\n' });
+    expect([exit, out, err.split('\n')[0]]).toEqual([1, '', 'no change of nope is known']);
   });
 });
 

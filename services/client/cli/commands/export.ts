@@ -2,27 +2,31 @@
 import { ReadableBytes } from '../../../../core/kv/index.js';
 import type { Command } from '../command.js';
 import { ExitCode, UsageError } from '../exit-code.js';
-import { parseWholeNumber } from '../option-values.js';
+import { parseMoment, resolveMoment, type Moment } from '../moment.js';
 import { readPages } from '../pages.js';
 import { countKeys } from '../undo/preview.js';
 
 /** It names no revision and no time, so the file changes only with its keys. */
 const HEADER = String.raw`# Keys and values for "relevo import". Escapes: \\ \n \r \t \xNN`;
 
-export const exportKeys: Command<[string?], { rev?: number }> = {
+export const exportKeys: Command<[string?], { rev?: Moment }> = {
   name: 'export',
   usage: '[prefix]',
   summary: 'print keys and values as text that you can edit, and that import reads',
   completes: 'key',
   failsFast: true,
   options(parser) {
-    parser.option('--rev <revision>', 'read the keys at this revision', parseWholeNumber);
+    parser.option(
+      '--rev <moment>',
+      'read the keys at this revision or time (10m, ISO 8601)',
+      parseMoment,
+    );
   },
-  async run(invocation, [argument = ''], { rev }) {
+  async run(invocation, [argument = ''], { rev = 0 }) {
     const { print } = invocation;
     if (print.isJson) throw new UsageError('export prints only text; for JSON, use ls');
     const keys = { prefix: invocation.key(argument) };
-    const options = { ...invocation.readOptions(), revision: rev ?? 0 };
+    const options = { ...invocation.readOptions(), revision: await resolveMoment(invocation, rev) };
     const text = new ReadableBytes();
     text.addAscii(`${HEADER}\n`);
     let leased = 0;

@@ -3,11 +3,11 @@ import type { Pair } from '../../index.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
-import { parseWholeNumber } from '../option-values.js';
+import { parseMoment, resolveMoment, type Moment } from '../moment.js';
 import type { Command } from '../command.js';
 import { pairJson, reportMissing } from '../output/results.js';
 
-export const get: Command<[string], { rev?: number; minRev?: number }> = {
+export const get: Command<[string], { rev?: Moment; minRev?: Moment }> = {
   name: 'get',
   usage: '<key>',
   summary: 'read a value; exit code 1 if the key does not exist',
@@ -16,16 +16,22 @@ export const get: Command<[string], { rev?: number; minRev?: number }> = {
   failsFast: true,
   options(parser) {
     parser
-      .option('--rev <revision>', 'read the value at this revision', parseWholeNumber)
       .option(
-        '--min-rev <revision>',
-        'read data that is at least as new as this revision',
-        parseWholeNumber,
+        '--rev <moment>',
+        'read the value at this revision or time (10m, ISO 8601)',
+        parseMoment,
+      )
+      .option(
+        '--min-rev <moment>',
+        'read data that is at least as new as this revision or time',
+        parseMoment,
       );
   },
-  async run(invocation, [argument], { rev: revision = 0, minRev: minRevision = 0 }) {
+  async run(invocation, [argument], { rev = 0, minRev = 0 }) {
     const key = invocation.key(argument);
     const client = await invocation.client();
+    const revision = await resolveMoment(invocation, rev);
+    const minRevision = await resolveMoment(invocation, minRev);
     const options = { ...invocation.readOptions(), revision, minRevision };
     const { pair, ...metadata } = await client.getWithMeta(key, options);
     if (pair === null) return reportMissing(invocation, argument);

@@ -7,13 +7,14 @@ import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { bytesJson } from '../../library/results.js';
 import { pairJson } from '../output/results.js';
+import { parseMoment, resolveMoment, type Moment } from '../moment.js';
 import { parseWholeNumber } from '../option-values.js';
 import type { Command } from '../command.js';
 
 const COLUMNS = ['KEY', 'VALUE', 'REVISION', 'VERSION'];
 const LINE_FEED = new Uint8Array([0x0a]);
 
-export const ls: Command<[string?], { limit?: number; keys?: true; count?: true; rev?: number }> = {
+export const ls: Command<[string?], { limit?: number; keys?: true; count?: true; rev?: Moment }> = {
   name: 'ls',
   aliases: ['list'],
   usage: '[prefix]',
@@ -26,11 +27,16 @@ export const ls: Command<[string?], { limit?: number; keys?: true; count?: true;
       .option('--limit <count>', 'show at most this many keys', parseWholeNumber)
       .option('--keys', 'show only the keys')
       .addOption(new Option('--count', 'show only the number of keys').conflicts('limit'))
-      .option('--rev <revision>', 'read the keys at this revision', parseWholeNumber);
+      .option(
+        '--rev <moment>',
+        'read the keys at this revision or time (10m, ISO 8601)',
+        parseMoment,
+      );
   },
   async run(invocation, [argument = ''], { limit = 0, keys = false, count = false, rev = 0 }) {
     const prefix = invocation.key(argument);
-    const range = { ...invocation.readOptions(), keysOnly: keys, revision: rev };
+    const revision = await resolveMoment(invocation, rev);
+    const range = { ...invocation.readOptions(), keysOnly: keys, revision };
     if (count) await reportCount(invocation, prefix, range);
     else await reportPairs(invocation, prefix, range, limit);
     return ExitCode.ok;

@@ -3,7 +3,7 @@ import { hasCode } from '../../index.js';
 import type { Command } from '../command.js';
 import { ExitCode, PreconditionFailed, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
-import { parsePositiveNumber } from '../option-values.js';
+import { parseMoment, resolveMoment, type Moment } from '../moment.js';
 import { readPairs } from '../pages.js';
 import { findNewest } from '../undo/newest-change.js';
 import { planState, planUndo, type State } from '../undo/plan.js';
@@ -21,7 +21,7 @@ The exit code is 1 if you say no, or if a key was kept because of a later change
 
 interface RevertOptions extends PlanOptions {
   readonly prefix?: string;
-  readonly to?: number;
+  readonly to?: Moment;
 }
 
 export const revert: Command<[string?], RevertOptions> = {
@@ -33,7 +33,7 @@ export const revert: Command<[string?], RevertOptions> = {
   options(parser) {
     parser
       .option('--prefix <prefix>', 'change only the keys that start with this text')
-      .option('--to <moment>', 'undo all changes after this revision or time', parsePositiveNumber);
+      .option('--to <moment>', 'undo all changes after this revision or time', parseMoment);
     addPlanOptions(parser).addHelpText('after', EXAMPLES);
   },
   async run(invocation, [argument], options) {
@@ -42,8 +42,10 @@ export const revert: Command<[string?], RevertOptions> = {
       throw new UsageError('give either a revision to undo or --to, not both');
     if (argument === undefined && options.prefix === undefined)
       throw new UsageError("expected a revision or --prefix PREFIX; --prefix '' means all keys");
+    if (to === 0) throw new UsageError('--to needs a revision from 1 on, or a time');
     const prefix = invocation.key(options.prefix ?? '');
-    if (to !== undefined) return revertTo(invocation, prefix, to, options);
+    if (to !== undefined)
+      return revertTo(invocation, prefix, await resolveMoment(invocation, to), options);
     if (argument === undefined) return undoNewest(invocation, prefix, 'change', options);
     // A time here would look like "the last 10 minutes", but undo one revision.
     if (

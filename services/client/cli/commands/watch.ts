@@ -4,10 +4,11 @@ import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { changeJson } from '../output/results.js';
+import { parseMoment, resolveStart, type Moment } from '../moment.js';
 import { parseWholeNumber } from '../option-values.js';
 import type { Command } from '../command.js';
 
-export const watch: Command<[string?], { from?: number; count?: number }> = {
+export const watch: Command<[string?], { from?: Moment; count?: number }> = {
   name: 'watch',
   usage: '[prefix]',
   summary: 'show every change until you press Ctrl+C; it continues after a failover',
@@ -15,17 +16,18 @@ export const watch: Command<[string?], { from?: number; count?: number }> = {
   options(parser) {
     parser
       .option(
-        '--from <revision>',
-        'begin with the changes of an earlier revision',
-        parseWholeNumber,
+        '--from <moment>',
+        'begin with the changes of an earlier revision or time (10m, ISO 8601)',
+        parseMoment,
       )
       .option('--count <changes>', 'stop after this number of changes', parseWholeNumber);
   },
-  async run(invocation, [argument = ''], { from = 0, count = Infinity }) {
+  async run(invocation, [argument = ''], { from: moment = 0, count = Infinity }) {
     const prefix = invocation.key(argument);
     if (count === 0) return ExitCode.ok;
     let remaining = count;
     const client = await invocation.client();
+    const from = await resolveStart(invocation, moment);
     let hasStarted = false;
     const watcher = client.watch({ prefix }, { from, signal: invocation.signal });
     for await (const { revision, changes } of watcher) {

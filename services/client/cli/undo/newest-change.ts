@@ -1,12 +1,8 @@
 /** Finds the revision to undo if the user names only a prefix. It replays no values, which may be many. */
-import assert from 'node:assert';
 import { hasCode } from '../../index.js';
-import { Watch } from '../../library/watch.js';
-import { Interrupted, PreconditionFailed } from '../exit-code.js';
+import { PreconditionFailed } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
-
-/** A watch that is behind ignores a request for progress, so the request is repeated. */
-const PROGRESS_INTERVAL_MS = 20;
+import { replay } from './replay.js';
 
 /** Returns null if the history has no such revision. A `deletion` must include a key without a lease. */
 export async function findNewest(
@@ -37,34 +33,22 @@ export async function findNewest(
   return null;
 }
 
-/** Returns the deletions from the revision `from` up to at least `to`, as far as they are not compacted. */
+/** Returns the deletions from the revision `from` up to `to`, as far as they are not compacted. */
 async function readDeletions(
   invocation: Invocation,
   prefix: Uint8Array,
   from: number,
   to: number,
 ): Promise<{ key: Buffer; revision: number }[]> {
-  const client = await invocation.client();
-  const watch = client.watch({ prefix }, { from, only: 'deletes', signal: invocation.signal });
-  // The public type `Watcher` cannot ask for progress.
-  assert(watch instanceof Watch);
-  const timer = setInterval(() => watch.askProgress(), PROGRESS_INTERVAL_MS);
   const deletions = [];
   try {
-    for await (const { revision, changes, isPartial } of watch) {
-      for (const change of changes) deletions.push(change);
-      if (revision >= to && !isPartial) return deletions;
-    }
-    throw new Interrupted();
+    for await (const change of replay(invocation, { prefix }, { from, to, only: 'deletes' }))
+      deletions.push(change);
+    return deletions;
   } catch (error) {
-    if (hasCode(error, 'unimplemented')) {
-      throw new PreconditionFailed(
-        'this etcd is too old to search its history; give revert a revision, or --to',
-      );
-    }
-    if (watch.oldestRevision === null) throw error;
-  } finally {
-    clearInterval(timer);
+    if (!hasCode(error, 'unimplemented')) throw error;
+    throw new PreconditionFailed(
+      'this etcd is too old to search its history; give revert a revision, or --to',
+    );
   }
-  return readDeletions(invocation, prefix, watch.oldestRevision, to);
 }

@@ -44,7 +44,7 @@ export function groupEdits(edits: readonly Edit[]): Record<'create' | 'change' |
   };
 }
 
-function describeEdit({ key, current, target }: Edit): string {
+export function describeEdit({ key, current, target }: Edit): string {
   const shared = current && target ? commonPrefix(current.value, target.value).length : 0;
   const start = shared < EXCERPT_BYTES - CONTEXT_BYTES ? 0 : shared - CONTEXT_BYTES;
   const values = [current, target]

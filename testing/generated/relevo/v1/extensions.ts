@@ -160,6 +160,44 @@ export interface MemberDescription {
 export interface ListAlarmsRequest {
 }
 
+export interface DescribeRevisionsRequest {
+  revisions: RevisionKey[];
+}
+
+export interface RevisionKey {
+  revision: number;
+  /** A key that the revision has changed, and that the caller may read. Without one, the response does not name the user. */
+  key: Uint8Array;
+}
+
+export interface DescribeRevisionsResponse {
+  header?:
+    | ResponseHeader
+    | undefined;
+  /** In the order of the request. */
+  stamps: RevisionStamp[];
+  /** It is 0 if there was no compaction. */
+  compactRevision: number;
+}
+
+export interface RevisionStamp {
+  revision: number;
+  /** Milliseconds since 1970, or 0 if the time is unknown, as for a compacted revision. */
+  timeMs: number;
+  /** It is empty if authentication was off, or a lease has expired. */
+  user: string;
+}
+
+export interface FindRevisionRequest {
+  /** Milliseconds since 1970. */
+  timeMs: number;
+}
+
+export interface FindRevisionResponse {
+  header?: ResponseHeader | undefined;
+  revision: number;
+}
+
 /**
  * Further fields in the messages of a watch (session.proto, REQUEST_KIND_WATCH). Their numbers are free in etcd's WatchResponse. The
  * proxy does not pass them on.
@@ -1349,6 +1387,348 @@ export const ListAlarmsRequest: MessageFns<ListAlarmsRequest> = {
   },
 };
 
+function createBaseDescribeRevisionsRequest(): DescribeRevisionsRequest {
+  return { revisions: [] };
+}
+
+export const DescribeRevisionsRequest: MessageFns<DescribeRevisionsRequest> = {
+  encode(message: DescribeRevisionsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.revisions) {
+      RevisionKey.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DescribeRevisionsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDescribeRevisionsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.revisions.push(RevisionKey.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRevisionKey(): RevisionKey {
+  return { revision: 0, key: new Uint8Array(0) };
+}
+
+export const RevisionKey: MessageFns<RevisionKey> = {
+  encode(message: RevisionKey, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.revision !== 0) {
+      writer.uint32(8).int64(message.revision);
+    }
+    if (message.key.length !== 0) {
+      writer.uint32(18).bytes(message.key);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RevisionKey {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRevisionKey();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.revision = longToNumber(reader.int64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.key = reader.bytes();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDescribeRevisionsResponse(): DescribeRevisionsResponse {
+  return { header: undefined, stamps: [], compactRevision: 0 };
+}
+
+export const DescribeRevisionsResponse: MessageFns<DescribeRevisionsResponse> = {
+  encode(message: DescribeRevisionsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.header !== undefined) {
+      ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.stamps) {
+      RevisionStamp.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.compactRevision !== 0) {
+      writer.uint32(24).int64(message.compactRevision);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DescribeRevisionsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDescribeRevisionsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.header = ResponseHeader.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.stamps.push(RevisionStamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.compactRevision = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRevisionStamp(): RevisionStamp {
+  return { revision: 0, timeMs: 0, user: "" };
+}
+
+export const RevisionStamp: MessageFns<RevisionStamp> = {
+  encode(message: RevisionStamp, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.revision !== 0) {
+      writer.uint32(8).int64(message.revision);
+    }
+    if (message.timeMs !== 0) {
+      writer.uint32(16).int64(message.timeMs);
+    }
+    if (message.user !== "") {
+      writer.uint32(26).string(message.user);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RevisionStamp {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRevisionStamp();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.revision = longToNumber(reader.int64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.timeMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.user = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFindRevisionRequest(): FindRevisionRequest {
+  return { timeMs: 0 };
+}
+
+export const FindRevisionRequest: MessageFns<FindRevisionRequest> = {
+  encode(message: FindRevisionRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.timeMs !== 0) {
+      writer.uint32(8).int64(message.timeMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FindRevisionRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFindRevisionRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.timeMs = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFindRevisionResponse(): FindRevisionResponse {
+  return { header: undefined, revision: 0 };
+}
+
+export const FindRevisionResponse: MessageFns<FindRevisionResponse> = {
+  encode(message: FindRevisionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.header !== undefined) {
+      ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
+    }
+    if (message.revision !== 0) {
+      writer.uint32(16).int64(message.revision);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FindRevisionResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFindRevisionResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.header = ResponseHeader.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.revision = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseWatchDetails(): WatchDetails {
   return { newestRevision: 0, isResponse: false };
 }
@@ -1643,6 +2023,29 @@ export const ExtensionsService = {
     responseSerialize: (value: AlarmResponse): Buffer => Buffer.from(AlarmResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AlarmResponse => AlarmResponse.decode(value),
   },
+  /** Returns when up to 500 revisions were written, and by whom. */
+  describeRevisions: {
+    path: "/relevo.v1.Extensions/DescribeRevisions" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: DescribeRevisionsRequest): Buffer =>
+      Buffer.from(DescribeRevisionsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): DescribeRevisionsRequest => DescribeRevisionsRequest.decode(value),
+    responseSerialize: (value: DescribeRevisionsResponse): Buffer =>
+      Buffer.from(DescribeRevisionsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): DescribeRevisionsResponse => DescribeRevisionsResponse.decode(value),
+  },
+  /** Returns the revision that was the newest at a time. It fails as "compacted" if the history does not go back that far. */
+  findRevision: {
+    path: "/relevo.v1.Extensions/FindRevision" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: FindRevisionRequest): Buffer => Buffer.from(FindRevisionRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): FindRevisionRequest => FindRevisionRequest.decode(value),
+    responseSerialize: (value: FindRevisionResponse): Buffer =>
+      Buffer.from(FindRevisionResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): FindRevisionResponse => FindRevisionResponse.decode(value),
+  },
   /** Activates or deactivates one alarm. */
   changeAlarm: {
     path: "/relevo.v1.Extensions/ChangeAlarm" as const,
@@ -1681,6 +2084,10 @@ export interface ExtensionsServer extends UntypedServiceImplementation {
   describeCluster: handleUnaryCall<DescribeClusterRequest, DescribeClusterResponse>;
   /** Returns the active alarms. It needs no login, because health checks have none. */
   listAlarms: handleUnaryCall<ListAlarmsRequest, AlarmResponse>;
+  /** Returns when up to 500 revisions were written, and by whom. */
+  describeRevisions: handleUnaryCall<DescribeRevisionsRequest, DescribeRevisionsResponse>;
+  /** Returns the revision that was the newest at a time. It fails as "compacted" if the history does not go back that far. */
+  findRevision: handleUnaryCall<FindRevisionRequest, FindRevisionResponse>;
   /** Activates or deactivates one alarm. */
   changeAlarm: handleUnaryCall<AlarmRequest, AlarmResponse>;
 }
@@ -1836,6 +2243,38 @@ export interface ExtensionsClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AlarmResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns when up to 500 revisions were written, and by whom. */
+  describeRevisions(
+    request: DescribeRevisionsRequest,
+    callback: (error: ServiceError | null, response: DescribeRevisionsResponse) => void,
+  ): ClientUnaryCall;
+  describeRevisions(
+    request: DescribeRevisionsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: DescribeRevisionsResponse) => void,
+  ): ClientUnaryCall;
+  describeRevisions(
+    request: DescribeRevisionsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: DescribeRevisionsResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns the revision that was the newest at a time. It fails as "compacted" if the history does not go back that far. */
+  findRevision(
+    request: FindRevisionRequest,
+    callback: (error: ServiceError | null, response: FindRevisionResponse) => void,
+  ): ClientUnaryCall;
+  findRevision(
+    request: FindRevisionRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: FindRevisionResponse) => void,
+  ): ClientUnaryCall;
+  findRevision(
+    request: FindRevisionRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: FindRevisionResponse) => void,
   ): ClientUnaryCall;
   /** Activates or deactivates one alarm. */
   changeAlarm(

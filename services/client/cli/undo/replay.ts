@@ -1,0 +1,48 @@
+/** Reads past changes of many keys. etcd's API has no such request, so a watch replays them. */
+import assert from 'node:assert';
+import type { Change, KeySelector, WatchOptions } from '../../index.js';
+import { Watch } from '../../library/watch.js';
+import { Interrupted } from '../exit-code.js';
+import type { Invocation } from '../invocation.js';
+
+/** A watch that is behind ignores a request for progress, so the request is repeated. */
+const PROGRESS_INTERVAL_MS = 20;
+
+interface ReplayOptions extends Pick<WatchOptions, 'only' | 'previous'> {
+  readonly from: number;
+  readonly to: number;
+  /** One of the keys is known to change at `to` or later, so the replay ends without a report of progress. */
+  readonly endsWithChange?: boolean;
+}
+
+/**
+ * Yields the changes of the revisions `from` to `to`, as far as they are not compacted. Throws a `RelevoError` with the
+ * code `unimplemented` if it needs a report of progress from an etcd that is too old for that.
+ */
+export async function* replay(
+  invocation: Invocation,
+  keys: KeySelector,
+  options: ReplayOptions,
+): AsyncGenerator<Change> {
+  const { to, endsWithChange = false, ...watchOptions } = options;
+  if (options.from > to) return;
+  const client = await invocation.client();
+  const watch = client.watch(keys, { ...watchOptions, signal: invocation.signal });
+  // The public type `Watcher` cannot ask for progress.
+  assert(watch instanceof Watch);
+  const timer = endsWithChange
+    ? undefined
+    : setInterval(() => watch.askProgress(), PROGRESS_INTERVAL_MS);
+  try {
+    for await (const { revision, changes, isPartial } of watch) {
+      yield* changes.filter((change) => change.revision <= to);
+      if (revision > to || (revision === to && !isPartial)) return;
+    }
+    throw new Interrupted();
+  } catch (error) {
+    if (watch.oldestRevision === null) throw error;
+  } finally {
+    clearInterval(timer);
+  }
+  yield* replay(invocation, keys, { ...options, from: watch.oldestRevision });
+}

@@ -1,0 +1,119 @@
+/** Finds the newest revisions that changed some keys, with their times and users, for `relevo history`. */
+import { hasCode, type Change, type KeySelector, type RevisionStamp } from '../../index.js';
+import type { Invocation } from '../invocation.js';
+import { replay } from './replay.js';
+
+/** Without `diff`, a revision keeps only this many of its changes. */
+const SAMPLE_CHANGES = 3;
+const WINDOW_GROWTH = 4;
+
+export interface RevisionSummary {
+  readonly revision: number;
+  readonly counts: Record<ReturnType<typeof actionOf>, number>;
+  readonly changes: Change[];
+}
+
+export interface RevisionList {
+  /** The newest revision of the cluster. */
+  readonly revision: number;
+  /** The oldest revision that can be read. */
+  readonly oldest: Pick<RevisionStamp, 'revision' | 'time'>;
+  /** Whether `limit` has left out older revisions. */
+  readonly more: boolean;
+  /** The newest comes last. */
+  readonly revisions: readonly (RevisionSummary & RevisionStamp)[];
+}
+
+interface ListOptions {
+  readonly from: number;
+  readonly limit: number;
+  /** Keep all changes, with their previous values. */
+  readonly diff: boolean;
+}
+
+export function actionOf(change: Change): 'created' | 'changed' | 'deleted' {
+  if (change.kind === 'delete') return 'deleted';
+  return change.pair.version === 1 ? 'created' : 'changed';
+}
+
+export async function listRevisions(
+  invocation: Invocation,
+  keys: KeySelector,
+  options: ListOptions,
+): Promise<RevisionList> {
+  const client = await invocation.client();
+  const call = invocation.callOptions();
+  const bounds = await client.describeRevisions([], call).catch(nullIf('unimplemented'));
+  const { oldest, revision } = bounds ?? (await searchBounds(invocation, keys));
+  const range = { ...options, from: Math.max(oldest, options.from), to: revision };
+  let found = await readNewest(invocation, keys, range).catch(nullIf('unimplemented'));
+  if (found === null) {
+    const newestPut = { sortBy: 'mod', descending: true, limit: 1, keysOnly: true } as const;
+    const to = (await client.range(keys, { ...call, ...newestPut })).pairs[0]?.modRevision ?? 0;
+    invocation.print.note(
+      'This etcd is too old to show the changes after the last put of a key that still exists.',
+    );
+    found = await readNewest(invocation, keys, { ...range, to, endsWithChange: true });
+  }
+  const shown = found.slice(-options.limit);
+  const wanted = [...shown.flatMap(({ changes }) => changes.slice(0, 1)), { revision: oldest }];
+  const stamps = bounds === null ? [] : (await client.describeRevisions(wanted, call)).stamps;
+  return {
+    revision,
+    oldest: { revision: oldest, time: stamps.at(-1)?.time ?? null },
+    more: found.length > shown.length,
+    revisions: shown.map((summary, at) => ({ time: null, user: null, ...stamps[at], ...summary })),
+  };
+}
+
+/** A watch reads only forwards. So this replays ever longer windows, the newest first, until it has more than `limit`. */
+async function readNewest(
+  invocation: Invocation,
+  keys: KeySelector,
+  { limit, diff, ...range }: ListOptions & { to: number; endsWithChange?: boolean },
+): Promise<RevisionSummary[]> {
+  let found: RevisionSummary[] = [];
+  for (
+    let { to } = range, size = limit + 1;
+    to >= range.from && found.length <= limit;
+    size *= WINDOW_GROWTH
+  ) {
+    const from = Math.max(range.from, to - size + 1);
+    const window: RevisionSummary[] = [];
+    for await (const change of replay(invocation, keys, { ...range, from, to, previous: diff })) {
+      const { revision } = change;
+      let summary = window.at(-1);
+      if (summary?.revision !== revision) {
+        summary = { revision, counts: { created: 0, changed: 0, deleted: 0 }, changes: [] };
+        if (window.push(summary) > limit + 1) window.shift();
+      }
+      summary.counts[actionOf(change)] += 1;
+      if (diff || summary.changes.length < SAMPLE_CHANGES) summary.changes.push(change);
+    }
+    found = [...window, ...found];
+    to = from - 1;
+  }
+  return found;
+}
+
+/** etcd does not tell its compacted revision, so a binary search with reads finds it. */
+async function searchBounds(invocation: Invocation, keys: KeySelector) {
+  const client = await invocation.client();
+  const read = (revision: number) =>
+    client.range(keys, { ...invocation.callOptions(), countOnly: true, revision });
+  const { revision } = await read(0);
+  let oldest = 1;
+  for (let readable = revision; oldest < readable;) {
+    const middle = Math.floor((oldest + readable) / 2);
+    if ((await read(middle).catch(nullIf('revision-compacted'))) === null) oldest = middle + 1;
+    else readable = middle;
+  }
+  return { oldest, revision };
+}
+
+function nullIf(code: 'unimplemented' | 'revision-compacted'): (error: unknown) => null {
+  return (error) => {
+    if (hasCode(error, code)) return null;
+    throw error;
+  };
+}

@@ -1,0 +1,36 @@
+/** Implements `client.describeRevisions`. It splits a long list into requests that every node accepts. */
+import { DESCRIBED_REVISIONS_MAX } from '../../../core/api/sizes.js';
+import { callMethod } from './call-method.js';
+import type { Calls } from './calls.js';
+import { toWireBytes } from './requests.js';
+import type { CallOptions, RevisionKey, RevisionStamp, RevisionStamps } from './types.js';
+
+const KEY_BYTES_PER_REQUEST = 64 * 1024;
+
+export async function readStamps(
+  calls: Calls,
+  wanted: readonly RevisionKey[],
+  options: CallOptions,
+): Promise<RevisionStamps> {
+  const stamps: RevisionStamp[] = [];
+  for (let start = 0; ;) {
+    const revisions = [];
+    let bytes = 0;
+    for (const { revision, key = '' } of wanted.slice(start, start + DESCRIBED_REVISIONS_MAX)) {
+      bytes += Buffer.byteLength(key);
+      if (bytes > KEY_BYTES_PER_REQUEST && revisions.length > 0) break;
+      revisions.push({ revision, key: toWireBytes(key) });
+    }
+    const { response, written } = await callMethod(
+      calls,
+      'DescribeRevisions',
+      { revisions },
+      options,
+    );
+    for (const { revision, timeMs, user } of response.stamps)
+      stamps.push({ revision, time: timeMs === 0 ? null : new Date(timeMs), user: user || null });
+    start += revisions.length;
+    if (start === wanted.length)
+      return { revision: written.revision, oldest: Math.max(1, response.compactRevision), stamps };
+  }
+}

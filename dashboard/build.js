@@ -11,7 +11,7 @@ const here = fileURLToPath(new URL('.', import.meta.url));
 const OUT = 'dist/site';
 const TRACES_DIRECTORY = 'testing/mutants/kept';
 /** Size limit for all JavaScript of the dashboard, gzipped, in bytes. Most of it is the production core. */
-const SCRIPT_BYTES_MAX = 320_000;
+const SCRIPT_BYTES_MAX = 330_000;
 
 const ESBUILD_OPTIONS = {
   bundle: true,

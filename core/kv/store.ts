@@ -221,7 +221,7 @@ export class Store {
     }
     if (command.kind === 'write' && command.operation.kind === 'put') {
       this.#appliedIndex = index;
-      const { revision } = this;
+      const { revision } = this.#state.keyspace;
       const applied = applyPut(this.#state, command, command.operation, index);
       this.#stampIfChanged(revision, command);
       return applied;
@@ -239,7 +239,7 @@ export class Store {
     const entry = this.#entryInProgress;
     if (entry === null) throw new Error('no entry is being applied.');
     this.#state.keyspace.counter.beginSlice(entry.units);
-    const { revision } = this;
+    const { revision } = this.#state.keyspace;
     const step = entry.steps.next();
     this.#stampIfChanged(revision, entry.command);
     if (step.done !== true) return null;

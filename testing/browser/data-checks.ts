@@ -210,6 +210,14 @@ export async function keepsToRights(site: Site): Promise<void> {
   await watched.press('delete all keys in app/');
   await watched.press('delete 2 keys');
   await page.getByText('2 keys deleted').waitFor();
+  await watched.press('Changes');
+  await page.getByText('The roles of the user ada do not allow this').waitFor();
+  await page.getByLabel('prefix').fill('app/');
+  const isOverEtcd = await page.getByRole('heading', { name: /etcd/ }).isVisible();
+  await shows(
+    page.locator('.changes .record'),
+    isOverEtcd ? '2 keys deleted' : /ada.*2 keys deleted/,
+  );
   await Promise.all([page.waitForEvent('load'), watched.press('log out ada')]);
   await page.getByRole('heading', { name: /live|etcd/ }).waitFor();
   await watched.press('Data');

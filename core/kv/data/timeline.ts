@@ -34,6 +34,9 @@ export class Timeline {
   #first = 0;
   /** The index of the oldest stamp in memory. */
   #firstHeld = 0;
+  /** The newest stamp, with which each write is compared. */
+  #lastMs = -1;
+  #lastUserId = 0;
 
   /** The memory of the stamps that are not compacted. */
   get bytes(): number {
@@ -42,12 +45,13 @@ export class Timeline {
 
   /** Records a revision, which must be higher than all earlier ones. */
   add(revision: number, clockMs: number, user?: string): void {
-    const last = this.#times.length - 1;
-    const lastMs = last < 0 ? -1 : this.#times.get(last);
+    const lastMs = this.#lastMs;
     const timeMs = clockMs < lastMs - SKEW_MS_MAX ? clockMs : Math.max(clockMs, lastMs);
     const userId = user === undefined ? 0 : (this.#idsByUser.get(user) ?? this.#addUser(user));
-    if (timeMs === lastMs && userId === this.#userIds.get(last)) return;
-    if (timeMs < lastMs) this.#stepsBack.push(last + 1);
+    if (timeMs === lastMs && userId === this.#lastUserId) return;
+    if (timeMs < lastMs) this.#stepsBack.push(this.#times.length);
+    this.#lastMs = timeMs;
+    this.#lastUserId = userId;
     this.#revisions.push(revision);
     this.#times.push(timeMs);
     this.#userIds.push(userId);
@@ -79,7 +83,7 @@ export class Timeline {
 
   #correctedTime(index: number): number {
     const times = this.#times;
-    const isAhead = (at: number): boolean => times.get(at) > times.get(times.length - 1);
+    const isAhead = (at: number): boolean => times.get(at) > this.#lastMs;
     let highestMs = 0;
     let start = this.#first;
     for (const end of [...this.#stepsBack.filter((step) => step <= index), index + 1]) {

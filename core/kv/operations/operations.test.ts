@@ -58,7 +58,7 @@ const USERS: Readonly<Record<string, readonly Permission[]>> = {
   'owner of a': [{ key: 'a', end: null, access: 'read-write' }],
 };
 
-const NO_SESSION = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
+const NO_SESSION = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0, timeMs: 1 } as const;
 
 /** Three keys, of which `c` has a lease; users with their own roles; authentication is on. Returns a maker of such states. */
 function world(values: readonly string[]): () => Driver {
@@ -69,7 +69,10 @@ function world(values: readonly string[]): () => Driver {
   };
   driver.apply({ ...NO_SESSION, operation: { kind: 'grant', lease: LEASE, ttl: 9 } });
   KEYS.forEach((key, at) =>
-    driver.do(put(key, values[at] ?? '', { lease: key === 'c' ? LEASE : 0 })),
+    driver.apply({
+      ...NO_SESSION,
+      operation: put(key, values[at] ?? '', { lease: key === 'c' ? LEASE : 0 }),
+    }),
   );
   for (const [name, permissions] of Object.entries({ ...USERS, root: [] })) {
     change({ change: 'add-user', user: name });

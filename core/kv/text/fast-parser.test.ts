@@ -56,6 +56,7 @@ describe('the plain form', () => {
           session,
           sequence,
           lowestAwaited,
+          timeMs: sequence % 2 === 0 ? undefined : lowestAwaited % 1e13,
           operation: { kind: 'put', key, value, lease, prevKv: flag },
         }),
       );

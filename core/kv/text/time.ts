@@ -3,12 +3,12 @@
  * 1970. Both directions cache their last result, because the writes of one batch have the same time. Pure code
  * may not use `Date`, so the calendar is computed here.
  */
-import { binarySearch } from '../../collections/binary-search.js';
 import type { FieldCodec } from './json-fields.js';
 import { Malformed, readString } from './json-readers.js';
 
 /** The end of the year 9999. */
 const TIME_MS_MAX = 253_402_300_799_999;
+const AVERAGE_MONTH_DAYS = 365.2425 / 12;
 const DAY_MS = 86_400_000;
 
 let cachedMs = 0;
@@ -38,7 +38,8 @@ export function parseTime(text: string): number {
 
 function toIso(timeMs: number): string {
   const days = Math.floor(timeMs / DAY_MS);
-  const month = binarySearch(1970 * 12, 10_000 * 12, (each) => daysBefore(each + 1) > days);
+  let month = 1970 * 12 + Math.ceil(days / AVERAGE_MONTH_DAYS);
+  while (daysBefore(month) > days) month -= 1;
   const date = `${pad(month / 12)}-${pad((month % 12) + 1)}-${pad(days - daysBefore(month) + 1)}`;
   const ms = timeMs % DAY_MS;
   return `${date}T${pad(ms / 3_600_000)}:${pad((ms / 60_000) % 60)}:${pad((ms / 1_000) % 60)}.${pad(ms % 1_000, 3)}Z`;

@@ -42,6 +42,8 @@ const EXAMPLES: Readonly<Record<string, readonly unknown[]>> = {
   txn: [{ compares, success, failure: [{ kind: 'txn', compares, success }] }, write],
   watch: [{ all: true }, { from: 1, previous: true, only: 'puts', signal: call.signal }],
   history: ['a', { ...call, from: 1, limit: 1 }],
+  describeRevisions: [[{ revision: 2, key: 'a' }], call],
+  revisionAt: [new Date(0), call],
   namespace: ['a'],
   close: [0],
   lock: ['a', { ...call, ttl: 5 }],

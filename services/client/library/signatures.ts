@@ -250,11 +250,15 @@ export const NAMESPACE_SIGNATURES = {
   namespace: syncMethod('prefix', DATA),
 };
 
-/** It allows other fields, so that a `Change` can be passed. */
-const REVISION_KEY = is<Api.RevisionKey>('{ revision } or { revision, key }', (value) => {
-  const { revision, key = '' } = (value ?? {}) as Record<string, unknown>;
-  return typeof revision === 'number' && isCount(revision) && isData(key);
+const REVISION_FIELDS = object<Api.RevisionKey>({
+  revision: numeric('a whole number from 0 on', isCount),
+  key: optional(DATA),
 });
+/** A `Change`, which has a `kind`, may have more fields. */
+const REVISION_KEY: Check<Api.RevisionKey> = (value) =>
+  REVISION_FIELDS(
+    isObject(value) && 'kind' in value ? { revision: value['revision'], key: value['key'] } : value,
+  );
 const DATE = is<Date>('a valid Date', (value) => isDate(value) && !Number.isNaN(value.getTime()));
 
 export const CLIENT_SIGNATURES = {

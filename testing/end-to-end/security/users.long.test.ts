@@ -32,8 +32,16 @@ const FOR_ANYBODY = {
   proxy: ['AuthStatus', 'DescribeAuth', 'ListAlarms'],
 };
 const FOR_EVERY_USER = {
-  node: ['DescribeCluster', 'LeaseGrant'],
-  proxy: ['DescribeCluster', 'LeaseGrant', 'MemberList', 'OpenSession', 'Status'],
+  node: ['DescribeCluster', 'DescribeRevisions', 'FindRevision', 'LeaseGrant'],
+  proxy: [
+    'DescribeCluster',
+    'DescribeRevisions',
+    'FindRevision',
+    'LeaseGrant',
+    'MemberList',
+    'OpenSession',
+    'Status',
+  ],
 };
 
 const forbidden = { ...MAY_NOT, ...DASHBOARD };

@@ -73,3 +73,18 @@ describe("on Relevo's nodes", () => {
 needsEtcd('in front of etcd', () =>
   defineTest('etcd', sharedEtcd(3).clients, ETCD_REPORTS_PROGRESS),
 );
+
+describe('at 97 % of the quota', () => {
+  const shared = sharedCluster({ nodes: 1, environment: { MAX_DATA_BYTES: '1MiB' } });
+  const { connect, relevo } = new Clients(() => shared().cluster.endpoints.join());
+
+  test('a deletion stays in the history, and its undo outlasts the compaction that it causes', async () => {
+    const client = await connect();
+    for (let index = 0; index < 20; index++) await client.put(keyOf(index), 'v'.repeat(50_600));
+    await client.delete({ prefix: 'app/' });
+    const finished = await relevo('undelete app/ --yes --batch 1');
+    expect(finished).toEqual({ ...finished, exit: 0 });
+    expect((await client.range({ prefix: 'app/' }, { countOnly: true })).count).toBe(20);
+    expect((await client.describeRevisions([])).oldest).toBeGreaterThan(1);
+  });
+});

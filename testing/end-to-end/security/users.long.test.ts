@@ -32,16 +32,8 @@ const FOR_ANYBODY = {
   proxy: ['AuthStatus', 'DescribeAuth', 'ListAlarms'],
 };
 const FOR_EVERY_USER = {
-  node: ['DescribeCluster', 'DescribeRevisions', 'FindRevision', 'LeaseGrant'],
-  proxy: [
-    'DescribeCluster',
-    'DescribeRevisions',
-    'FindRevision',
-    'LeaseGrant',
-    'MemberList',
-    'OpenSession',
-    'Status',
-  ],
+  node: ['DescribeCluster', 'FindRevision', 'LeaseGrant'],
+  proxy: ['DescribeCluster', 'FindRevision', 'LeaseGrant', 'MemberList', 'OpenSession', 'Status'],
 };
 
 const forbidden = { ...MAY_NOT, ...DASHBOARD };

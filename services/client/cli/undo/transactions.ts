@@ -1,5 +1,6 @@
 /** Writes the edits of a plan. Each transaction compares its keys with the revisions that the user has seen. */
-import { RelevoError, type Txn } from '../../index.js';
+import { setTimeout as pause } from 'node:timers/promises';
+import { hasCode, RelevoError, type Txn, type TxnResult } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import type { Edit } from './plan.js';
 
@@ -11,6 +12,7 @@ const BATCH_BYTES = 1_500 * 1024;
 const EDIT_OVERHEAD_BYTES = 64;
 /** A few keep the cluster busy. More would only delay the writes of other clients. */
 const TRANSACTIONS_IN_FLIGHT = 4;
+const NO_SPACE_RETRY_MS = 100;
 
 /** The refusals that a part of the same transaction may not get. */
 const REASONS: Readonly<Record<string, string>> = {
@@ -53,7 +55,6 @@ export async function writeBatches(
   invocation: Invocation,
   batches: readonly Batch[],
 ): Promise<Outcome> {
-  const client = await invocation.client();
   const outcome: Outcome = { written: 0, revisions: [], skipped: [], errors: [] };
   const pending = [...batches].reverse();
   const splitOrSkip = (batch: Batch, reason: string): void => {
@@ -64,7 +65,7 @@ export async function writeBatches(
   const writePending = async (): Promise<void> => {
     for (let batch = pending.pop(); batch && outcome.errors.length === 0; batch = pending.pop()) {
       try {
-        const { succeeded, revision } = await client.txn(toTxn(batch), invocation.callOptions());
+        const { succeeded, revision } = await writeWhenRoom(invocation, batch);
         if (succeeded) {
           outcome.written += batch.length;
           outcome.revisions.push(revision);
@@ -80,6 +81,23 @@ export async function writeBatches(
   await Promise.all(Array.from({ length: TRANSACTIONS_IN_FLIGHT }, writePending));
   outcome.revisions.sort((a, b) => a - b);
   return outcome;
+}
+
+/**
+ * Near the quota, the first batches fill the store until the leader compacts the old values. Then only this process has
+ * them, so it retries until the timeout instead of giving up.
+ */
+async function writeWhenRoom(invocation: Invocation, batch: Batch): Promise<TxnResult> {
+  const client = await invocation.client();
+  const deadline = invocation.cli.now() + invocation.settings.timeoutMs;
+  for (;;) {
+    try {
+      return await client.txn(toTxn(batch), invocation.callOptions());
+    } catch (error) {
+      if (!hasCode(error, 'no-space') || invocation.cli.now() >= deadline) throw error;
+      await pause(NO_SPACE_RETRY_MS);
+    }
+  }
 }
 
 function toTxn(batch: Batch): Txn {

@@ -7,6 +7,7 @@ plugins:
     strategy: all
     types:
       - relevo.v1.Admin
+      - relevo.v1.Archive
       - relevo.v1.ClusterStatus
       - relevo.v1.Observer
       - relevo.v1.Peer

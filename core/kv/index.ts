@@ -6,6 +6,7 @@ export { alarmName } from './alarms.js';
 export {
   BackupCheck,
   backupHead,
+  isAuthLine,
   restoredHead,
   tableLines,
   restoredLine,
@@ -63,7 +64,16 @@ export {
 } from './refusal.js';
 export { PROXY_OWNER } from './sessions/session-table.js';
 export { isBefore, isInsideRevision, startOf } from './data/history-position.js';
-export { keyLine, parseStateLine } from './snapshot/state-lines.js';
+export { AuthReader } from './snapshot/auth-lines.js';
+export { Malformed } from './text/json-readers.js';
+export { tombstone } from './data/item.js';
+export {
+  encodeOldVersion,
+  encodeStamp,
+  keyLine,
+  parseStateLine,
+  type StateLine,
+} from './snapshot/state-lines.js';
 export { Store } from './store.js';
 export * from './types.js';
 export { isReadOnly } from './validation.js';

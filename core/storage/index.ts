@@ -35,7 +35,8 @@ export {
   restoreDirectory,
   type BackupHeader,
 } from './snapshot/backup.js';
-export { LineTooLong, type LineFileReader, type LineFileWriter } from './snapshot/line-file.js';
+export { ARCHIVE_HEADER, changesFile, type ArchiveHeader } from './snapshot/archive-file.js';
+export { LineTooLong, LineFileReader, type LineFileWriter } from './snapshot/line-file.js';
 export { Refused, type Steps } from './disk/steps.js';
 export { compare, type Comparison, type NamedInspection } from './comparison.js';
 export {

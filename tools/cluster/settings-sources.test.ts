@@ -107,6 +107,8 @@ const SAMPLES: Readonly<Record<string, readonly [string, string]>> = {
   RELEVO_TIMEOUT: ['2s', '3s'],
   RELEVO_CONSISTENCY: ['stale', 'linearizable'],
   RELEVO_USER: ['ada:secret', 'bob:secret'],
+  RELEVO_ARCHIVE_INTERVAL: ['2s', '3s'],
+  RELEVO_ARCHIVE_DAYS: ['2', '3'],
   RELEVO_CACERT: ['1.pem', '2.pem'],
   RELEVO_CERT: ['1.pem', '2.pem'],
   RELEVO_KEY: ['1.key', '2.key'],

@@ -189,7 +189,7 @@ export class BackupCheck {
   }
 }
 
-const isAuthLine = (line: StateLine): line is AuthLine =>
+export const isAuthLine = (line: StateLine): line is AuthLine =>
   line.kind === 'auth' || line.kind === 'user' || line.kind === 'role' || line.kind === 'login';
 
 /** Returns the line of a key for the new cluster, or null to omit the line. `BackupCheck` must have accepted it. */

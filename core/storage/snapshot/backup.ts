@@ -22,8 +22,8 @@ export interface BackupHeader {
 }
 
 /** Writes a backup line by line. The lines come from core/kv. */
-export const backupWriter = ({ clusterId, takenAt }: BackupHeader): LineFileWriter =>
-  new LineFileWriter(seal('backup', { format: FORMAT, clusterId, takenAt }));
+export const backupWriter = (header: BackupHeader): LineFileWriter =>
+  new LineFileWriter(seal('backup', { format: FORMAT, ...header }));
 
 const HEADER_PARSER: HeaderParser<BackupHeader> = { name: 'backup or snapshot', read: readHeader };
 

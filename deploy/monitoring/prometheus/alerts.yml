@@ -122,3 +122,10 @@ groups:
         annotations:
           summary: '{{ $value }} requests wait at {{ $labels.proxy }} for a node'
           action: 'Run `relevo cluster`. There is no leader, or the nodes are too slow for the load.'
+      - alert: RelevoArchiveOld
+        # A proxy forgets the time when it restarts, so this looks back a week.
+        expr: time() - max by (job) (max_over_time(relevo_archive_timestamp_seconds[7d]) > 0) > 900
+        labels: { severity: warn }
+        annotations:
+          summary: 'The archive has not been up to date for {{ $value | humanizeDuration }}'
+          action: 'Check that `relevo archive run` is running, and read its log. Newer writes have no backup.'

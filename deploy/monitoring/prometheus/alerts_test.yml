@@ -293,3 +293,18 @@ tests:
             exp_annotations:
               summary: '10001 requests wait at p1 for a node'
               action: 'Run `relevo cluster`. There is no leader, or the nodes are too slow for the load.'
+  - name: the archiver has stopped, and then its proxy has restarted
+    interval: 1m
+    input_series:
+      - { series: 'relevo_archive_timestamp_seconds{job="relevo"}', values: '0 60 60 0x20' }
+      - { series: 'relevo_archive_timestamp_seconds{job="well"}', values: '0+60x23' }
+      - { series: 'relevo_archive_timestamp_seconds{job="none"}', values: '0x23' }
+    alert_rule_test:
+      - { eval_time: 15m, alertname: RelevoArchiveOld, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: RelevoArchiveOld
+        exp_alerts:
+          - exp_labels: { severity: warn, job: relevo }
+            exp_annotations:
+              summary: 'The archive has not been up to date for 19m 0s'
+              action: 'Check that `relevo archive run` is running, and read its log. Newer writes have no backup.'

@@ -33,6 +33,18 @@ export const CLIENT_SETTINGS = {
     description: 'The user that sends the commands. You need it after `relevo auth enable`.',
     parser: parsers.userAndPassword,
   }),
+  archiveIntervalMs: setting('RELEVO_ARCHIVE_INTERVAL', {
+    default: '60s',
+    description:
+      'How often `relevo archive run` saves the changes. If all hosts are lost, about this much is missing.',
+    parser: parsers.duration(10),
+  }),
+  archiveDays: setting('RELEVO_ARCHIVE_DAYS', {
+    unit: 'days',
+    default: '7',
+    description: 'An archive keeps every revision for at least this long.',
+    parser: parsers.integer(0, 36_500),
+  }),
   ...SECURITY_SETTINGS,
   authority: optionalSetting('RELEVO_CACERT', {
     default: 'the authority in TLS_DIR, or those that Node.js knows',

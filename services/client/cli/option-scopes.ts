@@ -20,6 +20,8 @@ export const OPTION_SCOPES: readonly { flag: string; owner?: string; usedBy: str
       'get, set, cas, del, ls, history, revert, undelete, export, import, watch, role permit, role forbid',
   },
   { flag: '--value64', usedBy: 'set, cas, elect' },
+  { flag: '--archive-interval', owner: 'archive', usedBy: 'archive run' },
+  { flag: '--archive-days', owner: 'archive', usedBy: 'archive run' },
   { flag: '--id', owner: 'lease', usedBy: 'lease grant' },
   { flag: '--once', owner: 'lease', usedBy: 'lease keep-alive' },
   { flag: '--keys', owner: 'lease', usedBy: 'lease timetolive' },

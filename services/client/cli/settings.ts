@@ -36,6 +36,8 @@ const CONFIG_FLAGS = {
   cert: '--cert',
   key: '--key',
   plaintext: '--plaintext',
+  archiveInterval: '--archive-interval',
+  archiveDays: '--archive-days',
 } as const;
 
 export function addGlobalOptions(parser: Parser, format: OutputFormat = 'table'): Parser {

@@ -21,7 +21,7 @@ import {
   type DescriptorBudget,
 } from '../../../runtime/lifecycle/index.js';
 import { healthText, type ClusterView } from '../../../runtime/rpc/admin/admin.js';
-import { AdminService } from '../../../proto/generated/relevo/v1/admin.js';
+import { AdminService, ArchiveService } from '../../../proto/generated/relevo/v1/admin.js';
 import {
   clientPortOptions,
   ClientStreams,
@@ -64,6 +64,8 @@ import { UnreadResponses } from '../api/limits/unread-responses.js';
 import { WatchStreams } from '../api/machines.js';
 import { Nodes } from '../backends/nodes/nodes.js';
 import { OverEtcd } from '../backends/etcd/index.js';
+import { ApiClient } from '../backends/etcd/library/api-client.js';
+import { ArchiveReports } from './archive-reports.js';
 import { LocalTransport } from './local-transport.js';
 import { addProxyMetrics } from './proxy-metrics.js';
 import { DashboardServer } from '../../../dashboard/server/server.js';
@@ -78,7 +80,7 @@ import {
 import { ClientMemory } from '../../../core/memory/client-memory.js';
 
 /** The gRPC services that are not in the table of methods. Health checks and reflection list them too. */
-const OTHER_SERVICES = ['relevo.v1.Session', 'relevo.v1.Admin'];
+const OTHER_SERVICES = ['relevo.v1.Session', 'relevo.v1.Admin', 'relevo.v1.Archive'];
 /** How long requests in flight may take to finish when the proxy stops. */
 const DRAIN_TIMEOUT_MS = 3_000;
 /** How long clients with a session in this process get to leave. A write that meets a closed stream is unknown. */
@@ -142,6 +144,7 @@ export class RunningProxy {
   #gateway: HttpServer | null = null;
   readonly #monitoring: MonitoringDependencies;
   readonly #watchStreams = new WatchStreams();
+  readonly #archive = new ArchiveReports();
   readonly #setServing: (isServing: boolean) => void;
   #httpServer: HttpPort | null = null;
   readonly #dashboard: DashboardServer;
@@ -203,6 +206,8 @@ export class RunningProxy {
     this.#dashboard = this.#createDashboard();
     const services = [...serveGrpc(this.#server, this.#endpoints), ...OTHER_SERVICES];
     this.#server.addService(AdminService, admin);
+    const api = new ApiClient(() => guarded);
+    this.#server.addService(ArchiveService, this.#archive.createService(api));
     this.#setServing = addHealth(this.#server, services);
     if (config.reflection) addReflection(this.#server, services);
   }
@@ -217,6 +222,7 @@ export class RunningProxy {
     addClientMemoryMetric(metrics, this.#clientMemory);
     addEtcdServerMetrics(metrics, this.#backend, { proxy: this.#config.name });
     addProxyMetrics(metrics, () => this.view(), this.#clusterView, this.#nodeName);
+    this.#archive.addMetric(metrics);
     addMemoryMetrics(metrics, this.#config.memory, () => ({ clients: this.#clientMemory.bytes }));
     addProcessMetrics(metrics, this.#eventLoop.durations, this.#tlsIdentities);
     try {
@@ -439,8 +445,10 @@ export class RunningProxy {
     };
   }
 
-  readonly #clusterView = (): ClusterView =>
-    clusterView(this.#config.name, this.#backend, this.view());
+  readonly #clusterView = (): ClusterView => ({
+    ...clusterView(this.#config.name, this.#backend, this.view()),
+    archive: this.#archive.status,
+  });
 
   readonly #nodeName = (node: number): string => this.#backend.displayName(node);
 }

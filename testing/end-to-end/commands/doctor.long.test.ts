@@ -102,7 +102,7 @@ test.each(['node', 'proxy', 'client'] as const)(
     expect(clocks).toHaveLength(kind === 'client' ? 1 : 3);
     for (const { seen } of clocks) expect(seen).toMatch(/from the clock of this host/);
     const skipped = found.filter(({ grade }) => grade === 'skipped').map(({ what }) => what);
-    expect(skipped).toEqual(kind === 'client' ? ['list of nodes'] : []);
+    expect(skipped).toEqual(kind === 'client' ? ['list of nodes', 'archive'] : []);
   },
 );
 

@@ -1,14 +1,16 @@
-/** Goes back to each revision of a random history while leaders are killed, and compares the keys with a model. */
+/** Reverts and restores to each revision of a random history while leaders are killed, and compares the keys with a model. */
 import { TestWorld } from '../../../services/client/cli/testing/test-world.js';
 import { Relevo } from '../../../services/client/index.js';
 import { Random } from '../../../simulator/cluster/random.js';
 import type { Cluster } from '../../../tools/cluster/index.js';
 import { sized } from '../../jest/size.js';
 import { leaderOf, withCluster } from '../temporary.js';
+import { ArchiveBench } from './archive-bench.js';
 import { RandomHistory, readModel } from './random-history.js';
 
 const SEEDS = Array.from({ length: sized(1) }, (_, index) => index + 1);
 const STEPS = 40;
+const archive = new ArchiveBench();
 
 /** Runs commands in this process, and can kill the leader while one of their transactions is in flight. */
 class Operator {
@@ -72,6 +74,8 @@ test.each(SEEDS)(
         const keys = history.withoutEndedLeases(history.states.get(revision) ?? new Map());
         expect({ line, keys: await readModel(client) }).toEqual({ line, keys });
       };
+      archive.endpoints = cluster.endpoints.join();
+      await archive.start('wrote the base');
       try {
         for (let step = 0; step < STEPS; step++) {
           if (step === STEPS / 2) await operator.killLeaderAtNextWrite();
@@ -84,7 +88,15 @@ test.each(SEEDS)(
           if (index % 12 === 0) await operator.killLeaderAtNextWrite();
           await expectKeysOf(revision, `revert --prefix= --to ${revision}`);
         }
+        await archive.untilArchived(await client.put('last', 'write'));
+        expect(await archive.restoreModel()).toEqual(await readModel(client));
+        for (const [revision, keys] of history.states)
+          expect({ revision, keys: await archive.restoreModel(revision) }).toEqual({
+            revision,
+            keys,
+          });
       } finally {
+        await archive.stop();
         await operator.stopKilling();
       }
       expect(operator.kills).toBeGreaterThanOrEqual(3);

@@ -38,6 +38,20 @@ export enum MemberChangeType {
   UNRECOGNIZED = -1,
 }
 
+export interface ArchiveReport {
+  /** False if the archiver has failed, or is behind the cluster. */
+  isCurrent: boolean;
+}
+
+export interface ArchiveReportResponse {}
+
+export interface ArchiveStatus {
+  /** The time since the last report with `is_current`, or else since the first report. */
+  ageMs: number;
+  /** As in the last report. */
+  isCurrent: boolean;
+}
+
 export interface ClusterRequest {}
 
 export interface NodeView {
@@ -80,6 +94,8 @@ export interface ClusterResponse {
   connectionProblems?: ConnectionProblems | undefined;
   /** The last change of the leader. It is absent if a node answers, or if the proxy has measured none. */
   lastFailover?: Failover | undefined;
+  /** It is absent unless an archiver has reported to the answering proxy. */
+  archive?: ArchiveStatus | undefined;
 }
 
 export interface TransferLeadershipRequest {
@@ -163,6 +179,144 @@ export interface HashKeysResponse {
    */
   sha256: string;
 }
+
+function createBaseArchiveReport(): ArchiveReport {
+  return { isCurrent: false };
+}
+
+export const ArchiveReport: MessageFns<ArchiveReport> = {
+  encode(message: ArchiveReport, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.isCurrent !== false) {
+      writer.uint32(8).bool(message.isCurrent);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ArchiveReport {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseArchiveReport();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.isCurrent = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseArchiveReportResponse(): ArchiveReportResponse {
+  return {};
+}
+
+export const ArchiveReportResponse: MessageFns<ArchiveReportResponse> = {
+  encode(_: ArchiveReportResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ArchiveReportResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseArchiveReportResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseArchiveStatus(): ArchiveStatus {
+  return { ageMs: 0, isCurrent: false };
+}
+
+export const ArchiveStatus: MessageFns<ArchiveStatus> = {
+  encode(message: ArchiveStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.ageMs !== 0) {
+      writer.uint32(8).uint64(message.ageMs);
+    }
+    if (message.isCurrent !== false) {
+      writer.uint32(16).bool(message.isCurrent);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ArchiveStatus {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseArchiveStatus();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.ageMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isCurrent = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
 
 function createBaseClusterRequest(): ClusterRequest {
   return {};
@@ -353,6 +507,7 @@ function createBaseClusterResponse(): ClusterResponse {
     clockMs: 0,
     connectionProblems: undefined,
     lastFailover: undefined,
+    archive: undefined,
   };
 }
 
@@ -381,6 +536,9 @@ export const ClusterResponse: MessageFns<ClusterResponse> = {
     }
     if (message.lastFailover !== undefined) {
       Failover.encode(message.lastFailover, writer.uint32(66).fork()).join();
+    }
+    if (message.archive !== undefined) {
+      ArchiveStatus.encode(message.archive, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -460,6 +618,14 @@ export const ClusterResponse: MessageFns<ClusterResponse> = {
             }
 
             message.lastFailover = Failover.decode(reader, reader.uint32());
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.archive = ArchiveStatus.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -1330,6 +1496,61 @@ export const AdminClient = makeGenericClientConstructor(
     options?: Partial<ClientOptions>,
   ): AdminClient;
   service: typeof AdminService;
+  serviceName: string;
+};
+
+/** Only proxies have this service. */
+export type ArchiveService = typeof ArchiveService;
+export const ArchiveService = {
+  /** `relevo archive run` calls this after each interval and each failure. It needs the role root. */
+  report: {
+    path: '/relevo.v1.Archive/Report' as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ArchiveReport): Buffer =>
+      Buffer.from(ArchiveReport.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ArchiveReport => ArchiveReport.decode(value),
+    responseSerialize: (value: ArchiveReportResponse): Buffer =>
+      Buffer.from(ArchiveReportResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ArchiveReportResponse =>
+      ArchiveReportResponse.decode(value),
+  },
+} as const;
+
+export interface ArchiveServer extends UntypedServiceImplementation {
+  /** `relevo archive run` calls this after each interval and each failure. It needs the role root. */
+  report: handleUnaryCall<ArchiveReport, ArchiveReportResponse>;
+}
+
+export interface ArchiveClient extends Client {
+  /** `relevo archive run` calls this after each interval and each failure. It needs the role root. */
+  report(
+    request: ArchiveReport,
+    callback: (error: ServiceError | null, response: ArchiveReportResponse) => void,
+  ): ClientUnaryCall;
+  report(
+    request: ArchiveReport,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ArchiveReportResponse) => void,
+  ): ClientUnaryCall;
+  report(
+    request: ArchiveReport,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ArchiveReportResponse) => void,
+  ): ClientUnaryCall;
+}
+
+export const ArchiveClient = makeGenericClientConstructor(
+  ArchiveService,
+  'relevo.v1.Archive',
+) as unknown as {
+  new (
+    address: string,
+    credentials: ChannelCredentials,
+    options?: Partial<ClientOptions>,
+  ): ArchiveClient;
+  service: typeof ArchiveService;
   serviceName: string;
 };
 

@@ -1,11 +1,12 @@
 /** A backup is read in several passes. So a pipe or a compressed file is first copied to a temporary file, in TMPDIR. */
 import { createReadStream, createWriteStream, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
-import { WriteFailed } from '../../../../runtime/lifecycle/atomic-file.js';
+import { AtomicFile, WriteFailed } from '../../../../runtime/lifecycle/atomic-file.js';
 import { Interrupted, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 
@@ -50,6 +51,24 @@ export async function withPlainFile<Result>(
     throw error;
   } finally {
     if (directory !== undefined) rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+/** Calls `use` with a new file in TMPDIR, which has `path` after its commit. Then it removes the file. */
+export async function withScratchFile<Result>(
+  use: (file: AtomicFile, path: string) => Promise<Result>,
+): Promise<Result> {
+  const directory = await mkdtemp(join(tmpdir(), 'relevo-')).catch((error: unknown) => {
+    throw new WriteFailed(`to ${tmpdir()} (TMPDIR)`, error);
+  });
+  const path = join(directory, 'backup');
+  let file: AtomicFile | undefined;
+  try {
+    file = new AtomicFile(path);
+    return await use(file, path);
+  } finally {
+    file?.abandon();
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 

@@ -2,27 +2,16 @@
  * `relevo backup` writes all keys at one revision, with the leases, users and roles, to a text file. It reads through
  * the client library, so it works from any host while the cluster serves.
  */
-import { Auth, fromBytes, type Pair as KvPair } from '../../../../core/kv/index.js';
-import {
-  RelevoError,
-  type AuthStatus,
-  type Pair,
-  type Permission,
-  type RangePart,
-  type RangeResult,
-} from '../../index.js';
 import { AtomicFile } from '../../../../runtime/lifecycle/atomic-file.js';
 import { BackupStream, BackupWriter, type BackupOutput } from '../backup/backup-writer.js';
+import { copyKeys, readAuth, toStoredAuth } from '../backup/cluster-state.js';
 import { saveEtcdSnapshot } from '../backup/etcd-download.js';
 import { isEtcdMember } from '../cluster/status-client.js';
 import type { ClusterView } from '../../../../runtime/rpc/admin/admin.js';
 import type { Invocation } from '../invocation.js';
-import { ExitCode, PreconditionFailed } from '../exit-code.js';
-import { Progress } from '../output/progress.js';
+import { ExitCode } from '../exit-code.js';
 import { refuseExisting, type Command } from '../command.js';
 
-/** The limit for the whole backup, unless the user's timeout is longer. `copyKeys` gives up if no data arrives. */
-const TOTAL_TIMEOUT_MS = 3_600_000;
 const TERMINATION_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
 
 export const backup: Command<[string], { force?: true }> = {
@@ -81,7 +70,7 @@ async function saveText(
   { nodes, clusterId }: ClusterView,
 ): Promise<Saved> {
   const writer = new BackupWriter(output, clusterId);
-  const { revision, servedBy, count } = await copyKeys(invocation, writer);
+  const { revision, servedBy, count } = await copyKeys(invocation, 0, writer);
   await addLeasesAndAuth(invocation, writer);
   const sha256 = writer.end(count);
   const nodeName = nodes.find(({ state }) => state?.nodeId === servedBy)?.state?.name ?? servedBy;
@@ -108,78 +97,4 @@ async function addLeasesAndAuth(invocation: Invocation, writer: BackupWriter): P
   const leases = skipsLeases ? [] : await client.lease.list(invocation.callOptions());
   const auth = toStoredAuth(await readAuth(invocation, { secrets: true }));
   writer.addTables({ leases: new Map(leases.map(({ lease, ttl }) => [lease, ttl])), auth });
-}
-
-/** Reads users and roles, with password hashes if `secrets` is set. Throws unless the caller may see all of them. */
-async function readAuth(
-  invocation: Invocation,
-  options: { readonly secrets: boolean },
-): Promise<AuthStatus> {
-  const client = await invocation.client();
-  const status = await client.auth.status({ ...invocation.readOptions(), ...options });
-  if (status.all) return status;
-  throw new PreconditionFailed(
-    'a backup contains the users and roles, which only the role root may read; use --user with a user who has that role',
-  );
-}
-
-function toStoredAuth({ enabled, revision, users, roles }: AuthStatus): Auth {
-  const toStoredPermission = ({ key, end, access }: Permission) => {
-    return { key: fromBytes(key), end: end && fromBytes(end), access };
-  };
-  return new Auth({
-    enabled,
-    revision,
-    users: new Map(
-      users.map(({ name, verifier, roles: granted }) => [
-        name,
-        { verifier, passwordRevision: 0, roles: granted },
-      ]),
-    ),
-    roles: new Map(
-      roles.map(({ name, permissions }) => [name, permissions.map(toStoredPermission)]),
-    ),
-  });
-}
-
-/** Streams all keys into the backup. The user's timeout applies to the wait for each part, not to the whole backup. */
-async function copyKeys(invocation: Invocation, writer: BackupWriter): Promise<RangeResult> {
-  const client = await invocation.client();
-  const { timeoutMs } = invocation.settings;
-  const stalled = new AbortController();
-  let isFlushing = false;
-  const timer = setTimeout(() => {
-    if (!isFlushing) stalled.abort();
-  }, timeoutMs);
-  const progress = new Progress(invocation);
-  const onPart = async ({ isFirst, revision, pairs }: RangePart): Promise<void> => {
-    if (isFirst) writer.begin(revision);
-    writer.add(pairs.map(toStoredPair));
-    progress.update('wrote', writer.bytes, null);
-    // A slow reader of standard output must slow the backup down, or the backup would collect in memory.
-    isFlushing = true;
-    await invocation.cli.stdout.flush?.();
-    isFlushing = false;
-    timer.refresh();
-  };
-  const signal = AbortSignal.any([invocation.signal, stalled.signal]);
-  try {
-    const options = {
-      ...invocation.readOptions(),
-      timeoutMs: Math.max(timeoutMs, TOTAL_TIMEOUT_MS),
-    };
-    return await client.range({ all: true }, { ...options, signal, onPart });
-  } catch (error) {
-    if (!stalled.signal.aborted) throw error;
-    const text = `no data arrived for ${timeoutMs} ms; try again, or wait longer with --timeout`;
-    throw new RelevoError('timeout', 'not-done', text);
-  } finally {
-    clearTimeout(timer);
-  }
-}
-
-function toStoredPair(pair: Pair): KvPair {
-  const { createRevision, modRevision, version, lease } = pair;
-  const [key, value] = [fromBytes(pair.key), fromBytes(pair.value)];
-  return { key, value, createRevision, modRevision, version, lease };
 }

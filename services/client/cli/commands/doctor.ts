@@ -15,6 +15,7 @@ import {
 import type { ClusterView } from '../../../../runtime/rpc/admin/admin.js';
 import { nodeProfiles, proxyProfiles, TlsProblem } from '../../../../runtime/tls/index.js';
 import type { Invocation } from '../invocation.js';
+import { checkArchive } from '../doctor/archive.js';
 import { checkCertificates, tryLoadProfiles, type Profiles } from '../doctor/certificates.js';
 import {
   queryStatus,
@@ -140,6 +141,9 @@ async function checkCluster(invocation: Invocation, plan: CheckPlan): Promise<Do
     ...(answers === null ? [CLUSTER_SKIPPED] : checkAnswers(plan, answers)),
     ...(view === null ? [] : checkHealth(view)),
   ];
+  // Only a client asks the proxies.
+  if (answers !== null && view !== null && plan.expected === null)
+    findings.push(checkArchive(answers.map((answer) => answer.view?.archive)));
   return { findings, view, isUnavailable: answers !== null && view === null };
 }
 

@@ -1,5 +1,6 @@
 /** Lists the commands of `relevo`. */
 import type { Command } from '../command.js';
+import { archive } from './archive.js';
 import { auth, role, user } from './auth.js';
 import { backup } from './backup.js';
 import { cas } from './cas.js';
@@ -54,6 +55,7 @@ export function commandsWith(others: readonly Command[]): readonly Command[] {
     user,
     role,
     backup,
+    archive,
     restore,
     recover,
     files,

@@ -9,6 +9,9 @@ import { loadNodeConfig, type NodeConfig } from '../../../../runtime/config/inde
 import { LOCK_FILES } from '../../../../runtime/lifecycle/index.js';
 import type { BackupTables } from '../../../../core/kv/index.js';
 import { LineTooLong, restoreDirectory } from '../../../../core/storage/index.js';
+import { isArchiveLocation } from '../archive/archive.js';
+import { withArchivedBackup } from '../archive/past.js';
+import { parseMoment, type Moment } from '../moment.js';
 import { BackupReader } from '../backup/backup-reader.js';
 import { makeDirectory } from '../files/disk-operations.js';
 import { EtcdSnapshotFile } from '../backup/etcd-snapshot-file.js';
@@ -30,13 +33,18 @@ const NODE_FLAGS = {
   dataDir: '--data-dir',
 } as const;
 
-export const restore: Command<[string, string?], Options> = {
+export const restore: Command<[string, string?], Options & { readonly at?: Moment }> = {
   name: 'restore',
   usage: '<file> [directory]',
   summary:
-    'create the data directory of a node for a new cluster, from a backup, a data file of a node, or a snapshot of etcd',
+    'create the data directory of a node for a new cluster, from a backup, an archive, a data file of a node, or a snapshot of etcd',
   options(parser) {
     parser
+      .option(
+        '--at <moment>',
+        'the revision or time of an archive; default: the newest',
+        parseMoment,
+      )
       .option('--node-id <id>', 'id of the node (NODE_ID)')
       .option('--nodes <list>', 'nodes of the new cluster (NODES)')
       .option('--cluster-name <name>', 'name of the new cluster (CLUSTER_NAME)')
@@ -61,10 +69,18 @@ export const restore: Command<[string, string?], Options> = {
     ];
     const config = loadNodeConfig(argv, invocation.cli.environment, invocation.cli.directory);
     requireEmpty(config.dataDirectory);
-    const result = await withPlainFile(invocation, file, (path) =>
-      restoreFile(invocation, path, config, options),
-    );
+    const isArchive = isArchiveLocation(file);
+    if (!isArchive && options.at !== undefined)
+      throw new UsageError(`--at needs an archive, but ${file} is neither a folder nor in S3`);
+    if (isArchive && options['keepRevisions'] === true)
+      throw new UsageError('--keep-revisions needs a file of `etcdctl snapshot save`');
+    const use = (path: string) => restoreFile(invocation, path, config, options);
+    const result = await (isArchive
+      ? withArchivedBackup(invocation, file, options.at ?? Infinity, use)
+      : withPlainFile(invocation, file, use));
     printResult(invocation, config, result);
+    if (options.at instanceof Date)
+      invocation.print.note(`For the other nodes, write --at ${options.at.toISOString()}`);
     return ExitCode.ok;
   },
 };

@@ -1,5 +1,6 @@
 /** `relevo revert` and `relevo undelete` write past values again. docs/undo.md has their rules. */
 import { hasCode } from '../../index.js';
+import { readArchivedKeys } from '../archive/past.js';
 import type { Command } from '../command.js';
 import { ExitCode, PreconditionFailed, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
@@ -22,6 +23,7 @@ The exit code is 1 if you say no, or if a key was kept because of a later change
 interface RevertOptions extends PlanOptions {
   readonly prefix?: string;
   readonly to?: Moment;
+  readonly archive?: string;
 }
 
 export const revert: Command<[string?], RevertOptions> = {
@@ -33,7 +35,8 @@ export const revert: Command<[string?], RevertOptions> = {
   options(parser) {
     parser
       .option('--prefix <prefix>', 'change only the keys that start with this text')
-      .option('--to <moment>', 'undo all changes after this revision or time', parseMoment);
+      .option('--to <moment>', 'undo all changes after this revision or time', parseMoment)
+      .option('--archive <location>', 'read the past from this archive, not from the cluster');
     addPlanOptions(parser).addHelpText('after', EXAMPLES);
   },
   async run(invocation, [argument], options) {
@@ -44,8 +47,9 @@ export const revert: Command<[string?], RevertOptions> = {
       throw new UsageError("expected a revision or --prefix PREFIX; --prefix '' means all keys");
     if (to === 0) throw new UsageError('--to needs a revision from 1 on, or a time');
     const prefix = invocation.key(options.prefix ?? '');
-    if (to !== undefined)
-      return revertTo(invocation, prefix, await resolveMoment(invocation, to), options);
+    if (to !== undefined) return revertTo(invocation, prefix, to, options);
+    if (argument === undefined && options.archive !== undefined)
+      throw new UsageError('--archive needs a revision to undo, or --to');
     if (argument === undefined) return undoNewest(invocation, prefix, 'change', options);
     // A time here would look like "the last 10 minutes", but undo one revision.
     if (
@@ -74,11 +78,12 @@ export const undelete: Command<[string], PlanOptions> = {
 async function revertTo(
   invocation: Invocation,
   prefix: Uint8Array,
-  revision: number,
+  moment: Moment,
   options: RevertOptions,
 ): Promise<ExitCode> {
-  const plan = await planState(invocation, prefix, readPast(invocation, prefix, revision));
-  const resume = formatRevert(invocation, ['--to', revision], prefix);
+  const { revision, entries } = await openPast(invocation, prefix, moment, options);
+  const plan = await planState(invocation, prefix, entries);
+  const resume = formatRevert(invocation, ['--to', revision, ...archiveFlag(options)], prefix);
   return runPlan(invocation, plan, { prefix, resume }, options);
 }
 
@@ -105,10 +110,24 @@ async function undoRevision(
   revision: number,
   options: RevertOptions,
 ): Promise<ExitCode> {
-  const stateAt = (at: number): State => readPast(invocation, prefix, at);
-  const plan = await planUndo(invocation, stateAt(revision - 1), stateAt(revision));
-  const resume = formatRevert(invocation, [revision], prefix);
+  const stateAt = async (at: number) => (await openPast(invocation, prefix, at, options)).entries;
+  const plan = await planUndo(invocation, await stateAt(revision - 1), await stateAt(revision));
+  const resume = formatRevert(invocation, [revision, ...archiveFlag(options)], prefix);
   return runPlan(invocation, plan, { prefix, resume }, options);
+}
+
+const archiveFlag = ({ archive }: RevertOptions): string[] =>
+  archive === undefined ? [] : ['--archive', archive];
+
+async function openPast(
+  invocation: Invocation,
+  prefix: Uint8Array,
+  moment: Moment,
+  { archive }: RevertOptions,
+): Promise<{ revision: number; entries: State }> {
+  if (archive !== undefined) return readArchivedKeys(invocation, archive, moment, prefix);
+  const revision = await resolveMoment(invocation, moment);
+  return { revision, entries: readPast(invocation, prefix, revision) };
 }
 
 async function* readPast(invocation: Invocation, prefix: Uint8Array, revision: number): State {
@@ -116,6 +135,8 @@ async function* readPast(invocation: Invocation, prefix: Uint8Array, revision: n
     yield* readPairs(invocation, { prefix }, revision);
   } catch (error) {
     if (!hasCode(error, 'revision-compacted')) throw error;
-    throw new PreconditionFailed(`the history no longer has revision ${revision}; import a backup`);
+    throw new PreconditionFailed(
+      `the history no longer has revision ${revision}; import a backup, or add --archive LOCATION`,
+    );
   }
 }

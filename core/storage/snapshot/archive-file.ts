@@ -1,0 +1,29 @@
+/**
+ * The files of a continuous backup (docs/archive.md). They have the form of `line-file.ts`. A base is a backup with more
+ * fields in its header. The header of the other files has another name, so that none of them is restored alone.
+ */
+import { asObject, FORMAT, isCount, seal, unseal } from '../sealed-line.js';
+import { lineFile, type HeaderParser } from './line-file.js';
+
+export interface ArchiveHeader {
+  /** The file brings the archive to this revision and time (ISO 8601). */
+  readonly revision: number;
+  readonly takenAt: string;
+  /** The SHA-256 of the file before this one. It is null for the first base, and for a base after a gap. */
+  readonly previous: string | null;
+}
+
+export const changesFile = (header: ArchiveHeader, lines: Iterable<string>): Uint8Array[] => [
+  ...lineFile(seal('changes', { format: FORMAT, ...header }), lines),
+];
+
+export const ARCHIVE_HEADER: HeaderParser<ArchiveHeader> = {
+  name: 'archive',
+  read(...line) {
+    const { format, revision, takenAt, previous } = asObject(
+      unseal('changes', ...line) ?? unseal('backup', ...line),
+    );
+    if (format !== FORMAT || !isCount(revision) || typeof takenAt !== 'string') return null;
+    return { revision, takenAt, previous: typeof previous === 'string' ? previous : null };
+  },
+};

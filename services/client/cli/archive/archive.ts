@@ -1,0 +1,138 @@
+/**
+ * Lists and reads the files of an archive. A series is a base (file 0) and the changes after it. A name has only these
+ * two numbers and is never written twice, so two archivers cannot continue a series in different ways.
+ */
+import { createHash } from 'node:crypto';
+import { statSync } from 'node:fs';
+import { Malformed, parseStateLine, type StateLine } from '../../../../core/kv/index.js';
+import {
+  ARCHIVE_HEADER,
+  LineFileReader,
+  type ArchiveHeader,
+} from '../../../../core/storage/index.js';
+import { Interrupted, PreconditionFailed } from '../exit-code.js';
+import type { Invocation } from '../invocation.js';
+import { Bucket } from './s3.js';
+import { openFolder, type Target } from './target.js';
+
+const HEADER_BYTES_MAX = 4_096;
+
+export interface Series {
+  readonly id: number;
+  /** The numbers of the files that exist, ascending. */
+  readonly files: readonly number[];
+}
+
+export interface FileSummary extends ArchiveHeader {
+  readonly name: string;
+  readonly bytes: number;
+  readonly sha256: string;
+}
+
+/** A file is missing or wrong. Unlike an error of the target, this does not pass with time. */
+export class ArchiveDamaged extends PreconditionFailed {}
+
+export const fileName = (series: number, file: number): string =>
+  `${String(series).padStart(8, '0')}-${String(file).padStart(8, '0')}.jsonl`;
+
+export function isArchiveLocation(source: string): boolean {
+  try {
+    return source.includes('://') || statSync(source).isDirectory();
+  } catch {
+    return false;
+  }
+}
+
+/** The methods throw `ArchiveDamaged`, or `PreconditionFailed` if the target can't be read. */
+export class Archive {
+  readonly location: string;
+  readonly target: Target;
+  readonly #signal: AbortSignal;
+
+  constructor({ cli, signal }: Invocation, location: string) {
+    this.location = location;
+    this.#signal = signal;
+    this.target = location.includes('://')
+      ? new Bucket(location, cli.environment, signal)
+      : openFolder(location, signal);
+  }
+
+  /** Returns the series, the oldest first. Other files are ignored. */
+  async list(): Promise<Series[]> {
+    const names = await this.target.list().catch((error: unknown) => this.#fail(error));
+    const all: { id: number; files: number[] }[] = [];
+    for (const name of names.filter((each) => /^\d{8}-\d{8}\.jsonl$/.test(each)).sort()) {
+      const [id = 0, file = 0] = name.split(/[-.]/).map(Number);
+      if (all.at(-1)?.id !== id) all.push({ id, files: [] });
+      all.at(-1)?.files.push(file);
+    }
+    return all;
+  }
+
+  async readHeader(series: Series, file = 0): Promise<ArchiveHeader> {
+    let start = Buffer.alloc(0);
+    for await (const chunk of this.#readChunks(series, file)) {
+      start = Buffer.concat([start, chunk]);
+      if (start.length > HEADER_BYTES_MAX) break;
+    }
+    const header = ARCHIVE_HEADER.read(start, 0, start.indexOf('\n'));
+    if (header !== null) return header;
+    throw this.damaged(series, file, 'line 1 is not the header of a Relevo archive');
+  }
+
+  /** Streams the lines to `onLine`. They are verified only when the promise resolves. */
+  async read(
+    series: Series,
+    file: number,
+    onLine: (line: StateLine) => void,
+  ): Promise<FileSummary> {
+    const add = (text: string): void => {
+      try {
+        onLine(parseStateLine(text));
+      } catch (error) {
+        if (!(error instanceof Malformed)) throw error;
+        throw this.damaged(series, file, `a line ${error.message}`);
+      }
+    };
+    const reader = new LineFileReader(ARCHIVE_HEADER, { add });
+    const hash = createHash('sha256');
+    for await (const chunk of this.#readChunks(series, file)) {
+      hash.update(chunk);
+      reader.feed(chunk);
+    }
+    const result = reader.end();
+    if (typeof result === 'string') throw this.damaged(series, file, result);
+    const name = fileName(series.id, file);
+    return { ...result.header, name, bytes: result.size, sha256: hash.digest('hex') };
+  }
+
+  damaged({ id }: Series, file: number, problem: string): ArchiveDamaged {
+    return new ArchiveDamaged(`${fileName(id, file)} in ${this.location}: ${problem}`);
+  }
+
+  async *#readChunks(series: Series, file: number): AsyncGenerator<Uint8Array> {
+    if (!series.files.includes(file)) throw this.damaged(series, file, 'it is missing');
+    try {
+      yield* this.target.read(fileName(series.id, file));
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #fail(error: unknown): never {
+    if (this.#signal.aborted) throw new Interrupted();
+    throw new PreconditionFailed(`cannot read ${this.location}: ${describeError(error)}`);
+  }
+}
+
+/** A failed connection to a host with several addresses has only a code. */
+export function describeError(error: unknown): string {
+  const { message, code = 'unknown error' } = error as NodeJS.ErrnoException;
+  return message || code;
+}
+
+/** A handler for `catch` that returns damage as a value, and rethrows all other errors. */
+export function catchDamage(error: unknown): ArchiveDamaged {
+  if (error instanceof ArchiveDamaged) return error;
+  throw error;
+}

@@ -1,0 +1,97 @@
+/** Reads the keys and the users of a running cluster, for `relevo backup` and `relevo archive`. */
+import { Auth, fromBytes, type Pair as KvPair } from '../../../../core/kv/index.js';
+import {
+  RelevoError,
+  type AuthStatus,
+  type Pair,
+  type Permission,
+  type RangePart,
+  type RangeResult,
+} from '../../index.js';
+import { PreconditionFailed } from '../exit-code.js';
+import type { Invocation } from '../invocation.js';
+import { Progress } from '../output/progress.js';
+import type { BackupWriter } from './backup-writer.js';
+
+/** The limit for the whole backup, unless the user's timeout is longer. `copyKeys` gives up if no data arrives. */
+const TOTAL_TIMEOUT_MS = 3_600_000;
+
+/** Reads users and roles, with password hashes if `secrets` is set. Throws unless the caller may see all of them. */
+export async function readAuth(
+  invocation: Invocation,
+  options: { readonly secrets: boolean },
+): Promise<AuthStatus> {
+  const client = await invocation.client();
+  const status = await client.auth.status({ ...invocation.readOptions(), ...options });
+  if (status.all) return status;
+  throw new PreconditionFailed(
+    'a backup contains the users and roles, which only the role root may read; use --user with a user who has that role',
+  );
+}
+
+export function toStoredAuth({ enabled, revision, users, roles }: AuthStatus): Auth {
+  const toStoredPermission = ({ key, end, access }: Permission) => {
+    return { key: fromBytes(key), end: end && fromBytes(end), access };
+  };
+  return new Auth({
+    enabled,
+    revision,
+    users: new Map(
+      users.map(({ name, verifier, roles: granted }) => [
+        name,
+        { verifier, passwordRevision: 0, roles: granted },
+      ]),
+    ),
+    roles: new Map(
+      roles.map(({ name, permissions }) => [name, permissions.map(toStoredPermission)]),
+    ),
+  });
+}
+
+/** Streams all keys of the revision `at`, or with 0 of the newest. The user's timeout applies to the wait for each part. */
+export async function copyKeys(
+  invocation: Invocation,
+  at: number,
+  writer: Pick<BackupWriter, 'begin' | 'add'>,
+): Promise<RangeResult> {
+  const client = await invocation.client();
+  const { timeoutMs } = invocation.settings;
+  const stalled = new AbortController();
+  let isFlushing = false;
+  const timer = setTimeout(() => {
+    if (!isFlushing) stalled.abort();
+  }, timeoutMs);
+  const progress = new Progress(invocation);
+  let bytes = 0;
+  const onPart = async ({ isFirst, revision, pairs }: RangePart): Promise<void> => {
+    if (isFirst) writer.begin(at || revision);
+    writer.add(pairs.map(toStoredPair));
+    for (const { key, value } of pairs) bytes += key.length + value.length;
+    progress.update('read', bytes, null);
+    // A slow reader of standard output must slow the backup down, or the backup would collect in memory.
+    isFlushing = true;
+    await invocation.cli.stdout.flush?.();
+    isFlushing = false;
+    timer.refresh();
+  };
+  const signal = AbortSignal.any([invocation.signal, stalled.signal]);
+  try {
+    const options = {
+      ...invocation.readOptions(),
+      timeoutMs: Math.max(timeoutMs, TOTAL_TIMEOUT_MS),
+    };
+    return await client.range({ all: true }, { ...options, revision: at, signal, onPart });
+  } catch (error) {
+    if (!stalled.signal.aborted) throw error;
+    const text = `no data arrived for ${timeoutMs} ms; try again, or wait longer with --timeout`;
+    throw new RelevoError('timeout', 'not-done', text);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+export function toStoredPair(pair: Pair): KvPair {
+  const { createRevision, modRevision, version, lease } = pair;
+  const [key, value] = [fromBytes(pair.key), fromBytes(pair.value)];
+  return { key, value, createRevision, modRevision, version, lease };
+}

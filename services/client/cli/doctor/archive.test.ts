@@ -1,0 +1,7 @@
+import { checkArchive } from './archive.js';
+
+test('an archiver that has fallen silent is bad, unless another proxy has a newer report', () => {
+  const old = { ageMs: 16 * 60_000, isCurrent: true };
+  expect(checkArchive([undefined, old]).grade).toBe('bad');
+  expect(checkArchive([old, { ageMs: 60_000, isCurrent: true }]).grade).toBe('ok');
+});

@@ -1,0 +1,20 @@
+/** Checks the age of the continuous backup, which the archiver reports to the proxies. */
+import type { ArchiveStatus } from '../../../../proto/generated/relevo/v1/admin.js';
+import { badFinding, okFinding, skippedFinding, warnFinding, type Finding } from './finding.js';
+
+/** This is more than the longest interval. The alert RelevoArchiveOld has the same limit. */
+const AGE_MS_MAX = 15 * 60_000;
+const REMEDY = 'check that `relevo archive run` is running, and read its log';
+
+/** Takes the answer of each proxy, and uses the newest report. */
+export function checkArchive(statuses: readonly (ArchiveStatus | undefined)[]): Finding {
+  const [status] = statuses.filter((each) => each !== undefined).sort((a, b) => a.ageMs - b.ageMs);
+  if (status === undefined)
+    return skippedFinding('archive', 'no archiver has reported since the start of the proxy');
+  const age = `${Math.round(status.ageMs / 1_000)} s`;
+  const seen = status.isCurrent
+    ? `it was up to date ${age} ago`
+    : `it has not been up to date for at least ${age}`;
+  if (status.ageMs > AGE_MS_MAX) return badFinding('archive', seen, REMEDY);
+  return status.isCurrent ? okFinding('archive', seen) : warnFinding('archive', seen, REMEDY);
+}

@@ -1,0 +1,97 @@
+/** Runs an archiver and the commands that read its archive, in this process. */
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parseStateLine, type StateLine } from '../../../core/kv/index.js';
+import { StatusClient } from '../../../services/client/cli/cluster/status-client.js';
+import { TestWorld, type Ran } from '../../../services/client/cli/testing/test-world.js';
+import { Relevo } from '../../../services/client/index.js';
+import { until } from '../temporary.js';
+import type { Model } from './random-history.js';
+
+/** Create it outside a test. Each test gets an empty folder. */
+export class ArchiveBench {
+  endpoints = '';
+  folder = '';
+  /** What the archiver has logged since its last start. */
+  log = '';
+  #directory = '';
+  stop = (): Promise<void> => Promise.resolve();
+
+  constructor() {
+    beforeEach(() => {
+      this.#directory = mkdtempSync(join(tmpdir(), 'relevo-archive-'));
+      this.folder = join(this.#directory, 'archive');
+    });
+    afterEach(async () => {
+      await this.stop();
+      rmSync(this.#directory, { recursive: true });
+    });
+  }
+
+  get files(): string[] {
+    return readdirSync(this.folder).sort();
+  }
+
+  /** Starts the archiver, and waits for this text in its log. */
+  async start(expected: string, ...flags: string[]): Promise<void> {
+    const [world, interrupt] = [this.#createWorld(), new AbortController()];
+    this.log = '';
+    world.stderr.write = (text) => void (this.log += String(text));
+    const ended = world.runUntil(interrupt.signal, 'archive', 'run', this.folder, ...flags);
+    this.stop = async () => {
+      interrupt.abort();
+      expect((await ended).exit).toBe(130);
+    };
+    await this.untilLogged(expected);
+  }
+
+  untilLogged(text: string): Promise<void> {
+    return this.#until(() => this.log.includes(text));
+  }
+
+  untilArchived({ revision }: { revision: number }): Promise<void> {
+    return this.#until(async () =>
+      (await this.run('archive verify ARCHIVE')).out.includes(` to ${revision} (`),
+    );
+  }
+
+  /** The word ARCHIVE stands for the folder. */
+  run(line: string, ...more: string[]): Promise<Ran> {
+    const words = line.split(' ').map((word) => (word === 'ARCHIVE' ? this.folder : word));
+    return this.#createWorld().run(...words, ...more);
+  }
+
+  /** Restores a data directory, and returns the lines of its state. Rejects with the message of the command. */
+  async restore(at?: number | string): Promise<StateLine[]> {
+    const directory = mkdtempSync(join(this.#directory, 'node-'));
+    const flags = at === undefined ? [] : [`--at=${at}`];
+    const { exit, err } = await this.run('restore ARCHIVE --node-id 6787', directory, ...flags);
+    if (exit !== 0) throw new Error(err);
+    const [snapshot = ''] = readdirSync(join(directory, 'data'));
+    const lines = readFileSync(join(directory, 'data', snapshot), 'utf8').split('\n');
+    return lines.slice(1, -2).map(parseStateLine);
+  }
+
+  async restoreModel(at?: number | string): Promise<Model> {
+    const hex = (bytes: string): string => Buffer.from(bytes, 'latin1').toString('hex');
+    const keys = (await this.restore(at)).filter((line) => line.kind === 'key');
+    return new Map(
+      keys.map(({ pair }) => [hex(pair.key), { value: hex(pair.value), lease: pair.lease }]),
+    );
+  }
+
+  #until(condition: () => Promise<boolean> | boolean): Promise<void> {
+    return until('the archiver gets there', condition).catch((cause: unknown) => {
+      throw new Error(`the archiver has logged:\n${this.log}`, { cause });
+    });
+  }
+
+  #createWorld(): TestWorld {
+    const world = new TestWorld();
+    world.environment = { RELEVO_ENDPOINTS: this.endpoints, RELEVO_ARCHIVE_INTERVAL: '30ms' };
+    world.connect = (endpoints, options) => Relevo.connect(endpoints, options);
+    world.openStatus = (...args) => new StatusClient(...args);
+    return world;
+  }
+}

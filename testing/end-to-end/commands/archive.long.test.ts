@@ -1,0 +1,181 @@
+/** The continuous backup in a folder. undo-model.long.test.ts restores each revision, and the lab has a real S3 server. */
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { credentials } from '@grpc/grpc-js';
+import { jest } from '@jest/globals';
+import { ArchiveClient } from '../../../proto/generated/relevo/v1/admin.js';
+import { metadataOf } from '../../../runtime/rpc/caller.js';
+import { fileName } from '../../../services/client/cli/archive/archive.js';
+import type { Relevo } from '../../../services/client/index.js';
+import { onBothBackends, ROOT } from '../backends/backends.js';
+import { until, withCluster } from '../temporary.js';
+import { ArchiveBench } from './archive-bench.js';
+import { readModel } from './random-history.js';
+
+jest.setTimeout(120_000);
+const bench = new ArchiveBench();
+const verify = () => bench.run('archive verify ARCHIVE');
+
+/** Returns a time that is after all earlier writes, and before all later ones. */
+async function takeTime(): Promise<string> {
+  const now = Date.now();
+  await until('the clock advances', () => Date.now() > now + 5);
+  return new Date(now + 2).toISOString();
+}
+
+onBothBackends((clients) => {
+  let client: Relevo;
+  const write = async (key: string, value: string) => {
+    const written = await client.put(key, value);
+    await bench.untilArchived(written);
+    return written.revision;
+  };
+  const compact = async (revision: number): Promise<void> => {
+    const request = { method: 'POST', body: JSON.stringify({ revision }) };
+    expect((await fetch(`http://${bench.endpoints}/v3/kv/compaction`, request)).ok).toBe(true);
+  };
+  const causeBase = async (series: number): Promise<void> => {
+    for (let n = 0; n < 17; n++) await client.put('large', 'x'.repeat(1_000_000));
+    await bench.untilLogged(fileName(series, 0));
+  };
+
+  beforeEach(async () => {
+    bench.endpoints = clients.endpoint();
+    client = await clients.connect();
+    await client.delete({ all: true });
+    await client.put('app/m', 'in the base');
+    await bench.start('wrote the base');
+  });
+
+  test('revert and restore take a time that the cluster has compacted', async () => {
+    await client.put('app/a', 'leased', { ttl: 500 });
+    await write('app/z', 'good');
+    const [good, time] = [await readModel(client), await takeTime()];
+    const deletion = await client.delete({ prefix: 'app/' });
+    await compact(await write('other', 'stays'));
+    expect(await bench.restoreModel(time)).toEqual(good);
+    expect((await bench.restore(time)).at(-1)).toMatchObject({ lease: { ttl: 500 } });
+    for (const moment of [`--to ${time}`, deletion.revision]) {
+      const line = `revert ${moment} --prefix app/ --archive ARCHIVE --yes`;
+      expect(await bench.run(line)).toMatchObject({ exit: 0 });
+      expect([...(await readModel(client))].slice(0, -1)).toEqual([...good]);
+      await client.delete({ prefix: 'app/' });
+    }
+    await expect(bench.restore('2001-01-01')).rejects.toThrow('it begins at revision');
+    await expect(bench.restore(1e9)).rejects.toThrow('it ends at revision');
+  });
+
+  test('it misses nothing while it is stopped, or its target is away', async () => {
+    await bench.stop();
+    const missed = await client.put('a', 'while stopped');
+    await bench.start('continuing');
+    await bench.untilArchived(missed);
+    renameSync(bench.folder, `${bench.folder}-away`);
+    const waiting = await client.put('b', 'while away');
+    const untilDoctorSays = (text: string) =>
+      until(text, async () => (await bench.run('doctor')).out.includes(text));
+    await untilDoctorSays('warn  archive');
+    renameSync(`${bench.folder}-away`, bench.folder);
+    await bench.untilArchived(waiting);
+    await untilDoctorSays('ok    archive');
+    expect(await bench.restoreModel()).toEqual(await readModel(client));
+    expect(bench.files).toEqual([0, 1, 2].map((file) => fileName(1, file)));
+  });
+
+  test('a gap is shown and refused, and retention keeps the series before it', async () => {
+    const last = await write('a', '1');
+    await bench.stop();
+    const [lost, time] = [await client.put('a', '2'), await takeTime()];
+    await compact((await client.put('a', '3')).revision);
+    await bench.start('wrote the base');
+    expect(bench.log).toContain('GAP');
+    for (const at of [lost.revision, time]) await expect(bench.restore(at)).rejects.toThrow('gap');
+    await causeBase(3);
+    await write('a', '4');
+    expect((await verify()).out).toMatch(/^revisions.*\nGAP.*\nrevisions.*\n.*intact/);
+    const seriesOf = (name: string): number => Number(name.split('-')[0]);
+    rmSync(join(bench.folder, bench.files.findLast((name) => seriesOf(name) === 2) ?? ''));
+    expect((await verify()).out).toContain('the file before it is missing');
+
+    await bench.stop();
+    await bench.start('continuing', '--archive-days=0');
+    await write('a', '5');
+    expect(new Set(bench.files.map(seriesOf))).toEqual(new Set([1, 3]));
+    expect((await bench.restoreModel(last)).get('61')?.value).toBe('31');
+    expect(await bench.restoreModel()).toEqual(await readModel(client));
+  });
+
+  test('damage is named, spares earlier revisions, and causes a new base', async () => {
+    const before = await write('a', 'one');
+    await write('a', 'two');
+    await write('a', 'three');
+    await bench.stop();
+    const path = join(bench.folder, fileName(1, 2));
+    const damages = {
+      checksum: readFileSync(path, 'utf8').replace('two', 'TWO'),
+      'does not continue': readFileSync(join(bench.folder, fileName(1, 1))),
+      'it is missing': null,
+    };
+    for (const [problem, content] of Object.entries(damages)) {
+      if (content === null) rmSync(path);
+      else writeFileSync(path, content);
+      expect((await verify()).exit).toBe(1);
+      await expect(bench.restore()).rejects.toThrow(problem);
+      expect((await bench.restoreModel(before)).size).toBe(2);
+    }
+    await bench.start('wrote the base');
+    expect(await bench.restoreModel()).toEqual(await readModel(client));
+  });
+
+  test('users come back with their passwords, and only root reports the age', async () => {
+    await bench.stop();
+    expect((await bench.run(`auth enable ${ROOT.password}`)).exit).toBe(0);
+    const root = `--user=root:${ROOT.password}`;
+    expect((await bench.run('user add eve secret', root)).exit).toBe(0);
+    await bench.start('only the role root', '--user=eve:secret');
+    await bench.stop();
+    await bench.start('continuing', root);
+    await until('the users are saved', () => bench.files.includes(fileName(1, 1)));
+    expect(JSON.stringify(await bench.restore())).toMatch(/"enabled":true.*"verifier":"\$2/);
+    const { token = '' } = await clients.connect({ user: { name: 'eve', password: 'secret' } });
+    const proxy = new ArchiveClient(bench.endpoints, credentials.createInsecure());
+    const error = await new Promise((done) =>
+      proxy.report({ isCurrent: true }, metadataOf({ token }), done),
+    );
+    proxy.close();
+    expect(String(error)).toContain('permission denied');
+  });
+});
+
+test('a wiped cluster never writes into the archive, and a restored one continues it', () =>
+  withCluster({ nodes: 1, clusterName: 'lost' }, async ({ cluster, connect }) => {
+    const { id = 0, port = 0, name = '', dataDirectory = '' } = cluster.nodes[0] ?? {};
+    const replaceData = async (create?: () => Promise<unknown>): Promise<Relevo> => {
+      await cluster.kill(name);
+      rmSync(dataDirectory, { recursive: true });
+      await create?.();
+      await cluster.start(name);
+      await cluster.waitUntilReady();
+      return connect();
+    };
+    bench.endpoints = cluster.endpoints.join();
+    await bench.start('wrote the base', '--archive-days=0');
+    await bench.untilArchived(await (await connect()).put('a', 'precious'));
+    const { files } = bench;
+    const wiped = await replaceData();
+    await bench.untilLogged('is only at revision 1');
+    await wiped.put('a', 'other');
+    await bench.untilLogged('has other keys');
+    expect(bench.files).toEqual(files);
+
+    const restored = await replaceData(async () => {
+      const flags = [`--nodes=${id}=127.0.0.1:${port}`, `--node-id=${id}`, '--cluster-name=lost'];
+      expect(await bench.run('restore ARCHIVE', dataDirectory, ...flags)).toMatchObject({
+        exit: 0,
+      });
+    });
+    expect((await restored.get('a'))?.value.toString()).toBe('precious');
+    await bench.untilArchived(await restored.put('b', 'new'));
+    expect(bench.files.slice(0, files.length)).toEqual(files);
+    await bench.stop();
+  }));

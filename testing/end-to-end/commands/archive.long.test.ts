@@ -8,7 +8,7 @@ import { metadataOf } from '../../../runtime/rpc/caller.js';
 import { fileName } from '../../../services/client/cli/archive/archive.js';
 import type { Relevo } from '../../../services/client/index.js';
 import { onBothBackends, ROOT } from '../backends/backends.js';
-import { until, withCluster } from '../temporary.js';
+import { until, withIdleCluster } from '../temporary.js';
 import { ArchiveBench } from './archive-bench.js';
 import { readModel } from './random-history.js';
 
@@ -148,16 +148,17 @@ onBothBackends((clients) => {
 });
 
 test('a wiped cluster never writes into the archive, and a restored one continues it', () =>
-  withCluster({ nodes: 1, clusterName: 'lost' }, async ({ cluster, connect }) => {
+  withIdleCluster({ nodes: 1, clusterName: 'lost' }, async ({ cluster, connect }) => {
     const { id = 0, port = 0, name = '', dataDirectory = '' } = cluster.nodes[0] ?? {};
     const replaceData = async (create?: () => Promise<unknown>): Promise<Relevo> => {
       await cluster.kill(name);
       rmSync(dataDirectory, { recursive: true });
       await create?.();
       await cluster.start(name);
-      await cluster.waitUntilReady();
       return connect();
     };
+    // After `waitUntilReady`, a wiped node would wait for its old cluster.
+    await cluster.startAll();
     bench.endpoints = cluster.endpoints.join();
     await bench.start('wrote the base', '--archive-days=0');
     await bench.untilArchived(await (await connect()).put('a', 'precious'));

@@ -1,4 +1,5 @@
 /** `relevo archive` writes and verifies a continuous backup. docs/archive.md has its rules. */
+import { setMaxListeners } from 'node:events';
 import { mkdir } from 'node:fs/promises';
 import { DIRECTORY_MODE } from '../../../../runtime/config/host/file-modes.js';
 import { Archive, type FileSummary } from '../archive/archive.js';
@@ -48,6 +49,8 @@ another server than Amazon's.`,
 async function follow(invocation: Invocation, archive: Archive): Promise<never> {
   const { cli, signal } = invocation;
   const settings = { ...invocation.settings, consistency: 'linearizable' } as const;
+  // Many concurrent requests share the signal, which Node would report as a leak.
+  setMaxListeners(Infinity, signal);
   const reporter = new Reporter(invocation);
   // Only the start creates the folder, and not its parent: a missing one may be a disk that is not mounted.
   if (!archive.location.includes('://')) {

@@ -276,6 +276,8 @@ test('a proxy and a client have settings of their own, and refuse unknown flags 
   ).toEqual({
     endpoints: ['localhost:1', '[::1]:2'],
     timeoutMs: 5000,
+    archiveIntervalMs: 60_000,
+    archiveDays: 7,
     consistency: 'linearizable',
     tlsDirectory: null,
     tls: null,

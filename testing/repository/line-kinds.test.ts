@@ -48,8 +48,8 @@ function unexplained(text: string, entries = entryKinds()): string[] {
 }
 
 test.each(DOCUMENTS)('%s explains every kind of line and of entry', (document) => {
-  // A backup is not in a data directory.
-  const expected = document.endsWith('.md') ? [] : ['backup'];
+  // Archives and backups are not in a data directory.
+  const expected = document.endsWith('.md') ? [] : ['changes', 'backup'];
   expect(unexplained(textOf(document))).toEqual(expected);
   expect(textOf(document)).toContain('# revision');
 });

@@ -1,5 +1,12 @@
 /** The continuous backup in a folder. undo-model.long.test.ts restores each revision, and the lab has a real S3 server. */
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { credentials } from '@grpc/grpc-js';
 import { jest } from '@jest/globals';
@@ -90,6 +97,8 @@ onBothBackends((clients) => {
     await bench.start('wrote the base');
     expect(bench.log).toContain('GAP');
     for (const at of [lost.revision, time]) await expect(bench.restore(at)).rejects.toThrow('gap');
+    const { err } = await bench.run('restore ARCHIVE --node-id 6787', `${bench.folder}-node`);
+    expect(err).toContain('follows a gap');
     await causeBase(3);
     await write('a', '4');
     expect((await verify()).out).toMatch(/^revisions.*\nGAP.*\nrevisions.*\n.*intact/);
@@ -103,6 +112,31 @@ onBothBackends((clients) => {
     expect(new Set(bench.files.map(seriesOf))).toEqual(new Set([1, 3]));
     expect((await bench.restoreModel(last)).get('61')?.value).toBe('31');
     expect(await bench.restoreModel()).toEqual(await readModel(client));
+  });
+
+  test('it does not continue a series that a newer base hides', async () => {
+    const pathOf = (series: number): string => join(bench.folder, fileName(series, 0));
+    copyFileSync(pathOf(1), pathOf(2));
+    await client.put('a', '1');
+    await until('the change is saved', () => bench.files.some((name) => name.endsWith('1.jsonl')));
+    expect(await bench.restoreModel()).toEqual(await readModel(client));
+    expect(bench.log).toContain('another archiver has written');
+  });
+
+  test('a folder that takes no more files still loses its expired series', async () => {
+    await causeBase(2);
+    await write('a', '1');
+    await bench.stop();
+    const oldBase = join(bench.folder, fileName(1, 0));
+    const content = readFileSync(oldBase);
+    await bench.start('continuing', '--archive-days=0');
+    await write('a', '2');
+    // A dangling link makes the next write fail. The old base stands for a series that has expired since the start.
+    symlinkSync('nowhere', join(bench.folder, fileName(2, bench.files.length)));
+    writeFileSync(oldBase, content);
+    await client.put('a', '3');
+    await bench.untilLogged('cannot write');
+    expect(bench.files[0]).toBe(fileName(2, 0));
   });
 
   test('damage is named, spares earlier revisions, and causes a new base', async () => {

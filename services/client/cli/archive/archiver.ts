@@ -106,7 +106,8 @@ export class Archiver {
     const refuse = (why: string): Error =>
       new Error(
         `${archive.location} ends at revision ${revision}, but the cluster ${why}. It was wiped, or is another cluster. ` +
-          'Restore it from this archive, or choose another location',
+          'Restore it from this archive, or choose another location. ' +
+          'If another cluster has written the newest series, move that series away instead',
       );
     const reportGap = (why: string): null => {
       this.#reporter.log(`the archive gets a GAP, and a new base: ${why}`);
@@ -173,27 +174,40 @@ export class Archiver {
     const data = Buffer.concat(changesFile(header, lines));
     const sha256 = createHash('sha256').update(data).digest('hex');
     const name = fileName(series.id, series.changes.length + 1);
-    await this.#upload(name, { bytes: data.length, sha256, open: () => [data] }, last);
+    const nextBase = fileName(series.id + 1, 0);
+    await this.#upload(name, { bytes: data.length, sha256, open: () => [data] }, last, nextBase);
     series.changes.push({ ...header, name, bytes: data.length, sha256 });
   }
 
   /** Retries while the target fails. Throws if the archive no longer ends with the file `last`. */
-  async #upload(name: string, upload: Upload, last?: FileSummary): Promise<void> {
+  async #upload(
+    name: string,
+    upload: Upload,
+    last?: FileSummary,
+    nextBase?: string,
+  ): Promise<void> {
     const { target, location } = this.#archive;
     const attempt = async (): Promise<string | null> => {
       if (last && (await target.sizeOf(last.name)) !== last.bytes)
         return `${last.name} has changed or disappeared`;
+      // A restore reads the newest series, so it would miss the changes in this one.
+      if (nextBase !== undefined && (await target.sizeOf(nextBase)) !== null)
+        return `another archiver has written ${nextBase}`;
       const isNew = await target.create(name, upload);
       return isNew ? null : `${name} exists already. Is a second archiver running?`;
     };
     for (;;) {
-      const conflict = await attempt().catch((error: unknown) => this.#reporter.backOff(error));
+      const conflict = await attempt().catch(async (error: unknown) => {
+        // A full folder gets no new base, so nothing else would make room in it.
+        if (error instanceof WriteFailed) await this.#applyRetention();
+        await this.#reporter.backOff(error);
+      });
       if (conflict === null) return;
       if (typeof conflict === 'string') throw new Error(`${location}: ${conflict}`);
     }
   }
 
-  /** Call it only when the newest base is verified. A target that forbids deletions still gets the changes. */
+  /** A target that forbids deletions still gets the changes. */
   async #applyRetention(): Promise<void> {
     const oldestMs = Date.now() - this.#source.invocation.settings.archiveDays * DAY_MS;
     await removeExpired(this.#archive, oldestMs).catch((error: unknown) =>

@@ -91,6 +91,12 @@ async function readMoment<Item>(
     }
     const newest = isPastEnd && next === null ? ', the newest' : '';
     if (!invocation.print.isJson) invocation.print.note(`Read ${reached}${newest} of the archive.`);
+    if (moment === Infinity && base.previous === null && series.id > 1) {
+      invocation.print.note(
+        `This state follows a gap, which ended at ${base.takenAt}. If a wiped or another cluster has written it, ` +
+          'give --at an earlier revision; `relevo archive verify` lists them.',
+      );
+    }
     return state;
   }
   if (next === null) throw new PreconditionFailed(`${location} has no files of an archive`);

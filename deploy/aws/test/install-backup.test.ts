@@ -93,7 +93,7 @@ test('a second run keeps a cluster name that the user has changed', () => {
 test('--archive stays until it is switched off, and restarts only after a change', () => {
   const stops = () => count(/^systemctl stop relevo-archive/);
   install(`--archive s3://b/a --archive-env ${host.path('keys')}`);
-  assert.equal(statSync(host.path('etc/archive.env')).mode & 0o777, 0o640);
+  assert.equal(statSync(host.path('etc/archive.env')).mode & 0o777, 0o600);
   const before = stops();
   install();
   assert.match(
@@ -117,6 +117,8 @@ test('wrong options change nothing', () => {
     ['--at 7', /need --restore/],
     ['--archive backups', /an absolute path/],
     ['--archive s3://b/%h', /letters, digits/],
+    ['--archive s3://b/a+b', /each part/],
+    ['--archive s3://b//a', /each part/],
     ['--archive /home', /cannot see \/home/],
     ['--archive-env /etc/passwd', /each line must be NAME=value/],
   ] as const) {

@@ -5,11 +5,12 @@ readonly ARCHIVE_UNIT=relevo-archive.service
 readonly ARCHIVE_ENV=$SETTINGS/archive.env
 
 # write_archive_settings [FILE]: without a file, the settings of an earlier run stay.
+# systemd reads them as root. A node or a proxy must not: the keys in them can delete the archive.
 write_archive_settings() {
   if [[ -n $1 ]]; then
-    tr -d '\r' <"$1" | sed 's/^export //' | write_file "$ARCHIVE_ENV"
+    tr -d '\r' <"$1" | sed 's/^export //' | write_file "$ARCHIVE_ENV" 0600
   elif [[ -n $ARCHIVE && ! -e $ARCHIVE_ENV ]]; then
-    write_file "$ARCHIVE_ENV" <<<'# Settings of relevo archive. After a change, run: sudo systemctl restart relevo-archive'
+    write_file "$ARCHIVE_ENV" 0600 <<<'# Settings of relevo archive. After a change, run: sudo systemctl restart relevo-archive'
   fi
 }
 

@@ -100,6 +100,8 @@ read_archive() {
     archive=''
   elif [[ ! $1 =~ ^(s3:/)?/[A-Za-z0-9_.][A-Za-z0-9_./=+-]*$ ]]; then
     problems+=("--archive $1: expected s3://BUCKET/PATH or an absolute path, of letters, digits and _./=+-")
+  elif [[ $1 == s3://* && ! $1 =~ ^s3://[A-Za-z0-9_][A-Za-z0-9_.-]*(/[A-Za-z0-9_][A-Za-z0-9_.=-]*)*/?$ ]]; then
+    problems+=("--archive $1: each part of an S3 location must begin with a letter or a digit, and have no +")
   elif [[ $1/ =~ ^/(home|root|tmp|var/tmp)/ ]]; then
     problems+=("--archive $1: the service cannot see /${BASH_REMATCH[1]}; choose a folder such as /mnt/archive")
   elif [[ $1/ == "$DATA_ROOT"/* ]]; then

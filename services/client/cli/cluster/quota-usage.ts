@@ -14,7 +14,8 @@ export interface QuotaUsage {
 /** The state is `low` from this used fraction of the quota on, as in the alert `RelevoDataNearLimit`. */
 const WARNING_RATIO = 0.8;
 const MIB = 1024 * 1024;
-const REMEDY = 'delete keys that you do not need, or give every node more memory';
+const REMEDY =
+  'delete keys that you do not need, or give every node more memory; deleted keys count until new writes need their room';
 
 /** Reports the fullest node, because the others may lag. Returns null if no node reports a quota. */
 export function describeQuotaUsage({ nodes }: ClusterView): QuotaUsage | null {

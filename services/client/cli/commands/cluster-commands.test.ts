@@ -154,7 +154,8 @@ describe('cluster', () => {
       const { out } = await world.run('cluster');
       lines.push(out.split('\n').find((line) => line.startsWith('data:')));
     }
-    const remedy = 'delete keys that you do not need, or give every node more memory';
+    const remedy =
+      'delete keys that you do not need, or give every node more memory; deleted keys count until new writes need their room';
     expect(lines).toEqual([
       'data: 79 of 100 MiB (79 %)',
       `data: 80 of 100 MiB (80 %); ${remedy}`,

@@ -1,10 +1,14 @@
 /** Users, their rights, and the backup that contains them. These tests leave authentication on. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { ROOT, type Clients } from './backends.js';
 
 const APP = { name: 'app', password: 'a password' };
 const AS_ROOT = `--user ${ROOT.name}:${ROOT.password}`;
 
-export function userCases({ connect, relevo, endpoint }: Clients): void {
+export function userCases(clients: Clients): void {
+  const { connect, relevo, endpoint } = clients;
+
   test('root sees all users, and others only themselves', async () => {
     const { auth } = await connect();
     await auth.addRole('app');
@@ -52,6 +56,17 @@ export function userCases({ connect, relevo, endpoint }: Clients): void {
       exit: 0,
     });
     expect([(await root.get('app/k'))?.text, await root.get('apple')]).toEqual(['v', null]);
+  });
+
+  test('an import needs the rights for its keys, and not for those between them', async () => {
+    await (await connect({ user: ROOT })).auth.permit('app', 'read-write', { prefix: 'z/' });
+    const asApp = { RELEVO_ENDPOINTS: endpoint(), RELEVO_USER: `${APP.name}:${APP.password}` };
+    const importText = (text: string) => {
+      writeFileSync(join(clients.directory, 'apart'), text);
+      return relevo('import apart --yes', asApp);
+    };
+    expect(await importText('app/1 = 1\nm = 1\nz/1 = 1')).toMatchObject({ exit: 2, stdout: '' });
+    expect((await importText('app/1 = 1\nz/1 = 1\nz/2 = 1')).stdout).toContain('wrote 3 keys');
   });
 
   test('a session belongs to its user, with any login', async () => {

@@ -52,6 +52,7 @@ test.each([
   ['"kvs":[', 'cannot read its JSON'],
   ['"kvs":1', 'not a list'],
   ['"more":true', 'incomplete'],
+  ['"count":3', 'only counts'],
   ['"kvs":[null]', 'pair 1: it has no key'],
   ['"kvs":[{"key":"YQ==","value":"a b"}]', 'not base64'],
   ['"kvs":[{"key":"YQ==","lease":9999999999999999999}]', '64 bits'],

@@ -2,7 +2,7 @@
  * Computes the writes of `revert` and `import` by comparing sorted states. Only the differences stay in memory. A plan
  * has all its values, so a compaction cannot stop it halfway.
  */
-import type { LeaseId, Pair } from '../../index.js';
+import { hasCode, type LeaseId, type Pair } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { keyAfter } from '../output/bytes.js';
 import { readPairs } from '../pages.js';
@@ -90,10 +90,18 @@ async function withCurrent<Item extends Keyed>(
   if (first === undefined || last === undefined) return [];
   const pairs = readPairs(invocation, { key: first.key, end: keyAfter(last.key) });
   const joined = [];
-  for await (const [, current, item] of join(pairs, items)) {
-    if (item !== null) joined.push({ ...item, current });
+  try {
+    for await (const [, current, item] of join(pairs, items)) {
+      if (item !== null) joined.push({ ...item, current });
+    }
+    return joined;
+  } catch (error) {
+    if (!hasCode(error, 'permission-denied') || items.length === 1) throw error;
   }
-  return joined;
+  // A user may have the right to read these keys, but not those between them.
+  const half = Math.floor(items.length / 2);
+  const lower = await withCurrent(invocation, items.slice(0, half));
+  return [...lower, ...(await withCurrent(invocation, items.slice(half)))];
 }
 
 /** Treats a target whose lease has ended as a missing key. Returns the edits that still change something. */

@@ -52,7 +52,7 @@ test('del --prefix shows what the prefix also matches, and asks', async () => {
   expect(await state()).toBe('other=4');
 });
 
-test.each(['app/', "it's a", '\x1b\n', '-x', 'é\\'])(
+test.each(['app/', "it's a", '\x1b\n', '-old/', 'é\\'])(
   'the printed commands undo a deletion of %j, and undo that',
   async (prefix) => {
     await client.put(`${prefix}1`, 'v');
@@ -74,6 +74,21 @@ test('the line in --help brings a deleted prefix back, also after later writes a
   const [, line = ''] = /^(.*)bring back the deleted/m.exec((await run('--help')).out) ?? [];
   expect(await run(line)).toMatchObject({ exit: 0 });
   expect(await state()).toBe('app/a=1 app/b=2 app/c=3');
+});
+
+test('undelete says that it leaves older deletions', async () => {
+  await write('k/a=1 k/b=2');
+  await run('del k/a');
+  expect((await run('undelete k/ --dry-run')).err).not.toContain('older deletions');
+  await run('del k/b');
+  expect((await run('undelete k/ --yes')).err).toContain('does not undo the older deletions');
+  expect(await state()).toBe('k/b=2');
+});
+
+test('undelete says that it ignores keys with a lease', async () => {
+  await client.put('k/a', '1', { ttl: 60 });
+  await run('del k/a');
+  expect((await run('undelete k/ --yes')).err).toContain('and without a lease');
 });
 
 test('a prefix alone undoes its newest change', async () => {
@@ -160,7 +175,9 @@ test('large values take several transactions, which one command undoes', async (
   await client.delete({ all: true });
   const { out, err } = await run('revert 4 --yes');
   expect(out).toMatch(/in 2 transactions.*wrote 2 keys/s);
-  expect(err).toBe('To undo: relevo revert --to 4 --prefix k/\n');
+  expect(err).toBe(
+    'To undo this and all other writes to the prefix since: relevo revert --to 4 --prefix k/\n',
+  );
 });
 
 test('import writes only differences, keeps leases, and deletes only with --prune', async () => {

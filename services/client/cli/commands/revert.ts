@@ -93,14 +93,20 @@ async function undoNewest(
   kind: 'change' | 'deletion',
   options: PlanOptions,
 ): Promise<ExitCode> {
-  const revision = await findNewest(invocation, prefix, kind);
-  if (revision === null) {
+  const newest = await findNewest(invocation, prefix, kind);
+  if (newest === null) {
+    const leases = kind === 'deletion' ? ' and without a lease' : '';
     invocation.print.note(
-      `the history has no ${kind} of keys with this prefix; import reads older keys from a backup`,
+      `the history has no ${kind} of keys with this prefix${leases}; import reads older keys from a backup`,
     );
     return ExitCode.negative;
   }
+  const { revision, hasOlder } = newest;
   invocation.print.note(`The newest ${kind} is revision ${revision}.`);
+  if (hasOlder)
+    invocation.print.note(
+      'This does not undo the older deletions; history lists them, and revert --to undoes several.',
+    );
   return undoRevision(invocation, prefix, revision, options);
 }
 

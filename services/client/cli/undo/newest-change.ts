@@ -4,12 +4,18 @@ import { PreconditionFailed } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { replay } from './replay.js';
 
+interface Newest {
+  readonly revision: number;
+  /** Whether a search for a deletion has also found older ones. */
+  readonly hasOlder: boolean;
+}
+
 /** Returns null if the history has no such revision. A `deletion` must include a key without a lease. */
 export async function findNewest(
   invocation: Invocation,
   prefix: Uint8Array,
   kind: 'change' | 'deletion',
-): Promise<number | null> {
+): Promise<Newest | null> {
   const client = await invocation.client();
   const options = invocation.callOptions();
   const newestPut = { sortBy: 'mod', descending: true, limit: 1, keysOnly: true } as const;
@@ -19,7 +25,10 @@ export async function findNewest(
   );
   const lastPut = current.pairs[0]?.modRevision;
   const deletions = await readDeletions(invocation, prefix, lastPut ?? 1, current.revision);
-  if (kind === 'change') return deletions.at(-1)?.revision ?? lastPut ?? null;
+  if (kind === 'change') {
+    const revision = deletions.at(-1)?.revision ?? lastPut;
+    return revision === undefined ? null : { revision, hasOlder: false };
+  }
   for (const { key, revision } of deletions.reverse()) {
     const before = await client
       .get(key, { ...options, revision: revision - 1 })
@@ -28,7 +37,8 @@ export async function findNewest(
         throw error;
       });
     if (before === null) break;
-    if (before.lease === 0) return revision;
+    if (before.lease === 0)
+      return { revision, hasOlder: deletions.some((each) => each.revision < revision) };
   }
   return null;
 }

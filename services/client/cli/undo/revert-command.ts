@@ -11,7 +11,9 @@ export function formatRevert(
 ): string {
   const bytes = Buffer.from(prefix);
   const text = formatBytes(bytes);
-  const keys = text === bytes.toString() ? [text] : [bytes.toString('base64'), '--key64'];
+  // The parser would take a prefix such as -old/ for the option -o.
+  const isPlain = text === bytes.toString() && !text.startsWith('-');
+  const keys = isPlain ? [text] : [bytes.toString('base64'), '--key64'];
   const all = [...words.map(String), '--prefix', ...keys, ...settings.connectionFlags];
   return `${cli.command} revert ${all.map(shellQuote).join(' ')}`;
 }

@@ -61,11 +61,15 @@ export async function runPlan(
   const [expired, conflicts] = [plan.expired.length, plan.conflicts.length];
   if (print.isJson) print.json({ ...counts, expired, conflicts, written, revision, undo });
   else if (revision !== undefined) show(`wrote ${countKeys(written)}, rev ${revision}`);
-  if (undo !== undefined && !print.isJson) print.note(`To undo: ${undo}`);
+  if (undo !== undefined && !print.isJson) print.note(`${undoLabel(outcome)}: ${undo}`);
   if (dryRun || written === plan.edits.length)
     return conflicts > 0 ? ExitCode.negative : ExitCode.ok;
   return reportIncomplete(invocation, outcome, plan.edits.length, resume);
 }
+
+/** Several transactions are undone with --to, which does not spare the writes of others. */
+const undoLabel = ({ revisions }: Outcome): string =>
+  revisions.length === 1 ? 'To undo' : 'To undo this and all other writes to the prefix since';
 
 function formatUndo(
   invocation: Invocation,

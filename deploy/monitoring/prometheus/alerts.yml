@@ -89,7 +89,7 @@ groups:
         labels: { severity: warn }
         annotations:
           summary: 'the data on {{ $labels.node }} takes {{ $value | humanizePercentage }} of the memory that it may take'
-          action: 'Delete keys, or give every node more memory. At 100 %, writes that add data are refused.'
+          action: 'Delete keys, or give every node more memory. Deleted keys count until writes need their room. At 100 %, writes that add data are refused.'
       - alert: RelevoDataLimitReached
         expr: relevo_data_bytes >= relevo_data_limit_bytes
         labels: { severity: page }

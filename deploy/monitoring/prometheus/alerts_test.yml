@@ -158,7 +158,7 @@ tests:
           - exp_labels: { severity: warn, job: relevo, node: bob }
             exp_annotations:
               summary: 'the data on bob takes 85% of the memory that it may take'
-              action: 'Delete keys, or give every node more memory. At 100 %, writes that add data are refused.'
+              action: 'Delete keys, or give every node more memory. Deleted keys count until writes need their room. At 100 %, writes that add data are refused.'
       - { eval_time: 13m, alertname: RelevoDataLimitReached }
       - eval_time: 20m
         alertname: RelevoDataLimitReached

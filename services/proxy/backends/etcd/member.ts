@@ -229,7 +229,9 @@ export class EtcdMember {
       });
       const status = await this.asProxy(POLL_TIMEOUT_MS)('Status', NO_BYTES);
       return decode(StatusResponse, status).raftIndex;
-    } catch {
+    } catch (error) {
+      // Without BACKEND_USER, the proxy cannot learn the index. It must then let all tokens pass.
+      if (errorText(error).includes('user name is empty')) return Infinity;
       // With this error, the router tries another member.
       throw notConnectedError();
     }

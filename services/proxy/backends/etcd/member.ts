@@ -216,25 +216,18 @@ export class EtcdMember {
     return this.#tokens.isHarmless(token) ? call(token) : this.checkToken(token).then(call);
   }
 
-  /** Resolves with the token to send in place of a client's token. Rejects if the member has no leader. */
+  /** Resolves with the token to send in place of a client's token. If the check fails, etcd must decide. */
   checkToken(token: string): Promise<string> {
-    return this.#tokens.check(token);
+    return this.#tokens.check(token).catch(() => token);
   }
 
   async #readCommitIndex(): Promise<number> {
-    try {
-      // Even a read that etcd refuses has waited for the leader's commit index.
-      await this.readRevision().catch((error: unknown) => {
-        if (!wasRefused(error)) throw error;
-      });
-      const status = await this.asProxy(POLL_TIMEOUT_MS)('Status', NO_BYTES);
-      return decode(StatusResponse, status).raftIndex;
-    } catch (error) {
-      // Without BACKEND_USER, the proxy cannot learn the index. It must then let all tokens pass.
-      if (errorText(error).includes('user name is empty')) return Infinity;
-      // With this error, the router tries another member.
-      throw notConnectedError();
-    }
+    // Even a read that etcd refuses has waited for the leader's commit index.
+    await this.readRevision().catch((error: unknown) => {
+      if (!wasRefused(error)) throw error;
+    });
+    const status = await this.asProxy(POLL_TIMEOUT_MS)('Status', NO_BYTES);
+    return decode(StatusResponse, status).raftIndex;
   }
 
   #call(

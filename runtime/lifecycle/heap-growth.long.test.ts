@@ -34,10 +34,11 @@ async function markingTrace(setUp: string): Promise<string> {
 needs('Node 20', process.versions.node.startsWith('20.'))('the trace of V8', () => {
   test('a large heap is marked at the pace of allocation, and not by the clock', async () => {
     const usual = await markingTrace("setFlagsFromString('--heap-growing-percent=30')");
-    expect(usual.includes('based on time')).toBe(true);
+    // The task follows the clock. V8 says "based on time" only when it is late, which a fast host never is.
+    expect(usual.includes('Step in task')).toBe(true);
     const ours = await markingTrace('limitHeapGrowth()');
     expect(ours.includes('based on allocation')).toBe(true);
-    expect(ours.includes('based on time')).toBe(false);
+    expect(ours.includes('Step in task')).toBe(false);
   }, 120_000);
 });
 

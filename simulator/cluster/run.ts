@@ -284,6 +284,7 @@ function isSettled(world: World): boolean {
   if (!world.operator.idle || world.clients.some(({ busy }) => busy)) return false;
   if (world.leaseHolders.some(({ busy }) => busy)) return false;
   if (world.etcdClients.some(({ busy }) => busy)) return false;
+  if (world.soundMembers.some(({ leaving }) => leaving)) return false;
   const replicas = world.soundMembers.map(({ replica }) => replica);
   const [first] = replicas;
   if (first === null || first === undefined) return false;

@@ -203,6 +203,16 @@ describe('a leader with a full disk', () => {
   });
 });
 
+test('a node that is elected while it stops hands over', () => {
+  const [node] = followerWith([]);
+  node.handle({ type: 'stop' }, 10);
+  node.hear({ type: 'timeout-now', term: node.replica.raft.term }, 11);
+  node.settle(11);
+  node.hear({ type: 'vote-reply', term: node.replica.raft.term, granted: true }, 12);
+  node.acknowledge(13);
+  expect(node.handedOver).toBe(true);
+});
+
 test('entries that become durable after their snapshot leave the memory then', () => {
   const node = new Leader();
   const { raft } = node.replica;

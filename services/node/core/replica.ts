@@ -484,8 +484,12 @@ export class Replica {
     this.#requests.reads.endWatches(
       `${this.#config.name} is stopping; another node continues the request.`,
     );
-    // A node whose storage has failed tried to hand over already, in `#fail`.
-    if (this.#health.failure !== null || this.raft.role !== 'leader') return;
+  }
+
+  /** A stopping node refuses requests, so it must not lead. It may also be elected while it finishes its work. */
+  #handOver(): void {
+    const { role, transferTarget } = this.raft;
+    if (role !== 'leader' || transferTarget !== null || this.#health.hasHandedOver) return;
     if (this.raft.membership.voters.length > 1) this.#step({ type: 'transfer', to: null });
     else this.#health.onTransferEnded();
   }
@@ -582,6 +586,7 @@ export class Replica {
   /** Completes the work that the event caused: proposes, applies, and answers reads. */
   #advance(): void {
     const { reads, writes } = this.#requests;
+    if (this.#health.isStopping) this.#handOver();
     if (this.#firstLeadership?.takeRetry(this.raft, this.#now) === true) this.#askToLead();
     if (writes.proposals.queued.length > 0) this.#driver.propose(this.#now);
     if (this.storage.isLoadingSnapshot) this.#snapshotInstall.makeRoom();

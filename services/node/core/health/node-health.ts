@@ -40,7 +40,7 @@ export class NodeHealth {
   #divergence: Problem | null = null;
   #hasLostQuorum = false;
   #isStopping = false;
-  #hasTransferEnded = false;
+  #transferEndedInTerm: number | null = null;
   #checkAt = 0;
 
   constructor(
@@ -75,9 +75,9 @@ export class NodeHealth {
     return this.#isStopping;
   }
 
-  /** Whether the attempt of a stopping leader to hand over has ended, with or without success. */
+  /** Whether the attempt of a stopping leader to hand over has ended in this term, with or without success. */
   get hasHandedOver(): boolean {
-    return this.#hasTransferEnded;
+    return this.#transferEndedInTerm === this.#raft.term;
   }
 
   /** When the health is checked next, in ms. The node then publishes its state. */
@@ -154,7 +154,7 @@ export class NodeHealth {
 
   /** Call it when a leadership transfer has ended. A stopping leader then stops, even without a successor. */
   onTransferEnded(): void {
-    if (this.#isStopping) this.#hasTransferEnded = true;
+    if (this.#isStopping) this.#transferEndedInTerm = this.#raft.term;
   }
 
   /** Whether this leader and the voters that have sent a message since the cutoff time are a majority. */

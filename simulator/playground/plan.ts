@@ -69,7 +69,7 @@ export function createPlan(start: Start): Plan {
     strayMs: 0,
     chunkMs: 0,
     chunkBytes: 4_096,
-    batchBytesMax: 65_536,
+    batchBytesMax: start.unbatched === true ? 1 : 65_536,
     clockSkewMax: 0,
     snapshotEntries,
     snapshotQuietMs: NEVER_MS,

@@ -28,6 +28,8 @@ export interface Start {
   readonly electionMsMin?: number;
   /** The timeouts adapt to the network. Election timeouts then only apply while a node knows no leader. */
   readonly adaptive?: boolean;
+  /** A leader sends one entry per message. */
+  readonly unbatched?: boolean;
   /** The number of entries between two snapshots. */
   readonly snapshotEntries?: number;
   /** The mean duration of a disk write, ms. */

@@ -120,6 +120,7 @@ export function checkStart(from: unknown): Start {
     ...(heartbeatMs !== undefined && { heartbeatMs }),
     ...(electionMsMin !== undefined && { electionMsMin }),
     ...(start.adaptive === true && { adaptive: true }),
+    ...(start.unbatched === true && { unbatched: true }),
     ...(snapshotEntries !== undefined && { snapshotEntries }),
     ...(diskMs !== undefined && { diskMs }),
     ...(linkMs !== undefined && { linkMs }),

@@ -17,7 +17,13 @@ export const COURSE = [
   },
   {
     title: 'Elections',
-    names: ['leader-off', 'three-servers', 'silent-leader', 'stale-candidate-refused'],
+    names: [
+      'leader-off',
+      'three-servers',
+      'split-vote',
+      'silent-leader',
+      'stale-candidate-refused',
+    ],
   },
   {
     title: 'Terms',
@@ -37,6 +43,7 @@ export const COURSE = [
       'longest-log-wins',
       'compared-by-index',
       'conflicts-kept',
+      'figure-8',
       'reads-from-any-follower',
       'read-without-asking',
       'done-twice',

@@ -17,6 +17,7 @@ const DEFAULTS: Settings = {
   snapshotEntries: null,
   heartbeatMs: null,
   adaptive: false,
+  unbatched: false,
   linkMs: null,
   diskMs: null,
 };
@@ -29,6 +30,7 @@ const KEYWORDS = [
   'snapshot',
   'heartbeat',
   'timeout',
+  'batches',
   'links',
   'disks',
 ] as const;
@@ -76,6 +78,10 @@ export class Header {
       case 'timeout':
         line.expect('auto');
         this.settings = { ...this.settings, adaptive: true };
+        return;
+      case 'batches':
+        line.expect('off');
+        this.settings = { ...this.settings, unbatched: true };
         return;
       case 'links':
         this.settings = { ...this.settings, linkMs: line.durationMs() };

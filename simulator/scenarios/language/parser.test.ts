@@ -36,6 +36,7 @@ describe('valid scenarios', () => {
       adaptive: true,
       linkMs: 3,
       diskMs: 2,
+      unbatched: false,
     });
     expect(rule).toEqual({ name: 'figure-8', thenOn: true });
   });

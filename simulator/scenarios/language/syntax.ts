@@ -29,6 +29,8 @@ export interface Settings {
   readonly heartbeatMs: number | null;
   /** Whether the timeouts adapt to the network (`timeout auto`). */
   readonly adaptive: boolean;
+  /** Whether a leader sends one entry per message (`batches off`); only in the playground. */
+  readonly unbatched: boolean;
   /** The one-way delay of a link; only in the playground. */
   readonly linkMs: number | null;
   /** The duration of a disk write; only in the playground. */

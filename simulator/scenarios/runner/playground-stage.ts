@@ -142,6 +142,7 @@ function toStart(world: WorldSpec): Start {
     nodes: names.length,
     electionMs,
     ...(adaptive && { adaptive }),
+    ...(world.unbatched && { unbatched: true }),
     ...(snapshotEntries !== null && { snapshotEntries }),
     ...(heartbeatMs !== null && { heartbeatMs }),
     ...(linkMs !== null && { linkMs }),

@@ -7,6 +7,7 @@ import type { Scenario, Statement } from '../language/syntax.js';
 /** Returns why the scenario cannot run on real processes, or null if it can. */
 export function whySimulatorOnly({ rule, settings, steps }: Scenario): string | null {
   if (rule !== null) return `only the simulator can switch off the rule "${rule.name}"`;
+  if (settings.unbatched) return 'only the simulator can switch off batches';
   if (settings.linkMs !== null || settings.diskMs !== null) {
     return 'the scenario sets the speed of links and disks, which only the simulator can do';
   }

@@ -11,6 +11,8 @@ export interface WorldSpec {
   readonly electionMs: readonly (number | null)[];
   /** The timeouts adapt to the network. */
   readonly adaptive: boolean;
+  /** A leader sends one entry per message. */
+  readonly unbatched: boolean;
   readonly seed: number;
   readonly snapshotEntries: number | null;
   readonly heartbeatMs: number | null;

@@ -249,7 +249,7 @@ module.exports = {
   ],
   options: {
     doNotFollow: { path: '(^|/)node_modules/' },
-    exclude: { path: '^(dist|data|results|deploy|examples)/' },
+    exclude: { path: '^(dist|data|results|deploy|examples|exercises)/' },
     // Types count: code that uses another module's types depends on it.
     tsPreCompilationDeps: true,
     tsConfig: { fileName: 'tsconfig.json' },

@@ -79,6 +79,7 @@ export default defineConfig(
     ignores: [
       'deploy/',
       'dist/',
+      'exercises/',
       'node_modules/',
       'data/',
       'results/',

@@ -15,13 +15,21 @@ type ReadType = 'read' | 'stale' | 'watch';
 /** A follower that lags by more log entries than this gets no linearizable reads, because they would wait there. */
 export const LAG_ENTRIES_MAX = 20_000;
 
-/** Tests and lessons can replace this rule (rules.ts). */
+/** Tests and lessons can replace these rules (rules.ts). */
 export const READ_RULES = {
   /** A follower or learner gets linearizable reads if it is healthy, knows a leader, and is not far behind. */
   readsOnlyFromHealthy: (node: TrackedNode, lagEntries: number): boolean =>
     (node.isHealthyAs(NodeRole.follower) || node.isHealthyAs(NodeRole.learner)) &&
     node.state.leader !== 0 &&
     lagEntries <= LAG_ENTRIES_MAX,
+  /**
+   * This rule is the whole balancing policy. Round-robin takes the candidate with the next higher id, and starts
+   * again after the last one. It ignores the load of a node: `node.inFlight`, its number of unanswered requests. That
+   * number does not count running watches.
+   */
+  nextReader: (candidates: readonly TrackedNode[], lastId: number): TrackedNode | undefined =>
+    candidates.find((node) => node.id > lastId && node.hasRoom) ??
+    candidates.find((node) => node.hasRoom),
 };
 
 export class ReadBalancing {
@@ -42,17 +50,9 @@ export class ReadBalancing {
   /**
    * Chooses the node for the next read. Returns null if no candidate is below its request limit. The read then waits in
    * the queue.
-   *
-   * This method is the whole balancing policy. Round-robin takes the candidate with the next higher id, and starts
-   * again after the last one. It ignores the load of a node: `node.inFlight`, its number of unanswered requests. That
-   * number does not count running watches.
    */
   pickNode(type: ReadType): TrackedNode | null {
-    const candidates = this.candidates(type);
-    const lastId = this.#lastNodeId[type];
-    const next =
-      candidates.find((node) => node.id > lastId && node.hasRoom) ??
-      candidates.find((node) => node.hasRoom);
+    const next = this.#rules.nextReader(this.candidates(type), this.#lastNodeId[type]);
     if (next === undefined) return null;
     this.#lastNodeId[type] = next.id;
     return next;

@@ -18,6 +18,9 @@ export const ROUTER_RULES = Object.freeze({
   ...WRITE_RULES,
   ...READ_RULES,
 
+  /** A new request that no node can take waits in the election queue, whatever its kind and its session. */
+  mayQueue: (_kind: number, _session: number): boolean => true,
+
   /**
    * Whether a request may be retried although an earlier attempt may have been applied. A write needs a session for
    * that, because the nodes deduplicate writes by session and sequence number.

@@ -154,6 +154,10 @@ export class Dispatcher {
     // A new request must not overtake those that wait.
     const node = this.#duties.queue.has(type) ? 'all-wait' : this.#pickNode(pending, now);
     const mustWait = typeof node === 'string';
+    if (mustWait && !this.#rules.mayQueue(request.kind, request.session)) {
+      this.#clients.reject(client, request, type, replies.timedOut(pending, false, this.#config));
+      return;
+    }
     const shortage = this.#clients.reserve(pending, mustWait);
     if (shortage !== null) {
       this.#clients.reject(client, request, type, shortage);

@@ -6,6 +6,8 @@ import { asObject, FORMAT, isCount, seal, unseal } from '../sealed-line.js';
 import { lineFile, type HeaderParser } from './line-file.js';
 
 export interface ArchiveHeader {
+  /** The cluster that has written the file: its id, and for Relevo's nodes a slash and the origin of its data. */
+  readonly source: string;
   /** The file brings the archive to this revision and time (ISO 8601). */
   readonly revision: number;
   readonly takenAt: string;
@@ -20,10 +22,11 @@ export const changesFile = (header: ArchiveHeader, lines: Iterable<string>): Uin
 export const ARCHIVE_HEADER: HeaderParser<ArchiveHeader> = {
   name: 'archive',
   read(...line) {
-    const { format, revision, takenAt, previous } = asObject(
+    const { format, source, revision, takenAt, previous } = asObject(
       unseal('changes', ...line) ?? unseal('backup', ...line),
     );
     if (format !== FORMAT || !isCount(revision) || typeof takenAt !== 'string') return null;
-    return { revision, takenAt, previous: typeof previous === 'string' ? previous : null };
+    if (typeof source !== 'string') return null;
+    return { source, revision, takenAt, previous: typeof previous === 'string' ? previous : null };
   },
 };

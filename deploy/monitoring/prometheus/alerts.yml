@@ -129,3 +129,9 @@ groups:
         annotations:
           summary: 'The archive has not been up to date for {{ $value | humanizeDuration }}'
           action: 'Check that `relevo archive run` is running, and read its log. Newer writes have no backup.'
+      - alert: RelevoArchiveGap
+        expr: max by (job) (relevo_archive_gap) > 0
+        labels: { severity: warn }
+        annotations:
+          summary: 'The archive lacks some revisions'
+          action: 'Run `relevo archive verify`. If the cluster has the right data, move the series before the gap to another location.'

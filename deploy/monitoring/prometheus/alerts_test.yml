@@ -308,3 +308,16 @@ tests:
             exp_annotations:
               summary: 'The archive has not been up to date for 19m 0s'
               action: 'Check that `relevo archive run` is running, and read its log. Newer writes have no backup.'
+  - name: the archive gets a gap
+    interval: 1m
+    input_series:
+      - { series: 'relevo_archive_gap{job="relevo"}', values: '0 0 1' }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: RelevoArchiveGap, exp_alerts: [] }
+      - eval_time: 2m
+        alertname: RelevoArchiveGap
+        exp_alerts:
+          - exp_labels: { severity: warn, job: relevo }
+            exp_annotations:
+              summary: 'The archive lacks some revisions'
+              action: 'Run `relevo archive verify`. If the cluster has the right data, move the series before the gap to another location.'

@@ -2,17 +2,22 @@
  * Serves relevo.v1.Archive, and remembers when the continuous backup was last up to date. The archiver cannot write
  * that into a key, because each such write would be a change that it must archive.
  */
-import type { ArchiveServer, ArchiveStatus } from '../../../proto/generated/relevo/v1/admin.js';
+import type {
+  ArchiveReport,
+  ArchiveServer,
+  ArchiveStatus,
+} from '../../../proto/generated/relevo/v1/admin.js';
 import type { Metrics } from '../../../runtime/telemetry/index.js';
 import { openCall, toGrpcError } from '../api/grpc/server.js';
 import type { ApiClient } from '../backends/etcd/library/api-client.js';
 
 export class ArchiveReports {
-  #last: { readonly timeMs: number; readonly isCurrent: boolean } | null = null;
+  #last: (ArchiveReport & { readonly timeMs: number }) | null = null;
 
   get status(): ArchiveStatus | undefined {
     if (this.#last === null) return undefined;
-    return { ageMs: Math.max(0, Date.now() - this.#last.timeMs), isCurrent: this.#last.isCurrent };
+    const { timeMs, isCurrent, hasGap } = this.#last;
+    return { ageMs: Math.max(0, Date.now() - timeMs), isCurrent, hasGap };
   }
 
   createService(api: ApiClient): ArchiveServer {
@@ -21,9 +26,9 @@ export class ArchiveReports {
         const accept = async (): Promise<void> => {
           // A false report would silence the alert. With both back ends, only the role root may list the roles.
           await api.call('RoleList', {}, openCall(call));
-          const { isCurrent } = call.request;
+          const { isCurrent, hasGap } = call.request;
           const timeMs = isCurrent || this.#last === null ? Date.now() : this.#last.timeMs;
-          this.#last = { timeMs, isCurrent };
+          this.#last = { timeMs, isCurrent, hasGap };
         };
         accept().then(
           () => respond(null, {}),
@@ -33,11 +38,16 @@ export class ArchiveReports {
     };
   }
 
-  addMetric(metrics: Metrics): void {
+  addMetrics(metrics: Metrics): void {
     metrics.gauge(
       'relevo_archive_timestamp_seconds',
       'When the archive was last up to date, or else when its archiver first reported. 0: there was no report.',
       () => (this.#last?.timeMs ?? 0) / 1_000,
+    );
+    metrics.gauge(
+      'relevo_archive_gap',
+      '1 if the archive lacks revisions between two of its series.',
+      () => Number(this.#last?.hasGap ?? false),
     );
   }
 }

@@ -222,7 +222,7 @@ export class RunningProxy {
     addClientMemoryMetric(metrics, this.#clientMemory);
     addEtcdServerMetrics(metrics, this.#backend, { proxy: this.#config.name });
     addProxyMetrics(metrics, () => this.view(), this.#clusterView, this.#nodeName);
-    this.#archive.addMetric(metrics);
+    this.#archive.addMetrics(metrics);
     addMemoryMetrics(metrics, this.#config.memory, () => ({ clients: this.#clientMemory.bytes }));
     addProcessMetrics(metrics, this.#eventLoop.durations, this.#tlsIdentities);
     try {

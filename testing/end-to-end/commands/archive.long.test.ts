@@ -1,6 +1,7 @@
 /** The continuous backup in a folder. undo-model.long.test.ts restores each revision, and the lab has a real S3 server. */
 import {
   copyFileSync,
+  mkdirSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -14,7 +15,8 @@ import { ArchiveClient } from '../../../proto/generated/relevo/v1/admin.js';
 import { metadataOf } from '../../../runtime/rpc/caller.js';
 import { fileName } from '../../../services/client/cli/archive/archive.js';
 import type { Relevo } from '../../../services/client/index.js';
-import { onBothBackends, ROOT } from '../backends/backends.js';
+import { untilItAnswers } from '../../../tools/bench/etcd/etcd-cluster.js';
+import { needsEtcd, onBothBackends, ROOT, sharedEtcd } from '../backends/backends.js';
 import { until, withIdleCluster } from '../temporary.js';
 import { ArchiveBench } from './archive-bench.js';
 import { readModel } from './random-history.js';
@@ -22,6 +24,8 @@ import { readModel } from './random-history.js';
 jest.setTimeout(120_000);
 const bench = new ArchiveBench();
 const verify = () => bench.run('archive verify ARCHIVE');
+const untilDoctorSays = (text: string) =>
+  until(text, async () => (await bench.run('doctor')).out.includes(text));
 
 /** Returns a time that is after all earlier writes, and before all later ones. */
 async function takeTime(): Promise<string> {
@@ -79,8 +83,6 @@ onBothBackends((clients) => {
     await bench.untilArchived(missed);
     renameSync(bench.folder, `${bench.folder}-away`);
     const waiting = await client.put('b', 'while away');
-    const untilDoctorSays = (text: string) =>
-      until(text, async () => (await bench.run('doctor')).out.includes(text));
     await untilDoctorSays('warn  archive');
     renameSync(`${bench.folder}-away`, bench.folder);
     await bench.untilArchived(waiting);
@@ -96,6 +98,8 @@ onBothBackends((clients) => {
     await compact((await client.put('a', '3')).revision);
     await bench.start('wrote the base');
     expect(bench.log).toContain('GAP');
+    expect((await verify()).exit).toBe(1);
+    await untilDoctorSays('has a gap');
     for (const at of [lost.revision, time]) await expect(bench.restore(at)).rejects.toThrow('gap');
     const { err } = await bench.run('restore ARCHIVE --node-id 6787', `${bench.folder}-node`);
     expect(err).toContain('follows a gap');
@@ -111,6 +115,10 @@ onBothBackends((clients) => {
     await write('a', '5');
     expect(new Set(bench.files.map(seriesOf))).toEqual(new Set([1, 3]));
     expect((await bench.restoreModel(last)).get('61')?.value).toBe('31');
+    await untilDoctorSays('has a gap');
+    for (const name of bench.files) if (seriesOf(name) === 1) rmSync(join(bench.folder, name));
+    await untilDoctorSays('ok    archive');
+    expect((await verify()).exit).toBe(0);
     expect(await bench.restoreModel()).toEqual(await readModel(client));
   });
 
@@ -174,14 +182,43 @@ onBothBackends((clients) => {
     const { token = '' } = await clients.connect({ user: { name: 'eve', password: 'secret' } });
     const proxy = new ArchiveClient(bench.endpoints, credentials.createInsecure());
     const error = await new Promise((done) =>
-      proxy.report({ isCurrent: true }, metadataOf({ token }), done),
+      proxy.report({ isCurrent: true, hasGap: false }, metadataOf({ token }), done),
     );
     proxy.close();
     expect(String(error)).toContain('permission denied');
   });
 });
 
-test('a wiped cluster never writes into the archive, and a restored one continues it', () =>
+needsEtcd('a wiped etcd', () => {
+  const { etcd, addProxy } = sharedEtcd(1);
+
+  test('does not get into the series, even if it has passed its revision unseen', async () => {
+    const [proxy, member, address = ''] = [await addProxy(), etcd().member(0), etcd().addresses[0]];
+    const put = async (value: string): Promise<void> => {
+      const body = JSON.stringify({ key: btoa('a'), value: btoa(value) });
+      expect((await fetch(`http://${address}/v3/kv/put`, { method: 'POST', body })).ok).toBe(true);
+    };
+    await put('precious');
+    bench.endpoints = proxy.address;
+    await bench.start('wrote the base', '--timeout=100s');
+    await untilDoctorSays('ok    archive');
+    const { files } = bench;
+    await proxy.process.kill();
+    await member.kill();
+    rmSync(join(etcd().directory, 'm0'), { recursive: true });
+    await member.start();
+    await untilItAnswers(address);
+    for (let n = 0; n < 20; n++) await put('other');
+    await proxy.process.start();
+    await until(
+      'the archiver continues or refuses',
+      () => bench.files.length > files.length || bench.log.includes('has other keys'),
+    );
+    expect(bench.files).toEqual(files);
+  });
+});
+
+test('neither a wiped cluster nor a restored copy writes into the archive', () =>
   withIdleCluster({ nodes: 1, clusterName: 'lost' }, async ({ cluster, connect }) => {
     const { id = 0, port = 0, name = '', dataDirectory = '' } = cluster.nodes[0] ?? {};
     const replaceData = async (create?: () => Promise<unknown>): Promise<Relevo> => {
@@ -197,10 +234,9 @@ test('a wiped cluster never writes into the archive, and a restored one continue
     await bench.start('wrote the base', '--archive-days=0');
     await bench.untilArchived(await (await connect()).put('a', 'precious'));
     const { files } = bench;
-    const wiped = await replaceData();
-    await bench.untilLogged('is only at revision 1');
-    await wiped.put('a', 'other');
-    await bench.untilLogged('has other keys');
+    await replaceData();
+    await bench.untilLogged('has the id');
+    await bench.stop();
     expect(bench.files).toEqual(files);
 
     const restored = await replaceData(async () => {
@@ -210,7 +246,10 @@ test('a wiped cluster never writes into the archive, and a restored one continue
       });
     });
     expect((await restored.get('a'))?.value.toString()).toBe('precious');
+    await bench.start('Give it an empty location');
+    expect(bench.files).toEqual(files);
+    renameSync(bench.folder, `${bench.folder}-old`);
+    mkdirSync(bench.folder);
     await bench.untilArchived(await restored.put('b', 'new'));
-    expect(bench.files.slice(0, files.length)).toEqual(files);
     await bench.stop();
   }));

@@ -44,6 +44,9 @@ async function writeAndArchive(world: FiveHosts, verify: string, login = ''): Pr
   await typed(world, verify);
 }
 
+/** A restored cluster needs another location. */
+const inNewLocation = (lines: string): string => lines.replaceAll('$ARCHIVE', '$&-2');
+
 const newestOf = (verified: string): string | undefined =>
   /newest revision (\d+)/.exec(verified)?.[1];
 
@@ -99,8 +102,8 @@ export const allLost: Step<FiveHosts> = {
     const missing = times.slice(values.size);
     const missingMs = (missing.at(-1) ?? 0) - (missing[0] ?? 0);
     assert.ok(missingMs <= MISSING_MS_MAX, `the last ${missingMs} ms are missing`);
-    await writeAndArchive(world, verify);
-    return `${values.size} of ${times.length} writes are back after ${seconds} s; the last ${missingMs} ms are missing; the archive continues`;
+    await writeAndArchive(world, inNewLocation(verify));
+    return `${values.size} of ${times.length} writes are back after ${seconds} s; the last ${missingMs} ms are missing; a new archive begins`;
   },
 };
 
@@ -132,7 +135,8 @@ export const restoreInPlace: Step<FiveHosts> = {
     await waitUntilHealthy(world);
     assert.equal(await world.host('client').must(`relevo get state ${login}`), 'archived');
     assert.equal((await world.host('client').run('relevo get state')).status, 2);
-    await writeAndArchive(world, verify, login);
-    return 'the keys and the users are back, and the archive continues';
+    await typed(world, inNewLocation(inFolder(world.runbooks.take('start-archive'))));
+    await writeAndArchive(world, inNewLocation(verify), login);
+    return 'the keys and the users are back, and a new archive begins';
   },
 };

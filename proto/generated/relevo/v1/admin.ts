@@ -41,6 +41,8 @@ export enum MemberChangeType {
 export interface ArchiveReport {
   /** False if the archiver has failed, or is behind the cluster. */
   isCurrent: boolean;
+  /** The archive lacks revisions between two of its series. */
+  hasGap: boolean;
 }
 
 export interface ArchiveReportResponse {}
@@ -48,8 +50,9 @@ export interface ArchiveReportResponse {}
 export interface ArchiveStatus {
   /** The time since the last report with `is_current`, or else since the first report. */
   ageMs: number;
-  /** As in the last report. */
+  /** These two are as in the last report. */
   isCurrent: boolean;
+  hasGap: boolean;
 }
 
 export interface ClusterRequest {}
@@ -181,13 +184,16 @@ export interface HashKeysResponse {
 }
 
 function createBaseArchiveReport(): ArchiveReport {
-  return { isCurrent: false };
+  return { isCurrent: false, hasGap: false };
 }
 
 export const ArchiveReport: MessageFns<ArchiveReport> = {
   encode(message: ArchiveReport, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.isCurrent !== false) {
       writer.uint32(8).bool(message.isCurrent);
+    }
+    if (message.hasGap !== false) {
+      writer.uint32(16).bool(message.hasGap);
     }
     return writer;
   },
@@ -211,6 +217,14 @@ export const ArchiveReport: MessageFns<ArchiveReport> = {
             }
 
             message.isCurrent = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.hasGap = reader.bool();
             continue;
           }
         }
@@ -262,7 +276,7 @@ export const ArchiveReportResponse: MessageFns<ArchiveReportResponse> = {
 };
 
 function createBaseArchiveStatus(): ArchiveStatus {
-  return { ageMs: 0, isCurrent: false };
+  return { ageMs: 0, isCurrent: false, hasGap: false };
 }
 
 export const ArchiveStatus: MessageFns<ArchiveStatus> = {
@@ -272,6 +286,9 @@ export const ArchiveStatus: MessageFns<ArchiveStatus> = {
     }
     if (message.isCurrent !== false) {
       writer.uint32(16).bool(message.isCurrent);
+    }
+    if (message.hasGap !== false) {
+      writer.uint32(24).bool(message.hasGap);
     }
     return writer;
   },
@@ -303,6 +320,14 @@ export const ArchiveStatus: MessageFns<ArchiveStatus> = {
             }
 
             message.isCurrent = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.hasGap = reader.bool();
             continue;
           }
         }

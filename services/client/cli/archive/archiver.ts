@@ -9,7 +9,6 @@ import { changesFile } from '../../../../core/storage/index.js';
 import { WriteFailed } from '../../../../runtime/lifecycle/atomic-file.js';
 import { hasCode } from '../../index.js';
 import { BackupWriter } from '../backup/backup-writer.js';
-import { copyKeys } from '../backup/cluster-state.js';
 import { withScratchFile } from '../backup/plain-file.js';
 import {
   ArchiveDamaged,
@@ -23,8 +22,9 @@ import {
 import type { Reporter } from './reporter.js';
 import { removeExpired } from './retention.js';
 import { KeysDigest, readSeries } from './series-reader.js';
-import type { Batch, Source } from './source.js';
+import { nullIfCompacted, type Batch, type Source } from './source.js';
 import type { Upload } from './target.js';
+import { hasGap } from './verify.js';
 
 /** A new base is due when the changes are as large as the old one, and have at least this size. */
 const CHANGED_BYTES_MIN = 16 * 1024 * 1024;
@@ -50,11 +50,6 @@ function isBaseDue({ base, changes }: OpenSeries): boolean {
   return changes.length >= FILES_MAX || changedBytes >= Math.max(CHANGED_BYTES_MIN, base.bytes);
 }
 
-function nullIfCompacted(error: unknown): null {
-  if (hasCode(error, 'revision-compacted')) return null;
-  throw error;
-}
-
 export class Archiver {
   readonly #source: Source;
   readonly #archive: Archive;
@@ -74,6 +69,7 @@ export class Archiver {
     let series =
       (newest && (await this.#resume(newest))) ?? (await this.#writeBase((newest?.id ?? 0) + 1));
     await this.#applyRetention();
+    this.#reporter.hasGap = await hasGap(this.#archive);
     for (
       let waitMs = Math.min(FIRST_INTERVAL_MS, archiveIntervalMs);
       ;
@@ -86,6 +82,8 @@ export class Archiver {
       // In front of etcd, the proxy's hidden records make revisions that no watch sees.
       const isCurrent = source.position >= wanted || (source.isEtcd && batch === null);
       if (isCurrent) await this.#appendUsers(series, collectedMs);
+      // Only a start makes a gap, but the operator can remove it at any time.
+      this.#reporter.hasGap &&= await hasGap(this.#archive).catch(() => true);
       this.#reporter.report(isCurrent);
       if (!isBaseDue(series)) continue;
       const next = await this.#writeBase(series.id + 1, series).catch((error: unknown) => {
@@ -102,26 +100,28 @@ export class Archiver {
   /** Returns null if the archive needs a new base, after a gap. Throws if the cluster has another history. */
   async #resume(series: Series): Promise<OpenSeries | null> {
     const [source, archive] = [this.#source, this.#archive];
-    const { revision } = await archive.readHeader(series, series.files.at(-1));
+    const { revision, source: owner } = await archive.readHeader(series, series.files.at(-1));
     const refuse = (why: string): Error =>
       new Error(
-        `${archive.location} ends at revision ${revision}, but the cluster ${why}. It was wiped, or is another cluster. ` +
-          'Restore it from this archive, or choose another location. ' +
-          'If another cluster has written the newest series, move that series away instead',
+        `${archive.location} ends at revision ${revision}, but the cluster ${why}. ` +
+          'It was wiped or restored, or is another cluster. Give it an empty location',
       );
     const reportGap = (why: string): null => {
       this.#reporter.log(`the archive gets a GAP, and a new base: ${why}`);
       return null;
     };
+    // Nothing tells a copy for a test from the successor of a lost cluster, so neither may write here.
+    if (source.id !== owner) throw refuse(`has the id ${source.id} instead of ${owner}`);
     const newest = await source.readRevision();
     if (newest < revision) throw refuse(`is only at revision ${newest}`);
     let live = new KeysDigest();
-    const range = await copyKeys(source.invocation, revision, {
-      begin: () => void (live = new KeysDigest()),
-      add: (pairs) => pairs.forEach((pair) => live.add(live.convert(pair))),
-    }).catch(nullIfCompacted);
-    if (range === null)
-      return reportGap(`after a compaction or a restore, the cluster lacks revision ${revision}`);
+    const range = await source
+      .copyKeys(revision, {
+        begin: () => void (live = new KeysDigest()),
+        add: (pairs) => pairs.forEach((pair) => live.add(live.convert(pair))),
+      })
+      .catch(nullIfCompacted);
+    if (range === null) return reportGap(`the cluster has compacted revision ${revision}`);
     source.watchAfter(revision);
     const archived = new KeysDigest();
     const state = await readSeries(archive, series, Infinity, archived).catch(catchDamage);
@@ -140,8 +140,8 @@ export class Archiver {
       const auth = before?.auth ?? (await source.readUsers());
       const writer = new BackupWriter(file, source.clusterId);
       const link = last ? { previous: last.sha256, takenAt: last.takenAt } : { previous: null };
-      const range = await copyKeys(invocation, last?.revision ?? 0, {
-        begin: (revision) => writer.begin(revision, { ...link, revision }),
+      const range = await source.copyKeys(last?.revision ?? 0, {
+        begin: (revision) => writer.begin(revision, { ...link, source: source.id, revision }),
         add: (pairs) => writer.add(pairs),
       });
       if (last === undefined) source.watchAfter(range.revision);
@@ -170,7 +170,8 @@ export class Archiver {
 
   async #append(series: OpenSeries, { revision, timeMs, lines }: Batch): Promise<void> {
     const last = lastFileOf(series);
-    const header = { revision, takenAt: new Date(timeMs).toISOString(), previous: last.sha256 };
+    const takenAt = new Date(timeMs).toISOString();
+    const header = { source: this.#source.id, revision, takenAt, previous: last.sha256 };
     const data = Buffer.concat(changesFile(header, lines));
     const sha256 = createHash('sha256').update(data).digest('hex');
     const name = fileName(series.id, series.changes.length + 1);

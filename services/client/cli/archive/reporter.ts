@@ -17,6 +17,7 @@ const PAUSE_MS_MAX = 30_000;
 export class Reporter {
   /** The client whose login the reports use. */
   client: RelevoClient | null = null;
+  hasGap = false;
   readonly #invocation: Invocation;
   #failures = 0;
 
@@ -42,15 +43,21 @@ export class Reporter {
   report(isCurrent: boolean): void {
     if (isCurrent && this.#failures > 0) this.log('the archive is up to date again');
     if (isCurrent) this.#failures = 0;
+    const { hasGap } = this;
     const { endpoints, tls } = this.#invocation.settings;
     for (const endpoint of endpoints) {
       const identity = tls && loadIdentity(tls);
       const proxy = openClient(ArchiveClient, endpoint, clientTlsOptions(identity, endpoint));
       const options = { deadline: Date.now() + REPORT_TIMEOUT_MS };
-      proxy.report({ isCurrent }, metadataOf({ token: this.client?.token }), options, () => {
-        proxy.close();
-        identity?.close();
-      });
+      proxy.report(
+        { isCurrent, hasGap },
+        metadataOf({ token: this.client?.token }),
+        options,
+        () => {
+          proxy.close();
+          identity?.close();
+        },
+      );
     }
   }
 }

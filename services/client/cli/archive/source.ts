@@ -10,9 +10,11 @@ import {
   tableLines,
   tombstone,
   type LeaseId,
+  type Pair,
 } from '../../../../core/kv/index.js';
-import type { Change, RelevoClient, Watcher } from '../../index.js';
-import { readAuth, toStoredAuth, toStoredPair } from '../backup/cluster-state.js';
+import { hasCode, type Change, type RelevoClient, type Watcher } from '../../index.js';
+import type { BackupWriter } from '../backup/backup-writer.js';
+import { copyKeys, readAuth, toStoredAuth, toStoredPair } from '../backup/cluster-state.js';
 import { saveEtcdSnapshot } from '../backup/etcd-download.js';
 import { EtcdSnapshotFile } from '../backup/etcd-snapshot-file.js';
 import { withScratchFile } from '../backup/plain-file.js';
@@ -33,11 +35,21 @@ interface Revision {
   readonly lines: string[];
 }
 
+interface Sample {
+  readonly pair: Pair;
+  readonly revision: number;
+}
+
 /** Whole revisions, with the number and the time of the last one. */
 export interface Batch {
   readonly revision: number;
   readonly timeMs: number;
   readonly lines: readonly string[];
+}
+
+export function nullIfCompacted(error: unknown): null {
+  if (hasCode(error, 'revision-compacted')) return null;
+  throw error;
 }
 
 export class Source {
@@ -46,12 +58,16 @@ export class Source {
   #watch: Watcher | null = null;
   /** A read of the watch may outlast the interval in which it began. */
   #pending: ReturnType<Watcher['next']> | null = null;
+  /** The newest pair that was read, and a revision that has it. */
+  #newest: Sample | null = null;
   #etcdUsers = { description: '', auth: new Auth() };
 
   private constructor(
     readonly invocation: Invocation,
     readonly client: RelevoClient,
     readonly clusterId: string,
+    /** It changes when Relevo's nodes are wiped or restored. */
+    readonly id: string,
     readonly isEtcd: boolean,
   ) {}
 
@@ -59,7 +75,22 @@ export class Source {
     await readAuth(invocation, { secrets: false });
     const { nodes, clusterId } = await invocation.status();
     const isEtcd = nodes.some(({ state }) => isEtcdMember(state));
-    return new Source(invocation, await invocation.client(), clusterId, isEtcd);
+    const origin = nodes.find(({ connected, state }) => connected && state?.origin)?.state?.origin;
+    if (!isEtcd && origin === undefined) throw new Error('the cluster is still starting');
+    const id = origin === undefined ? clusterId : `${clusterId}/${origin}`;
+    return new Source(invocation, await invocation.client(), clusterId, id, isEtcd);
+  }
+
+  /** Streams all keys of the revision `at`, or with 0 of the newest. */
+  copyKeys(at: number, writer: Pick<BackupWriter, 'begin' | 'add'>): ReturnType<typeof copyKeys> {
+    let revision = at;
+    return copyKeys(this.invocation, at, {
+      begin: (first) => writer.begin((revision = first)),
+      add: (pairs) => {
+        for (const pair of pairs) this.#remember(pair, revision);
+        writer.add(pairs);
+      },
+    });
   }
 
   async readRevision(): Promise<number> {
@@ -79,6 +110,7 @@ export class Source {
     const revisions: Revision[] = [];
     const leases = new Set<LeaseId>();
     const deadline = performance.now() + durationMs;
+    const sample = this.#newest;
     let bytes = 0;
     let isPartial = false;
     while (isPartial || (bytes < BATCH_BYTES && performance.now() < deadline)) {
@@ -89,12 +121,13 @@ export class Source {
         if (revisions.at(-1)?.revision !== revision)
           revisions.push({ revision, key, receivedMs: Date.now(), lines: [] });
         if (change.kind === 'put' && change.pair.lease !== NO_LEASE) leases.add(change.pair.lease);
-        const line = encodeChange(change);
+        const line = this.#encode(change);
         revisions.at(-1)?.lines.push(line);
         bytes += line.length;
       }
       ({ isPartial, revision: this.position } = message);
     }
+    if (this.isEtcd && sample !== null) await this.#checkHistory(sample);
     return this.#toBatch(revisions, [...leases], previousMs);
   }
 
@@ -121,6 +154,27 @@ export class Source {
         snapshot.close();
       }
     });
+  }
+
+  #remember(pair: Pair, revision: number): void {
+    if (pair.modRevision > (this.#newest?.pair.modRevision ?? 0)) this.#newest = { pair, revision };
+  }
+
+  #encode(change: Change): string {
+    const { key, revision } = change;
+    if (change.kind !== 'put') return encodeOldVersion(tombstone(fromBytes(key), revision), 0);
+    const pair = toStoredPair(change.pair);
+    this.#remember(pair, revision);
+    return keyLine(pair);
+  }
+
+  /** A wiped etcd keeps its id, and a watch continues in it if it has reached the watch's revision. */
+  async #checkHistory({ pair, revision }: Sample): Promise<void> {
+    const options = { ...this.invocation.callOptions(), revision };
+    const key = Buffer.from(pair.key, 'latin1');
+    const range = await this.client.range({ key }, options).catch(nullIfCompacted);
+    if (range !== null && !range.pairs.map(toStoredPair).map(keyLine).includes(keyLine(pair)))
+      throw new Error(`revision ${revision} of etcd is no longer the archived one`);
   }
 
   /** Returns the next message of the watch, or null after the timeout. */
@@ -159,10 +213,4 @@ export class Source {
     const lines = [...tableLines({ leases, auth: new Auth() }), ...changes];
     return { revision: last.revision, timeMs, lines };
   }
-}
-
-function encodeChange(change: Change): string {
-  return change.kind === 'put'
-    ? keyLine(toStoredPair(change.pair))
-    : encodeOldVersion(tombstone(fromBytes(change.key), change.revision), 0);
 }

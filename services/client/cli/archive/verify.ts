@@ -42,3 +42,14 @@ export async function verifyArchive(archive: Archive): Promise<Verification> {
   }
   return result;
 }
+
+/** Whether a series does not continue the one before it. This reads only the headers of the bases. */
+export async function hasGap(archive: Archive): Promise<boolean> {
+  const all = await archive.list();
+  for (const [index, series] of all.slice(1).entries()) {
+    if (all[index]?.id !== series.id - 1) return true;
+    const header = await archive.readHeader(series).catch(catchDamage);
+    if (header instanceof ArchiveDamaged || header.previous === null) return true;
+  }
+  return false;
+}

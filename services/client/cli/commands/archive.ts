@@ -36,7 +36,7 @@ export const archive = withSubcommands(
         ),
     help: `
 archive run LOCATION        saves each change, until you press Ctrl+C
-archive verify LOCATION     lists revisions and gaps; exit code 1 for damage
+archive verify LOCATION     lists revisions; exit code 1 for damage or a gap
 restore LOCATION --at 2h    creates the data directory of a new node
 revert --prefix app/ --to 2h --archive LOCATION
 
@@ -89,5 +89,5 @@ async function verify({ print }: Invocation, archive: Archive): Promise<ExitCode
     if (problems.length === 0)
       print.line(`${files} files with ${bytes} bytes are intact; newest revision ${newest ?? 0}`);
   }
-  return problems.length === 0 ? ExitCode.ok : ExitCode.negative;
+  return problems.length === 0 && spans.length === 1 ? ExitCode.ok : ExitCode.negative;
 }

@@ -5,6 +5,8 @@ import { badFinding, okFinding, skippedFinding, warnFinding, type Finding } from
 /** This is more than the longest interval. The alert RelevoArchiveOld has the same limit. */
 const AGE_MS_MAX = 15 * 60_000;
 const REMEDY = 'check that `relevo archive run` is running, and read its log';
+const GAP_REMEDY =
+  'run `relevo archive verify`; if the cluster has the right data, move the series before the gap to another location';
 
 /** Takes the answer of each proxy, and uses the newest report. */
 export function checkArchive(statuses: readonly (ArchiveStatus | undefined)[]): Finding {
@@ -16,5 +18,8 @@ export function checkArchive(statuses: readonly (ArchiveStatus | undefined)[]): 
     ? `it was up to date ${age} ago`
     : `it has not been up to date for at least ${age}`;
   if (status.ageMs > AGE_MS_MAX) return badFinding('archive', seen, REMEDY);
-  return status.isCurrent ? okFinding('archive', seen) : warnFinding('archive', seen, REMEDY);
+  if (!status.isCurrent) return warnFinding('archive', seen, REMEDY);
+  return status.hasGap
+    ? warnFinding('archive', `${seen}, but has a gap`, GAP_REMEDY)
+    : okFinding('archive', seen);
 }

@@ -4,10 +4,8 @@ import type { Command } from '../command.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { parseMoment, resolveMoment, type Moment } from '../moment.js';
 import { readPages } from '../pages.js';
+import { EXPORT_END, EXPORT_HEADER } from '../undo/key-text.js';
 import { countKeys } from '../undo/preview.js';
-
-/** It names no revision and no time, so the file changes only with its keys. */
-const HEADER = String.raw`# Keys and values for "relevo import". Escapes: \\ \n \r \t \xNN`;
 
 export const exportKeys: Command<[string?], { rev?: Moment }> = {
   name: 'export',
@@ -28,7 +26,7 @@ export const exportKeys: Command<[string?], { rev?: Moment }> = {
     const keys = { prefix: invocation.key(argument) };
     const options = { ...invocation.readOptions(), revision: await resolveMoment(invocation, rev) };
     const text = new ReadableBytes();
-    text.addAscii(`${HEADER}\n`);
+    text.addAscii(`${EXPORT_HEADER}\n`);
     let leased = 0;
     for await (const { pairs } of readPages(await invocation.client(), keys, 0, options)) {
       for (const { key, value } of pairs) text.addLine(key, value);
@@ -36,6 +34,7 @@ export const exportKeys: Command<[string?], { rev?: Moment }> = {
       print.bytes(text.take().slice());
       await invocation.cli.stdout.flush?.();
     }
+    print.bytes(Buffer.from(`${EXPORT_END}\n`));
     if (leased > 0)
       print.note(
         `The text omits the lease of ${countKeys(leased)}. A key that import creates from it never expires.`,

@@ -21,7 +21,7 @@ export const importKeys: Command<[string], PlanOptions & { prefix?: string; prun
       throw new UsageError("--prune needs --prefix; --prefix '' means all keys");
     }
     const prefix = invocation.key(options.prefix ?? '');
-    const entries = await readImportFile(invocation, file, prefix);
+    const entries = await readImportFile(invocation, file, prefix, options.prune === true);
     const plan = options.prune
       ? await planState(invocation, prefix, entries)
       : await planPuts(invocation, entries);

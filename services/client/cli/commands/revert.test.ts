@@ -206,3 +206,14 @@ test.each([
   expect(err).toContain(problem);
   expect([exit, await state()]).toEqual([2, 'a=1']);
 });
+
+test('an export that is cut at any byte deletes nothing, and writes no part of a value', async () => {
+  await write('a=11 b=22');
+  const text = (await run('export')).out.trimEnd();
+  for (let length = 0; length <= text.length; length++) {
+    world.input = Buffer.from(text.slice(0, length));
+    const { exit } = await run("import - --prefix '' --prune --yes");
+    await run('import - --yes');
+    expect([exit, await state()]).toEqual([length < text.length ? 2 : 0, 'a=11 b=22']);
+  }
+});

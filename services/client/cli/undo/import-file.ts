@@ -18,11 +18,12 @@ export function readImportFile(
   invocation: Invocation,
   source: string,
   prefix: Uint8Array,
+  prunes: boolean,
 ): Promise<Entry[]> {
   const name = source === '-' ? 'standard input' : source;
   return withPlainFile(invocation, source, async (path) => {
     const entries = [];
-    for await (const entry of readEntries(invocation, path, name)) {
+    for await (const entry of readEntries(invocation, path, name, prunes)) {
       if (entry.key.subarray(0, prefix.length).equals(prefix)) entries.push(entry);
     }
     return entries;
@@ -33,6 +34,7 @@ async function* readEntries(
   invocation: Invocation,
   path: string,
   name: string,
+  prunes: boolean,
 ): AsyncGenerator<Entry> {
   const progress = new Progress(invocation);
   const snapshot = EtcdSnapshotFile.open(path, progress);
@@ -56,11 +58,9 @@ async function* readEntries(
     throw new PreconditionFailed(`${name} has no keys yet; use export`);
   if (head.startsWith('# outdated '))
     invocation.print.note(`${name} is marked as outdated: it may lack the newest writes`);
-  const parse = /^\s*\{\s*"(header|kvs|count)"\s*:/.test(head) ? parseEtcdJson : parseKeyText;
-  yield* parse(
-    tryRead(name, () => readFileSync(path)),
-    name,
-  );
+  const bytes = tryRead(name, () => readFileSync(path));
+  const isJson = /^\s*\{\s*"(header|kvs|count)"\s*:/.test(head);
+  yield* isJson ? parseEtcdJson(bytes, name) : parseKeyText(bytes, name, prunes);
 }
 
 function* parseStateLines(lines: Iterable<string>): Generator<Entry> {

@@ -4,6 +4,11 @@ import { PreconditionFailed } from '../exit-code.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Entry } from './plan.js';
 
+/** It names no revision and no time, so the file changes only with its keys. */
+export const EXPORT_HEADER = String.raw`# Keys and values for "relevo import". Escapes: \\ \n \r \t \xNN`;
+/** The last line of an export. It has no count or checksum, because people edit the file. */
+export const EXPORT_END = '# end';
+
 const SHORT_ESCAPES: Readonly<Record<string, number>> = { '\\': 0x5c, n: 0x0a, r: 0x0d, t: 0x09 };
 const BYTE_ORDER_MARK = Buffer.from('\ufeff');
 
@@ -13,15 +18,21 @@ type Placed = Entry & { readonly place: string };
 const invalid = (place: string, problem: string): Error =>
   new PreconditionFailed(`${place}: ${problem}; nothing was changed`);
 
-/** Returns sorted entries. It ignores what editors add: a byte order mark, CRLF, and blanks around keys and values. */
-export function parseKeyText(bytes: Buffer, name: string): Entry[] {
+/**
+ * Returns sorted entries. It ignores what editors add: a byte order mark, CRLF, and blanks around keys and values.
+ * An export must end with `EXPORT_END`, and with `needsEnd` any text must.
+ */
+export function parseKeyText(bytes: Buffer, name: string, needsEnd = false): Entry[] {
   const entries: Placed[] = [];
+  let [isExport, hasEnd] = [false, false];
   let start = bytes.subarray(0, 3).equals(BYTE_ORDER_MARK) ? 3 : 0;
   for (let number = 1; start < bytes.length; number++) {
     const lineFeed = bytes.indexOf(0x0a, start);
     const end = lineFeed === -1 ? bytes.length : lineFeed;
     const line = trimBlanks(bytes.toString('latin1', start, end));
     start = end + 1;
+    isExport ||= line === EXPORT_HEADER;
+    if (line !== '') hasEnd = line === EXPORT_END;
     if (line === '' || line.startsWith('#')) continue;
     const place = `${name}, line ${number}`;
     const at = line.search(/[ \t]=(?:[ \t]|$)/);
@@ -29,6 +40,11 @@ export function parseKeyText(bytes: Buffer, name: string): Entry[] {
     const key = decodeEscapes(trimBlanks(line.slice(0, at)), place);
     entries.push({ key, value: decodeEscapes(trimBlanks(line.slice(at + 2)), place), place });
   }
+  if ((isExport || needsEnd) && !hasEnd)
+    throw invalid(
+      name,
+      `it may be truncated. If it is complete, make "${EXPORT_END}" its last line`,
+    );
   return sortUnique(entries);
 }
 

@@ -19,7 +19,7 @@ export type {
   ReplicaRules,
   Report,
 } from '../../services/node/core/replica.js';
-export { failoverStatus } from '../../services/proxy/core/metrics/failover-meter.js';
+export { proxyStatus } from '../../services/proxy/core/metrics/proxy-status.js';
 export { ROUTER_DEFAULTS } from '../../services/proxy/core/router.js';
 export type { RouterConfig, RouterReport } from '../../services/proxy/core/router.js';
 export { ONCE, SESSION_DEFAULTS } from '../../services/client/core/session.js';

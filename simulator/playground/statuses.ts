@@ -9,12 +9,11 @@ import type {
   FlightStatus,
   LinkStatus,
   MemberStatus,
-  ProxyStatus,
 } from '../../proto/generated/relevo/v1/status.js';
 import type { Flight } from '../cluster/network.js';
 import type { SimulatedNode } from '../cluster/node/node.js';
 import type { WireMessage } from '../cluster/process.js';
-import { failoverStatus } from '../cluster/state-machines.js';
+import { proxyStatus } from '../cluster/state-machines.js';
 import type { Faults } from './faults.js';
 import type { PlaygroundWorld } from './world.js';
 
@@ -24,12 +23,13 @@ export function clusterStatus(
   faults: Faults,
   cells: number,
 ): ClusterStatus {
+  const { proxy } = world;
   return {
     atMs: world.now,
     members: world.members.map((node) => memberStatus(world, node, cells)),
     links: linkStatuses(world),
     flights: world.network.flights().map((flight) => flightStatus(world, flight)),
-    proxies: [proxyStatus(world)],
+    proxies: [proxyStatus(proxy.name, proxy.router?.view(), proxy.clock)],
     broken: world.broken[0],
     examined: world.invariants.looks,
     faults: [...faults.descriptions()],
@@ -142,20 +142,4 @@ function describePeer(
     default:
       return { kind: raftMessage.type, text: term };
   }
-}
-
-function proxyStatus({ proxy }: PlaygroundWorld): ProxyStatus {
-  const view = proxy.router?.view();
-  const nodes = view?.nodes ?? [];
-  const sum = (counter: 'reads' | 'writes'): number =>
-    nodes.reduce((all, node) => all + node[counter], 0);
-  return {
-    name: proxy.name,
-    up: proxy.isUp,
-    leader: view?.leader ?? 0,
-    queued: view?.queued ?? 0,
-    reads: sum('reads'),
-    writes: sum('writes'),
-    ...(view?.lastFailover && { lastFailover: failoverStatus(view.lastFailover, proxy.clock) }),
-  };
 }

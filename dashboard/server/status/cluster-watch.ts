@@ -12,6 +12,7 @@ import type {
 } from '../../../proto/generated/relevo/v1/status.js';
 import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
+import { proxyStatus } from '../../../services/proxy/core/metrics/proxy-status.js';
 import type { RouterView } from '../../../services/proxy/core/types.js';
 import type { Supervisor } from '../supervisor.js';
 import { NodeWatch, type NodeReports, type WatchedNode } from './node-watch.js';
@@ -112,8 +113,7 @@ export class ClusterWatch {
   status(): ClusterStatus {
     if (this.isWatching) this.#syncWatchesWithMembers();
     const { view, cluster, proxyName, isOverEtcd } = this.#options;
-    const { health, nodes: nodeViews, lastFailover, clockMs } = cluster();
-    const { leader, queued, nodes } = view();
+    const { health, nodes: nodeViews, clockMs } = cluster();
     return {
       atMs: this.#now(),
       clockMs,
@@ -121,17 +121,7 @@ export class ClusterWatch {
       health,
       links: isOverEtcd ? [] : this.#linkStatuses(),
       flights: [], // Only the simulator can see messages in flight.
-      proxies: [
-        {
-          name: proxyName,
-          up: true,
-          leader,
-          queued,
-          reads: nodes.reduce((sum, { reads }) => sum + reads, 0),
-          writes: nodes.reduce((sum, { writes }) => sum + writes, 0),
-          ...(lastFailover && { lastFailover }),
-        },
-      ],
+      proxies: [proxyStatus(proxyName, view(), performance.now())],
       broken: this.#checker.broken,
       examined: this.#checker.examined,
       faults: this.#describeFaults(),

@@ -22,6 +22,7 @@ const VIEW: RouterView = {
   timedOut: 0,
   failovers: 0,
   lastFailover: null,
+  lastHold: null,
   served: emptyMetrics(),
 };
 

@@ -16,12 +16,22 @@ test('no node is shown as alive while the proxy is silent', () => {
     examined: 9,
     faults: ['#1 is slow'],
     links: [{ from: 1, to: 2, cut: false, open: true, sent: [{ to: 2, kind: 'x', count: 1 }] }],
-    proxies: [{ name: 'proxy', up: true, leader: 1, queued: 0, reads: 1, writes: 1 }],
+    proxies: [
+      {
+        name: 'proxy',
+        up: true,
+        leader: 1,
+        queued: 0,
+        reads: 1,
+        writes: 1,
+        routes: [{ node: 1, health: 'healthy', getsReads: true, reads: 1, writes: 1 }],
+      },
+    ],
     health: { serves: true, voters: 3, votersCounted: 3, failuresTolerated: 1 },
   } as unknown as ClusterStatus;
   const shown = markUnknown(status);
   expect(findLeadership({ status: shown }).leader).toBe(0);
   expect(shown).toMatchObject({ examined: 0, health: undefined, faults: [] });
   expect(shown.links[0]).toMatchObject({ open: false, sent: [] });
-  expect(shown.proxies[0]).toMatchObject({ up: false, leader: 0 });
+  expect(shown.proxies[0]).toMatchObject({ up: false, leader: 0, routes: [] });
 });

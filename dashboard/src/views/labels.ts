@@ -30,6 +30,10 @@ export function displayRole({ state, status }: MemberStatus): DisplayRole {
 
 export const roleIcon = (role: DisplayRole): string => ICONS[role];
 
+/** Keeps the end of a long name, because host names differ there. */
+export const shortName = (name: string, lengthMax: number): string =>
+  name.length <= lengthMax ? name : `…${name.slice(1 - lengthMax)}`;
+
 export const TERM_COLOURS = 6;
 
 /** Each Raft term has a fixed colour. Green, amber and red are not used, because they show health. */

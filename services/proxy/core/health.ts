@@ -88,6 +88,15 @@ export class TrackedNode implements RouterNodeView {
     return this.isAlive && this.state !== null;
   }
 
+  /** The first of the five signs of trouble that the node shows, or `healthy`. */
+  get health(): string {
+    if (!this.connected) return 'disconnected';
+    if (!this.isAlive || this.state === null) return 'silent';
+    if (this.state.problem !== '') return this.state.problem;
+    if (this.isSuspected) return 'suspected';
+    return this.hasStalledReads || this.hasStalledWrites ? 'stalled' : 'healthy';
+  }
+
   /** Whether the node has this role, is alive and not suspected, and reports no problem. */
   isHealthyAs(role: NodeRole): this is { readonly state: NodeState } {
     return (

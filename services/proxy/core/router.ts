@@ -10,6 +10,7 @@ import type { Reply } from '../../../core/session/frames.js';
 import { ElectionQueue } from './election-queue.js';
 import { Health, type TrackedNode } from './health.js';
 import { FailoverMeter } from './metrics/failover-meter.js';
+import { HoldMeter } from './metrics/hold-meter.js';
 import { ReadBalancing } from './read-balancing.js';
 import { ClientCalls } from './requests/client-calls.js';
 import { Dispatcher, type Duties } from './requests/dispatcher.js';
@@ -39,6 +40,7 @@ export class Router {
   readonly #dispatcher: Dispatcher;
   readonly #retries: Retries;
   readonly #failovers: FailoverMeter;
+  readonly #holds = new HoldMeter();
   /** The last event left work in the queue, so the next tick is due at once. */
   #isDraining = false;
 
@@ -62,7 +64,7 @@ export class Router {
 
   /** Handles one event. `now` is the time in milliseconds, from any monotonic clock. */
   handle(event: RouterEvent, now: number): void {
-    const { health, writes } = this.#duties;
+    const { health, writes, queue } = this.#duties;
     this.work.received = this.work.sent = this.work.bytes = 0;
     if (now >= health.checkAt || now >= writes.checkAt) this.#reroute(now);
     switch (event.type) {
@@ -96,6 +98,7 @@ export class Router {
     this.#isDraining = this.#dispatcher.processWaiting(now);
     this.#clients.flush(now);
     this.#flushNodes();
+    this.#holds.record(writes.writer === null ? queue.length : 0, now);
   }
 
   /** Returns when the next `tick` is due at the latest, which is -Infinity for "at once" and Infinity for "never". */
@@ -124,6 +127,7 @@ export class Router {
       overloaded: this.#clients.overloaded,
       failovers: this.#failovers.count,
       lastFailover: this.#failovers.last,
+      lastHold: this.#holds.last,
     };
   }
 

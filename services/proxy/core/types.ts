@@ -6,6 +6,7 @@ import type { NodeState, Outcome, Reply, Request, Welcome } from '../../../core/
 import type { ClientMemory } from '../../../core/memory/client-memory.js';
 import type { MoreRequests } from '../../../core/diagnostics/request-log.js';
 import type { MeasuredFailover } from './metrics/failover-meter.js';
+import type { Hold } from './metrics/hold-meter.js';
 import type { RequestType } from './requests/request-type.js';
 import type { RequestMetrics } from './metrics/request-metrics.js';
 
@@ -166,6 +167,8 @@ export interface RouterNodeView {
   /** The last state that the node has reported. It is null until the first report on the current connection. */
   readonly state: NodeState | null;
   readonly connected: boolean;
+  /** `healthy`, `disconnected`, `silent`, `suspected`, `stalled`, or the code of the problem that the node reports. */
+  readonly health: string;
   /** When its last message arrived, on the router's clock. It is null if none has. */
   readonly lastMessageAt: number | null;
   /** How long it may be silent before it counts as failed. */
@@ -198,4 +201,5 @@ export interface RouterView {
   readonly served: RequestMetrics;
   readonly failovers: number;
   readonly lastFailover: MeasuredFailover | null;
+  readonly lastHold: Hold | null;
 }

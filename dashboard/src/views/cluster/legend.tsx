@@ -11,6 +11,8 @@ export function Legend() {
   );
   return (
     <ul class="legend" aria-label={t('legend')}>
+      {renderItem('stroke writes', t('writes'))}
+      {renderItem('stroke reads', t('reads, in turn'))}
       {(['leader', 'follower', 'candidate', 'down'] as const).map((role) => (
         <li key={role}>
           <b>{roleIcon(role)}</b> {t(role)}

@@ -24,7 +24,7 @@ import { hidesCountdown, leftMs } from './timers.js';
 
 interface Column {
   readonly name: Text;
-  /** The CSS class. A column of the class `detail` is left out on a narrow screen. */
+  /** The CSS class. A narrow table leaves out `drawn` columns, which the picture shows, then `minor`, then `detail`. */
   readonly class?: string;
   /** Set if the column is also shown when the backend is etcd, which reports fewer values. */
   readonly inEtcd?: true;
@@ -42,15 +42,15 @@ const COLUMNS: readonly Column[] = [
     class: 'detail',
     render: ({ votedFor }) => (votedFor === NO_NODE ? '–' : nodeName(votedFor)),
   },
-  { name: 'votes', class: 'detail', render: (_status, member) => formatVotes(member) },
+  { name: 'votes', class: 'drawn', render: (_status, member) => formatVotes(member) },
   { name: 'log', render: ({ lastIndex }) => lastIndex },
-  { name: 'durable', class: 'detail', render: ({ durableIndex }) => durableIndex },
+  { name: 'durable', class: 'minor', render: ({ durableIndex }) => durableIndex },
   { name: 'committed', inEtcd: true, render: ({ commitIndex }) => commitIndex },
   { name: 'applied', class: 'detail', inEtcd: true, render: ({ appliedIndex }) => appliedIndex },
   { name: 'snapshot', class: 'detail', render: ({ snapshot }) => snapshot?.index ?? '–' },
   {
     name: 'timers',
-    class: 'timers-cell detail',
+    class: 'timers-cell drawn',
     render: (_status, member, atMs) =>
       member.state === 'up' ? <Timers member={member} atMs={atMs} /> : '–',
   },

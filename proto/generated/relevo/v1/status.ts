@@ -300,7 +300,7 @@ export interface FlightStatus {
 export interface ProxyStatus {
   name: string;
   up: boolean;
-  /** The leader that the proxy knows, or 0 if there is none. */
+  /** The node that gets the writes: the leader, or a follower that forwards them. It is 0 if there is none. */
   leader: number;
   /** The number of requests that wait for a leader. */
   queued: number;
@@ -309,6 +309,31 @@ export interface ProxyStatus {
   writes: number;
   /** It is absent if the proxy has measured none. */
   lastFailover?: Failover | undefined;
+  /** Empty while the proxy is down. */
+  routes: RouteStatus[];
+  /** It is absent if no request has waited for a leader yet. */
+  lastHold?: QueueHold | undefined;
+}
+
+/** One node, as a proxy sees it. */
+export interface RouteStatus {
+  node: number;
+  /** healthy, disconnected, silent, suspected, stalled, or the problem that the node reports, such as no-leader. */
+  health: string;
+  /** True if the node is one of those that get linearizable reads in turn. */
+  getsReads: boolean;
+  /** Answered by this node since the start of the proxy. */
+  reads: number;
+  writes: number;
+}
+
+/** A finished period in which a proxy knew no leader, and held requests in its queue. */
+export interface QueueHold {
+  /** The greatest length of the queue. */
+  requests: number;
+  durationMs: number;
+  /** The time since its end. */
+  agoMs: number;
 }
 
 /** A change of the leader, as a proxy has measured it. Its duration is the sum of the three phases. */
@@ -2615,6 +2640,8 @@ function createBaseProxyStatus(): ProxyStatus {
     reads: 0,
     writes: 0,
     lastFailover: undefined,
+    routes: [],
+    lastHold: undefined,
   };
 }
 
@@ -2640,6 +2667,12 @@ export const ProxyStatus: MessageFns<ProxyStatus> = {
     }
     if (message.lastFailover !== undefined) {
       Failover.encode(message.lastFailover, writer.uint32(58).fork()).join();
+    }
+    for (const v of message.routes) {
+      RouteStatus.encode(v!, writer.uint32(66).fork()).join();
+    }
+    if (message.lastHold !== undefined) {
+      QueueHold.encode(message.lastHold, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -2711,6 +2744,180 @@ export const ProxyStatus: MessageFns<ProxyStatus> = {
             }
 
             message.lastFailover = Failover.decode(reader, reader.uint32());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.routes.push(RouteStatus.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.lastHold = QueueHold.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRouteStatus(): RouteStatus {
+  return { node: 0, health: '', getsReads: false, reads: 0, writes: 0 };
+}
+
+export const RouteStatus: MessageFns<RouteStatus> = {
+  encode(message: RouteStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.node !== 0) {
+      writer.uint32(8).uint32(message.node);
+    }
+    if (message.health !== '') {
+      writer.uint32(18).string(message.health);
+    }
+    if (message.getsReads !== false) {
+      writer.uint32(24).bool(message.getsReads);
+    }
+    if (message.reads !== 0) {
+      writer.uint32(32).uint64(message.reads);
+    }
+    if (message.writes !== 0) {
+      writer.uint32(40).uint64(message.writes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RouteStatus {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRouteStatus();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.node = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.health = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.getsReads = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.reads = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.writes = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseQueueHold(): QueueHold {
+  return { requests: 0, durationMs: 0, agoMs: 0 };
+}
+
+export const QueueHold: MessageFns<QueueHold> = {
+  encode(message: QueueHold, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requests !== 0) {
+      writer.uint32(8).uint64(message.requests);
+    }
+    if (message.durationMs !== 0) {
+      writer.uint32(16).uint64(message.durationMs);
+    }
+    if (message.agoMs !== 0) {
+      writer.uint32(24).uint64(message.agoMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): QueueHold {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseQueueHold();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.requests = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.durationMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.agoMs = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -8,6 +8,7 @@ function factsOf(cluster: { id: string; terms: readonly (number | null)[] }): Cl
     cluster.terms.map((term, id) => ({
       id,
       connected: term !== null,
+      health: 'healthy',
       lastMessageAt: null,
       timeoutMs: 300,
       reads: 0,

@@ -8,21 +8,14 @@ import { applyAction } from '../../../state/commands.js';
 import { sourceKind } from '../../../state/store.js';
 import { language, t } from '../../../texts/translations.js';
 import { flightClass, isDroppable, MESSAGE_NAMES } from '../../labels.js';
-import {
-  CENTRE,
-  CLIENTS_POSITION,
-  LANE_OFFSET,
-  perpendicular,
-  type Point,
-  type Positions,
-} from './geometry.js';
+import { between, perpendicular, type Layout, type Point } from './geometry.js';
 
-/** How far the path of a message bends away from the straight line. */
-const BEND = 12;
-const HEARTBEAT_RADIUS = 4;
-const MESSAGE_RADIUS = 6;
+/** How far the control point of a message's path is from the straight line. */
+const BEND = 26;
+const HEARTBEAT_RADIUS = 3;
+const MESSAGE_RADIUS = 5;
 /** The length of the tail and the size of the clickable area, as multiples of the radius. */
-const TAIL_RADII = 14;
+const TAIL_RADII = 10;
 const CLICK_RADII = 3.6;
 const FADE_RADIUS_GROWTH = 16;
 
@@ -35,35 +28,39 @@ function describeFlight({ kind, text }: FlightStatus, canBeDropped: boolean): st
   return `${t(MESSAGE_NAMES[kind] ?? 'message')} ${contents} ${canBeDropped ? t('(click: drop it)') : ''}`;
 }
 
-export function Flights({
-  flights,
-  positions,
-}: {
-  flights: readonly FlightStatus[];
-  positions: Positions;
-}) {
+/** Returns the start, the control point and the end of the Bézier curve on which a message travels. */
+function findPath(
+  flight: FlightStatus,
+  { positions, proxy, clients }: Layout,
+): readonly [Point, Point, Point] {
+  const [sender, receiver] = [positions.get(flight.from), positions.get(flight.to)];
+  const locate = (name: string): Point => (name.startsWith('proxy') ? proxy : clients);
+  const [from, to] = [sender ?? locate(flight.fromName), receiver ?? locate(flight.toName)];
+  if (from === proxy && receiver !== undefined) return [receiver.port, receiver.bend, to];
+  if (to === proxy && sender !== undefined) return [from, sender.bend, sender.port];
+  // The path is an arc, so that the messages of both directions pass each other.
+  const [middle, offset] = [between(from, to, 0.5), perpendicular(from, to, BEND)];
+  return [from, { x: middle.x + offset.x, y: middle.y + offset.y }, to];
+}
+
+export function Flights({ flights, layout }: { flights: readonly FlightStatus[]; layout: Layout }) {
   const now = drawnMs.value;
-  const locate = (node: number, name: string): Point =>
-    positions.get(node) ?? (name.startsWith('proxy') ? CENTRE : CLIENTS_POSITION);
   return (
     <g class="flights">
       {flights.map((flight) => {
-        const [from, to] = [locate(flight.from, flight.fromName), locate(flight.to, flight.toName)];
+        const [from, bend, to] = findPath(flight, layout);
         const travelMs = flight.dueMs - flight.sentMs || 1;
         const timeFraction = reducedMotion.matches
           ? 0.5
           : Math.max(0, Math.min(1, (now - flight.sentMs) / travelMs));
         const progress = flight.lost ? Math.min(0.5, timeFraction) : timeFraction;
-        // The path is an arc, so that the messages of both directions pass each other.
-        const offset = perpendicular(from, to, LANE_OFFSET + BEND * Math.sin(Math.PI * progress));
-        const x = from.x + (to.x - from.x) * progress + offset.x;
-        const y = from.y + (to.y - from.y) * progress + offset.y;
+        // De Casteljau's algorithm. The line between these two points is the tangent, along which the tail points.
+        const [behind, ahead] = [between(from, bend, progress), between(bend, to, progress)];
+        const { x, y } = between(behind, ahead, progress);
         const length = Math.hypot(to.x - from.x, to.y - from.y);
-        // The slope of the arc, so that the tail points along the path.
-        const slope = Math.atan((BEND * Math.PI * Math.cos(Math.PI * progress)) / length);
-        const angle = ((Math.atan2(to.y - from.y, to.x - from.x) + slope) * 180) / Math.PI;
+        const angle = (Math.atan2(ahead.y - behind.y, ahead.x - behind.x) * 180) / Math.PI;
         const canDrop = sourceKind.value === 'playground' && isDroppable(flight);
-        const radius = flight.kind.startsWith('heartbeat') ? HEARTBEAT_RADIUS : MESSAGE_RADIUS;
+        const radius = /^(heartbeat|state)/.test(flight.kind) ? HEARTBEAT_RADIUS : MESSAGE_RADIUS;
         // A lost message stops half way, and is then drawn as a circle that grows and fades.
         const isFading = flight.lost && timeFraction > 0.5;
         // Only a moving message has a tail. A message that is past its arrival time is waiting at a cut link.

@@ -1,45 +1,106 @@
 /**
- * Where things are in the ring, the picture of the cluster. Its nodes, links and messages share these positions. All
- * lengths are in the units of the SVG's view box.
+ * Where things are in the picture of the cluster. The nodes stand in a ring that is open towards the proxy, so that each
+ * route reaches its node from the inside, and crosses no other route and no label. All lengths are in the units of the
+ * SVG's view box. On a laptop, a unit is one pixel.
  */
 import type { MemberStatus } from '../../../../../proto/generated/relevo/v1/status.js';
 
-export const WIDTH = 500;
-export const HEIGHT = 440;
-export const CENTRE = { x: WIDTH / 2, y: HEIGHT / 2 + 4 };
-const RADIUS = 128;
-/** The ring is an ellipse, this many times as wide as high. */
-const ASPECT_RATIO = 1.32;
 /** The distance of each direction of a link from the straight line. */
-export const LANE_OFFSET = 5;
-export const NODE_RADIUS = 32;
-export const TIMER_RADIUS = 40;
-
-/** Where the clients are. No ring has a node in this corner. */
-export const CLIENTS_POSITION: Point = { x: 58, y: 34 };
+export const LANE_OFFSET = 4;
+export const NODE_RADIUS = 24;
+export const TIMER_RADIUS = 30;
+/** With more nodes there is no room for their entries. */
+export const NODES_WITH_ENTRIES_MAX = 5;
+/** The width of the proxy's card, and the heights of its parts. It has one row for each node. */
+export const CARD = { width: 236, head: 50, row: 33, queue: 80 } as const;
 
 export interface Point {
   readonly x: number;
   readonly y: number;
 }
 
-/** The centre of each node, by id. */
-export type Positions = ReadonlyMap<number, Point>;
-
-/** The free space below the ring. With an odd number of nodes, none is at its lowest point. */
-export function spaceBelow(nodes: number): number {
-  return nodes % 2 === 0 ? 0 : Math.min(RADIUS, RADIUS * (1 - Math.cos(Math.PI / nodes)));
+/** The centre of a node. Its route is a quadratic Bézier curve from `port`, with the control point `bend`. */
+export interface Position extends Point {
+  readonly port: Point;
+  readonly bend: Point;
+  readonly isLabelAbove: boolean;
 }
 
-/** Places the nodes clockwise at equal angles, with the first at the top. */
-export function placeNodes(members: readonly MemberStatus[]): Positions {
+/** The position of each node, by id. */
+export type Positions = ReadonlyMap<number, Position>;
+
+export interface Layout {
+  readonly viewBox: string;
+  readonly positions: Positions;
+  /** The centre of the clients, and the middle of the upper edge of the proxy's card. */
+  readonly clients: Point;
+  readonly proxy: Point;
+}
+
+export const cardHeight = (nodes: number): number => CARD.head + nodes * CARD.row + CARD.queue;
+
+/** The angle from the middle of the ring's arc to each of its ends. */
+const halfArc = (nodes: number): number => ((nodes > 3 ? 130 : 112) * Math.PI) / 180;
+
+/** Calls `locate` with each node's angle on the arc, and its number. Both count from the middle. */
+function placeNodes(
+  members: readonly MemberStatus[],
+  locate: (angle: number, rank: number) => Position,
+): Positions {
+  const middle = (members.length - 1) / 2;
   return new Map(
-    members.map(({ node }, index) => {
-      const angle = -Math.PI / 2 + (2 * Math.PI * index) / members.length;
-      const x = CENTRE.x + RADIUS * ASPECT_RATIO * Math.cos(angle);
-      return [node, { x, y: CENTRE.y + RADIUS * Math.sin(angle) }];
-    }),
+    members.map(({ node }, index) => [
+      node,
+      locate((halfArc(members.length) * (index - middle)) / (middle || 1), index - middle),
+    ]),
   );
+}
+
+/** The proxy is on the left, and each route starts at the row of its node. The origin is the centre of the ring. */
+export function wideLayout(members: readonly MemberStatus[], hasProxy: boolean): Layout {
+  const rowsHeight = members.length * CARD.row;
+  const height = Math.max(384, rowsHeight + 219);
+  const proxy = { x: -298, y: -rowsHeight / 2 - CARD.head };
+  const radius = {
+    x: members.length === 1 ? 40 : 149,
+    y: height / 2 - (members.length > NODES_WITH_ENTRIES_MAX ? 62 : 74),
+  };
+  return {
+    viewBox: `${hasProxy ? -428 : -304} ${-height / 2} 660 ${height}`,
+    clients: { x: proxy.x, y: Math.max(26 - height / 2, proxy.y - 56) },
+    proxy,
+    positions: placeNodes(members, (angle, rank) => {
+      const [x, y] = [radius.x * Math.cos(angle), radius.y * Math.sin(angle)];
+      const port = { x: proxy.x + CARD.width / 2, y: rank * CARD.row };
+      return { x, y, port, bend: { x: Math.min(0, x - 20), y: port.y }, isLabelAbove: rank < 0 };
+    }),
+  };
+}
+
+/** For a phone: the proxy is above the ring. The origin is the middle of the lower edge of its card. */
+export function tallLayout(members: readonly MemberStatus[], hasProxy: boolean): Layout {
+  const proxy = { x: 0, y: -cardHeight(members.length) };
+  const top = hasProxy ? proxy.y - 66 : 0;
+  const radius = (members.length - 1) * 48;
+  const sideMax = members.length > NODES_WITH_ENTRIES_MAX ? 116 : 96;
+  const positions = placeNodes(members, (angle, rank) => {
+    const x = Math.max(-sideMax, Math.min(sideMax, 126 * Math.sin(angle)));
+    const y = 92 + radius * (Math.cos(angle) - Math.cos(halfArc(members.length)));
+    const port = { x: rank * 6, y: 0 };
+    return { x, y, port, bend: { x: port.x, y: y - 10 }, isLabelAbove: Math.cos(angle) < 0 };
+  });
+  const bottom = Math.max(0, ...[...positions.values()].map(({ y }) => y)) + 86;
+  return {
+    viewBox: `-178 ${top} 356 ${bottom - top}`,
+    clients: { x: 0, y: top + 28 },
+    proxy,
+    positions,
+  };
+}
+
+/** Returns the point at this fraction of the line from `from` to `to`. */
+export function between(from: Point, to: Point, fraction: number): Point {
+  return { x: from.x + (to.x - from.x) * fraction, y: from.y + (to.y - from.y) * fraction };
 }
 
 /** Returns a vector of length `distance` that points to the right of the line from `from` to `to`. */

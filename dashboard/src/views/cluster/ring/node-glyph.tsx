@@ -8,30 +8,25 @@ import { cellsIn, findCell, selectColumns } from '../../../state/log-columns.js'
 import { createLabeller } from '../../../state/log-labels.js';
 import { frame, selectedNode } from '../../../state/store.js';
 import { t } from '../../../texts/translations.js';
-import { displayRole, roleIcon, termClass } from '../../labels.js';
+import { displayRole, roleIcon, shortName, termClass } from '../../labels.js';
 import { hidesCountdown, leftMs } from '../timers.js';
-import { CENTRE, NODE_RADIUS, TIMER_RADIUS, type Point } from './geometry.js';
-
-/** With more nodes there is no room for their entries. */
-const NODES_WITH_ENTRIES_MAX = 5;
+import { NODE_RADIUS, NODES_WITH_ENTRIES_MAX, TIMER_RADIUS, type Position } from './geometry.js';
 
 /** The vertical distances of a node's name and entries from its centre. */
-const LABEL_ABOVE = { name: -54, entries: -89 };
-const LABEL_BELOW = { name: 62, entries: 70 };
-const UPPER_PART_Y = CENTRE.y - 60;
-const VOTE_DOT = { radius: 4, spacing: 11, distance: NODE_RADIUS + 20 };
+const LABEL_ABOVE = { name: -39, entries: -74 };
+const LABEL_BELOW = { name: 48, entries: 56 };
+const VOTE_DOT = { radius: 4, spacing: 11, distance: TIMER_RADIUS + 10 };
+/** A longer label omits the role, which the icon also shows. */
+const LABEL_CHARACTERS_MAX = 19;
 
-/** The label of a node at the top is above it, so that no link runs through it. */
-const isLabelAbove = (centre: Point): boolean => centre.y < UPPER_PART_Y;
-
-type Props = { member: MemberStatus; centre: Point; atMs: number };
+type Props = { member: MemberStatus; centre: Position; atMs: number };
 
 export function NodeGlyph({ member, centre, atMs }: Props) {
   const role = displayRole(member);
   const { status, node, name } = member;
   const isSelected = selectedNode.value === node;
   const isRunning = member.state === 'up' && status !== undefined;
-  const offsets = isLabelAbove(centre) ? LABEL_ABOVE : LABEL_BELOW;
+  const offsets = centre.isLabelAbove ? LABEL_ABOVE : LABEL_BELOW;
   const isCampaigning = status?.election !== undefined;
   return (
     <g
@@ -47,26 +42,28 @@ export function NodeGlyph({ member, centre, atMs }: Props) {
       <text class="icon" dy="-2">
         {roleIcon(role)}
       </text>
-      <text class="term" dy="16">
+      <text class="term" dy="13">
         {status === undefined ? '–' : `t${status.term}`}
       </text>
       <text class="name" dy={offsets.name}>
-        {name}
-        <tspan class="role"> {t(role)}</tspan>
+        {shortName(name, LABEL_CHARACTERS_MAX)}
+        {name.length + t(role).length < LABEL_CHARACTERS_MAX && (
+          <tspan class="role"> {t(role)}</tspan>
+        )}
       </text>
       <Entries member={member} top={offsets.entries} />
       {isRunning && isCampaigning && (
         <Votes
           granted={status.election?.granted.length ?? 0}
           voters={status.voters.length}
-          isBelow={isLabelAbove(centre)}
+          isBelow={centre.isLabelAbove}
         />
       )}
     </g>
   );
 }
 
-const ENTRY = { width: 46, height: 17, gap: 3, shown: 3, characters: 6 } as const;
+const ENTRY = { width: 48, height: 18, gap: 3, shown: 3, characters: 6 } as const;
 
 /** The newest entries that users wrote, at the same indexes on all nodes. */
 function Entries({ member, top }: { member: MemberStatus; top: number }) {
@@ -77,14 +74,14 @@ function Entries({ member, top }: { member: MemberStatus; top: number }) {
   const step = ENTRY.width + ENTRY.gap;
   const left = -(columns.length * step - ENTRY.gap) / 2;
   return (
-    <g class="entries" aria-hidden="true">
+    <g class="entries" transform={`translate(0 ${top})`} aria-hidden="true">
       {columns.map(({ index }, slot) => {
         const { cell, state } = findCell(member, index);
         return (
           <g
             key={index}
             class={`${state} ${cell === undefined ? '' : termClass(cell.term)}`}
-            style={{ transform: `translate(${left + slot * step}px, ${top}px)` }}
+            style={{ transform: `translateX(${left + slot * step}px)` }}
           >
             <rect width={ENTRY.width} height={ENTRY.height} rx={3} />
             <text x={ENTRY.width / 2} y={ENTRY.height / 2} dy="0.34em">

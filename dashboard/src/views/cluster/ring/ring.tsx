@@ -1,8 +1,9 @@
 /**
- * The ring is the main picture of the Cluster view, in SVG: the nodes stand in a circle around the proxy. This file
- * draws the links, the proxy, the clients and the votes. node-glyph.tsx draws the nodes, and flights.tsx the messages.
+ * The ring is the main picture of the Cluster view, in SVG. This file draws the links between the nodes, and the votes.
+ * proxy-card.tsx draws the proxy, node-glyph.tsx the nodes, and flights.tsx the messages.
  */
 import type {
+  ClusterStatus,
   FeedLine,
   LinkStatus,
   MemberStatus,
@@ -14,23 +15,23 @@ import { cursor, frame, sourceKind, names, nodeName, visibleLines } from '../../
 import { t } from '../../../texts/translations.js';
 import { formatEvent } from '../../formats.js';
 import { displayRole, flightClass, TERM_COLOURS, termClass } from '../../labels.js';
+import { useWidth } from '../../widgets/hooks.js';
 import { isLinkOpen } from '../links.js';
 import { Flights } from './flights.js';
 import {
-  CENTRE,
-  CLIENTS_POSITION,
-  HEIGHT,
+  between,
   LANE_OFFSET,
   perpendicular,
-  placeNodes,
-  spaceBelow,
+  tallLayout,
   TIMER_RADIUS,
-  WIDTH,
-  type Point,
+  wideLayout,
   type Positions,
 } from './geometry.js';
 import { NodeGlyph } from './node-glyph.js';
+import { describeProxy, ProxyCard } from './proxy-card.js';
 
+/** A narrower picture has the proxy above the nodes. */
+const WIDE_PX_MIN = 520;
 /** The position of the scissors on a cut link, as a fraction of its length. */
 const CUT_MARK_FRACTION = 0.36;
 /** The CSS classes of messages, the most important first. */
@@ -43,16 +44,31 @@ const MESSAGE_CLASSES = [
 ];
 
 export function Ring() {
-  const current = frame.value;
-  if (current === null) return <div class="ring empty">{t('loading …')}</div>;
-  const { members, links, flights, proxies } = current.status;
-  const positions = placeNodes(members);
+  const [stage, width] = useWidth<HTMLDivElement>();
+  const status = frame.value?.status;
+  return (
+    <div class="stage" ref={stage}>
+      {status === undefined ? (
+        <div class="ring empty">{t('loading …')}</div>
+      ) : (
+        <Drawing status={status} isTall={(width || innerWidth) < WIDE_PX_MIN} />
+      )}
+    </div>
+  );
+}
+
+function Drawing({ status, isTall }: { status: ClusterStatus; isTall: boolean }) {
+  const { members, links, flights, atMs } = status;
+  // Proxies do not know each other, so a status has only the one that serves this dashboard.
+  const [proxy] = status.proxies;
+  const layout = (isTall ? tallLayout : wideLayout)(members, proxy !== undefined);
+  const { positions } = layout;
   return (
     <svg
-      class="ring"
-      viewBox={`0 ${-spaceBelow(members.length) / 2} ${WIDTH} ${HEIGHT}`}
+      class={isTall ? 'ring' : 'ring wide'}
+      viewBox={layout.viewBox}
       role="img"
-      aria-label={describeCluster(members)}
+      aria-label={[describeCluster(members), ...status.proxies.map(describeProxy)].join('. ')}
     >
       <Gradients />
       <g class="links">
@@ -65,25 +81,14 @@ export function Ring() {
             <LinkClickArea key={`${from}-${to}`} ends={[from, to]} positions={positions} />
           ))}
       </g>
-      <Clients />
-      {proxies.map((proxy) => (
-        <ProxyGlyph
-          key={proxy.name}
-          name={proxy.name}
-          queued={proxy.queued}
-          up={proxy.up}
-          leader={positions.get(proxy.leader)}
-        />
-      ))}
-      <Flights flights={flights} positions={positions} />
-      {members.map((member) => (
-        <NodeGlyph
-          key={member.node}
-          member={member}
-          centre={positions.get(member.node) ?? CENTRE}
-          atMs={current.status.atMs}
-        />
-      ))}
+      {proxy && <ProxyCard proxy={proxy} layout={layout} atMs={atMs} />}
+      <Flights flights={flights} layout={layout} />
+      {members.map((member) => {
+        const centre = positions.get(member.node);
+        return (
+          centre && <NodeGlyph key={member.node} member={member} centre={centre} atMs={atMs} />
+        );
+      })}
       <VoteReplies positions={positions} />
     </svg>
   );
@@ -124,16 +129,13 @@ function Link({ link, positions }: { link: LinkStatus; positions: Positions }) {
   const state = link.cut ? 'cut' : connection;
   const kind = state === 'open' ? mostImportantMessageKind(link) : null;
   // The mark is near the sender, because in the middle the marks of both directions would overlap.
-  const cutMark = {
-    x: from.x + (to.x - from.x) * CUT_MARK_FRACTION + x,
-    y: from.y + (to.y - from.y) * CUT_MARK_FRACTION + y,
-  };
+  const cutMark = between(from, to, CUT_MARK_FRACTION);
   return (
     <g class={`link ${state}`}>
       <line {...line} />
       {kind !== null && <line class={`comet ${flightClass(kind)}`} pathLength={100} {...line} />}
       {link.cut && (
-        <text x={cutMark.x} y={cutMark.y} dy="0.35em">
+        <text x={cutMark.x + x} y={cutMark.y + y} dy="0.35em">
           ✂
         </text>
       )}
@@ -211,58 +213,15 @@ function VoteReply({ line, positions }: { line: FeedLine; positions: Positions }
   const [from, to] = [positions.get(node), positions.get(vote?.candidate ?? 0)];
   if (from === undefined || to === undefined || vote === undefined) return null;
   const fraction = (TIMER_RADIUS + 16) / (Math.hypot(to.x - from.x, to.y - from.y) || 1);
-  const x = from.x + (to.x - from.x) * fraction;
-  const y = from.y + (to.y - from.y) * fraction;
+  const { x, y } = between(from, to, fraction);
   return (
     <g
       class={`answer ${vote.granted ? 'yes' : 'no'} ${vote.preVote ? 'pre' : ''}`}
       transform={`translate(${x} ${y})`}
     >
       <title>{`${nodeName(node)} ${named(formatEvent(line), names.value)}`}</title>
-      <circle r={11} />
+      <circle r={9} />
       <text dy="0.36em">{vote.granted ? '✓' : '✗'}</text>
-    </g>
-  );
-}
-
-function ProxyGlyph({
-  name,
-  queued,
-  up,
-  leader,
-}: {
-  name: string;
-  queued: number;
-  up: boolean;
-  leader: Point | undefined;
-}) {
-  return (
-    <g class={`proxy ${up ? '' : 'down'}`}>
-      {leader !== undefined && up && (
-        <line x1={CENTRE.x} y1={CENTRE.y} x2={leader.x} y2={leader.y} />
-      )}
-      <g transform={`translate(${CENTRE.x} ${CENTRE.y})`}>
-        <rect x={-26} y={-13} width={52} height={26} rx={7} />
-        <text dy="0.35em">{name}</text>
-        {queued > 0 && (
-          <text class="queued" dy={30}>
-            {t('{count} waiting', { count: queued })}
-          </text>
-        )}
-      </g>
-    </g>
-  );
-}
-
-function Clients() {
-  return (
-    <g class="proxy clients">
-      <line x1={CLIENTS_POSITION.x} y1={CLIENTS_POSITION.y} x2={CENTRE.x} y2={CENTRE.y} />
-      <g transform={`translate(${CLIENTS_POSITION.x} ${CLIENTS_POSITION.y})`}>
-        <rect x={-29} y={-17} width={64} height={26} rx={7} />
-        <rect x={-33} y={-13} width={64} height={26} rx={7} />
-        <text dy="0.35em">{t('clients')}</text>
-      </g>
     </g>
   );
 }

@@ -1,0 +1,216 @@
+/**
+ * Draws the proxy and its four duties. Each node has a row with its health and its numbers of writes and reads. A route
+ * leads from the row to the node, and shows what the node gets now. The election queue is below the rows.
+ *
+ * All of this is the router's own view, which may be behind the real state of the nodes.
+ */
+import type { ProxyStatus, RouteStatus } from '../../../../../proto/generated/relevo/v1/status.js';
+import { nodeName, timeline } from '../../../state/store.js';
+import { formatNumber, t, type Text } from '../../../texts/translations.js';
+import { formatMs } from '../../formats.js';
+import { shortName } from '../../labels.js';
+import { CARD, cardHeight, type Layout, type Position } from './geometry.js';
+
+const KINDS = ['writes', 'reads'] as const;
+const PADDING = 12;
+/** The centres of the columns. */
+const COLUMNS = { writes: 140, reads: 201 };
+const NAME_CHARACTERS_MAX = { proxy: 24, node: 10 };
+/** A route is drawn as busy for this time after an answer. */
+const BUSY_MS = 600;
+const SLOTS = { count: 18, size: 9, step: 12 };
+/** For this time after an election, outlines show how full the queue was. */
+const OUTLINE_MS = 6_000;
+const EXACT_COUNT_MAX = 9_999;
+const COMPACT = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
+
+type HealthLabel = readonly [text: Text, severity: string];
+
+const HEALTH_LABELS: Readonly<Record<string, HealthLabel>> = {
+  healthy: ['healthy', 'good'],
+  disconnected: ['unreachable', 'bad'],
+  silent: ['silent', 'bad'],
+  suspected: ['suspected', 'warning'],
+  stalled: ['stalled', 'warning'],
+  'no-leader': ['no leader', 'warning'],
+};
+
+function labelHealth(route: RouteStatus | undefined): HealthLabel {
+  if (route === undefined) return ['unknown', ''];
+  return HEALTH_LABELS[route.health] ?? ['unhealthy', 'warning'];
+}
+
+/** The description for screen readers. */
+export function describeProxy({ name, routes, queued }: ProxyStatus): string {
+  const rows = routes.map((route) => {
+    const counts = KINDS.map((kind) => `${route[kind]} ${t(kind)}`).join(', ');
+    return `${nodeName(route.node)} ${t(labelHealth(route)[0])}, ${counts}`;
+  });
+  return `${name}: ${[...rows, t('{count} waiting', { count: queued })].join('; ')}`;
+}
+
+/** One kind of requests to one node. `isUsed`: the node gets them now. `isBusy`: it has just answered one. */
+interface Traffic {
+  readonly kind: (typeof KINDS)[number];
+  readonly count: number | undefined;
+  readonly isUsed: boolean;
+  readonly isBusy: boolean;
+}
+
+const findRoute = (proxy: ProxyStatus | undefined, node: number) =>
+  proxy?.routes.find((route) => route.node === node);
+
+function trafficTo(node: number, proxy: ProxyStatus, atMs: number): readonly Traffic[] {
+  const earlier = timeline.frames[timeline.frameIndexAt(atMs - BUSY_MS)]?.status.proxies[0];
+  const [route, before] = [findRoute(proxy, node), findRoute(earlier, node)];
+  return KINDS.map((kind) => ({
+    kind,
+    count: route?.[kind],
+    isUsed: kind === 'writes' ? proxy.leader === node : route?.getsReads === true,
+    isBusy: route !== undefined && before !== undefined && route[kind] > before[kind],
+  }));
+}
+
+export function ProxyCard({
+  proxy,
+  layout,
+  atMs,
+}: {
+  proxy: ProxyStatus;
+  layout: Layout;
+  atMs: number;
+}) {
+  const rows = [...layout.positions].map(([node, position]) => ({
+    node,
+    position,
+    traffic: trafficTo(node, proxy, atMs),
+  }));
+  return (
+    <g class={`proxy ${proxy.up ? '' : 'down'}`}>
+      <Clients layout={layout} />
+      {rows.map(({ node, position, traffic }) => (
+        <Route key={node} position={position} traffic={traffic} />
+      ))}
+      <g transform={`translate(${layout.proxy.x - CARD.width / 2} ${layout.proxy.y})`}>
+        <rect class="box" width={CARD.width} height={cardHeight(rows.length)} rx={10} />
+        <text class="title start" x={PADDING} y={22}>
+          {shortName(proxy.name, NAME_CHARACTERS_MAX.proxy)}
+        </text>
+        <text class="start" x={PADDING} y={CARD.head - 7}>
+          {t('Health').toLowerCase()}
+        </text>
+        {KINDS.map((kind) => (
+          <text key={kind} class={kind} x={COLUMNS[kind]} y={CARD.head - 7}>
+            {t(kind)}
+          </text>
+        ))}
+        {rows.map(({ node, traffic }, index) => (
+          <Row
+            key={node}
+            name={nodeName(node)}
+            health={labelHealth(findRoute(proxy, node))}
+            traffic={traffic}
+            top={CARD.head + index * CARD.row}
+          />
+        ))}
+        <Queue proxy={proxy} top={CARD.head + rows.length * CARD.row} />
+      </g>
+    </g>
+  );
+}
+
+function Clients({ layout: { clients, proxy } }: { layout: Layout }) {
+  return (
+    <g transform={`translate(${clients.x} ${clients.y})`}>
+      <path class="box" d={`M0 0V${proxy.y - clients.y}`} />
+      <rect class="box" x={-32} y={-16} width={72} height={24} rx={7} />
+      <rect class="box" x={-36} y={-12} width={72} height={24} rx={7} />
+      <text dy="0.35em">{t('clients')}</text>
+    </g>
+  );
+}
+
+function Route({ position, traffic }: { position: Position; traffic: readonly Traffic[] }) {
+  const { port, bend, x, y } = position;
+  const path = `M${port.x} ${port.y}Q${bend.x} ${bend.y} ${x} ${y}`;
+  const used = traffic.filter(({ isUsed }) => isUsed);
+  return (
+    <g class="route">
+      {used.length === 0 && <path class="unused" d={path} />}
+      {used.map(({ kind, isBusy }, lane) => (
+        <g key={kind} class={kind} transform={`translate(${-6 * lane} ${6 * lane})`}>
+          <path d={path} />
+          {isBusy && <path class="flow" d={path} />}
+        </g>
+      ))}
+    </g>
+  );
+}
+
+function formatCount(count: number | undefined): string {
+  if (count === undefined) return '–';
+  return count > EXACT_COUNT_MAX ? COMPACT.format(count) : formatNumber(count);
+}
+
+type RowProps = { name: string; health: HealthLabel; traffic: readonly Traffic[]; top: number };
+
+function Row({ name, health: [health, severity], traffic, top }: RowProps) {
+  return (
+    <g class="backend" transform={`translate(0 ${top})`}>
+      <line x2={CARD.width} />
+      <text class="label start" x={PADDING} y={14}>
+        {shortName(name, NAME_CHARACTERS_MAX.node)}
+      </text>
+      <text class={`health start ${severity}`} x={PADDING} y={28}>
+        {t(health)}
+      </text>
+      {traffic.map(({ kind, count, isUsed, isBusy }) => (
+        <g
+          key={kind}
+          class={`count ${kind} ${isUsed ? 'used' : ''} ${isBusy ? 'busy' : ''}`}
+          transform={`translate(${COLUMNS[kind]} ${CARD.row / 2})`}
+        >
+          <rect x={-26} y={-10} width={52} height={20} rx={10} />
+          <text dy="0.35em">{formatCount(count)}</text>
+        </g>
+      ))}
+    </g>
+  );
+}
+
+/** A filled slot is a request that waits now. An election is too short for the eye, so the last hold stays visible. */
+function Queue({ proxy: { up, queued, lastHold }, top }: { proxy: ProxyStatus; top: number }) {
+  const hold = queued === 0 ? lastHold : undefined;
+  const outlined = hold !== undefined && hold.agoMs < OUTLINE_MS ? hold.requests : 0;
+  const freeClass = (slot: number): string => (slot < outlined ? 'held' : '');
+  return (
+    <g class="queue" transform={`translate(0 ${top})`}>
+      <line x2={CARD.width} />
+      <text class="label start" x={PADDING} y={22}>
+        {t('queue')}
+      </text>
+      <text class={`length ${queued > 0 ? 'warning' : ''}`} x={CARD.width - PADDING} y={22}>
+        {up ? t('{count} waiting', { count: formatCount(queued) }) : t('unknown')}
+      </text>
+      {Array.from({ length: SLOTS.count }, (_, slot) => (
+        <rect
+          key={slot}
+          class={slot < queued ? 'waiting' : freeClass(slot)}
+          x={PADDING + slot * SLOTS.step}
+          y={32}
+          width={SLOTS.size}
+          height={16}
+          rx={2.5}
+        />
+      ))}
+      <text class={`hold start ${outlined > 0 ? 'warning' : ''}`} x={PADDING} y={67}>
+        {hold === undefined
+          ? t('holds requests in an election')
+          : t('last time: held {count} for {time}', {
+              count: formatCount(hold.requests),
+              time: formatMs(hold.durationMs),
+            })}
+      </text>
+    </g>
+  );
+}

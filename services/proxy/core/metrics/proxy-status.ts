@@ -1,0 +1,32 @@
+/** Describes the four duties of the router for the dashboard. A running proxy and the playground both use this. */
+import type { ProxyStatus } from '../../../../proto/generated/relevo/v1/status.js';
+import type { RouterView } from '../types.js';
+import { failoverStatus } from './failover-meter.js';
+
+/** `view` is undefined while the proxy is down. `now` is in milliseconds on the router's clock. */
+export function proxyStatus(name: string, view: RouterView | undefined, now: number): ProxyStatus {
+  const { nodes = [], readers = [], leader = 0, queued = 0, lastFailover, lastHold } = view ?? {};
+  return {
+    name,
+    up: view !== undefined,
+    leader,
+    queued,
+    reads: nodes.reduce((sum, { reads }) => sum + reads, 0),
+    writes: nodes.reduce((sum, { writes }) => sum + writes, 0),
+    routes: nodes.map(({ id, health, reads, writes }) => ({
+      node: id,
+      health,
+      getsReads: readers.includes(id),
+      reads,
+      writes,
+    })),
+    ...(lastFailover && { lastFailover: failoverStatus(lastFailover, now) }),
+    ...(lastHold && {
+      lastHold: {
+        requests: lastHold.requests,
+        durationMs: Math.round(lastHold.endedAt - lastHold.startedAt),
+        agoMs: Math.round(now - lastHold.endedAt),
+      },
+    }),
+  };
+}

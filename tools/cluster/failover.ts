@@ -5,9 +5,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { findLeader, type ClusterResponse } from '../../services/client/cli/index.js';
 import { RelevoError, type RelevoClient } from '../../services/client/index.js';
-import type { Cluster, ClusterNode } from './cluster.js';
+import type { Cluster } from './cluster.js';
 import { ClusterError } from './error.js';
 import { LogReader } from './log-reader.js';
+import type { ClusterProcess } from './process.js';
 
 const POLL_MS = 3;
 const NOT_MEASURED = 'the measurement was stopped';
@@ -65,7 +66,7 @@ export async function endNode(
     cluster.nodes.map((each) => [each.name, new LogReader(each.process.settings.logFile)]),
   );
   const sent = { atMs: performance.now(), wallMs: Date.now() };
-  const exitedMs = await sendSignal(node, stopSignal, sent.atMs);
+  const exitedMs = await sendSignal(node.process, stopSignal, sent.atMs);
   const majorityLeft = hasMajority(cluster, response);
   const hadLeader = response === null ? null : before !== null;
   const report = { name: node.name, pid, stopSignal, exitedMs, wasLeader, hadLeader };
@@ -81,6 +82,21 @@ export async function endNode(
     if (!(error instanceof RelevoError || error instanceof ClusterError)) throw error;
     return { ...baseReport, measurementProblem: error.message };
   }
+}
+
+/** Sends `stopSignal` to a proxy, and returns a line that says what this means for clients. */
+export async function endProxy(
+  { proxies }: Cluster,
+  proxy: ClusterProcess,
+  stopSignal: StopSignal,
+): Promise<string> {
+  const { name, pid } = proxy;
+  await sendSignal(proxy, stopSignal, performance.now());
+  const command = stopSignal === 'SIGSTOP' ? 'resume' : 'start';
+  const effect = proxies.some(({ process }) => process.state === 'running')
+    ? 'clients move to another proxy'
+    : `clients and the dashboard have no proxy now; to continue: ${command} ${name}`;
+  return `${name} ${SIGNAL_EFFECTS[stopSignal]} (${stopSignal}, pid ${pid}) · ${effect}`;
 }
 
 /** Whether the running nodes can elect a leader. */
@@ -133,15 +149,15 @@ const SIGNAL_EFFECTS: Readonly<Record<StopSignal, string>> = {
 
 /** Returns how many milliseconds after `sentMs` the process exited, or null if it was paused. */
 async function sendSignal(
-  node: ClusterNode,
+  process: ClusterProcess,
   stopSignal: StopSignal,
   sentMs: number,
 ): Promise<number | null> {
   if (stopSignal === 'SIGSTOP') {
-    node.process.pause();
+    process.pause();
     return null;
   }
-  const exit = await (stopSignal === 'SIGKILL' ? node.process.kill() : node.process.stop());
+  const exit = await (stopSignal === 'SIGKILL' ? process.kill() : process.stop());
   return exit.atMs - sentMs;
 }
 

@@ -11,16 +11,16 @@ export interface LogLine {
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
-/** Follows a log from the end that it has when the reader is created. */
+/** Follows a log from the byte `offset`, which by default is its present end. */
 export class LogReader {
   readonly #file: string;
   #offset: number;
   /** The beginning of a line that is not complete yet. */
   #partialLine = Buffer.alloc(0);
 
-  constructor(file: string) {
+  constructor(file: string, offset = fileSize(file)) {
     this.#file = file;
-    this.#offset = fileSize(file);
+    this.#offset = offset;
   }
 
   /** Returns the log lines since the last call. Skips other text. */

@@ -25,7 +25,7 @@ import { ControlSocket } from './control-socket.js';
 import type { Control } from './control.js';
 import { ClusterError, explainFileError } from './error.js';
 import { parseStartOptions, type StartOptions } from './options.js';
-import { promptCommands } from './prompt-commands.js';
+import { promptCommands } from './prompt/commands.js';
 import { smoke } from './smoke/smoke.js';
 import { smokeLines } from './smoke/smoke-report.js';
 import { wrapLines } from './wrap.js';

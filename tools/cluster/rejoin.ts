@@ -6,7 +6,9 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Cluster, ClusterNode } from './cluster.js';
 import { ClusterError } from './error.js';
 import { explainExit, LogReader, findMessage } from './log-reader.js';
+import type { ClusterProcess } from './process.js';
 import { findReadinessProblem } from './readiness.js';
+import { poll } from './until.js';
 import { COMMAND_NAMES } from '../../runtime/text/command-names.js';
 
 const POLL_MS = 20;
@@ -24,6 +26,8 @@ export type RejoinResult =
   | { readonly type: 'refused'; readonly message: string }
   /** The node runs, but too few nodes run to elect a leader. */
   | { readonly type: 'no-majority'; readonly running: number }
+  /** The node runs, but no proxy does, so its state is unknown. */
+  | { readonly type: 'no-proxy' }
   /** The node has ended again. `message` is its last error. */
   | { readonly type: 'ended'; readonly message: string }
   /** `signal` was aborted. The node continues to start. */
@@ -60,6 +64,25 @@ export async function rejoin(
   }
 }
 
+/** Waits until clients get answers again after the start of a proxy. Returns a line that describes the result. */
+export async function waitForProxy(
+  cluster: Cluster,
+  proxy: ClusterProcess,
+  signal: AbortSignal,
+): Promise<string> {
+  const { name, pid, settings } = proxy;
+  const silent = `${name} is running (pid ${pid}), but does not answer yet; see: logs ${name}`;
+  const result = await poll(cluster.failoverTimeoutMs, () => {
+    if (proxy.died) return `${name} stopped unexpectedly: ${explainExit(settings.logFile)}`;
+    if (signal.aborted) return silent;
+    return cluster.status().then(
+      () => `${name} is back (pid ${pid})`,
+      () => null,
+    );
+  });
+  return result ?? silent;
+}
+
 /** Describes the result in one line, with the next step if there is one. */
 export function describeRejoin(name: string, cluster: Cluster, result: RejoinResult): string {
   const { pid, settings } = cluster.node(name).process;
@@ -85,6 +108,8 @@ export function describeRejoin(name: string, cluster: Cluster, result: RejoinRes
         `next: ${others.join(', or ')}`
       );
     }
+    case 'no-proxy':
+      return `${name} is running (pid ${pid}), but no proxy is; next: start proxy, or resume proxy`;
     case 'ended':
       return `${name} stopped unexpectedly: ${result.message}\nIts log is ${settings.logFile}`;
     case 'interrupted':
@@ -101,6 +126,8 @@ function detectFailure(cluster: Cluster, node: ClusterNode, log: LogReader): Rej
     const message = findMessage(fields);
     if (event === 'refused by peer' && message !== null) return { type: 'refused', message };
   }
+  if (cluster.proxies.every(({ process }) => process.state !== 'running'))
+    return { type: 'no-proxy' };
   const running = cluster.nodes.filter(({ process }) => process.state === 'running').length;
   return running > cluster.nodes.length / 2 ? null : { type: 'no-majority', running };
 }

@@ -9,7 +9,8 @@ export { ExitCode, exitCodeForError, PreconditionFailed, UsageError } from './ex
 export { terminalEnvironment } from './terminal.js';
 export { Prompt } from './prompt/prompt.js';
 export { settingsForEndpoints } from './settings.js';
-export type { Command } from './command.js';
+export { findCommand, type Command } from './command.js';
+export { parseSeconds, parseWholeNumber } from './option-values.js';
 export { clusterCommand } from './commands/cluster.js';
 export { runProgram } from './program.js';
 export { COMMANDS, commandsWith } from './commands/index.js';

@@ -45,6 +45,12 @@ export class Invocation {
     this.#onConnecting = onConnecting;
   }
 
+  /** Returns the same invocation, which `signal` also interrupts. */
+  until(signal: AbortSignal): Invocation {
+    const either = AbortSignal.any([this.signal, signal]);
+    return new Invocation(this.settings, this.cli, this.#connections, either, this.#onConnecting);
+  }
+
   /** Returns the library's client, and connects on first use. */
   client(): Promise<RelevoClient> {
     return this.#reportAttempt(this.#connections.client(this.settings, this.signal));
@@ -58,7 +64,7 @@ export class Invocation {
   /** Transfers the leadership to the node with this id. With 0, the leader chooses. */
   transfer(to: number): Promise<TransferLeadershipResponse> {
     return this.#callAdmin(async (admin, timeoutMs) =>
-      admin.transfer(to, timeoutMs, await this.#getToken()),
+      admin.transfer(to, timeoutMs, await this.token()),
     );
   }
 
@@ -68,7 +74,7 @@ export class Invocation {
       admin.members(timeoutMs).catch(async (error: unknown) => {
         // Only etcd asks for a login here. The first attempt has none, because a login needs a leader.
         if (!(error instanceof AdminRefused) || this.settings.user === null) throw error;
-        return admin.members(timeoutMs, await this.#getToken());
+        return admin.members(timeoutMs, await this.token());
       }),
     );
     return this.#reportAttempt(list);
@@ -77,18 +83,16 @@ export class Invocation {
   /** Resolves with the new members when the change is committed. */
   changeMember(change: MemberChange): Promise<MemberList> {
     return this.#callAdmin(async (admin, timeoutMs) =>
-      admin.changeMember(change, timeoutMs, await this.#getToken()),
+      admin.changeMember(change, timeoutMs, await this.token()),
     );
   }
 
   hashKeys(request: HashKeysRequest, timeoutMs: number): Promise<HashKeysResponse> {
-    return this.#callAdmin(async (admin) =>
-      admin.hashKeys(request, timeoutMs, await this.#getToken()),
-    );
+    return this.#callAdmin(async (admin) => admin.hashKeys(request, timeoutMs, await this.token()));
   }
 
   /** Returns a valid auth token, or undefined if the settings name no user. */
-  async #getToken(): Promise<string | undefined> {
+  async token(): Promise<string | undefined> {
     if (this.settings.user === null) return undefined;
     const client = await this.client();
     // At the prompt, the token may have expired. This call is made only because it renews such a token.

@@ -1,6 +1,6 @@
 /**
- * Runs a normal node with a disk and a network into which faults can be injected. Only the two entry points in
- * this directory use it, so a deployed node contains no such code.
+ * Runs a normal node with a disk and a network into which faults can be injected. Only the entry points in
+ * this directory and those of the exercises use it, so a deployed node contains no such code.
  */
 import process from 'node:process';
 import { FileDisk } from '../process/files/disk.js';
@@ -11,9 +11,13 @@ import { breakableNetwork } from './breakable-network.js';
 import { ActiveFaults } from './active-faults.js';
 import { waitAtStartLine } from './start-line.js';
 
-export async function runBreakableNode(role: { readonly asksToLead: boolean }): Promise<void> {
+export async function runBreakableNode(
+  role: { readonly asksToLead: boolean },
+  rules: Environment['rules'] = {},
+): Promise<void> {
   const faults = new ActiveFaults();
   const environment: Environment = {
+    rules,
     faultInjector: faults,
     disk: (root, deliver, lease, warn) =>
       new BreakableDisk(new FileDisk(root, deliver, lease, warn), deliver, faults),

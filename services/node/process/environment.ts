@@ -9,6 +9,7 @@ import type { InflictRequest } from '../../../proto/generated/relevo/v1/observe.
 import type { Disk, DiskCompletion, Steps } from '../../../core/storage/index.js';
 import type { Program } from '../../../core/session/versions.js';
 import type { Ports, ReplicaEvent } from '../core/ports.js';
+import type { ReplicaRules } from '../core/replica-config.js';
 import { FileDisk, type DiskWarning } from './files/disk.js';
 import type { Phrase } from '../../../core/events/phrase.js';
 
@@ -58,6 +59,8 @@ export interface Environment {
   readonly faultInjector?: FaultInjector;
   /** The release that the node behaves like: its protocol versions and format levels. Default: this release. */
   readonly program?: Program;
+  /** Replaces rules of the protocol, for exercises. No setting leads here. */
+  readonly rules?: ReplicaRules;
 }
 
 /** The real disk and network. */

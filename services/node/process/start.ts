@@ -132,7 +132,7 @@ async function startLocked(
     lock,
     (event, data) => options.log('warn', event, data),
   );
-  const { program = PROGRAM, faultInjector = null } = environment;
+  const { program = PROGRAM, faultInjector = null, rules = {} } = environment;
   const recovered = await recoverDirectory(settings, disk, program, identities.client, options.log);
   // No closure below may capture `recovered`, because that would keep the whole recovered log in memory.
   const { vote } = recovered;
@@ -149,7 +149,11 @@ async function startLocked(
   const clientMemory = new ClientMemory(config.memory.clients);
   const servers = createGrpcServers(config, identities, clientMemory, log);
   const clients = serveClients(servers.clients, config, program, log, handle);
-  const replicaConfig = { ...toReplicaConfig(config, options.asksToLead, incarnation), program };
+  const replicaConfig = {
+    ...toReplicaConfig(config, options.asksToLead, incarnation),
+    program,
+    rules,
+  };
   const observation = new Observation(config.nodeId, () => {
     return { replica, disk, peers, faultInjector };
   });

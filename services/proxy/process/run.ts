@@ -15,11 +15,19 @@ import {
   type ProxyConfig,
 } from '../../../runtime/config/index.js';
 import { runService } from '../../../runtime/lifecycle/index.js';
+import type { RouterRules } from '../core/router.js';
 import { startProxy, type PortsDecorator } from './start.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 
-/** Runs a proxy until a signal stops it. `argv` has the arguments without the name of the program. */
-export function runProxy(argv: readonly string[], decorate?: PortsDecorator): Promise<void> {
+/**
+ * Runs a proxy until a signal stops it. `argv` has the arguments without the name of the program. Only tests and
+ * exercises pass `decorate` or `rules`.
+ */
+export function runProxy(
+  argv: readonly string[],
+  decorate?: PortsDecorator,
+  rules?: RouterRules,
+): Promise<void> {
   const directory = settingsDirectory(process.env, process.cwd());
   return runService(
     argv,
@@ -27,7 +35,7 @@ export function runProxy(argv: readonly string[], decorate?: PortsDecorator): Pr
     () => [loadProxyConfig(argv, process.env, directory)],
     async (config, { logger }) => {
       const log: Log = (level, event, data) => logger.log(level, event, data);
-      const proxy = await startProxy(config, log, decorate);
+      const proxy = await startProxy(config, log, decorate, rules);
       recordAddress(config, join(directory, DATA_ROOT), log);
       return {
         label: `proxy ${config.name} on port ${proxy.port}`,

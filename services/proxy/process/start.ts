@@ -70,7 +70,7 @@ import { LocalTransport } from './local-transport.js';
 import { addProxyMetrics } from './proxy-metrics.js';
 import { DashboardServer } from '../../../dashboard/server/server.js';
 import { ReportLog } from './report-log.js';
-import { Router } from '../core/router.js';
+import { Router, type RouterRules } from '../core/router.js';
 import {
   ROUTER_DEFAULTS,
   type RouterEvent,
@@ -109,8 +109,9 @@ export async function startProxy(
   config: ProxyConfig,
   log: Log,
   decorate: PortsDecorator = (ports) => ports,
+  rules?: RouterRules,
 ): Promise<RunningProxy> {
-  const proxy = new RunningProxy(config, log, decorate);
+  const proxy = new RunningProxy(config, log, decorate, rules);
   await proxy.start();
   return proxy;
 }
@@ -151,7 +152,7 @@ export class RunningProxy {
   #isStopping = false;
   #stopWatchingReadiness: () => void = () => undefined;
 
-  constructor(config: ProxyConfig, log: Log, decorate: PortsDecorator) {
+  constructor(config: ProxyConfig, log: Log, decorate: PortsDecorator, rules?: RouterRules) {
     this.#config = config;
     this.#clientMemory = new ClientMemory(config.memory.clients);
     this.#unread = new UnreadResponses(this.#clientMemory);
@@ -178,7 +179,7 @@ export class RunningProxy {
       () => ({ ...this.#welcome(), ...LOCAL_WELCOME }),
       handle,
     );
-    this.#router = this.#createRouter(decorate, reportLog);
+    this.#router = this.#createRouter(decorate, reportLog, rules);
     this.#eventLoop.run(this.#router);
 
     // The address is only a label. Infinity allows any number of calls, because the pool limits their memory.
@@ -318,7 +319,7 @@ export class RunningProxy {
     });
   }
 
-  #createRouter(decorate: PortsDecorator, reportLog: ReportLog): Router {
+  #createRouter(decorate: PortsDecorator, reportLog: ReportLog, rules?: RouterRules): Router {
     const ports: RouterPorts = {
       toNode: (node, requests) => this.#backend.send(node, requests),
       toClient: (connection, replies) => {
@@ -339,7 +340,7 @@ export class RunningProxy {
       toClient: (connection) => this.#clients.unread(connection),
     };
     const config = { ...ROUTER_DEFAULTS, ...this.#config, ...this.#backend.routerConfig };
-    return new Router(config, { ...decorate(ports, unsent), memory: this.#clientMemory });
+    return new Router(config, { ...decorate(ports, unsent), memory: this.#clientMemory }, rules);
   }
 
   /** Serves the session streams of Relevo's own clients. */

@@ -120,7 +120,7 @@ describe('cluster', () => {
     expect(exit).toBe(7);
     expect(out).toContain('bob: it knows no leader');
     expect(out).toContain('unavailable: ');
-    expect(out).toMatch(/^NAME\s+ROLE\s+HEALTHY\s+TERM\s+COMMITTED\s+LAG\s+ADDRESS/);
+    expect(out).toMatch(/^NAME\s+ROLE\s+HEALTHY\s+TERM\s+LAG\s+READS\s+WRITES/);
     expect(out).toContain('requests that wait for a leader: 7');
   });
 
@@ -213,9 +213,9 @@ describe('cluster', () => {
       // Sentences about the nodes follow the table.
       const lines = all.slice(0, 1 + all.findIndex((line) => line.startsWith('not shown')));
       expect(lines.every((line) => line.length < columns)).toBe(true);
-      expect(lines[0]).toMatch(/^NAME +ROLE +HEALTHY +TERM .*LAG .*ADDRESS/);
+      expect(lines[0]).toMatch(/^NAME +ROLE +HEALTHY +TERM .*LAG +READS +WRITES/);
       expect(lines.at(-1)).toMatch(
-        /^not shown: FORMAT, PROTOCOL(, RELEASE, SNAPSHOT, PID| and \d more \(see -o json\))/,
+        /^not shown: FORMAT, PROTOCOL(, RELEASE, SNAPSHOT, PID| and \d+ more \(see -o json\))/,
       );
     }
   });

@@ -30,11 +30,13 @@ const OPTIONAL_COLUMNS = [
   'RELEASE',
   'SNAPSHOT',
   'PID',
+  'APPLIED',
+  'LAST',
+  'COMMITTED',
+  'ADDRESS',
+  'LAG',
   'WRITES',
   'READS',
-  'LAST',
-  'APPLIED',
-  'COMMITTED',
 ];
 
 const ROLE_NAMES: Readonly<Record<number, string>> = {

@@ -149,7 +149,7 @@ export class Prompt {
   async #runLine(line: string): Promise<void> {
     const text = line.trim();
     if (text === '') return;
-    if (text === 'exit' || text === 'quit') {
+    if (/^(?:exit|quit|q)$/i.test(text)) {
       this.close();
       return;
     }

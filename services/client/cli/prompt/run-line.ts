@@ -9,7 +9,7 @@ import { ExitCode, UsageError } from '../exit-code.js';
 import { runCommand, type CommandContext } from '../run-command.js';
 import type { Settings } from '../settings.js';
 import { splitWords } from './shell-words.js';
-import { formatExamples, type Command } from '../command.js';
+import { findCommand, formatExamples, type Command } from '../command.js';
 import type { CliEnvironment } from '../environment.js';
 
 export interface LineContext extends Omit<CommandContext, 'summary' | 'format'> {
@@ -32,8 +32,11 @@ export async function runLine(line: string, context: LineContext): Promise<ExitC
     const [first] = words;
     if (first === undefined || first.startsWith('#')) return ExitCode.ok;
     // A line pasted from a shell works too.
-    const args = first === 'relevo' ? words.slice(1) : words;
-    if (args.length === 1 && args[0] === 'help') {
+    const args = first === 'relevo' ? words.slice(1) : [...words];
+    // Users of Redis and SQL type SET.
+    const name = args[0]?.toLowerCase() ?? '';
+    if (findCommand(commands, name) !== undefined) args[0] = name;
+    if (args.length === 1 && ['help', 'h', '?'].includes(name)) {
       cli.stdout.write(formatShortHelp(commands));
       return ExitCode.ok;
     }
@@ -55,7 +58,7 @@ export async function runLine(line: string, context: LineContext): Promise<ExitC
 function formatShortHelp(commands: readonly Command[]): string {
   return (
     `Type one of these lines, and press Enter:\n${formatExamples(commands)}` +
-    'help all shows all commands and options, and help COMMAND explains one. To leave, type exit.\n'
+    'help all shows all commands and options, and help COMMAND explains one.\nTo leave, type exit.\n'
   );
 }
 

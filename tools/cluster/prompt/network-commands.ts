@@ -1,0 +1,145 @@
+/**
+ * The commands that cut links and expire timers. A node drops what it sends over a cut link (services/node/faults), so a
+ * cut takes one request to each end, and a node that starts again has forgotten its half.
+ */
+import type { InflictRequest } from '../../../proto/generated/relevo/v1/observe.js';
+import { NodeObserver } from '../../../runtime/rpc/admin/observer.js';
+import {
+  ExitCode,
+  PreconditionFailed,
+  type Command,
+  type Invocation,
+} from '../../../services/client/cli/index.js';
+import { loadIdentity } from '../../../services/client/library/tls.js';
+import type { Cluster, ClusterNode } from '../cluster.js';
+import { print } from './output.js';
+import { findNodes, findProcesses, listNodeWords } from './targets.js';
+
+/** The longest time that a node accepts. */
+const FAULT_DURATION_MS = 3_600_000;
+/** As the end of a link, this id means all proxies and clients. */
+const CALLERS = 0;
+
+type Injection = readonly [ClusterNode, InflictRequest['fault']];
+
+export function networkCommands(cluster: Cluster): readonly Command<[string[]]>[] {
+  const common = {
+    usage: '[names...]',
+    completes: 'node',
+    nodes: () => listNodeWords(cluster),
+  } as const;
+  return [
+    {
+      ...common,
+      name: 'isolate',
+      aliases: ['partition', 'disconnect', 'split'],
+      summary: 'cut the links between these nodes (default: the leader) and the other nodes',
+      example: ['isolate leader', 'cut its links to the other nodes; heal restores them'],
+      async run(invocation, [words]) {
+        const group = await findNodes(cluster, words.length > 0 ? words : ['leader'], ['running']);
+        const others = cluster.nodes.filter((node) => !group.includes(node));
+        const isAll = others.length === 0;
+        await inject(invocation, setLinks(group, isAll ? group : others, true));
+        const rest = isAll ? 'each other' : namesOf(others);
+        print(invocation, `${namesOf(group)} cannot reach ${rest}; to undo this: heal`);
+        return ExitCode.ok;
+      },
+    },
+    {
+      ...common,
+      name: 'cut',
+      usage: '<names...>',
+      summary: 'cut the link between two nodes, or hold back the answers of a node: cut ada proxy',
+      async run(invocation, [words]) {
+        const ends = await findProcesses(cluster, words, ['running']);
+        const [first, second] = cluster.nodes.filter(({ process }) => ends.includes(process));
+        if (ends.length !== 2 || first === undefined)
+          throw new PreconditionFailed('name both ends of a link, as in: cut leader follower');
+        await inject(
+          invocation,
+          second ? setLinks([first], [second], true) : [setLink(first, CALLERS, true)],
+        );
+        const other = second?.name ?? 'proxies and clients';
+        print(invocation, `${first.name} cannot reach ${other}; to undo this: heal`);
+        return ExitCode.ok;
+      },
+    },
+    {
+      ...common,
+      name: 'heal',
+      aliases: ['reconnect', 'connect', 'mend'],
+      summary: 'restore the links and the disks of these nodes (default: all)',
+      async run(invocation, [words]) {
+        const group = words.length > 0 ? await findNodes(cluster, words) : cluster.nodes;
+        const others = cluster.nodes.filter((node) => !group.includes(node));
+        const heals = group.map((node): Injection => [node, { $case: 'heal', value: {} }]);
+        await inject(invocation, [...heals, ...setLinks(group, others, false)]);
+        print(invocation, `the links of ${namesOf(group)} are restored`);
+        return ExitCode.ok;
+      },
+    },
+    {
+      ...common,
+      name: 'campaign',
+      aliases: ['timeout', 'election'],
+      summary: 'expire the election timers of these nodes (default: a follower) at the same time',
+      async run(invocation, [words]) {
+        const nodes = await findNodes(cluster, words.length > 0 ? words : ['follower'], [
+          'running',
+        ]);
+        const down = nodes.find(({ process }) => process.state !== 'running');
+        if (down)
+          throw new PreconditionFailed(`${down.name} is ${down.process.state}; see: cluster`);
+        await inject(
+          invocation,
+          nodes.map((node) => [node, { $case: 'expireTimer', value: {} }]),
+        );
+        print(
+          invocation,
+          `the election timer of ${namesOf(nodes)} has expired; to see the votes: logs`,
+        );
+        return ExitCode.ok;
+      },
+    },
+  ];
+}
+
+const namesOf = (nodes: readonly ClusterNode[]): string => nodes.map(({ name }) => name).join(', ');
+
+function setLink(from: ClusterNode, to: number, cut: boolean): Injection {
+  return [from, { $case: 'cutLink', value: { to, cut } }];
+}
+
+/** Cuts or restores both directions of each link between the two groups. */
+function setLinks(
+  group: readonly ClusterNode[],
+  others: readonly ClusterNode[],
+  cut: boolean,
+): readonly Injection[] {
+  return group.flatMap((a) =>
+    others.flatMap((b) => (a === b ? [] : [setLink(a, b.id, cut), setLink(b, a.id, cut)])),
+  );
+}
+
+/** Sends all requests at the same time. Only a running node can take one. */
+async function inject(invocation: Invocation, injections: readonly Injection[]): Promise<void> {
+  for (const { name, process } of new Set(injections.map(([node]) => node))) {
+    if (process.state === 'paused')
+      print(invocation, `${name} is paused; repeat this command after: resume ${name}`);
+  }
+  const token = await invocation.token();
+  const { tls } = invocation.settings;
+  const identity = tls === null ? null : loadIdentity(tls);
+  const requests = injections.map(async ([{ name, address, process }, fault]) => {
+    if (process.state !== 'running') return;
+    const observer = new NodeObserver(address, identity, token);
+    try {
+      await observer.inflict(fault, FAULT_DURATION_MS);
+    } catch (error) {
+      throw new PreconditionFailed(`${name}: ${(error as Error).message}`);
+    } finally {
+      observer.close();
+    }
+  });
+  await Promise.all(requests).finally(() => identity?.close());
+}

@@ -51,14 +51,13 @@ export function bannerLines(
   leader: string | null,
   { token }: Pick<Control, 'token'>,
 ): readonly string[] {
-  const relativePath = (path: string): string => relative(process.cwd(), path) || '.';
   return [
     ...cluster.nodes.map((node) =>
       formatRow(
         node.name,
         node.address,
         `pid ${node.process.pid}`,
-        relativePath(node.dataDirectory),
+        shortPath(node.dataDirectory),
         node.name === leader ? 'leader' : 'follower',
       ),
     ),
@@ -74,9 +73,15 @@ export function bannerLines(
     ...cluster.proxies.map(
       (proxy) => `dashboard: http://127.0.0.1:${proxy.httpPort}/#token=${token}`,
     ),
-    `logs: ${relativePath(cluster.logDirectory)}; data: ${relativePath(cluster.dataDirectory)} (text files; each node's keys are in its keys.txt)`,
+    `logs: ${shortPath(cluster.logDirectory)}; data: ${shortPath(cluster.dataDirectory)} (text files; each node's keys are in its keys.txt)`,
     'try: set 1 1 | get 1 | cluster | kill leader | files ada | help',
   ];
+}
+
+/** Returns a path below the working directory as a relative one, and any other unchanged. */
+export function shortPath(path: string): string {
+  const short = relative(process.cwd(), path) || '.';
+  return short.startsWith('..') ? path : short;
 }
 
 function formatRow(

@@ -1,4 +1,5 @@
 /** Lists the commands at the prompt of `npm start`: those of `relevo`, adapted to a local cluster, and its own. */
+import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import {
   COMMANDS,
@@ -48,12 +49,27 @@ export function promptCommands(cluster: Cluster): readonly Command[] {
   return commands.map((command) => ({
     ...command,
     aliases: [...(command.aliases ?? []), ...(ALIASES[command.name] ?? [])],
-    // An error of the cluster is a problem of the command, and not a bug.
-    run: (...args) =>
-      command.run(...args).catch((error: unknown) => {
+    run(invocation, args, options) {
+      if (command.failsFast === true) requireProxy(cluster, invocation.settings.endpoints);
+      return command.run(invocation, args, options).catch((error: unknown) => {
+        // An error of the cluster is a problem of the command, and not a bug.
         throw error instanceof ClusterError ? new PreconditionFailed(error.message) : error;
-      }),
+      });
+    },
   }));
+}
+
+/** Throws if all endpoints are proxies that do not run. A request would wait for its whole timeout. */
+function requireProxy({ proxies }: Cluster, endpoints: readonly string[]): void {
+  const down = proxies.filter(
+    ({ address, process }) => endpoints.includes(address) && process.state !== 'running',
+  );
+  const [first] = down;
+  if (first === undefined || down.length < endpoints.length) return;
+  const { name, state } = first.process;
+  throw new PreconditionFailed(
+    `${name} is ${state}; try: ${state === 'paused' ? 'resume' : 'start'} ${name}`,
+  );
 }
 
 /** Adds to a command of `relevo` what only the launcher knows: the processes, their addresses and their directories. */
@@ -82,7 +98,7 @@ function adapt(command: Command, cluster: Cluster, faults: readonly Command[]): 
         example: ['files leader', 'list the data files of the leader, which are text'],
         async run(invocation, [words]: [string[]], options) {
           for (const directory of await findDirectories(cluster, words))
-            await command.run(invocation, [directory], options);
+            await command.run(invocation, [resolve(directory)], options);
           return ExitCode.ok;
         },
       };

@@ -13,6 +13,7 @@ import {
 import type { Cluster } from '../cluster.js';
 import { findMessage, LogReader, type LogLine } from '../log-reader.js';
 import { poll } from '../until.js';
+import { shortPath } from '../banner.js';
 import { print } from './output.js';
 import { findNodes, findProcesses, listNodeWords, listProcesses } from './targets.js';
 
@@ -26,7 +27,7 @@ export async function findDirectories(
   const paths = words.filter((word) => /[/\\]/.test(word));
   const names = words.length > 0 ? words.filter((word) => !paths.includes(word)) : ['all'];
   const nodes = names.length > 0 ? await findNodes(cluster, names) : [];
-  return [...nodes.map(({ dataDirectory }) => dataDirectory), ...paths];
+  return [...nodes.map(({ dataDirectory }) => shortPath(dataDirectory)), ...paths];
 }
 
 export function catCommand(cluster: Cluster): Command<[string?, string?]> {
@@ -135,9 +136,11 @@ export function logsCommand(
 
 function formatLogLine(name: string, { timeMs, event, fields }: LogLine): string {
   const time = `${new Date(timeMs).toTimeString().slice(0, 8)}.${String(timeMs % 1_000).padStart(3, '0')}`;
-  const { level: _level, name: _name, ...others } = fields;
+  const { level: _level, node: _node, text, ...others } = fields;
   const details = Object.entries(others).map(
     ([key, value]) => `${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`,
   );
-  return `${time} ${name.padEnd(5)} ${event}: ${findMessage(fields) ?? details.join(' ')}`;
+  const report =
+    typeof text === 'string' ? text : `${event}: ${findMessage(fields) ?? details.join(' ')}`;
+  return `${time} ${name.padEnd(5)} ${report}`;
 }

@@ -22,7 +22,6 @@ export function processCommands(cluster: Cluster): readonly Command<[string[]]>[
       aliases: ['crash'],
       summary: 'end a node or a proxy immediately, like a crash, and measure the failover',
       example: ['kill leader', 'end the process of the leader: another node takes over'],
-      options: (parser) => void parser.option('-9', 'send SIGKILL, which is the default'),
       ...ending(cluster, 'SIGKILL', ['running', 'paused']),
     },
     {

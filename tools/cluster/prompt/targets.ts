@@ -5,7 +5,7 @@ import type { ClusterProcess, ProcessState } from '../process.js';
 
 export const ANY_STATE: readonly ProcessState[] = ['running', 'paused', 'stopped'];
 
-const FILLER = /^(?:the|a|node|nodes|and|from)?$/;
+const FILLER = /^(?:the|a|node|nodes|and|from|-9)?$/;
 const LEADER = /^(?:leader|master|primary)$/;
 const FOLLOWER = /^(?:follower|slave|replica|secondary)s?$/;
 

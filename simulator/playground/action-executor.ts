@@ -128,6 +128,7 @@ export class ActionExecutor {
     if (node.state !== 'down') return refuse(phrase('still-running'));
     this.report(node.id, phrase('wiped'));
     this.world.views.forget(node);
+    this.world.lastStatuses.delete(node.id);
     return this.run(node, () => node.wipe());
   }
 

@@ -8,6 +8,7 @@ export { parseScenario } from './language/parser.js';
 export { ScenarioError } from './language/scenario-error.js';
 export type { Scenario, Statement, Step } from './language/syntax.js';
 export {
+  conclusionOf,
   LANGUAGES,
   parseTexts,
   type Language,

@@ -1,4 +1,4 @@
-import { parseTexts } from './texts.js';
+import { conclusionOf, parseTexts } from './texts.js';
 
 const WHOLE = '# Title\n\nAbout\nit.\n\n## one: First\n\nIt happens.\n\n> It is\n> proved.\n';
 
@@ -13,7 +13,15 @@ describe('the texts of a scenario', () => {
     });
   });
 
+  test('may have a conclusion for each run', () => {
+    const text = `${WHOLE}## two: Second\nMore.\n> off: It is\n> lost.\n> on: It stays.`;
+    const steps = [...parseTexts('t.md', text).steps.values()];
+    expect(steps.map((step) => conclusionOf(step, true))).toEqual(['It is proved.', 'It is lost.']);
+    expect(steps.map((step) => conclusionOf(step, false))).toEqual(['It is proved.', 'It stays.']);
+  });
+
   test.each([
+    [`${WHOLE}## two: Second\nMore.\n> on: It stays.`, 'and then "> on: ..." in step two'],
     ['Title', 't.md:1:1: expected a title'],
     ['# Title\n', 't.md:2:1: expected what the scenario is about'],
     ['# Title\nAbout.\n## one\n', 't.md:3:1: expected a step, once'],

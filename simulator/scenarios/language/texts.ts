@@ -7,6 +7,8 @@
  *     ## step-id: Title of the step
  *     What happens.
  *     > What it proves.
+ *
+ * If the result depends on the scenario's rule, the step has two conclusions: `> off: ...` and `> on: ...`.
  */
 import { ScenarioError } from './scenario-error.js';
 
@@ -17,6 +19,8 @@ export interface StepTexts {
   readonly title: string;
   readonly happens: string;
   readonly proves: string;
+  /** Replaces `proves` in the run with the rule off. */
+  readonly provesRuleOff?: string;
 }
 
 export interface ScenarioTexts {
@@ -50,12 +54,29 @@ export function parseTexts(file: string, text: string): ScenarioTexts {
     section = { title: stepTitle, happens: '', proves: '' };
     steps.set(id, section);
   }
-  for (const [id, { happens, proves }] of steps) {
+  for (const [id, step] of steps) {
+    const { happens, proves } = step;
     if (happens === '') throw createError(file, lines.length, `what happens in step ${id}`, '');
     if (proves === '') throw createError(file, lines.length, `what step ${id} proves: "> ..."`, '');
+    if (!/^(?:off|on): /.test(proves)) continue;
+    const [, off, on] = /^off: (.+?) on: (.+)$/.exec(proves) ?? [];
+    if (off === undefined || on === undefined) {
+      throw createError(
+        file,
+        lines.length,
+        `"> off: ..." and then "> on: ..." in step ${id}`,
+        proves,
+      );
+    }
+    steps.set(id, { ...step, proves: on, provesRuleOff: off });
   }
   if (about.happens === '') throw createError(file, 2, 'what the scenario is about', lines[1]);
   return { title, about: about.happens, steps };
+}
+
+/** Returns what a step proves in the run with the rule off or on. It is empty for a step without texts. */
+export function conclusionOf(step: StepTexts | undefined, ruleOff: boolean): string {
+  return (ruleOff ? step?.provesRuleOff : undefined) ?? step?.proves ?? '';
 }
 
 function createError(file: string, line: number, expected: string, found = ''): ScenarioError {

@@ -2,6 +2,7 @@
  * Renders the report of `npm run scenario -- --report` as HTML, with a timeline of each run. The file has no scripts
  * and loads nothing, so it can be mailed or archived alone.
  */
+import { conclusionOf } from '../language/texts.js';
 import type { ScenarioRunRecord, StepRecord } from '../runner/record.js';
 import { LABELS, type Labels } from './labels.js';
 import {
@@ -56,7 +57,7 @@ function renderRun(run: ScenarioRunRecord, { texts, runs }: Report, labels: Labe
         `<h3>${i + 1}. ${escapeHtml(stepTexts?.title ?? step.id)} ` +
           `<span class="${step.passed ? 'good' : 'bad'}">${step.passed ? labels.passed : labels.failed}</span></h3>`,
         `<p>${escapeHtml(stepTexts?.happens ?? '')}</p>`,
-        `<blockquote>${escapeHtml(labels.proves)}: ${escapeHtml(stepTexts?.proves ?? '')}</blockquote>`,
+        `<blockquote>${escapeHtml(labels.proves)}: ${escapeHtml(conclusionOf(stepTexts, run.ruleOff !== null))}</blockquote>`,
         renderTable(step, labels),
         renderEvents(step, labels),
       ].join('\n');

@@ -2,6 +2,7 @@
  * Renders the report of `npm run scenario -- --report` as Markdown. It has the same content as the HTML form, except
  * the timeline: for each step a table of its statements, and the events of the nodes.
  */
+import { conclusionOf } from '../language/texts.js';
 import type { ScenarioRunRecord, StatementRecord, StepRecord } from '../runner/record.js';
 import { LABELS, type Labels } from './labels.js';
 import {
@@ -47,7 +48,7 @@ function renderRun(
         '',
         stepTexts?.happens ?? '',
         '',
-        `> ${labels.proves}: ${stepTexts?.proves ?? ''}`,
+        `> ${labels.proves}: ${conclusionOf(stepTexts, run.ruleOff !== null)}`,
         '',
         ...renderTable(step, labels),
         ...renderEvents(step, labels),

@@ -44,8 +44,8 @@ export async function runLesson(
   printDetail(`${texts.title}: ${where === 'simulator' ? labels.inSimulator : labels.onProcesses}`);
   if (restriction !== null) printDetail(`(${restriction})`);
   printDetail(texts.about);
-  const newObserver = (): RunObserver =>
-    new Narrator(texts, labels, scenario.steps.length, printDetail);
+  const newObserver = (ruleOff: boolean): RunObserver =>
+    new Narrator(texts, labels, scenario.steps.length, ruleOff, printDetail);
   const runs = await runOnStage(lesson, where, options, newObserver, printDetail);
   const report: Report = {
     scenario: scenario.name,
@@ -67,7 +67,7 @@ async function runOnStage(
   { scenario }: Lesson,
   where: StageName,
   options: ScenarioOptions,
-  newObserver: () => RunObserver,
+  newObserver: (ruleOff: boolean) => RunObserver,
   printDetail: Print,
 ): Promise<readonly ScenarioRunRecord[]> {
   const { fast, language } = options;
@@ -79,7 +79,7 @@ async function runOnStage(
       dataDirectory,
       saveDirectory,
       fast,
-      observer: newObserver(),
+      observer: newObserver(false),
     });
     if (record.passed) rmSync(dataDirectory, { recursive: true, force: true });
     else printDetail(`data and logs: ${dataDirectory}`);
@@ -90,7 +90,7 @@ async function runOnStage(
   for (const { ruleOff } of listRuns(scenario)) {
     const stage = new PlaygroundStage({ resolve: rulesOf, sha256 });
     printDetail('');
-    const record = stage.run(scenario, { ruleOff, fast, observer: newObserver() });
+    const record = stage.run(scenario, { ruleOff, fast, observer: newObserver(ruleOff) });
     if (scenario.rule !== null)
       printDetail(`--- ${formatRunTitle(record, LABELS[language], false)}`);
     runs.push(record);

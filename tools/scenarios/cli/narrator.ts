@@ -3,6 +3,7 @@
  * statement has observed, the events of the nodes, and what the step proves.
  */
 import {
+  conclusionOf,
   formatDuration,
   formatVerdict,
   type Labels,
@@ -21,6 +22,7 @@ export class Narrator implements RunObserver {
     private readonly texts: ScenarioTexts,
     private readonly labels: Labels,
     private readonly steps: number,
+    private readonly ruleOff: boolean,
     private readonly print: Print,
   ) {}
 
@@ -46,6 +48,8 @@ export class Narrator implements RunObserver {
       this.print(`     ${formatDuration(atMs).padStart(8)}  ${name.padEnd(4)} | ${text}`);
     }
     if (passed)
-      this.print(`     = ${this.labels.proves}: ${this.texts.steps.get(id)?.proves ?? ''}`);
+      this.print(
+        `     = ${this.labels.proves}: ${conclusionOf(this.texts.steps.get(id), this.ruleOff)}`,
+      );
   }
 }

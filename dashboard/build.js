@@ -3,13 +3,12 @@
 import { build } from 'esbuild';
 import { createHash } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
 const OUT = 'dist/site';
-const TRACES_DIRECTORY = 'testing/mutants/kept';
 /** Size limit for all JavaScript of the dashboard, gzipped, in bytes. Most of it is the production core. */
 const SCRIPT_BYTES_MAX = 330_000;
 
@@ -38,7 +37,6 @@ export async function buildDashboard() {
   const main = await bundle('src/main.tsx', {
     WORKER_FILE: JSON.stringify(`/${worker}`),
     LESSONS_FILE: JSON.stringify(`/${await writeLessons()}`),
-    BUGS_FILE: JSON.stringify(`/${writeBugs()}`),
   });
   const html = readFileSync(join(here, 'index.html'), 'utf8')
     .replace('STYLE_FILE', style)
@@ -74,25 +72,6 @@ async function writeLessons() {
     return { name, text: source.text, rule: scenario.rule, texts: Object.fromEntries(plain) };
   });
   return writeHashed('lessons', 'json', JSON.stringify(lessons));
-}
-
-/** Writes the list of mutants, from the first lines of their counter-examples, and a file for each counter-example. */
-function writeBugs() {
-  const kept = readdirSync(TRACES_DIRECTORY).filter((file) => file.endsWith('.txt'));
-  const bugs = kept.map((file) => {
-    const text = readFileSync(join(TRACES_DIRECTORY, file), 'utf8');
-    const [name, what, ...facts] = text.split('\n', 5);
-    const [rule, source, foundBy] = facts.map((line) => line.slice(line.indexOf(': ') + 2));
-    return {
-      name,
-      what,
-      rule,
-      source,
-      foundBy,
-      trace: `/${writeHashed(`trace-${name}`, 'txt', text)}`,
-    };
-  });
-  return writeHashed('bugs', 'json', JSON.stringify(bugs));
 }
 
 /** Writes a file with a hash of its content in the name. */

@@ -13,8 +13,8 @@ const folders = [
   'testing',
 ];
 
-/** Other inputs of the page: its sources, the lessons and the counter-examples. */
-const dashboardInputs = ['dashboard', 'simulator/scenarios', 'testing/mutants/kept'];
+/** Other inputs of the page: its sources and the lessons. */
+const dashboardInputs = ['dashboard', 'simulator/scenarios'];
 
 /** The bundles contain packages, so the lock file counts too. */
 const ofTheBuild = [

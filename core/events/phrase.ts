@@ -80,11 +80,15 @@ export function describeRole(role: string, term: number, leader: number | null):
     : phrase('role-with-leader', { ...values, leader });
 }
 
-/** Describes a violated safety property. A property without a code is described only in English. */
-export function describeViolation(property: string, detail: string): Phrase {
+/** Says in plain words what a safety property demands. A property without a code keeps its English name. */
+export function describeProperty(property: string): Phrase {
   const code = `property:${property}`;
-  if (!isCode(code)) return phrase('verbatim', { text: `${property}: ${detail}` });
-  return phrase('violation', { Property: { code, parameters: [] }, detail });
+  return isCode(code) ? { code, parameters: [] } : phrase('verbatim', { text: property });
+}
+
+/** Describes a violated safety property. Only the English text has the `detail`. */
+export function describeViolation(property: string, detail: string): Phrase {
+  return phrase('violation', { Property: describeProperty(property), detail });
 }
 
 /** Builds the event fields of a line in the dashboard's event feed (status.proto, FeedLine). */

@@ -3,7 +3,7 @@
  * time. The same start and the same actions always lead to the same events. So a `Script` of them is enough to share a
  * state as a link, or to go back in time by running again.
  */
-import { phrase, toEnglish } from '../../core/events/phrase.js';
+import { phrase } from '../../core/events/phrase.js';
 import type { RangeResult } from '../../core/kv/index.js';
 import type { ClusterStatus, FeedLine } from '../../proto/generated/relevo/v1/status.js';
 import type { WorldRules } from '../cluster/state-machines.js';
@@ -152,7 +152,7 @@ export class Playground {
 
   /** All violated properties with their reasons, in the order of their detection. */
   broken(): readonly string[] {
-    return this.world.broken.map(toEnglish);
+    return this.world.broken.map(({ property, what }) => `${property}: ${what}`);
   }
 
   /** The ids and names of all nodes that ever existed. */

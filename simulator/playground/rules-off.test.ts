@@ -30,8 +30,8 @@ test('R64 without it, the write is answered and lost; the violation is shown, an
   expect(wrong.keys(leaderOf(wrong)).map(({ key }) => key)).toEqual(['before']);
   const { broken } = wrong.status();
   const violation = broken ? toEnglish(broken) : '';
-  expect(violation).toMatch(/^(monotonic|acknowledged means committed): /);
-  expect(wrong.broken().length).toBeGreaterThanOrEqual(1);
+  expect(wrong.broken()[0]).toMatch(/^(monotonic|acknowledged means committed): /);
+  expect(violation).toMatch(/ must .*committed/);
   const [line] = wrong.feed().filter(({ kind }) => kind === 'broken');
   expect(line?.text).toBe(`violated property: ${violation}`);
   const { events } = wrong;

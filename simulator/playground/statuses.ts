@@ -2,6 +2,7 @@
  * Builds the `ClusterStatus` of a playground. A running cluster reports the same message, so the dashboard draws both
  * with the same views. Only the playground also knows the messages in flight.
  */
+import { describeProperty } from '../../core/events/phrase.js';
 import { Outcome } from '../../core/session/frames.js';
 import type {
   ClusterStatus,
@@ -30,7 +31,7 @@ export function clusterStatus(
     links: linkStatuses(world),
     flights: world.network.flights().map((flight) => flightStatus(world, flight)),
     proxies: [proxyStatus(proxy.name, proxy.router?.view(), proxy.clock)],
-    broken: world.broken[0],
+    broken: world.broken[0] && describeProperty(world.broken[0].property),
     examined: world.invariants.looks,
     faults: [...faults.descriptions()],
     conditions: { ...world.conditions },

@@ -3,13 +3,7 @@
  * parts of the random simulator, but nothing fails by itself. A violated invariant is reported in the feed and the run
  * continues, so that a lesson can show the consequences.
  */
-import {
-  describeViolation,
-  feedEvent,
-  phrase,
-  toEnglish,
-  type Phrase,
-} from '../../core/events/phrase.js';
+import { describeProperty, feedEvent, phrase, type Phrase } from '../../core/events/phrase.js';
 import { nodeId, type Membership, type NodeId } from '../../core/raft/index.js';
 import type { FeedLine, SimulatedConditions } from '../../proto/generated/relevo/v1/status.js';
 import { Operator } from '../cluster/faults/operator.js';
@@ -36,6 +30,8 @@ const CHECK_INTERVAL_MS = 1_000;
 const CAMPAIGN_RETRY_MS = 10;
 const CAMPAIGN_ATTEMPTS_MAX = 300;
 
+type Violation = Pick<PropertyBroken, 'property' | 'what'>;
+
 type WorldEvent =
   | { readonly type: 'examine' }
   | { readonly type: 'operate' }
@@ -52,7 +48,7 @@ export class PlaygroundWorld extends Simulation<WorldEvent> {
   /** The last statuses of nodes that are down. */
   readonly lastStatuses = new Map<number, LastStatus>();
   /** The violated properties, in the order of their detection. */
-  readonly broken: Phrase[] = [];
+  readonly broken: Violation[] = [];
   /** Nodes that were removed permanently. */
   readonly removed = new Set<SimulatedNode>();
   /** The network and the timers, as the user has set them. */
@@ -168,11 +164,9 @@ export class PlaygroundWorld extends Simulation<WorldEvent> {
     } catch (error) {
       if (!(error instanceof Error)) throw error;
       const violation =
-        error instanceof PropertyBroken
-          ? describeViolation(error.property, error.what)
-          : describeViolation(error.name, error.message);
+        error instanceof PropertyBroken ? error : { property: error.name, what: error.message };
       this.reportViolation(violation, this.name(process.number).node);
-      process.crash(`stopped because of an error: ${toEnglish(violation)}`);
+      process.crash(`stopped because of an error: ${error.message}`);
     }
   }
 
@@ -181,9 +175,14 @@ export class PlaygroundWorld extends Simulation<WorldEvent> {
     this.feed.push({ atMs: this.now, node, ...feedEvent(kind, event) });
   }
 
-  private reportViolation(violation: Phrase, node = 0): void {
+  /** The feed names only the property. The checker's details, with ids and raw entries, are for developers. */
+  private reportViolation(violation: Violation, node = 0): void {
     this.broken.push(violation);
-    this.report(node, 'broken', phrase('violated', { Violation: violation }));
+    this.report(
+      node,
+      'broken',
+      phrase('violated', { Violation: describeProperty(violation.property) }),
+    );
   }
 
   /** Makes the node campaign as soon as it is connected to a majority. */
@@ -229,7 +228,7 @@ export class PlaygroundWorld extends Simulation<WorldEvent> {
       () => undefined,
       {
         base: forked?.commitIndex ?? 0,
-        broken: ({ property, what }) => this.reportViolation(describeViolation(property, what)),
+        broken: (violation) => this.reportViolation(violation),
       },
     );
   }

@@ -1,6 +1,6 @@
-/** Lessons and planted bugs in the dashboard. */
+/** Lessons in the dashboard. */
 import assert from 'node:assert/strict';
-import { ended, live, type Check } from './check.js';
+import { ended, live, playground, type Check } from './check.js';
 
 const teaches: Check = {
   name: 'lessons: a wrong rule fails step by step, and holds with its rule on; in three languages',
@@ -54,30 +54,65 @@ const endsStepsWhereTheyEnd: Check = {
   },
 };
 
-const catches: Check = {
-  name: 'planted bugs: a counter-example step by step to what broke, and the rule off in the playground',
+const showsFigure8: Check = {
+  name: 'lessons: figure 8 is a picture, and the texts follow it, also back in time',
   async run(place) {
     const watched = await live(place);
+    const { page } = watched;
     await watched.press('Lessons');
-    const traces = '**/trace-*';
-    await watched.page.route(traces, (route) => route.fulfill({ status: 404 }));
-    await watched.press(/^figure 8/);
-    await watched.page.getByRole('alert').getByText('the proxy answered 404').waitFor();
-    await watched.page.unroute(traces);
-    await watched.press(/^figure 8/);
-    const trace = watched.page.locator('.trace');
-    await trace.waitFor();
-    await watched.press('next step');
-    await trace.getByText(/^2 of /).waitFor();
-    assert.equal(await trace.locator('[aria-current]').count(), 1);
-    await watched.press('last step');
-    await trace.locator('[aria-current]', { hasText: /^broken:/ }).waitFor();
+    await watched.press(/^Figure 8/);
+    await page.getByText('1/5').waitFor();
+    await watched.hurry();
+    await page.getByText('All nodes have committed x=1.').waitFor();
+    for (let step = 2; step <= 5; step += 1) await watched.press('next step');
+    const conclusion = page.getByText('A committed entry is lost.');
+    await conclusion.waitFor();
+    await watched.sees('cy', 'leader');
     assert.deepEqual(await watched.violations(), []);
-    await watched.press('try this bug in the playground');
-    await watched.leader();
+    await page.keyboard.press('ArrowLeft');
+    await conclusion.waitFor({ state: 'hidden' });
+    await page.locator('.feed li', { hasText: 'leads in term 3' }).getByRole('button').click();
+    await page.getByText('4/5').waitFor();
+    await watched.press('set');
+    await page.locator('.lesson').waitFor({ state: 'detached' });
+    await ended(watched);
+    return undefined;
+  },
+};
+
+const demoYields: Check = {
+  name: 'lessons: the demo ends when the user chooses a lesson or a step',
+  async run(place) {
+    const watched = await playground(place);
+    for (const buttons of [['Lessons', /^A split vote/], ['next step']]) {
+      await watched.press('demo');
+      const endDemo = watched.page.getByRole('button', { name: 'end demo' });
+      await endDemo.waitFor();
+      for (const button of buttons) await watched.press(button);
+      await endDemo.waitFor({ state: 'detached' });
+    }
+    await ended(watched);
+    return undefined;
+  },
+};
+
+const explainsLoadErrors: Check = {
+  name: 'lessons: the page says why it cannot load them',
+  async run(place) {
+    const watched = await live(place);
+    await watched.page.route('**/lessons-*', (route) => route.fulfill({ status: 404 }));
+    await watched.page.reload();
+    await watched.press('Lessons');
+    await watched.page.getByRole('alert').getByText('the proxy answered 404').waitFor();
     await ended(watched, /status of 404/);
     return undefined;
   },
 };
 
-export const LESSON_CHECKS: readonly Check[] = [teaches, endsStepsWhereTheyEnd, catches];
+export const LESSON_CHECKS: readonly Check[] = [
+  teaches,
+  endsStepsWhereTheyEnd,
+  showsFigure8,
+  demoYields,
+  explainsLoadErrors,
+];

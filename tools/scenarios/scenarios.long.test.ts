@@ -27,6 +27,21 @@ function failures({ steps }: ScenarioRunRecord): readonly string[] {
   );
 }
 
+/** JSON, a name from the code, or a node id that the dashboard would not replace with a name. */
+const INTERNAL_LABEL = /":|\b[A-Z]?[a-z]+[A-Z]|nodes? \d{4}/;
+
+/** The steps whose text comes after its picture: they only look at a still picture, or wait for what has happened. */
+function findLateSteps({ steps }: ScenarioRunRecord): readonly string[] {
+  const late = steps.filter(({ statements }) => {
+    const first = statements.find(
+      ({ verdict, text, tookMs }) =>
+        verdict === 'held' && (tookMs > 0 || !text.startsWith('expect')),
+    );
+    return first === undefined || (first.text.startsWith('until') && first.tookMs === 0);
+  });
+  return late.map(({ id }) => id);
+}
+
 describe('R65 the scenarios', () => {
   const runs = lessons.flatMap(({ scenario }) =>
     listRuns(scenario).flatMap(({ ruleOff }) => {
@@ -90,16 +105,24 @@ describe('R64 each wrong rule', () => {
 });
 
 describe('texts', () => {
+  test.each(['until leader\n set x 1', 'expect leader'])('a late step is found: %j', (late) => {
+    const scenario = parseScenario('t', `cluster ada\nstep one\n until leader\nstep two\n ${late}`);
+    const record = new PlaygroundStage(stage).run(scenario, { ruleOff: false, fast: true });
+    expect(findLateSteps(record)).toEqual(['two']);
+  });
+
   test('the course has each scenario once', () => {
     expect(COURSE.flatMap(({ names }) => [...names]).sort()).toEqual(listScenarios());
   });
 
   test.each(lessons.map(({ scenario }) => [scenario.name, scenario] as const))(
-    'each event of %s is translated',
+    '%s: each step shows what it tells, and each event is plain and translated',
     (_, scenario) => {
       for (const { ruleOff } of listRuns(scenario)) {
         const playing = new PlaygroundStage(stage);
-        playing.run(scenario, { ruleOff, fast: true });
+        expect(findLateSteps(playing.run(scenario, { ruleOff, fast: true }))).toEqual([]);
+        const events = playing.playground.feed().map(({ text }) => text);
+        expect(events.filter((text) => INTERNAL_LABEL.test(text))).toEqual([]);
         // The compiler checks all other events. A property has a translation only if it has a code.
         const violations = playing.playground.feed().filter(({ kind }) => kind === 'broken');
         expect(JSON.stringify(violations)).not.toContain('verbatim');
@@ -114,6 +137,12 @@ describe('texts', () => {
       for (const language of LANGUAGES) {
         expect([...texts[language].steps.keys()]).toEqual(ids);
         expect(texts[language].title).not.toBe('');
+        const lackingSecondConclusion = scenario.steps.filter(
+          ({ id, statements }) =>
+            statements.some(({ when }) => when !== null) &&
+            texts[language].steps.get(id)?.provesRuleOff === undefined,
+        );
+        expect(lackingSecondConclusion.map(({ id }) => id)).toEqual([]);
       }
     },
   );

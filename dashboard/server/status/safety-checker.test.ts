@@ -58,7 +58,7 @@ test('what Raft allows holds: other leaders in other terms, other entries that n
 
 test.each<[string, readonly NodeStatus[]]>([
   [
-    'election safety: both #1 and #2 lead in term 2',
+    'a term must have at most one leader: both #1 and #2 lead in term 2',
     [statusOf(1, { role: 'leader' }), statusOf(2, { role: 'leader' })],
   ],
   [
@@ -66,7 +66,7 @@ test.each<[string, readonly NodeStatus[]]>([
     [statusOf(1), statusOf(1, { term: 1 })],
   ],
   [
-    'state machine safety: #1 committed entry 2 as put x = 2 (term 2), but #2 committed it as put x = 2 (term 1)',
+    'all nodes must commit the same entries: #1 committed entry 2 as put x = 2 (term 2), but #2 committed it as put x = 2 (term 1)',
     [statusOf(1), statusOf(2, { log: [cell(2, 1)] })],
   ],
   [

@@ -17,6 +17,8 @@ const FNV_PRIME = 0x01000193;
 export interface RecordedLesson {
   readonly steps: readonly LessonStep[];
   readonly script: Script;
+  /** The times of the events in the feed. */
+  readonly eventsMs: readonly number[];
 }
 
 /** With `ruleOff`, the nodes break the Raft rule that the lesson is about. Throws if the scenario text is invalid. */
@@ -50,7 +52,8 @@ export function recordLesson(name: string, text: string, ruleOff: boolean): Reco
         },
       })),
   }));
-  return { steps, script: stage.playground.script };
+  const eventsMs = stage.playground.feed().map(({ atMs }) => atMs);
+  return { steps, script: stage.playground.script, eventsMs };
 }
 
 /** Scenarios only compare hashes, so FNV-1a can replace SHA-256, which browsers offer only asynchronously. */

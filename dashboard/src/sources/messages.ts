@@ -48,6 +48,7 @@ export type ToWorker =
     }
   /** Plays the lesson from `from` to `to`. If the simulation is already past `from`, it starts again. */
   | { readonly type: 'play-to'; readonly from: LessonPosition; readonly to: LessonPosition }
+  | { readonly type: 'leave-lesson' }
   | { readonly type: 'request'; readonly id: number; readonly request: WorkerRequest };
 
 /** A frame is the status of the cluster at one moment. `lines` are the events since the previous frame. */
@@ -62,7 +63,7 @@ export interface FrameMessage {
 
 export type FromWorker =
   | FrameMessage
-  /** The reply to `load`: the frames that lead up to the moment in the link. */
+  /** The frames that lead up to the moment in a link, or to a step of a lesson. */
   | { readonly type: 'past'; readonly frames: readonly FrameMessage[] }
   | { readonly type: 'restarted' }
   /** The simulation was rewound to this time, so the dashboard must discard all later frames. */

@@ -79,6 +79,10 @@ export class PlaygroundSource implements Playable {
     this.#post({ type: 'play-to', from, to });
   }
 
+  leaveLesson(): void {
+    this.#post({ type: 'leave-lesson' });
+  }
+
   async applyAction(action: Action): Promise<ActionAnswer> {
     const result = await this.#request<ActionResult>({ type: 'action', action });
     return result.ok ? result : { ok: false, reason: translate(result.reason) };

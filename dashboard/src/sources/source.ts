@@ -88,6 +88,8 @@ export interface Playable extends Source {
   /** Runs only the next event. */
   step(): void;
   playTo(from: LessonPosition, to: LessonPosition): void;
+  /** Lets the cluster run freely from here, without the rest of the lesson. */
+  leaveLesson(): void;
   /** Discards everything after this moment, and continues from there. */
   forkAt(moment: Moment): Promise<void>;
   script(): Promise<{ readonly script: Script; readonly link: string; readonly hash: string }>;

@@ -34,12 +34,16 @@ const ADVANCE_MS_MIN = 0.01;
 /** Loading a script (the recorded actions of a run) produces this many frames, so that the user can go back. */
 const PAST_FRAMES = 300;
 const CALLS_MAX = 30;
+/** A lesson plays faster while no event of the feed is this near, because it only waits for a timer. */
+const QUIET_MS = 500;
+const WAITING_FACTOR = 4;
 /** Differs from every real moment, so the next frame is always sent. */
 const NO_MOMENT: Moment = { events: -1, atMs: -1, actions: -1 };
 
 let playground: Playground | null = null;
 /** Replays the script of the open lesson. It is null outside a lesson. */
 let player: ScriptPlayer | null = null;
+let lessonEventsMs: readonly number[] = [];
 /** Simulated ms per real ms. 0 pauses. */
 let speed = 0;
 let lastTickAt = performance.now();
@@ -70,11 +74,16 @@ setInterval(() => {
   postFrame();
 }, FRAME_MS);
 
+const untilNextEventMs = ({ nextMs, atMs }: Playground): number =>
+  Math.max(ADVANCE_MS_MIN, nextMs - atMs);
+
 /** Advances by `ms` of real time. It goes event by event, because each event can change the slow-motion factor. */
 function advanceRealTime(cluster: Playground, ms: number): void {
   for (let leftMs = ms * speed; leftMs > 0;) {
-    const factor = slowMotionFactor(speed, cluster.travelMs);
-    const byMs = Math.min(leftMs * factor, Math.max(ADVANCE_MS_MIN, cluster.nextMs - cluster.atMs));
+    const isWaiting =
+      player !== null && lessonEventsMs.every((atMs) => Math.abs(atMs - cluster.atMs) > QUIET_MS);
+    const factor = isWaiting ? WAITING_FACTOR : slowMotionFactor(speed, cluster.travelMs);
+    const byMs = Math.min(leftMs * factor, untilNextEventMs(cluster));
     leftMs -= byMs / factor;
     if (player === null) cluster.advance(byMs);
     else if (player.advance(cluster, byMs)) {
@@ -90,14 +99,18 @@ function advanceRealTime(cluster: Playground, ms: number): void {
 function handleMessage(message: ToWorker): void {
   switch (message.type) {
     case 'lesson': {
-      const { steps, script } = recordLesson(message.name, message.text, message.ruleOff);
+      const { steps, script, eventsMs } = recordLesson(message.name, message.text, message.ruleOff);
       restart(new Playground(script.start, rulesOf));
       player = new ScriptPlayer(script);
+      lessonEventsMs = eventsMs;
       post({ type: 'lesson', steps });
       return;
     }
     case 'play-to':
       playTo(message.from, message.to);
+      return;
+    case 'leave-lesson':
+      player = null;
       return;
     case 'start':
       restart(new Playground(message.start, rulesOf));
@@ -110,7 +123,8 @@ function handleMessage(message: ToWorker): void {
       lastTickAt = performance.now();
       return;
     case 'step':
-      playground?.step();
+      if (player === null || playground === null) playground?.step();
+      else player.advance(playground, untilNextEventMs(playground));
       postFrame();
       return;
     case 'request':
@@ -128,7 +142,11 @@ function playTo(from: LessonPosition, to: LessonPosition): void {
     player = new ScriptPlayer(script);
   }
   player.end = from;
-  player.advance(playground, Infinity);
+  // The skipped part gets frames too, so that the user can go back into it.
+  const past: FrameMessage[] = [];
+  const frameMs = Math.max(FRAME_MS, from.atMs / PAST_FRAMES);
+  while (!player.advance(playground, frameMs)) past.push(...takeFrame());
+  post({ type: 'past', frames: [...past, ...takeFrame()] });
   player.end = to;
   postFrame();
 }
@@ -192,8 +210,6 @@ function answer(id: number, request: WorkerRequest): void {
 function handleRequest(cluster: Playground, request: WorkerRequest): unknown {
   switch (request.type) {
     case 'action': {
-      // The user's own action ends the lesson.
-      player = null;
       const result = cluster.applyAction(request.action);
       postFrame();
       return result;

@@ -1,5 +1,5 @@
 /**
- * Loads the assets that the dashboard needs only later: the worker, the lessons and the traces. Normally the proxy
+ * Loads the assets that the dashboard needs only later: the worker and the lessons. Normally the proxy
  * serves them. In the single-file dashboard of `npm run playground` they are embedded in the HTML.
  */
 import { signal } from '@preact/signals';

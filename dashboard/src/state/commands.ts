@@ -59,6 +59,7 @@ const events: SourceEvents = {
     });
   },
   forked(atMs) {
+    leaveLesson();
     timeline.truncate(atMs);
     goLive();
     timelineVersion.value += 1;
@@ -77,7 +78,7 @@ const events: SourceEvents = {
   },
   lesson(steps) {
     if (lesson.value !== null) lesson.value = { ...lesson.value, steps };
-    showStep(0);
+    playStep(0);
   },
   stepEnded() {
     isPlaying.value = false;
@@ -85,8 +86,14 @@ const events: SourceEvents = {
   },
 };
 
-/** Plays one step of the lesson from its beginning. */
+/** Plays the step that the user has chosen, which ends the demo. */
 export function showStep(stepIndex: number): void {
+  isDemo.value = false;
+  playStep(stepIndex);
+}
+
+/** Plays one step of the lesson from its beginning. */
+export function playStep(stepIndex: number): void {
   const current = lesson.value;
   const step = current?.steps[stepIndex];
   if (current === null || step === undefined) return;
@@ -98,22 +105,28 @@ export function showStep(stepIndex: number): void {
   syncSpeed();
 }
 
-export function openLesson(name: string, text: string, ruleOff: boolean): void {
-  // No step is current (-1) until the worker has run the lesson and reported its steps.
-  lesson.value = { name, text, ruleOff, steps: [], stepIndex: -1 };
-  hasStepEnded.value = false;
-  selectedNode.value = NO_NODE;
-  openPlayground({ lesson: { name, text, ruleOff } });
-  view.value = 'cluster';
+/** Opens a lesson. If it is about a Raft rule, it starts with that rule off by default, to show what goes wrong. */
+export function startLesson({ name, text, rule }: LessonSource, ruleOff = rule !== null): void {
+  batch(() => {
+    openPlayground({ lesson: { name, text, ruleOff } });
+    // No step is current (-1) until the worker has run the lesson and reported its steps.
+    lesson.value = { name, ruleOff, steps: [], stepIndex: -1 };
+    hasStepEnded.value = false;
+    selectedNode.value = NO_NODE;
+    view.value = 'cluster';
+  });
 }
 
-/** Opens a lesson. If it is about a Raft rule, it starts with that rule turned off, to show what goes wrong. */
-export function startLesson({ name, text, rule }: LessonSource): void {
-  openLesson(name, text, rule !== null);
+/** Ends the lesson and the demo. Call it whenever the picture leaves the lesson's story, because the texts would be wrong. */
+export function leaveLesson(): void {
+  isDemo.value = false;
+  if (lesson.value !== null) currentPlayground()?.leaveLesson();
+  lesson.value = null;
 }
 
 function switchSource(next: Source): void {
   batch(() => {
+    leaveLesson();
     if (next.kind !== sourceKind.value)
       speed.value = next.kind === 'playground' ? PLAYGROUND_SPEED : 1;
     source.value = next;
@@ -150,7 +163,6 @@ export async function openLive(): Promise<boolean> {
 }
 
 export function openPlayground(from: PlaygroundOrigin): void {
-  if (!('lesson' in from)) lesson.value = null;
   source.value?.close();
   events.restarted();
   switchSource(new PlaygroundSource(from, events));
@@ -188,7 +200,7 @@ export async function forkLive(): Promise<void> {
 export async function applyAction(action: Action): Promise<ActionAnswer> {
   const current = source.value;
   if (current === null) return { ok: false, reason: 'there is no cluster' };
-  isDemo.value = false;
+  leaveLesson();
   if (current.readOnlyReason !== null) return refuse(current.readOnlyReason);
   if (isDisconnected.value) return refuse(t('not done, because the proxy does not answer'));
   const cursorMs = cursor.value;

@@ -45,7 +45,6 @@ export const hasLive = signal(false);
 
 export interface OpenLesson {
   readonly name: string;
-  readonly text: string;
   /** Whether the nodes break the Raft rule that the lesson is about. */
   readonly ruleOff: boolean;
   /** Empty until the scenario has run. */

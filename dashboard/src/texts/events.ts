@@ -148,8 +148,8 @@ export const EVENT_TEXTS = checkTranslations({
     'ne valide pas l’entrée {index}, qu’une majorité possède : elle est du mandat {term}, et seules comptent celles du mandat {ownTerm}',
   ],
   'first-commit': [
-    'confirma la entrada {index}, de su propio mandato, y todas las anteriores',
-    'valide l’entrée {index}, de son propre mandat, et toutes les précédentes',
+    'confirma la entrada {index} y todas las anteriores',
+    'valide l’entrée {index} et toutes les précédentes',
   ],
   'reads-delayed': [
     'retrasa las lecturas hasta confirmar una entrada de su mandato',
@@ -475,6 +475,22 @@ export const EVENT_TEXTS = checkTranslations({
   'property:InvariantBroken': [
     'un nodo ha encontrado una contradicción en su propio estado',
     'un nœud a trouvé une contradiction dans son propre état',
+  ],
+  'property:acknowledged means committed': [
+    'un cliente recibe su respuesta solo tras la confirmación',
+    'un client ne reçoit sa réponse qu’après la validation',
+  ],
+  'property:commit durability': [
+    'una entrada confirmada está en los discos de una mayoría',
+    'une entrée validée est sur les disques d’une majorité',
+  ],
+  'property:commit of the own term': [
+    'un líder cuenta copias solo de las entradas de su propio mandato',
+    'un leader ne compte les copies que pour les entrées de son propre mandat',
+  ],
+  'property:one vote a term': [
+    'un nodo vota una sola vez por mandato',
+    'un nœud ne vote qu’une fois par mandat',
   ],
   'property:durable is on disk': [
     'lo que un nodo da por guardado está en su disco',

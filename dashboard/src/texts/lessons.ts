@@ -49,14 +49,6 @@ export const LESSON_TEXTS = {
     'Una lección es un archivo de texto. Suéltelo en esta página para abrirlo.',
     'Une leçon est un fichier texte. Déposez-le sur cette page pour l’ouvrir.',
   ],
-  'Planted bugs, and how the tests find them': [
-    'Fallos introducidos a propósito, y cómo los encuentran las pruebas',
-    'Défauts introduits exprès, et comment les tests les trouvent',
-  ],
-  'These are only available in English.': [
-    'Solo están disponibles en inglés.',
-    'Ils ne sont disponibles qu’en anglais.',
-  ],
   language: ['idioma', 'langue'],
   'the link to this lesson is copied': [
     'se ha copiado el enlace a esta lección',

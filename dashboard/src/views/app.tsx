@@ -36,7 +36,7 @@ export function App() {
       <Header />
       <div class="strips">
         <Banner />
-        <LessonStrip />
+        {currentView() !== 'lessons' && <LessonStrip />}
       </div>
       <main class={isDisconnected.value && cursor.value === null ? 'is-lost' : ''}>
         <DisconnectedWarning />

@@ -1,30 +1,23 @@
 /**
- * The strip above the cluster while a lesson is open. It says what happens in the current step and what that proves,
- * and has the buttons that move between the steps.
+ * The strip above the cluster while a lesson is open. It says what happens in the step that the picture shows, and
+ * afterwards what that proves. It has the buttons that move between the steps.
  */
 import { useEffect } from 'preact/hooks';
-import type { LessonPosition, LessonStep } from '../../sources/messages.js';
-import { openLesson, showStep } from '../../state/commands.js';
+import { conclusionOf } from '../../../../simulator/scenarios/index.js';
+import type { LessonStep } from '../../sources/messages.js';
+import { leaveLesson, showStep, startLesson } from '../../state/commands.js';
+import { findShownStep, isReached, showsConclusion } from '../../state/lesson-progress.js';
 import { lessonUrl } from '../../state/lesson-sharing.js';
 import { lessons, loadLessons, type LessonSource } from '../../state/lessons.js';
-import { frame, isDemo, lesson, showToast } from '../../state/store.js';
+import { cursor, frame, lesson, showToast } from '../../state/store.js';
 import { language, t } from '../../texts/translations.js';
 import { copyLink } from '../sharing.js';
-
-function leave(): void {
-  isDemo.value = false;
-  lesson.value = null;
-}
 
 async function share(shared: LessonSource): Promise<void> {
   const url = await lessonUrl(shared);
   await copyLink(url);
   showToast(t('the link to this lesson is copied'));
 }
-
-/** Several actions can have the same time, so the number of actions breaks a tie. */
-const isReached = (current: LessonPosition, done: LessonPosition): boolean =>
-  current.atMs > done.atMs || (current.atMs === done.atMs && current.actions >= done.actions);
 
 const verdictClass = (held: boolean): string => (held ? 'held' : 'failed');
 
@@ -66,8 +59,14 @@ export function LessonStrip() {
   const definition = lessons.value.find(({ name }) => name === active?.name);
   if (active === null || definition === undefined) return null;
   const texts = definition.texts[language.value];
-  const step = active.steps[active.stepIndex];
-  const position = step === undefined ? '…' : `${active.stepIndex + 1}/${active.steps.length}`;
+  const shown = frame.value?.moment;
+  const isPast = shown !== undefined && cursor.value !== null;
+  const stepIndex = isPast
+    ? findShownStep(active.steps, active.stepIndex, shown)
+    : active.stepIndex;
+  const step = active.steps[stepIndex];
+  const isConcluded = step !== undefined && shown !== undefined && showsConclusion(step, shown);
+  const position = step === undefined ? '…' : `${stepIndex + 1}/${active.steps.length}`;
   const stepTexts = step === undefined ? undefined : texts.steps[step.id];
   return (
     <section class="lesson" aria-label={t('lesson')} lang={language.value}>
@@ -75,8 +74,13 @@ export function LessonStrip() {
         <h2>
           <span class="quiet">{`${texts.title} · ${position}`}</span> {stepTexts?.title ?? step?.id}
         </h2>
+        {stepIndex === 0 && definition.rule !== null && <p>{texts.about}</p>}
         <p>{stepTexts?.happens}</p>
-        <p class="proves">{stepTexts?.proves}</p>
+        <p class="proves" aria-live="polite">
+          <span class={isConcluded ? '' : 'withheld'}>
+            {conclusionOf(stepTexts, active.ruleOff)}
+          </span>
+        </p>
         {step && <Progress step={step} isUserLesson={definition.file !== undefined} />}
       </div>
       <div class="lesson-buttons">
@@ -85,34 +89,30 @@ export function LessonStrip() {
             <button
               type="button"
               aria-pressed={active.ruleOff}
-              onClick={() => openLesson(definition.name, definition.text, true)}
+              onClick={() => startLesson(definition, true)}
             >
               {t('rule off')}
             </button>
             <button
               type="button"
               aria-pressed={!active.ruleOff}
-              onClick={() => openLesson(definition.name, definition.text, false)}
+              onClick={() => startLesson(definition, false)}
             >
               {t('rule on')}
             </button>
           </span>
         )}
-        <button
-          type="button"
-          disabled={active.stepIndex <= 0}
-          onClick={() => showStep(active.stepIndex - 1)}
-        >
+        <button type="button" disabled={stepIndex <= 0} onClick={() => showStep(stepIndex - 1)}>
           {t('previous')}
         </button>
-        <button type="button" onClick={() => showStep(active.stepIndex)}>
+        <button type="button" onClick={() => showStep(stepIndex)}>
           {t('again')}
         </button>
         <button
           type="button"
           class="accent"
-          disabled={active.stepIndex + 1 >= active.steps.length}
-          onClick={() => showStep(active.stepIndex + 1)}
+          disabled={stepIndex + 1 >= active.steps.length}
+          onClick={() => showStep(stepIndex + 1)}
         >
           {t('next step')}
         </button>
@@ -128,7 +128,7 @@ export function LessonStrip() {
           type="button"
           aria-label={t('leave the lesson')}
           title={t('leave the lesson')}
-          onClick={leave}
+          onClick={leaveLesson}
         >
           ✕
         </button>

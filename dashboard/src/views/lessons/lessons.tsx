@@ -5,12 +5,10 @@
 import { useEffect } from 'preact/hooks';
 import { COURSE, LANGUAGES } from '../../../../simulator/scenarios/index.js';
 import { loadError } from '../../state/assets.js';
-import { currentTrace } from '../../state/catalogue.js';
-import { openLesson, openPlayground } from '../../state/commands.js';
+import { openPlayground, startLesson } from '../../state/commands.js';
 import { lessons, loadLessons, type LessonSource } from '../../state/lessons.js';
 import { STANDARD_START, view } from '../../state/store.js';
 import { language, t } from '../../texts/translations.js';
-import { Catalogue, TraceViewer } from './catalogue.js';
 
 const CLUSTER_SIZES = [1, 3, 4, 5, 7];
 const LANGUAGE_NAMES = { en: 'English', es: 'Español', fr: 'Français' } as const;
@@ -22,7 +20,6 @@ export function Lessons() {
     view.value = 'cluster';
   };
   const userLessons = lessons.value.filter(({ file }) => file !== undefined);
-  if (currentTrace.value !== null) return <TraceViewer />;
   return (
     <div class="lessons" lang={language.value}>
       {loadError.value !== null && (
@@ -56,14 +53,6 @@ export function Lessons() {
         <p class="note">{t('A lesson is a text file. Drop it on this page to open it.')}</p>
         <LessonList items={userLessons} />
       </section>
-      <section>
-        <h2>{t('Planted bugs, and how the tests find them')}</h2>
-        {language.value === 'en' ? (
-          <Catalogue />
-        ) : (
-          <p class="note">{t('These are only available in English.')}</p>
-        )}
-      </section>
     </div>
   );
 }
@@ -89,11 +78,11 @@ function Languages() {
 function LessonList({ items }: { items: readonly LessonSource[] }) {
   return (
     <ul class="lesson-list">
-      {items.map(({ name, text, rule, texts }) => (
-        <li key={name}>
-          <button type="button" onClick={() => openLesson(name, text, rule !== null)}>
-            <b>{texts[language.value].title}</b>
-            <span>{texts[language.value].about}</span>
+      {items.map((item) => (
+        <li key={item.name}>
+          <button type="button" onClick={() => startLesson(item)}>
+            <b>{item.texts[language.value].title}</b>
+            <span>{item.texts[language.value].about}</span>
           </button>
         </li>
       ))}

@@ -119,7 +119,7 @@ export const ENGLISH = {
   'process-paused': 'is paused',
   exited: 'has exited',
   'start-refused': 'refuses to start: {detail}',
-  'connection-refused': 'refuses the connection of #{node}: {detail}',
+  'connection-refused': 'refuses the connection of #{node}: its disk was wiped or swapped',
   unreachable: 'does not answer the proxy',
   'needs-restart': '#{node} must be restarted: {detail}',
 

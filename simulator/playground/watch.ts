@@ -66,12 +66,8 @@ export class PlaygroundWatch implements NodeWatch {
     this.world.report(node.id, 'failed', phrase('start-refused', { detail: reason }));
   }
 
-  strangerRefused(node: SimulatedNode, peer: number, reason: string): void {
-    this.world.report(
-      node.id,
-      'decision',
-      phrase('connection-refused', { node: peer, detail: reason }),
-    );
+  strangerRefused(node: SimulatedNode, peer: number): void {
+    this.world.report(node.id, 'decision', phrase('connection-refused', { node: peer }));
   }
 
   sent(node: SimulatedNode, to: NodeId, message: PeerMessage): void {

@@ -262,7 +262,10 @@ export const EVENT_TEXTS = checkTranslations({
   'process-paused': ['queda en pausa', 'est suspendu'],
   exited: ['ha terminado', 's’est arrêté'],
   'start-refused': ['se niega a arrancar', 'refuse de démarrer'],
-  'connection-refused': ['rechaza la conexión de #{node}', 'refuse la connexion de #{node}'],
+  'connection-refused': [
+    'rechaza la conexión de #{node}: su disco se borró o se cambió',
+    'refuse la connexion de #{node} : son disque a été effacé ou remplacé',
+  ],
   unreachable: ['no responde al proxy', 'ne répond pas au proxy'],
   'needs-restart': ['hay que reiniciar #{node}: {detail}', 'il faut redémarrer #{node} : {detail}'],
 

@@ -7,6 +7,7 @@ import { ROUTER_RULES } from '../../services/proxy/core/router.js';
 import { RULES, type Rules } from '../../core/raft/index.js';
 import type { WorldRules } from '../cluster/index.js';
 import { RULES as STORAGE_RULES } from '../../core/storage/index.js';
+import { isRecording, replayRules } from '../exercises/recording.js';
 import type { Mutant, Hunt } from './bug.js';
 import { mutantNamed, MUTANTS } from './bugs/index.js';
 import type { Wrong } from './bugs/wrong.js';
@@ -14,8 +15,13 @@ import type { Wrong } from './bugs/wrong.js';
 /** The name of each mutant, and what it does wrong. */
 export const RULES_OFF: readonly Pick<Mutant, 'name' | 'what' | 'rule'>[] = MUTANTS;
 
-/** Throws a RangeError for an unknown name, or if two mutants replace the same rule. */
+/**
+ * `names` are mutants, or one recording of an exercise. Throws a RangeError for an unknown name, or if two mutants
+ * replace the same rule.
+ */
 export function rulesOf(names: readonly string[]): WorldRules {
+  const [first = ''] = names;
+  if (names.length === 1 && isRecording(first)) return replayRules(first);
   const hunts = names.map((name) => mutantNamed(name).hunt);
   const [stateOf] = hunts.flatMap((hunt) => (hunt.by === 'simulator' && hunt.rules.stateOf) || []);
   const wrong = hunts.map((hunt) => wrongOf(hunt, 0));

@@ -6,6 +6,7 @@
 import { phrase } from '../../core/events/phrase.js';
 import type { RangeResult } from '../../core/kv/index.js';
 import type { ClusterStatus, FeedLine } from '../../proto/generated/relevo/v1/status.js';
+import type { RouterView } from '../../services/proxy/core/types.js';
 import type { WorldRules } from '../cluster/state-machines.js';
 import { Trace } from '../cluster/trace.js';
 import { ActionExecutor } from './action-executor.js';
@@ -144,6 +145,11 @@ export class Playground {
   /** Returns the events of the feed, without the first `from`. */
   feed(from = 0): readonly FeedLine[] {
     return this.world.feed.slice(from);
+  }
+
+  /** The state and the counters of the proxy's router, unless the proxy is down. */
+  routerView(): RouterView | undefined {
+    return this.world.proxy.router?.view();
   }
 
   calls(): readonly CallStatus[] {

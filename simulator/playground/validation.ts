@@ -29,6 +29,8 @@ export const SCRIPT_LIMITS = Object.freeze({
 
 const NODES_MAX = 7;
 const RULES_MAX = 20;
+/** The name of a rule may contain the recorded answers of an exercise. */
+const RULE_LENGTH_MAX = 500_000;
 const FILES_MAX = 10_000;
 const NAME_LENGTH_MAX = 100;
 const PATH_LENGTH_MAX = 200;
@@ -145,7 +147,7 @@ function checkTimeouts(from: unknown, nodes: number, heartbeatMs: number): (numb
 function checkRuleNames(from: unknown): string[] {
   if (!Array.isArray(from) || from.length > RULES_MAX)
     throw new RangeError(`rulesOff: give a list of at most ${RULES_MAX} names`);
-  return from.map((name) => checkText(name, 'rulesOff', NAME_LENGTH_MAX));
+  return from.map((name) => checkText(name, 'rulesOff', RULE_LENGTH_MAX));
 }
 
 function checkForkedNodes(from: unknown): ForkedNode[] {

@@ -166,6 +166,27 @@ const CASES: readonly {
     broken: [{ id: 1, outcome: Outcome.notDone, code: 'overloaded' }],
   },
   {
+    rule: 'nextReader',
+    scenario: (bench) => {
+      bench.request(50, read(1), read(2));
+      return [2, 3].map((node) => bench.takeSent(node).length);
+    },
+    kept: [1, 1],
+    planted: { nextReader: ([first]) => first },
+    broken: [2, 0],
+  },
+  {
+    rule: 'mayQueue',
+    scenario: (bench) => {
+      bench.handle({ type: 'node-lost', node: 1 });
+      bench.request(50, write(1));
+      return outcomes(bench);
+    },
+    kept: [],
+    planted: { mayQueue: () => false },
+    broken: [{ id: 1, outcome: Outcome.notDone, code: 'no-leader' }],
+  },
+  {
     rule: 'mayGrantCredit',
     scenario: earlyCredit,
     kept: 0,

@@ -110,7 +110,7 @@ function parseCluster(line: Line): ClusterSpec {
 
 /** Parses `rule NAME off` or `rule NAME off then on`. */
 function parseRule(line: Line): RuleSpec {
-  const name = line.name("a rule's name");
+  const name = line.text("a rule's name");
   line.expect('off');
   if (line.isAtEnd) return { name, thenOn: false };
   line.expect('then');

@@ -108,12 +108,14 @@ function parseCall(line: Line, names: Names, kind: CallSpec['kind']): CallSpec {
   const value = kind === 'set' ? line.text('a value') : null;
   let via = 'proxy';
   let stale = false;
+  let once = false;
   let as: string | null = null;
   let withinMs: number | null = null;
   let outcome: Outcome | null = null;
   for (;;) {
     if (line.accept('via')) via = line.accept('proxy') ? 'proxy' : line.node(names);
     else if (kind === 'get' && line.accept('stale')) stale = true;
+    else if (kind === 'set' && line.accept('once')) once = true;
     else if (line.accept('as')) as = parseNewName(line, names);
     else if (line.accept('within')) withinMs = line.durationMs();
     else if (line.accept('expect')) outcome = parseOutcome(line);
@@ -130,6 +132,7 @@ function parseCall(line: Line, names: Names, kind: CallSpec['kind']): CallSpec {
     value,
     via,
     stale,
+    ...(once && { once }),
     as,
     withinMs,
     outcome: outcome ?? (as === null ? DONE : null),

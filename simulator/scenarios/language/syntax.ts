@@ -61,6 +61,8 @@ export interface CallSpec {
   readonly value: string | null;
   readonly via: Via;
   readonly stale: boolean;
+  /** The write has no session, so the nodes cannot recognize a repeat. */
+  readonly once?: boolean;
   /** A name for later statements. */
   readonly as: string | null;
   /** How long the client waits for the answer, or null for the default. */

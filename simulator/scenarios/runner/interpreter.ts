@@ -203,10 +203,13 @@ function fillCall(i: number): CallSpec {
   };
 }
 
-function toStageAction({ kind, key, value, stale }: CallSpec, via: 'proxy' | number): StageAction {
+function toStageAction(
+  { kind, key, value, stale, once }: CallSpec,
+  via: 'proxy' | number,
+): StageAction {
   switch (kind) {
     case 'set':
-      return { type: 'set', key, value: value ?? '', via };
+      return { type: 'set', key, value: value ?? '', via, ...(once && { once }) };
     case 'get':
       return { type: 'get', key, via, stale };
     case 'delete':

@@ -16,6 +16,7 @@ export function whySimulatorOnly({ rule, settings, steps }: Scenario): string | 
 }
 
 function needsSimulator({ command }: Statement): boolean {
+  if (command.type === 'call') return command.call.once === true;
   if (command.type === 'node') return command.verb === 'lose-power';
   const condition =
     command.type === 'until' || command.type === 'expect' ? command.condition : null;

@@ -24,7 +24,13 @@ export interface WorldSpec {
 
 /** The possible actions. Nodes are identified by their ids. */
 export type StageAction =
-  | { readonly type: 'set'; readonly key: string; readonly value: string; readonly via: StageVia }
+  | {
+      readonly type: 'set';
+      readonly key: string;
+      readonly value: string;
+      readonly via: StageVia;
+      readonly once?: boolean;
+    }
   | {
       readonly type: 'get';
       readonly key: string;

@@ -1,0 +1,176 @@
+/** The checks of the rules that compare terms and logs. */
+import {
+  ADA_LEADS,
+  campaign,
+  cluster,
+  elect,
+  repeat,
+  transfer,
+  type Check,
+  type Step,
+} from './check.js';
+
+const check = (title: string, ...steps: Step[]): Check => ({
+  title,
+  settings: cluster(3),
+  steps: [ADA_LEADS, ...steps],
+});
+
+/** Ada's links stay cut, because they would still deliver the entries. */
+function adaDiesWith(entries: number): Step {
+  const writes = repeat(
+    entries,
+    (index) => `set y ${index} via ada once within 200ms as w${index}`,
+  );
+  return {
+    story:
+      entries === 0
+        ? 'Ada is killed.'
+        : `Ada is cut off, appends ${entries === 1 ? 'an entry' : `${entries} entries`} that no other node gets, and is killed.`,
+    expected: 'The cluster must have no leader now.',
+    run: `isolate ada; ${writes}; wait 300ms; kill ada; expect no leader`,
+  };
+}
+
+const BOB_COMMITS: Step = {
+  story: 'Bob campaigns for term 2, and a client writes x=2 there.',
+  expected: 'Bob must become the leader, and commit the write with cy.',
+  run: `${elect('bob')}; set x 2 via bob once`,
+};
+
+const CY_TAKES_OVER: Step = {
+  story: 'Bob hands the leadership to cy.',
+  expected: 'Cy must become the leader of term 3.',
+  run: transfer('cy'),
+};
+
+const returns = (node: string): Step => ({
+  story: `Then ${node} starts again, and the leader sends it entries.`,
+  expected: `The log of ${node} must become equal to the leader's.`,
+  run: `heal; start ${node}; until converged; expect logs ${node} leader equal`,
+});
+
+const CY_WINS: Step = {
+  story: 'Cy campaigns. It has all committed entries.',
+  expected: 'Cy must become the leader, and x must be 2.',
+  run: `${elect('cy')}; get x via cy expect value 2`,
+};
+
+const CY_DIES_WITH_ENTRY: Step = {
+  story: 'Cy campaigns for term 2, appends an entry that no other node gets, and is killed.',
+  expected: "Cy must win with bob's vote.",
+  run: `${campaign('cy')}; until term bob 2; cut cy -> bob; until leader is cy; wait 100ms; kill cy`,
+};
+
+/** In its first attempt, ada only learns the current term. */
+const ADA_CAMPAIGNS_AGAIN = `mend ada <-> bob; mend ada <-> cy; start ada; ${campaign('ada')}; wait 100ms; expire timer ada`;
+
+const olderTerm = (length: string, entries: number): Check =>
+  check(
+    `A candidate has an older last term, and ${length} log`,
+    adaDiesWith(entries),
+    BOB_COMMITS,
+    {
+      story: 'Bob is killed. Ada starts again, and asks cy for its vote.',
+      expected: 'Ada must not win, because it lacks the committed x=2.',
+      run: `kill bob; ${ADA_CAMPAIGNS_AGAIN}; expect no leader for 500ms`,
+    },
+    CY_WINS,
+  );
+
+export const NEWER_LOG = [
+  olderTerm('a longer', 12),
+  olderTerm('an equally long', 2),
+  olderTerm('a shorter', 0),
+  check(
+    'A candidate has the same last term, and a shorter log',
+    {
+      story: 'Bob is killed, and a client writes x=2.',
+      expected: 'Ada must commit the write with cy.',
+      run: 'kill bob; set x 2 via ada',
+    },
+    {
+      story: 'Ada is killed. Bob starts again, and asks cy for its vote.',
+      expected: 'Bob must not win, because it lacks the committed x=2.',
+      run: `kill ada; start bob; ${campaign('bob')}; expect no leader for 500ms`,
+    },
+    CY_WINS,
+  ),
+];
+
+const ADA_IS_CUT_OFF: Step = {
+  story: 'Ada is cut off from the other nodes.',
+  expected: 'Ada must still act as the leader of term 1.',
+  run: 'isolate ada; wait 200ms; expect role ada leader',
+};
+
+const adaReaches = (follower: string): Step => ({
+  story: `The link between ada and ${follower} works again. Ada still sends AppendEntries of term 1.`,
+  expected: `Ada must step down, and ${follower} must stay with the new leader.`,
+  run: `mend ada <-> ${follower}; until role ada follower; heal; until converged`,
+});
+
+export const OLD_LEADER = [
+  check('The leader of the previous term returns', ADA_IS_CUT_OFF, BOB_COMMITS, adaReaches('cy')),
+  check(
+    'A leader returns after two terms',
+    ADA_IS_CUT_OFF,
+    BOB_COMMITS,
+    CY_TAKES_OVER,
+    adaReaches('bob'),
+  ),
+  check(
+    'A node has missed two elections',
+    adaDiesWith(0),
+    BOB_COMMITS,
+    CY_TAKES_OVER,
+    returns('ada'),
+  ),
+];
+
+export const MATCHING_LOGS = [
+  check(
+    'A follower has entries of an older term',
+    adaDiesWith(4),
+    BOB_COMMITS,
+    CY_TAKES_OVER,
+    returns('ada'),
+  ),
+  check('A follower lacks entries', adaDiesWith(0), BOB_COMMITS, CY_TAKES_OVER, returns('ada')),
+  check(
+    'A follower has an entry of a newer term',
+    adaDiesWith(1),
+    CY_DIES_WITH_ENTRY,
+    {
+      story: 'Ada starts again, and campaigns for term 3.',
+      expected: 'Ada must win, and copy its log to bob.',
+      run: `${ADA_CAMPAIGNS_AGAIN}; until converged`,
+    },
+    returns('cy'),
+  ),
+];
+
+export const COMMIT: readonly Check[] = [
+  {
+    title: 'Figure 8 of the paper, with three nodes',
+    // In a batch, the first entry of term 3 would arrive together with the old entry.
+    settings: `${cluster(3)}; batches off`,
+    steps: [
+      ADA_LEADS,
+      adaDiesWith(1),
+      CY_DIES_WITH_ENTRY,
+      {
+        story:
+          'Ada starts again, and wins term 3. Bob gets its entry of term 1, but none of term 3.',
+        expected: 'A majority must now have the entry of term 1.',
+        run: `${ADA_CAMPAIGNS_AGAIN}; until uncommitted bob; cut ada -> bob; wait 200ms`,
+      },
+      {
+        story:
+          'Ada is killed. Cy starts again and campaigns, with its entry of term 2 at the same index.',
+        expected: 'The new leader must have every entry that was committed.',
+        run: `kill ada; mend cy -> bob; start cy; ${campaign('cy')}; ${elect('cy')}; until converged`,
+      },
+    ],
+  },
+];

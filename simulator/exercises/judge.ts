@@ -1,0 +1,167 @@
+/**
+ * Judges a student's rule by the behaviour of simulated clusters that use it. The simulator's invariants check safety
+ * after every event, and the steps of each check demand progress. A failure becomes a lesson that the dashboard plays.
+ */
+import { worldRules } from '../mutants/bugs/wrong.js';
+import type { Playground } from '../playground/index.js';
+import {
+  parseScenario,
+  PlaygroundStage,
+  splitLesson,
+  type StepRecord,
+} from '../scenarios/index.js';
+import { EXERCISES, type Answer, type Ask, type ExerciseName } from './catalogue.js';
+import { capitalize, FAILOVERS, type Check, type Step } from './checks/check.js';
+import { COMMIT, MATCHING_LOGS, NEWER_LOG, OLD_LEADER } from './checks/logs.js';
+import { MAJORITY, ONE_VOTE, SAFE_READS } from './checks/quorums.js';
+import { ELECTION_QUEUE, REPEATED_WRITE, ROUND_ROBIN } from './checks/requests.js';
+import { Recording } from './recording.js';
+
+const CHECKS: Record<ExerciseName, readonly Check[]> = {
+  majority: MAJORITY,
+  'one-vote': ONE_VOTE,
+  'newer-log': NEWER_LOG,
+  'old-leader': OLD_LEADER,
+  'matching-logs': MATCHING_LOGS,
+  commit: COMMIT,
+  'safe-reads': SAFE_READS,
+  'round-robin': ROUND_ROBIN,
+  'election-queue': ELECTION_QUEUE,
+  'repeated-write': REPEATED_WRITE,
+};
+
+/** These invariants only repeat a rule of production. A student's rule fails if it does harm, and not if it differs. */
+const RESTATED_RULES = /^(commit of the own term|elected by a majority|one vote a term)/;
+const LAST_CALLS = 3;
+
+export interface CounterExample {
+  readonly title: string;
+  /** What happened in each step, up to the one that failed. */
+  readonly story: readonly string[];
+  readonly expected: string;
+  readonly observed: string;
+  /** The last calls of the student's function that had different arguments, oldest first. */
+  readonly lastCalls: readonly { readonly args: unknown[]; readonly answer: Answer }[];
+  /** A lesson in one file, with the recorded answers as its rule. */
+  readonly lesson: string;
+}
+
+export const checksOf = (name: ExerciseName): readonly Check[] => [...CHECKS[name], FAILOVERS];
+
+/**
+ * Returns the first check that fails, or null. `load` is called for each check, so that a function with state starts
+ * anew. Throws what the student's function throws.
+ */
+export function judge(name: ExerciseName, load: () => Ask): CounterExample | null {
+  for (const check of checksOf(name)) {
+    const failure = runCheck(name, check, load());
+    if (failure !== null) return failure;
+  }
+  return null;
+}
+
+function runCheck(name: ExerciseName, check: Check, ask: Ask): CounterExample | null {
+  const recording = new Recording();
+  // The playground takes an exception for the crash of one node, and continues. So it is kept here.
+  const errors: unknown[] = [];
+  const rules = EXERCISES[name].rules((allowed, ...args) => {
+    if (errors.length > 0) throw errors[0];
+    try {
+      const answer = ask(allowed, ...args);
+      recording.add(args, answer);
+      return answer;
+    } catch (error) {
+      errors.push(error);
+      throw error;
+    }
+  });
+  const stage = new PlaygroundStage({ resolve: () => worldRules(rules), sha256: () => '' });
+  const steps: Step[] = [];
+  let failure: CounterExample | null = null;
+  const stepDone = (record: StepRecord): void => {
+    const step = check.steps[steps.length];
+    if (failure !== null || step === undefined) return;
+    if (errors.length > 0) throw errors[0];
+    const problem = findProblem(step, record, stage.playground);
+    steps.push({ ...step, run: problem?.run ?? step.run });
+    if (problem === null) return;
+    const observed = `${capitalize(problem.text)}.`;
+    failure = {
+      title: check.title,
+      story: steps.map(({ story }) => story),
+      expected: step.expected,
+      observed,
+      lastCalls: [...recording.answers]
+        .slice(-LAST_CALLS)
+        .map(([args, answers]) => ({
+          args: JSON.parse(args) as unknown[],
+          answer: answers.at(-1) ?? null,
+        })),
+      lesson: writeLesson({ ...check, steps }, recording.encode(name), observed),
+    };
+  };
+  const { scenario } = splitLesson(writeLesson(check, name, ''));
+  stage.run(parseScenario(name, scenario), { ruleOff: true, fast: false, observer: { stepDone } });
+  return failure;
+}
+
+/** Returns what went wrong in a step, and statements that play the step up to that moment. */
+function findProblem(
+  step: Step,
+  { statements, beganMs }: StepRecord,
+  playground: Playground,
+): { text: string; run: string } | null {
+  const violation = playground.broken().find((text) => !RESTATED_RULES.test(text));
+  const failed = statements.find(({ verdict }) => verdict === 'failed');
+  const calls = playground.calls().filter(({ sentMs }) => sentMs >= beganMs);
+  const text =
+    violation === undefined
+      ? (step.verify?.(playground, calls) ??
+        (failed && describeFailure(failed.text, failed.description)))
+      : `a safety check failed: ${violation}`;
+  if (typeof text !== 'string') return null;
+  const run = statements.filter(({ verdict }) => verdict === 'held').map((each) => each.text);
+  if (failed !== undefined) {
+    // The lesson only shows the failure. It sends the request, and lets the same time pass.
+    if (isRequest(failed.text))
+      run.push(`${failed.text.replace(/ expect (value )?\S+/, '')} as last`);
+    run.push(`wait ${Math.max(1, Math.round(failed.tookMs))}ms`);
+  }
+  return { text, run: run.join(';') };
+}
+
+const isRequest = (statement: string): boolean => /^(set|get) /.test(statement);
+
+/** Turns the scenario runner's short description of a statement into a sentence. */
+function describeFailure(statement: string, description: string): string {
+  const fact = description
+    .replace(/^not so after (\d+) ms:/, 'after $1 ms,')
+    .replace(/^\S+ was changed/, 'the key $&');
+  if (!isRequest(statement) && !statement.startsWith('until call')) return fact;
+  const value = /^value (".*?")/.exec(fact)?.[1];
+  if (value !== undefined) return `the read returned ${value}`;
+  return `the ${statement.startsWith('get') ? 'read' : 'request'} did not succeed within 3 seconds`;
+}
+
+function writeLesson({ title, settings, steps }: Check, rule: string, observed: string): string {
+  const sections = steps.flatMap(({ story, expected, run }, index) => [
+    `## step-${index + 1}: ${expected}`,
+    story,
+    `> off: ${index === steps.length - 1 ? `Your rule fails here. ${observed}` : 'Your rule passes this step.'}`,
+    "> on: This run uses Relevo's own rule.",
+    ...toLines(run),
+  ]);
+  const header = [...toLines(settings), `    rule ${JSON.stringify(rule)} off then on`];
+  return [`# ${title}`, 'A counter-example for your rule.', ...header, ...sections].join('\n');
+}
+
+/** Splits statements, and gives a time limit to each one that waits. */
+function toLines(statements: string): string[] {
+  const lines = statements
+    .split(';')
+    .map((line) => line.trim())
+    .filter((line) => line !== '');
+  return lines.map(
+    (line) => `    ${line}${/^(until|set|get) (?!.* within )/.test(line) ? ' within 3s' : ''}`,
+  );
+}

@@ -1,0 +1,93 @@
+/** `npm run exercise`: checks a student's rule. exercises/README.md describes the output and the exit status. */
+import { Argument, program } from 'commander';
+import { resolve } from 'node:path';
+import process from 'node:process';
+import wrapAnsi from 'wrap-ansi';
+import {
+  EXERCISE_NAMES,
+  EXERCISES,
+  type ExerciseName,
+} from '../../simulator/exercises/catalogue.js';
+import { checkFile } from './check.js';
+import { describeCall, exerciseFile } from './loader.js';
+import { writePage } from './page.js';
+
+const EXIT_STATUS = { passed: 0, failed: 1, usage: 2, error: 3 };
+
+interface Result {
+  readonly result: 'passed' | 'failed' | 'error';
+  readonly message: string;
+  readonly link: string | null;
+}
+
+/** npm changes the directory. A path is relative to the one in which the user typed the command. */
+const fromUser = (path: string): string => resolve(process.env['INIT_CWD'] ?? '.', path);
+
+async function check(name: ExerciseName, file: string, out: string): Promise<Result> {
+  const judgement = await checkFile(name, file);
+  if ('error' in judgement) return { result: 'error', message: judgement.error, link: null };
+  if (judgement.failure === null) {
+    return {
+      result: 'passed',
+      message: 'With your rule, the cluster was safe and made progress in every check.',
+      link: null,
+    };
+  }
+  const { title, story, expected, observed, lastCalls, lesson } = judgement.failure;
+  const message = [
+    `${title}:`,
+    ...story.map((text, index) => `${index + 1}. ${text}`),
+    `\nExpected: ${expected}\nObserved: ${observed}\n\nThe last different calls of your function:`,
+    ...lastCalls.map(
+      ({ args, answer }) => `${describeCall(name, args)} returned ${String(answer)}`,
+    ),
+  ].join('\n');
+  try {
+    return { result: 'failed', message, link: writePage(out, name, lesson) };
+  } catch (error) {
+    console.error(
+      `Cannot write the picture; choose another directory with --out. ${String(error)}`,
+    );
+    return { result: 'failed', message, link: null };
+  }
+}
+
+const list = EXERCISE_NAMES.map((name) => `  ${name.padEnd(16)}${EXERCISES[name].title}`);
+
+await program
+  .name('npm run exercise --')
+  .description(
+    'Runs the code in your file as a rule of simulated clusters, and checks how they behave. See exercises/README.md.',
+  )
+  .addArgument(new Argument('<name>', 'the exercise').choices(EXERCISE_NAMES))
+  .argument('[file]', 'your solution (default: exercises/NAME.ts)')
+  .option('--json', 'print the result as one line of JSON; use npm run --silent')
+  .option(
+    '--out <directory>',
+    'where to write the picture of a failure (default: results/exercises)',
+  )
+  .addHelpText(
+    'after',
+    `\nExercises:\n${list.join('\n')}\n\nExit status: 0 passed, 1 failed, 2 wrong command, 3 the code could not run.`,
+  )
+  .showHelpAfterError()
+  .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : EXIT_STATUS.usage))
+  .action(
+    async (
+      name: ExerciseName,
+      path: string | undefined,
+      options: { json?: true; out?: string },
+    ) => {
+      const file = path === undefined ? exerciseFile(name) : fromUser(path);
+      const out = options.out === undefined ? 'results/exercises' : fromUser(options.out);
+      const { result, message, link } = await check(name, file, out);
+      process.exitCode = EXIT_STATUS[result];
+      if (options.json) {
+        console.log(JSON.stringify({ exercise: name, file, result, message, link }));
+        return;
+      }
+      console.log(`${name}: ${result.toUpperCase()}\n\n${wrapAnsi(message, 80)}`);
+      if (link !== null) console.log(`\nWatch it in your browser:\n${link}`);
+    },
+  )
+  .parseAsync();

@@ -46,14 +46,12 @@ export interface CounterExample {
   readonly lesson: string;
 }
 
-export const checksOf = (name: ExerciseName): readonly Check[] => [...CHECKS[name], FAILOVERS];
-
 /**
  * Returns the first check that fails, or null. `load` is called for each check, so that a function with state starts
  * anew. Throws what the student's function throws.
  */
 export function judge(name: ExerciseName, load: () => Ask): CounterExample | null {
-  for (const check of checksOf(name)) {
+  for (const check of [...CHECKS[name], FAILOVERS]) {
     const failure = runCheck(name, check, load());
     if (failure !== null) return failure;
   }
@@ -91,12 +89,10 @@ function runCheck(name: ExerciseName, check: Check, ask: Ask): CounterExample | 
       story: steps.map(({ story }) => story),
       expected: step.expected,
       observed,
-      lastCalls: [...recording.answers]
-        .slice(-LAST_CALLS)
-        .map(([args, answers]) => ({
-          args: JSON.parse(args) as unknown[],
-          answer: answers.at(-1) ?? null,
-        })),
+      lastCalls: [...recording.answers].slice(-LAST_CALLS).map(([args, answers]) => ({
+        args: JSON.parse(args) as unknown[],
+        answer: answers.at(-1) ?? null,
+      })),
       lesson: writeLesson({ ...check, steps }, recording.encode(name), observed),
     };
   };
@@ -118,7 +114,7 @@ function findProblem(
     violation === undefined
       ? (step.verify?.(playground, calls) ??
         (failed && describeFailure(failed.text, failed.description)))
-      : `a safety check failed: ${violation}`;
+      : describeViolation(violation, playground);
   if (typeof text !== 'string') return null;
   const run = statements.filter(({ verdict }) => verdict === 'held').map((each) => each.text);
   if (failed !== undefined) {
@@ -128,6 +124,16 @@ function findProblem(
     run.push(`wait ${Math.max(1, Math.round(failed.tookMs))}ms`);
   }
   return { text, run: run.join(';') };
+}
+
+/** The feed has one line in plain words for each violation. Only a node's own assertion needs the details. */
+function describeViolation(violation: string, playground: Playground): string {
+  const [, assertion, node] = /invariant broken: (.*?) \(node (\d+)/.exec(violation) ?? [];
+  const name = playground.names().get(Number(node));
+  if (assertion !== undefined && name !== undefined)
+    return `${name} broke the safety property "${assertion}", and stopped`;
+  const lines = playground.feed().filter(({ kind }) => kind === 'broken');
+  return lines[playground.broken().indexOf(violation)]?.text ?? violation;
 }
 
 const isRequest = (statement: string): boolean => /^(set|get) /.test(statement);

@@ -1,6 +1,6 @@
 /** What a teacher uses: the presentation mode, elections step by step, and custom lessons. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -164,10 +164,33 @@ const needsNoServer: Check = {
   },
 };
 
+const playsCounterExample: Check = {
+  name: 'the link of a failed exercise plays its counter-example',
+  async run({ browser }) {
+    const folder = mkdtempSync(join(tmpdir(), 'relevo-exercise-'));
+    const main = fileURLToPath(new URL('../../tools/exercises/main.js', import.meta.url));
+    try {
+      const { stdout } = spawnSync(process.execPath, [main, 'majority', '--json', '--out', folder]);
+      const { link } = JSON.parse(String(stdout)) as { link: string };
+      const watched = await WatchedPage.open(browser, link);
+      await watched.page
+        .getByText(/^violated property:/)
+        .first()
+        .waitFor({ timeout: 60_000 });
+      await watched.page.getByText(/Your rule fails here/).waitFor();
+      await ended(watched);
+    } finally {
+      rmSync(folder, { recursive: true, force: true });
+    }
+    return undefined;
+  },
+};
+
 export const LECTURE_CHECKS: readonly Check[] = [
   presents,
   showsElections,
   cutsALine,
   takesLessons,
   needsNoServer,
+  playsCounterExample,
 ];

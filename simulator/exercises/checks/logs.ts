@@ -16,19 +16,18 @@ const check = (title: string, ...steps: Step[]): Check => ({
   steps: [ADA_LEADS, ...steps],
 });
 
-/** Ada's links stay cut, because they would still deliver the entries. */
-function adaDiesWith(entries: number): Step {
+const restart = (node: string): string => `kill ${node}; start ${node}`;
+
+function adaIsCutOff(entries: number): Step {
   const writes = repeat(
     entries,
     (index) => `set y ${index} via ada once within 200ms as w${index}`,
   );
+  const appends = `, and appends ${entries === 1 ? 'an entry' : `${entries} entries`} that no other node gets`;
   return {
-    story:
-      entries === 0
-        ? 'Ada is killed.'
-        : `Ada is cut off, appends ${entries === 1 ? 'an entry' : `${entries} entries`} that no other node gets, and is killed.`,
-    expected: 'The cluster must have no leader now.',
-    run: `isolate ada; ${writes}; wait 300ms; kill ada; expect no leader`,
+    story: `Ada is cut off${entries === 0 ? '' : appends}.`,
+    expected: 'Ada must still act as the leader of term 1.',
+    run: `isolate ada; ${writes}; wait 300ms; expect role ada leader`,
   };
 }
 
@@ -45,9 +44,9 @@ const CY_TAKES_OVER: Step = {
 };
 
 const returns = (node: string): Step => ({
-  story: `Then ${node} starts again, and the leader sends it entries.`,
+  story: `The network heals, ${node} restarts, and the leader sends it entries.`,
   expected: `The log of ${node} must become equal to the leader's.`,
-  run: `heal; start ${node}; until converged; expect logs ${node} leader equal`,
+  run: `heal; ${restart(node)}; until converged; expect logs ${node} leader equal`,
 });
 
 const CY_WINS: Step = {
@@ -56,24 +55,25 @@ const CY_WINS: Step = {
   run: `${elect('cy')}; get x via cy expect value 2`,
 };
 
-const CY_DIES_WITH_ENTRY: Step = {
-  story: 'Cy campaigns for term 2, appends an entry that no other node gets, and is killed.',
+const CY_IS_CUT_OFF: Step = {
+  story: 'Cy campaigns for term 2, is cut off, and appends an entry that no other node gets.',
   expected: "Cy must win with bob's vote.",
-  run: `${campaign('cy')}; until term bob 2; cut cy -> bob; until leader is cy; wait 100ms; kill cy`,
+  run: `${campaign('cy')}; until term bob 2; cut cy -> bob; until leader is cy; wait 100ms`,
 };
 
 /** In its first attempt, ada only learns the current term. */
-const ADA_CAMPAIGNS_AGAIN = `mend ada <-> bob; mend ada <-> cy; start ada; ${campaign('ada')}; wait 100ms; expire timer ada`;
+const adaAsks = (voter: string): string =>
+  `mend ada <-> ${voter}; ${restart('ada')}; ${campaign('ada')}; wait 100ms; expire timer ada`;
 
 const olderTerm = (length: string, entries: number): Check =>
   check(
     `A candidate has an older last term, and ${length} log`,
-    adaDiesWith(entries),
+    adaIsCutOff(entries),
     BOB_COMMITS,
     {
-      story: 'Bob is killed. Ada starts again, and asks cy for its vote.',
+      story: 'Bob is killed. Ada restarts, reaches cy, and asks for its vote.',
       expected: 'Ada must not win, because it lacks the committed x=2.',
-      run: `kill bob; ${ADA_CAMPAIGNS_AGAIN}; expect no leader for 500ms`,
+      run: `kill bob; ${adaAsks('cy')}; expect no leader for 500ms`,
     },
     CY_WINS,
   );
@@ -98,12 +98,6 @@ export const NEWER_LOG = [
   ),
 ];
 
-const ADA_IS_CUT_OFF: Step = {
-  story: 'Ada is cut off from the other nodes.',
-  expected: 'Ada must still act as the leader of term 1.',
-  run: 'isolate ada; wait 200ms; expect role ada leader',
-};
-
 const adaReaches = (follower: string): Step => ({
   story: `The link between ada and ${follower} works again. Ada still sends AppendEntries of term 1.`,
   expected: `Ada must step down, and ${follower} must stay with the new leader.`,
@@ -111,17 +105,17 @@ const adaReaches = (follower: string): Step => ({
 });
 
 export const OLD_LEADER = [
-  check('The leader of the previous term returns', ADA_IS_CUT_OFF, BOB_COMMITS, adaReaches('cy')),
+  check('The leader of the previous term returns', adaIsCutOff(0), BOB_COMMITS, adaReaches('cy')),
   check(
     'A leader returns after two terms',
-    ADA_IS_CUT_OFF,
+    adaIsCutOff(0),
     BOB_COMMITS,
     CY_TAKES_OVER,
     adaReaches('bob'),
   ),
   check(
     'A node has missed two elections',
-    adaDiesWith(0),
+    adaIsCutOff(0),
     BOB_COMMITS,
     CY_TAKES_OVER,
     returns('ada'),
@@ -131,20 +125,20 @@ export const OLD_LEADER = [
 export const MATCHING_LOGS = [
   check(
     'A follower has entries of an older term',
-    adaDiesWith(4),
+    adaIsCutOff(4),
     BOB_COMMITS,
     CY_TAKES_OVER,
     returns('ada'),
   ),
-  check('A follower lacks entries', adaDiesWith(0), BOB_COMMITS, CY_TAKES_OVER, returns('ada')),
+  check('A follower lacks entries', adaIsCutOff(0), BOB_COMMITS, CY_TAKES_OVER, returns('ada')),
   check(
     'A follower has an entry of a newer term',
-    adaDiesWith(1),
-    CY_DIES_WITH_ENTRY,
+    adaIsCutOff(1),
+    CY_IS_CUT_OFF,
     {
-      story: 'Ada starts again, and campaigns for term 3.',
+      story: 'Ada restarts, reaches bob, and campaigns for term 3.',
       expected: 'Ada must win, and copy its log to bob.',
-      run: `${ADA_CAMPAIGNS_AGAIN}; until converged`,
+      run: `${adaAsks('bob')}; until version bob y 1`,
     },
     returns('cy'),
   ),
@@ -157,19 +151,19 @@ export const COMMIT: readonly Check[] = [
     settings: `${cluster(3)}; batches off`,
     steps: [
       ADA_LEADS,
-      adaDiesWith(1),
-      CY_DIES_WITH_ENTRY,
+      adaIsCutOff(1),
+      CY_IS_CUT_OFF,
       {
         story:
-          'Ada starts again, and wins term 3. Bob gets its entry of term 1, but none of term 3.',
+          "Ada restarts, reaches bob, and wins term 3. Bob gets ada's entry of term 1, but none of term 3.",
         expected: 'A majority must now have the entry of term 1.',
-        run: `${ADA_CAMPAIGNS_AGAIN}; until uncommitted bob; cut ada -> bob; wait 200ms`,
+        run: `${adaAsks('bob')}; until uncommitted bob; cut ada -> bob; wait 200ms`,
       },
       {
         story:
-          'Ada is killed. Cy starts again and campaigns, with its entry of term 2 at the same index.',
+          'Ada is killed. Cy restarts, reaches bob, and campaigns, with its entry of term 2 at the same index.',
         expected: 'The new leader must have every entry that was committed.',
-        run: `kill ada; mend cy -> bob; start cy; ${campaign('cy')}; ${elect('cy')}; until converged`,
+        run: `kill ada; mend cy -> bob; ${restart('cy')}; ${campaign('cy')}; ${elect('cy')}; until converged`,
       },
     ],
   },

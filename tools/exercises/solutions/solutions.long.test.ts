@@ -1,0 +1,48 @@
+/** This is not part of `npm test`, which must still pass after a student has changed the starting files. */
+import { EXERCISE_NAMES, EXERCISES } from '../../../simulator/exercises/catalogue.js';
+import { judge } from '../../../simulator/exercises/judge.js';
+import { worldRules } from '../../../simulator/mutants/bugs/wrong.js';
+import { rulesOf } from '../../../simulator/mutants/rules.js';
+import {
+  parseScenario,
+  parseTexts,
+  PlaygroundStage,
+  splitLesson,
+} from '../../../simulator/scenarios/index.js';
+import { compileExercise, exerciseFile, loadExercise } from '../loader.js';
+import { SOLUTIONS, toCode } from './solutions.js';
+
+describe.each(EXERCISE_NAMES)('the exercise %s', (name) => {
+  const { right, wrong } = SOLUTIONS[name];
+  const alwaysNo = name === 'round-robin' ? 'null' : 'false';
+  const failureOf = (code: string) => judge(name, () => loadExercise(name, code));
+
+  test('the starting file fails', () => {
+    expect(failureOf(compileExercise(exerciseFile(name)))).not.toBeNull();
+  });
+
+  test.each(right)('%s passes', (expression) => {
+    expect(failureOf(toCode(name, expression))).toBeNull();
+  });
+
+  test.each([...wrong, alwaysNo])(
+    '%s fails, and its lesson shows the same run without the code',
+    (expression) => {
+      const code = toCode(name, expression);
+      const failure = failureOf(code);
+      expect(failure).not.toBeNull();
+      const { scenario, texts } = splitLesson(failure?.lesson ?? '');
+      expect(parseTexts(name, texts ?? '').steps.size).toBe(failure?.story.length);
+      const play = (resolve: typeof rulesOf) => {
+        const stage = new PlaygroundStage({ resolve, sha256: () => '' });
+        expect(stage.run(parseScenario(name, scenario), { ruleOff: true, fast: true }).passed).toBe(
+          true,
+        );
+        return stage.playground.feed();
+      };
+      expect(play(rulesOf)).toEqual(
+        play(() => worldRules(EXERCISES[name].rules(loadExercise(name, code)))),
+      );
+    },
+  );
+});

@@ -140,6 +140,9 @@ function logMatchesAt({ log, rules }: RunningState, index: LogIndex, term: Term)
  */
 function appendNewEntries(raft: RunningState, { previous, entries }: AppendRequest): void {
   const { log, rules } = raft;
+  if (previous.index > log.lastIndex) {
+    throw new InvariantBroken(`the log would have a gap after entry ${log.lastIndex}`);
+  }
   let firstNew = 0;
   if (previous.index < log.lastIndex) {
     firstNew = Math.max(0, log.base.index - previous.index);

@@ -128,12 +128,14 @@ function findProblem(
 
 /** The feed has one line in plain words for each violation. Only a node's own assertion needs the details. */
 function describeViolation(violation: string, playground: Playground): string {
-  const [, assertion, node] = /invariant broken: (.*?) \(node (\d+)/.exec(violation) ?? [];
-  const name = playground.names().get(Number(node));
-  if (assertion !== undefined && name !== undefined)
-    return `${name} broke the safety property "${assertion}", and stopped`;
   const lines = playground.feed().filter(({ kind }) => kind === 'broken');
-  return lines[playground.broken().indexOf(violation)]?.text ?? violation;
+  const { node = 0, text = violation } = lines[playground.broken().indexOf(violation)] ?? {};
+  const [, isProperty, reason] =
+    /^InvariantBroken: (invariant broken: )?([^:(]*[^:( ])/.exec(violation) ?? [];
+  if (reason === undefined) return text;
+  const nameOf = (id: string): string => playground.names().get(Number(id)) ?? id;
+  const cause = isProperty ? `it broke the safety property "${reason}"` : reason;
+  return `${node} stopped, because ${cause}`.replace(/\d+/g, nameOf);
 }
 
 const isRequest = (statement: string): boolean => /^(set|get) /.test(statement);
@@ -151,8 +153,8 @@ function describeFailure(statement: string, description: string): string {
 
 function writeLesson({ title, settings, steps }: Check, rule: string, observed: string): string {
   const sections = steps.flatMap(({ story, expected, run }, index) => [
-    `## step-${index + 1}: ${expected}`,
-    story,
+    `## step-${index + 1}: ${story}`,
+    expected,
     `> off: ${index === steps.length - 1 ? `Your rule fails here. ${observed}` : 'Your rule passes this step.'}`,
     "> on: This run uses Relevo's own rule.",
     ...toLines(run),

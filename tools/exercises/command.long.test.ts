@@ -36,7 +36,9 @@ test('a right rule passes, and what it prints stays out of the JSON', () => {
 test('a wrong rule fails with a story and a page', () => {
   const { status, result, message, link } = check(rule('return true'));
   expect([status, result]).toEqual([1, 'failed']);
-  expect(message).toContain('Observed: Cy broke the safety property "one vote a term"');
+  expect(message).toContain(
+    'Observed: Cy stopped, because it broke the safety property "one vote a term"',
+  );
   expect(readFileSync(new URL(link), 'utf8')).toContain("'#lesson=1.");
 });
 

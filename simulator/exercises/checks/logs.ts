@@ -80,7 +80,7 @@ const olderTerm = (length: string, entries: number): Check =>
 
 export const NEWER_LOG = [
   olderTerm('a longer', 12),
-  olderTerm('an equally long', 2),
+  olderTerm('an equally long', 3),
   olderTerm('a shorter', 0),
   check(
     'A candidate has the same last term, and a shorter log',

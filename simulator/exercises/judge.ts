@@ -134,7 +134,12 @@ function describeViolation(violation: string, playground: Playground): string {
     /^InvariantBroken: (invariant broken: )?([^:(]*[^:( ])/.exec(violation) ?? [];
   if (reason === undefined) return text;
   const nameOf = (id: string): string => playground.names().get(Number(id)) ?? id;
-  const cause = isProperty ? `it broke the safety property "${reason}"` : reason;
+  const cause = isProperty
+    ? `it broke the safety property "${reason}"`
+    : reason.replace(
+        /^nodes (\d+) and (\d+) both lead.*/,
+        'it accepted two leaders at once: $1 and $2',
+      );
   return `${node} stopped, because ${cause}`.replace(/\d+/g, nameOf);
 }
 

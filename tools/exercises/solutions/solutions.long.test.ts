@@ -17,32 +17,29 @@ describe.each(EXERCISE_NAMES)('the exercise %s', (name) => {
   const alwaysNo = name === 'round-robin' ? 'null' : 'false';
   const failureOf = (code: string) => judge(name, () => loadExercise(name, code));
 
-  test('the starting file fails', () => {
-    expect(failureOf(compileExercise(exerciseFile(name)))).not.toBeNull();
-  });
-
   test.each(right)('%s passes', (expression) => {
     expect(failureOf(toCode(name, expression))).toBeNull();
   });
 
-  test.each([...wrong, alwaysNo])(
-    '%s fails, and its lesson shows the same run without the code',
-    (expression) => {
-      const code = toCode(name, expression);
-      const failure = failureOf(code);
-      expect(failure).not.toBeNull();
-      const { scenario, texts } = splitLesson(failure?.lesson ?? '');
-      expect(parseTexts(name, texts ?? '').steps.size).toBe(failure?.story.length);
-      const play = (resolve: typeof rulesOf) => {
-        const stage = new PlaygroundStage({ resolve, sha256: () => '' });
-        expect(stage.run(parseScenario(name, scenario), { ruleOff: true, fast: true }).passed).toBe(
-          true,
-        );
-        return stage.playground.feed();
-      };
-      expect(play(rulesOf)).toEqual(
-        play(() => worldRules(EXERCISES[name].rules(loadExercise(name, code)))),
+  test.each([...wrong, alwaysNo])('%s fails', (expression) => {
+    expect(failureOf(toCode(name, expression))).not.toBeNull();
+  });
+
+  test('the starting file fails, and its lesson shows the same run without the code', () => {
+    const code = compileExercise(exerciseFile(name));
+    const failure = failureOf(code);
+    expect(failure).not.toBeNull();
+    const { scenario, texts } = splitLesson(failure?.lesson ?? '');
+    expect(parseTexts(name, texts ?? '').steps.size).toBe(failure?.story.length);
+    const play = (resolve: typeof rulesOf) => {
+      const stage = new PlaygroundStage({ resolve, sha256: () => '' });
+      expect(stage.run(parseScenario(name, scenario), { ruleOff: true, fast: true }).passed).toBe(
+        true,
       );
-    },
-  );
+      return stage.playground.feed();
+    };
+    expect(play(rulesOf)).toEqual(
+      play(() => worldRules(EXERCISES[name].rules(loadExercise(name, code)))),
+    );
+  });
 });

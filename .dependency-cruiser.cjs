@@ -203,6 +203,13 @@ module.exports = {
       to: { path: '^dashboard/server/(?!server[.]ts$)' },
     },
     {
+      name: 'only-exercises-load-student-code',
+      comment: 'No installed program may be able to run the rules of a student.',
+      severity: 'error',
+      from: { pathNot: `^tools/exercises/|${TEST}` },
+      to: { path: '^(tools/)?exercises/' },
+    },
+    {
       name: 'nothing-imports-main',
       comment:
         'A main.ts starts a process as soon as it is loaded; move shared code to another file.',

@@ -10,6 +10,11 @@ interface Plant {
 }
 
 const PLANTS: readonly Plant[] = [
+  {
+    file: 'services/node/faults/follower/main.ts',
+    text: "import '../../../../tools/exercises/loader.js';",
+    rule: 'only-exercises-load-student-code',
+  },
   { file: 'core/events/a.ts', text: "import '../kv/index.js';", rule: 'core-events-imports' },
   {
     file: 'services/proxy/guarded.ts',
@@ -131,6 +136,7 @@ const RESPECTABLE: Readonly<Record<string, string>> = {
   'core/raft/inside.test.ts':
     "import './testing/double.js';\nimport 'fast-check';\nimport '../kv/index.js';",
   'core/kv/index.ts': 'export {};',
+  'tools/exercises/loader.ts': 'export {};',
   'runtime/rpc/http2/frames.ts': 'export {};',
   'core/kv/c.ts': "import './b.js';",
   'core/session/frames.ts': 'export {};',

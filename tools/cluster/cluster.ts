@@ -133,6 +133,11 @@ export class Cluster {
     return this.#layout.record.clusterName;
   }
 
+  /** The exercises whose rules this cluster runs, or undefined for an ordinary cluster. */
+  get exercises(): readonly string[] | undefined {
+    return this.#layout.options.exercises;
+  }
+
   /** The settings of the user for the whole cluster. */
   get settings(): LocalCluster {
     return this.#layout.local;
@@ -279,8 +284,9 @@ export class Cluster {
   #newProcess(settings: ProcessSettings): ClusterProcess {
     const process = new ClusterProcess(settings);
     process.onExit(() => {
-      if (process.died)
-        for (const listener of this.#deathListeners) listener(describeDeath(process));
+      if (!process.died) return;
+      const reason = this.exercises === undefined ? '' : `\n${explainExit(settings.logFile)}`;
+      for (const listener of this.#deathListeners) listener(describeDeath(process) + reason);
     });
     return process;
   }

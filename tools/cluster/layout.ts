@@ -17,6 +17,7 @@ import {
 import { certificateDirectory } from './certificates.js';
 import type { Control } from './control.js';
 import { ClusterError } from './error.js';
+import { EXERCISE_PROGRAM, exerciseEnvironment } from './exercise.js';
 import {
   chooseNodePorts,
   choosePort,
@@ -71,6 +72,8 @@ export interface LayoutOptions {
   readonly control?: Control;
   /** Enables fault injection in the nodes, without control by the dashboard. */
   readonly breakable?: boolean;
+  /** Runs a student's rules for these exercises (`exercise.ts`). They may damage the data. */
+  readonly exercises?: readonly string[];
   /** Maps the name of a process to its own network, clock or disk, for tests that inject faults. */
   readonly placements?: ReadonlyMap<string, Placement>;
 }
@@ -164,10 +167,7 @@ export function nodeSettings(layout: Layout, node: NodeRecord): ProcessSettings 
     typeof electionTimeout === 'object'
       ? (electionTimeout[node.id] ?? electionTimeout[node.name])
       : electionTimeout;
-  const { control, breakable = control !== undefined } = layout.options;
-  const programDirectory = breakable ? join('services', 'node', 'faults') : 'services';
-  const program = join(programDirectory, campaigns ? 'leader' : 'follower');
-  return buildProcessSettings(layout, 'node', node.name, program, {
+  return buildProcessSettings(layout, campaigns ? 'leader' : 'follower', node.name, {
     NODE_ID: String(node.id),
     NODE_NAME: node.name,
     CLUSTER_STATE: layout.record.formed ? 'existing' : 'new',
@@ -182,7 +182,7 @@ export function nodeSettings(layout: Layout, node: NodeRecord): ProcessSettings 
 
 export function proxySettings(layout: Layout, proxy: ProxyPorts): ProcessSettings {
   const { control } = layout.options;
-  return buildProcessSettings(layout, 'proxy', proxy.name, join('services', 'proxy'), {
+  return buildProcessSettings(layout, 'proxy', proxy.name, {
     ...(control !== undefined && {
       CONTROL: 'true',
       DASHBOARD_TOKEN: control.token,
@@ -232,20 +232,29 @@ function configuredNodes(
   return count === undefined || count === nodes?.length ? nodes : null;
 }
 
+type Role = 'leader' | 'follower' | 'proxy';
+
+function programFolder(options: LayoutOptions, role: Role): string {
+  const { exercises, control, breakable = control !== undefined } = options;
+  if (exercises !== undefined) return EXERCISE_PROGRAM;
+  return breakable && role !== 'proxy' ? `services/node/faults/${role}` : `services/${role}`;
+}
+
 function buildProcessSettings(
   layout: Layout,
-  kind: 'node' | 'proxy',
+  role: Role,
   name: string,
-  programDirectory: string,
   environment: Readonly<Record<string, string>>,
 ): ProcessSettings {
-  const { tls, placements } = layout.options;
+  const { tls, placements, exercises } = layout.options;
+  const kind = role === 'proxy' ? 'proxy' : 'node';
   const placement = placements?.get(name);
   const own: Readonly<Record<string, string>> = {
     LOG_FORMAT: 'json',
     CLUSTER_NAME: layout.record.clusterName,
     NODES: nodesSetting(layout),
     ...(tls === true && { TLS_DIR: certificateDirectory(layout.dataDirectory, kind, name) }),
+    ...(exercises && exerciseEnvironment(role, exercises)),
     ...environment,
   };
   // The user's RELEVO_PORT would win over our PORT, so such variables are not passed on.
@@ -257,7 +266,7 @@ function buildProcessSettings(
     name,
     kind,
     launcher: placement?.launcher ?? [],
-    program: programFile(programDirectory),
+    program: programFile(programFolder(layout.options, role)),
     environment: {
       ...Object.fromEntries(inherited),
       ...placement?.environment,

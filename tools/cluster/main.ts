@@ -20,10 +20,11 @@ import {
   terminalEnvironment,
 } from '../../services/client/cli/index.js';
 import { bannerLines, startLines } from './banner.js';
-import { Cluster } from './cluster.js';
+import { Cluster, type ClusterOptions } from './cluster.js';
 import { ControlSocket } from './control-socket.js';
 import type { Control } from './control.js';
 import { ClusterError, explainFileError } from './error.js';
+import { checkExercises, exerciseWarning } from './exercise.js';
 import { parseStartOptions, type StartOptions } from './options.js';
 import { promptCommands } from './prompt/commands.js';
 import { smoke } from './smoke/smoke.js';
@@ -51,7 +52,15 @@ async function main(): Promise<number> {
     const options = parseStartOptions(process.argv.slice(2), process.cwd(), (text) => {
       process.stderr.write(escapeLines(text));
     });
-    return options.smoke ? await runSmoke(options) : await runCluster(options);
+    if (options.exercises !== undefined) return await runExercise(options, options.exercises);
+    if (options.smoke) return await runSmoke(options);
+    const dataDirectory = options.dataDirectory ?? join(process.cwd(), 'data');
+    return await runCluster({
+      ...options,
+      dataDirectory,
+      environment: process.env,
+      workingDirectory,
+    });
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? ExitCode.ok : ExitCode.usage;
     const expected = error instanceof ClusterError ? error : explainFileError(error);
@@ -61,17 +70,18 @@ async function main(): Promise<number> {
   }
 }
 
-async function runCluster(options: StartOptions): Promise<number> {
-  const dataDirectory = options.dataDirectory ?? join(process.cwd(), 'data');
+/** This cluster shares nothing with an ordinary one: no data, no name, no ports and no settings. */
+function runExercise(options: StartOptions, exercises: readonly string[]): Promise<number> {
+  checkExercises(exercises);
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'relevo-exercise-'));
+  process.on('exit', () => rmSync(dataDirectory, { recursive: true, force: true, maxRetries: 3 }));
+  return runCluster({ ...options, dataDirectory, clusterName: 'exercise', ports: 'random' });
+}
+
+async function runCluster(options: ClusterOptions): Promise<number> {
   const control = new ControlSocket();
   try {
-    const cluster = await Cluster.create({
-      ...options,
-      dataDirectory,
-      environment: process.env,
-      workingDirectory,
-      control,
-    });
+    const cluster = await Cluster.create({ ...options, control });
     await control.serve(cluster);
     return await runUntilShutdown(cluster, control);
   } finally {
@@ -79,10 +89,8 @@ async function runCluster(options: StartOptions): Promise<number> {
   }
 }
 
-async function runUntilShutdown(cluster: Cluster, control: Control): Promise<number> {
-  const shutdown = listenForShutdown();
-  printWrapped(startLines(cluster));
-  // Commands in this directory find the cluster through this file, wherever its data is.
+/** Lets the commands in this directory find the cluster, wherever its data is. */
+function register(cluster: Cluster): void {
   process.on(
     'exit',
     registerProxies(join(process.cwd(), DATA_ROOT), {
@@ -92,9 +100,21 @@ async function runUntilShutdown(cluster: Cluster, control: Control): Promise<num
       tlsDirectory: cluster.tlsDirectory ?? null,
     }),
   );
+}
+
+async function runUntilShutdown(cluster: Cluster, control: Control): Promise<number> {
+  const shutdown = listenForShutdown();
+  const { exercises } = cluster;
+  if (exercises === undefined) register(cluster);
+  printWrapped(exercises === undefined ? startLines(cluster) : exerciseWarning(exercises));
   try {
     await cluster.startAll();
-    await Promise.race([cluster.waitUntilReady(), shutdown.requested]);
+    const ready = cluster.waitUntilReady().catch((error: unknown) => {
+      // A wrong rule may prevent every election. The student needs the prompt to see why.
+      if (!(exercises && error instanceof ClusterError && error.code === 'not-ready')) throw error;
+      printWrapped([error.message, 'Your rule may be the cause; type: logs']);
+    });
+    await Promise.race([ready, shutdown.requested]);
     if (!shutdown.signal.aborted) {
       printWrapped(bannerLines(cluster, await cluster.leader(), control));
       await runPrompt(cluster, shutdown);
@@ -103,7 +123,7 @@ async function runUntilShutdown(cluster: Cluster, control: Control): Promise<num
     printLine('stopping the proxy, the followers and the leader');
     await cluster.stopAll();
   }
-  printLine(`stopped; the data is still in ${cluster.dataDirectory}`);
+  if (exercises === undefined) printLine(`stopped; the data is still in ${cluster.dataDirectory}`);
   return ExitCode.ok;
 }
 
@@ -118,6 +138,7 @@ async function runPrompt(cluster: Cluster, shutdown: Shutdown): Promise<void> {
   const terminal = terminalEnvironment();
   const cli = { ...terminal, environment: { ...terminal.environment, ...cluster.environment } };
   const prompt = new Prompt({
+    ...(cluster.exercises && { label: 'EXERCISE' }),
     cli,
     settings: settingsForEndpoints(cluster.endpoints, cli, cluster.tlsDirectory),
     commands: promptCommands(cluster),

@@ -2,9 +2,9 @@
  * Parses the command line of `npm start`, and defines its help. `settings-check.ts` later checks the values together
  * with the environment.
  */
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { resolve } from 'node:path';
-import { COMMAND_NAMES } from '../../runtime/text/command-names.js';
+import { COMMAND_NAMES, IS_PACKAGED } from '../../runtime/text/command-names.js';
 
 export interface StartOptions {
   readonly nodes?: number;
@@ -15,6 +15,8 @@ export interface StartOptions {
   readonly electionTimeout?: string | Readonly<Record<string, string>>;
   readonly smoke: boolean;
   readonly tls: boolean;
+  /** If given, the cluster runs a student's rules, in a temporary directory. */
+  readonly exercises?: readonly string[];
 }
 
 const DEFAULT_DATA = 'data';
@@ -28,6 +30,7 @@ interface Flags {
   readonly election?: string | Readonly<Record<string, string>>;
   readonly smoke?: boolean;
   readonly tls?: boolean;
+  readonly exercise?: readonly string[];
 }
 
 /**
@@ -60,11 +63,18 @@ export function parseStartOptions(
     )
     .option('--tls', 'use TLS for all connections, with new certificates')
     .option('--smoke', 'test: kill the leader under load, check the data, and stop');
+  if (!IS_PACKAGED) {
+    const help = 'run your rules on temporary data: names of exercises, their files, or all';
+    program.addOption(
+      new Option('--exercise <names...>', help).conflicts(['data', 'fresh', 'smoke']),
+    );
+  }
   program.parse([...words], { from: 'user' });
-  const { nodes, proxies, data, fresh, election, smoke, tls } = program.opts<Flags>();
+  const { nodes, proxies, data, fresh, election, smoke, tls, exercise } = program.opts<Flags>();
   return {
     ...(nodes === undefined ? {} : { nodes }),
     ...(election === undefined ? {} : { electionTimeout: election }),
+    ...(exercise === undefined ? {} : { exercises: exercise }),
     proxies,
     dataDirectory:
       data === undefined && smoke === true ? null : resolve(directory, data ?? DEFAULT_DATA),

@@ -1,5 +1,5 @@
 /** Tests the package as install.sh uses it: one file, unpacked outside the project. */
-import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
+import { execFileSync, spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -125,6 +125,20 @@ describe('R4 the artefact, unpacked in an empty directory', () => {
     });
     client.close();
     expect(answer).toEqual(SERVING);
+  });
+
+  test('cannot load the rules of a student', () => {
+    const files = readdirSync(join(root, 'package'), { recursive: true, encoding: 'utf8' });
+    const programs = files.filter((file) => /\.[cm]?js$/.test(file));
+    const containing = (text: string): string[] =>
+      programs.filter((file) => readFileSync(join(root, 'package', file), 'utf8').includes(text));
+    // A bundle names each of its sources in a comment.
+    expect(containing('// tools/cluster/layout.ts')).not.toEqual([]);
+    expect(containing('// tools/exercises/')).toEqual([]);
+    expect(containing('node:vm')).toEqual([]);
+    const start = [join(release, 'lib/bin/cluster.mjs'), '--exercise', 'majority'];
+    const { stderr } = spawnSync(process.execPath, start, { cwd: root, encoding: 'utf8' });
+    expect(stderr).toContain("unknown option '--exercise'");
   });
 
   test('its services load no code for fault injection', async () => {

@@ -15,6 +15,8 @@ const STATUS_TIMEOUT_MS = 300;
 const HISTORY_LINES = 1_000;
 
 export interface PromptOptions {
+  /** The word at the start of the prompt. Default: `relevo`. */
+  readonly label?: string;
   readonly cli: CliEnvironment;
   readonly settings: Settings;
   readonly commands: readonly Command[];
@@ -124,16 +126,17 @@ export class Prompt {
   /** Returns a prompt such as `relevo[ada★ t3]> `, with the leader and its term as the proxy knows them. */
   async #buildPromptText(): Promise<string> {
     const { colors } = this.#print;
+    const { label = 'relevo' } = this.#options;
     try {
       const response = await this.#connections
         .status(this.#options.settings)
         .read(STATUS_TIMEOUT_MS);
       const leader = findLeader(response);
-      if (leader !== null) return `relevo[${colors.green(`${leader.name}★`)} t${leader.term}]> `;
+      if (leader !== null) return `${label}[${colors.green(`${leader.name}★`)} t${leader.term}]> `;
       const term = Math.max(0, ...response.nodes.map(({ state }) => state?.term ?? 0));
-      return `relevo[${colors.yellow('no leader')} t${term}]> `;
+      return `${label}[${colors.yellow('no leader')} t${term}]> `;
     } catch {
-      return 'relevo> ';
+      return `${label}> `;
     }
   }
 

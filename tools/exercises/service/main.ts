@@ -1,0 +1,56 @@
+/**
+ * Runs a node or a proxy with the rules of a student, for `npm start -- --exercise`. This is the only service that
+ * loads such code. It is not part of the package, which is also what a host installs.
+ */
+import { basename, resolve } from 'node:path';
+import {
+  EXERCISE_NAMES,
+  EXERCISES,
+  isExerciseName,
+} from '../../../simulator/exercises/catalogue.js';
+import { worldRules, type Wrong } from '../../../simulator/mutants/bugs/wrong.js';
+import { ORDER_VARIABLE, type ExerciseOrder } from '../../cluster/exercise.js';
+import { compileExercise, ExerciseError, exerciseFile, loadExercise } from '../loader.js';
+
+const order =
+  process.env[ORDER_VARIABLE] ?? refuse('Start this with: npm start -- --exercise NAME');
+const { role, exercises, directory } = JSON.parse(order) as ExerciseOrder;
+const words = exercises.flatMap((word): readonly string[] =>
+  word === 'all' ? EXERCISE_NAMES : [word],
+);
+const rules = worldRules(words.map(loadRules).reduce(merge));
+
+if (role === 'proxy') {
+  const { runProxy } = await import('../../../services/proxy/process/run.js');
+  await runProxy([], undefined, rules.router);
+} else if (role !== 'check') {
+  const { runBreakableNode } = await import('../../../services/node/faults/breakable-node.js');
+  await runBreakableNode({ asksToLead: role === 'leader' }, rules);
+}
+
+/** `word` is the name of an exercise, or the path of a file with such a name. */
+function loadRules(word: string): Wrong {
+  const name = basename(word, '.ts');
+  if (!isExerciseName(name))
+    refuse(`There is no exercise "${name}". Choose from: ${EXERCISE_NAMES.join(', ')}, all.`);
+  const file = word === name ? exerciseFile(name) : resolve(directory, word);
+  try {
+    return EXERCISES[name].rules(loadExercise(name, compileExercise(file)));
+  } catch (error) {
+    if (error instanceof ExerciseError) refuse(`${name}: ${error.message}`);
+    throw error;
+  }
+}
+
+function merge(a: Wrong, b: Wrong): Wrong {
+  const tables = Object.keys(b) as (keyof Wrong)[];
+  return {
+    ...a,
+    ...Object.fromEntries(tables.map((table) => [table, { ...a[table], ...b[table] }])),
+  };
+}
+
+function refuse(message: string): never {
+  console.error(message);
+  process.exit(2);
+}

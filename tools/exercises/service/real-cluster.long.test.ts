@@ -1,0 +1,136 @@
+/** Types the lines of exercises/real-cluster.md into real clusters, and expects what the page says. */
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { EXERCISE_NAMES } from '../../../simulator/exercises/catalogue.js';
+import { withCluster } from '../../../testing/end-to-end/temporary.js';
+import { textOf } from '../../../testing/repository/tree.js';
+import { poll, until } from '../../cluster/index.js';
+import { parseStartOptions } from '../../cluster/options.js';
+import { programFile } from '../../cluster/programs.js';
+import { withPrompt } from '../../cluster/testing/typing.js';
+
+const PAGE = textOf('exercises/real-cluster.md');
+const RIGHT: Readonly<Record<string, string>> = {
+  'repeated-write': 'isRepeat = (number, applied) => applied.includes(number)',
+  'safe-reads': 'mayAnswerRead = (replies, size) => replies + 1 > size / 2',
+  'round-robin': `pickNode = (nodes, last) => {
+    const ids = nodes.filter((node) => node.isHealthy && !node.isLeader).map((node) => node.id);
+    return ids.find((id) => id > last) ?? ids[0] ?? nodes.find((node) => node.isHealthy)?.id ?? null;
+  }`,
+  majority: 'isMajority = (count, size) => count > size / 2',
+  'newer-log': 'isUpToDate = (a, b) => (a.term - b.term || a.index - b.index) >= 0',
+  'old-leader': 'acceptsLeader = (leader, own) => leader >= own',
+  'matching-logs': 'logsMatch = (own, previous) => own === previous',
+};
+/** The page describes these two tables in words. READS is the third column from the right. */
+const READS: Readonly<Record<string, RegExp>> = {
+  '2 reads for ada': /^ada .* 2 +\d+ +127/m,
+  '1 read for bob, and 1 for cy': /^bob .* [1-9] +\d+ +127.*\ncy .* [1-9] +\d+ +127/m,
+};
+
+const folder = mkdtempSync(join(tmpdir(), 'relevo-student-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+function writeSolution(name: string, code = ''): string {
+  const file = join(folder, `${name}.ts`);
+  writeFileSync(file, `export const ${code};`);
+  return file;
+}
+
+test('the page covers every exercise', () => {
+  const missing = EXERCISE_NAMES.filter(
+    (name) => !PAGE.includes(name in RIGHT ? `## ${name}\n` : `**${name}**`),
+  );
+  expect(missing).toEqual([]);
+});
+
+describe.each(Object.keys(RIGHT))('%s', (name) => {
+  const section = PAGE.split('\n## ').find((text) => text.startsWith(name)) ?? '';
+  const after = (start: string): string[] =>
+    section.split('\n').flatMap((line) => (line.startsWith(start) ? line.slice(start.length) : []));
+  const resultOf = (label: string): RegExp => {
+    const text = after(`- ${label}: `).join();
+    return READS[text] ?? new RegExp(text.slice(1, -1).replaceAll(' … ', '.*'), 's');
+  };
+
+  test.each([
+    ['Starting file', 'Right rule'],
+    ['Right rule', 'Starting file'],
+  ])(
+    '%s',
+    async (label, other) => {
+      const options = parseStartOptions(
+        after('$ npm start -- ').join().split(' '),
+        folder,
+        () => undefined,
+      );
+      const exercises = [label === 'Right rule' ? writeSolution(name, RIGHT[name]) : name];
+      // On a busy host, the proxy must not suspect a node before the next request has reached it.
+      const environment = { NODE_SILENCE: '1s' };
+      await withCluster({ ...options, exercises, environment }, ({ cluster }) =>
+        withPrompt(cluster, async (type) => {
+          const lines = after('> ');
+          let screen = '';
+          for (const line of lines) screen = await type(line);
+          // A slow host may need longer than the page's last sleep.
+          const isTimed = lines.at(-2)?.startsWith('sleep') === true;
+          await poll(20_000, async () => {
+            if (!isTimed || resultOf(label).test(screen)) return true;
+            screen = await type(lines.at(-1) ?? '');
+            return null;
+          });
+          expect(screen).toMatch(resultOf(label));
+          expect(screen).not.toMatch(resultOf(other));
+        }),
+      );
+    },
+    120_000,
+  );
+});
+
+describe('npm start -- --exercise', () => {
+  const command = [programFile('tools/cluster'), '--exercise'];
+
+  test.each([
+    [['majority', '--data', 'data'], 'cannot be used with'],
+    [['majority', '--fresh'], 'cannot be used with'],
+    [['minority'], 'There is no exercise "minority"'],
+    [['commit.ts'], 'Syntax error in line 1'],
+  ])('refuses %j', (words, message) => {
+    writeSolution('commit', '= =');
+    const { status, stderr } = spawnSync(process.execPath, [...command, ...words], {
+      cwd: folder,
+      env: {},
+      encoding: 'utf8',
+    });
+    expect([status, stderr]).toEqual([2, expect.stringContaining(message)]);
+  });
+
+  test('warns, serves its dashboard, and touches no ordinary data', async () => {
+    const data = join(folder, 'data');
+    mkdirSync(data);
+    const child = spawn(process.execPath, [...command, 'all', '--nodes', '1'], {
+      cwd: folder,
+      env: { RELEVO_DATA_DIR: data },
+    });
+    const closed = once(child, 'close');
+    let screen = '';
+    child.stdout.on('data', (chunk: Buffer) => (screen += chunk.toString()));
+    const temporary = (): string => /; data: (\S+)/.exec(screen)?.[1] ?? '';
+    try {
+      await until('it is ready', () => screen.includes('try: '));
+      expect(screen).toContain('this cluster runs YOUR CODE');
+      const page = await fetch(/dashboard: (\S+)/.exec(screen)?.[1] ?? '');
+      expect(await page.text()).toContain('<script');
+      expect(readdirSync(temporary())).toContain('ada');
+      expect(readdirSync(data)).toEqual([]);
+    } finally {
+      child.kill();
+      await closed;
+    }
+    expect(existsSync(temporary())).toBe(false);
+  });
+});

@@ -4,27 +4,27 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { EXERCISE_NAMES } from '../../../simulator/exercises/catalogue.js';
+import { EXERCISE_NAMES, type ExerciseName } from '../../../simulator/exercises/catalogue.js';
 import { withCluster } from '../../../testing/end-to-end/temporary.js';
+import { sized } from '../../../testing/jest/size.js';
 import { textOf } from '../../../testing/repository/tree.js';
 import { poll, until } from '../../cluster/index.js';
 import { parseStartOptions } from '../../cluster/options.js';
 import { programFile } from '../../cluster/programs.js';
 import { withPrompt } from '../../cluster/testing/typing.js';
+import { SOLUTIONS, toCode } from './solutions.js';
 
 const PAGE = textOf('exercises/real-cluster.md');
-const RIGHT: Readonly<Record<string, string>> = {
-  'repeated-write': 'isRepeat = (number, applied) => applied.includes(number)',
-  'safe-reads': 'mayAnswerRead = (replies, size) => replies + 1 > size / 2',
-  'round-robin': `pickNode = (nodes, last) => {
-    const ids = nodes.filter((node) => node.isHealthy && !node.isLeader).map((node) => node.id);
-    return ids.find((id) => id > last) ?? ids[0] ?? nodes.find((node) => node.isHealthy)?.id ?? null;
-  }`,
-  majority: 'isMajority = (count, size) => count > size / 2',
-  'newer-log': 'isUpToDate = (a, b) => (a.term - b.term || a.index - b.index) >= 0',
-  'old-leader': 'acceptsLeader = (leader, own) => leader >= own',
-  'matching-logs': 'logsMatch = (own, previous) => own === previous',
-};
+/** CI runs the first three, and `npm run proof` all. */
+const SHOWN: readonly ExerciseName[] = [
+  'repeated-write',
+  'safe-reads',
+  'round-robin',
+  'majority',
+  'newer-log',
+  'old-leader',
+  'matching-logs',
+];
 /** The page describes these two tables in words. READS is the third column from the right. */
 const READS: Readonly<Record<string, RegExp>> = {
   '2 reads for ada': /^ada .* 2 +\d+ +127/m,
@@ -34,20 +34,20 @@ const READS: Readonly<Record<string, RegExp>> = {
 const folder = mkdtempSync(join(tmpdir(), 'relevo-student-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-function writeSolution(name: string, code = ''): string {
+function writeSolution(name: string, code: string): string {
   const file = join(folder, `${name}.ts`);
-  writeFileSync(file, `export const ${code};`);
+  writeFileSync(file, code);
   return file;
 }
 
 test('the page covers every exercise', () => {
   const missing = EXERCISE_NAMES.filter(
-    (name) => !PAGE.includes(name in RIGHT ? `## ${name}\n` : `**${name}**`),
+    (name) => !PAGE.includes(SHOWN.includes(name) ? `## ${name}\n` : `**${name}**`),
   );
   expect(missing).toEqual([]);
 });
 
-describe.each(Object.keys(RIGHT))('%s', (name) => {
+describe.each(SHOWN.slice(0, sized(3)))('%s', (name) => {
   const section = PAGE.split('\n## ').find((text) => text.startsWith(name)) ?? '';
   const after = (start: string): string[] =>
     section.split('\n').flatMap((line) => (line.startsWith(start) ? line.slice(start.length) : []));
@@ -67,7 +67,9 @@ describe.each(Object.keys(RIGHT))('%s', (name) => {
         folder,
         () => undefined,
       );
-      const exercises = [label === 'Right rule' ? writeSolution(name, RIGHT[name]) : name];
+      const exercises = [
+        label === 'Right rule' ? writeSolution(name, toCode(name, SOLUTIONS[name].right[0])) : name,
+      ];
       // On a busy host, the proxy must not suspect a node before the next request has reached it.
       const environment = { NODE_SILENCE: '1s' };
       await withCluster({ ...options, exercises, environment }, ({ cluster }) =>

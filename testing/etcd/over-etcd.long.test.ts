@@ -271,23 +271,28 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
     TEST_MS_MAX,
   );
 
-  test('forged tokens are refused at once, and do not stop other writes', async () => {
-    const etcd = await startEtcd(() => ['--bcrypt-cost=4']);
-    const { address, client } = await proxyBefore(etcd.addresses, { BACKEND_USER: 'root:secret' });
-    const root = { name: 'root', password: 'secret' };
-    await client.call('Auth/UserAdd', { ...root, options: {} });
-    await client.call('Auth/UserGrantRole', { user: 'root', role: 'root' });
-    await client.call('Auth/AuthEnable');
-    const post = async (path: string, body: object, authorization = ''): Promise<string> => {
-      const request = { method: 'POST', body: JSON.stringify(body), headers: { authorization } };
-      return (await fetch(`http://${address}/v3/${path}`, request)).text();
-    };
-    for (const path of ['kv/put', 'kv/range']) {
-      expect(await post(path, { key: 'YQ==' }, 'forged.99999999')).toContain('invalid auth token');
-    }
-    const { token } = JSON.parse(await post('auth/authenticate', root)) as { token: string };
-    expect(await post('kv/put', { key: 'YQ==' }, token)).toContain('revision');
-  });
+  test.each([{ BACKEND_USER: 'root:secret' }, { BACKEND_USER: 'root:wrong' }, {}])(
+    'forged tokens are refused at once, and do not stop other writes (%j)',
+    async (settings) => {
+      const etcd = await startEtcd(() => ['--bcrypt-cost=4']);
+      const { address, client } = await proxyBefore(etcd.addresses, settings);
+      const root = { name: 'root', password: 'secret' };
+      await client.call('Auth/UserAdd', { ...root, options: {} });
+      await client.call('Auth/UserGrantRole', { user: 'root', role: 'root' });
+      await client.call('Auth/AuthEnable');
+      const post = async (path: string, body: object, authorization = ''): Promise<string> => {
+        const request = { method: 'POST', body: JSON.stringify(body), headers: { authorization } };
+        return (await fetch(`http://${address}/v3/${path}`, request)).text();
+      };
+      for (const path of ['kv/put', 'kv/range']) {
+        expect(await post(path, { key: 'YQ==' }, 'forged.99999999')).toContain(
+          'invalid auth token',
+        );
+      }
+      const { token } = JSON.parse(await post('auth/authenticate', root)) as { token: string };
+      expect(await post('kv/put', { key: 'YQ==' }, token)).toContain('revision');
+    },
+  );
 
   test.each(['true', 'false'])(
     'watches get a history that exceeds the memory of the proxy (FAST_HTTP2=%s)',

@@ -26,6 +26,7 @@ import {
 import type { SeenRevision } from '../../../../core/kv/index.js';
 import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
 import {
+  AuthenticateResponse,
   RangeRequest,
   RangeResponse,
   StatusResponse,
@@ -101,6 +102,7 @@ export interface MemberContext {
   readonly memory: ClientMemory;
   readonly user: OwnUser;
   readonly history: EtcdHistory;
+  readonly connectedMembers: readonly EtcdMember[];
   readonly voterCount: number;
   readonly hasLeader: boolean;
   /** The certificate that the proxy presents to etcd, or null without TLS. */
@@ -213,13 +215,22 @@ export class EtcdMember {
     tryReserve?: (bytes: number) => boolean,
   ): Promise<Uint8Array> {
     const call = (checked: string) => this.#call(method, message, checked, timeoutMs, tryReserve);
-    return this.#tokens.isHarmless(token) ? call(token) : this.checkToken(token).then(call);
+    const response = this.#tokens.isHarmless(token)
+      ? call(token)
+      : this.checkToken(token).then(call);
+    return method === 'Authenticate' ? response.then(this.#recordLogin) : response;
   }
 
-  /** Resolves with the token to send in place of a client's token. If the check fails, etcd must decide. */
+  /** Resolves with the token to send in place of a client's token. Rejects if the member has no leader. */
   checkToken(token: string): Promise<string> {
-    return this.#tokens.check(token).catch(() => token);
+    return this.#tokens.check(token);
   }
+
+  readonly #recordLogin = (response: Uint8Array): Uint8Array => {
+    const { token } = decode(AuthenticateResponse, response);
+    for (const member of this.#cluster.connectedMembers) member.#tokens.recordLogin(token);
+    return response;
+  };
 
   async #readCommitIndex(): Promise<number> {
     // Even a read that etcd refuses has waited for the leader's commit index.

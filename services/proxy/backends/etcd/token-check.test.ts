@@ -1,4 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
+import { notConnectedError } from './failures.js';
 import { INVALID_TOKEN, TokenCheck } from './token-check.js';
 
 function atIndex10() {
@@ -42,9 +43,18 @@ test('a token does not depend on a read that began before it arrived', async () 
   const first = tokens.check('first.11');
   await setImmediate();
   const second = tokens.check('second.12');
-  reads[0]?.reject(new Error('no leader'));
-  await expect(first).rejects.toThrow('no leader');
+  reads[0]?.reject(notConnectedError());
+  await expect(first).rejects.toThrow('not connected');
   await setImmediate();
   reads[1]?.resolve(12);
   expect(await second).toBe('second.12');
+});
+
+test('without the right to read the index, only tokens up to the newest login pass', async () => {
+  const tokens = new TokenCheck(() => Promise.reject(new Error('user name is empty')));
+  tokens.recordLogin('new.11');
+  expect([await tokens.check('new.11'), await tokens.check('forged.12')]).toEqual([
+    'new.11',
+    INVALID_TOKEN,
+  ]);
 });

@@ -3,6 +3,7 @@
  * its login, as in `aBcD.17`. Before the member checks it, it waits until it has applied that index, without a time limit
  * (`isValidSimpleToken` in etcd's server/auth). Calls with a huge index would thus fill the proxy's streams and windows.
  */
+import { isMemberDown, isTimeout, notConnectedError } from './failures.js';
 
 /** etcd refuses this token at once, or ignores it if it has no users. */
 export const INVALID_TOKEN = 'invalid';
@@ -39,10 +40,24 @@ export class TokenCheck {
     this.#knownIndex = Math.max(this.#knownIndex, index);
   }
 
-  /** Resolves with the token to send in place of this one. Rejects if the commit index can't be read. */
+  /** Records a token that etcd has just issued. It needs no read, which the proxy may lack the right for. */
+  recordLogin(token: string): void {
+    const index = awaitedIndex(token);
+    if (index !== Infinity) this.advance(index);
+  }
+
+  /**
+   * Resolves with the token to send in place of this one. If etcd refuses to tell its commit index, an unknown token counts
+   * as invalid, so that its client logs in again. Rejects if the member does not answer; the router then retries.
+   */
   async check(token: string): Promise<string> {
     if (awaitedIndex(token) === Infinity) return INVALID_TOKEN;
-    if (!this.isHarmless(token)) await this.#read();
+    if (!this.isHarmless(token)) {
+      await this.#read().catch((error: unknown) => {
+        const isUnanswered = isMemberDown(error) || isTimeout(error);
+        if (isUnanswered && !this.isHarmless(token)) throw notConnectedError();
+      });
+    }
     return this.isHarmless(token) ? token : INVALID_TOKEN;
   }
 

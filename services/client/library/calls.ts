@@ -121,8 +121,9 @@ export const DEFAULT_CALL: CallSettings = Object.freeze({
 /** One call may need several logins, because each change of the password invalidates the token. */
 const LOGINS_PER_CALL_MAX = 3;
 
-/** What a client needs to release its locks. Any other call after `close` could take effect without its lock. */
+/** What a client needs to keep and release its locks. Any other call after `close` could take effect without its lock. */
 const RELEASE_METHODS: readonly number[] = [
+  METHODS.LeaseKeepAlive.number,
   METHODS.LeaseRevoke.number,
   METHODS.Authenticate.number,
 ];
@@ -310,7 +311,7 @@ export class Calls {
 
   /**
    * Waits for the pending calls, then for `lastCalls`, and ends the session and the connection. Aborts after `timeoutMs`.
-   * `lastCalls` may only revoke leases, and must not reject.
+   * `lastCalls` may only revoke leases, and must not reject. With it, keep-alives pass until it has ended.
    */
   close(timeoutMs: number, lastCalls: (() => Promise<unknown>) | null = null): Promise<void> {
     if (this.#isClosed) return Promise.resolve();

@@ -1,6 +1,7 @@
 /** Locks and elections of the library. */
 import { once } from 'node:events';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
+import { METHODS } from '../../../core/api/methods.js';
 import { MemoryNode } from '../cli/testing/memory-node.js';
 import { Relevo, type Ownership } from '../index.js';
 
@@ -177,6 +178,28 @@ describe('close()', () => {
     await closing.close(50);
     expect(await write).toMatchObject({ outcome: 'unknown' });
     expect(await candidates()).toBe(1);
+  });
+
+  test.each([
+    ['a lock', () => closing.lock('job', { ttl: 1 })],
+    ['a lease', async () => closing.lease.keepAlive((await closing.lease.grant(1)).lease)],
+  ])('renews %s while it waits for a write', async (_, hold) => {
+    // The short time to live would make a slow host lose the lease.
+    const keepAliveOnce = closing.lease.keepAliveOnce.bind(closing.lease);
+    closing.lease.keepAliveOnce = (lease) => keepAliveOnce(lease);
+    await hold();
+    node.mute = true;
+    const cancel = new AbortController();
+    const write = closing.put('a', '1', { signal: cancel.signal }).catch(() => undefined);
+    const closed = closing.close(60_000);
+    await nextTurn();
+    node.requests.length = 0;
+    while (!node.requests.some(({ method }) => method === METHODS.LeaseKeepAlive.number))
+      await pause(5);
+    node.mute = false;
+    cancel.abort();
+    await Promise.all([write, closed]);
+    expect(await candidates()).toBe(0);
   });
 
   test('refuses a later write, which could otherwise happen without the lock', async () => {

@@ -59,15 +59,14 @@ const activeCandidates = new WeakMap<Leases, Set<Candidate>>();
 const closedClients = new WeakSet<Leases>();
 
 /**
- * Ends all candidacies of a client that closes. Returns a function that revokes their leases, or null if there are none.
- * Call it after the writes in flight, so that these still happen under their locks.
+ * Ends all candidacies of a client that closes. Returns a function that revokes their leases.
+ * Call it after the writes in flight, so that these still happen under their locks. Until then, the leases are renewed.
  */
-export function endCandidacies(leases: Leases): (() => Promise<unknown>) | null {
+export function endCandidacies(leases: Leases): () => Promise<unknown> {
   closedClients.add(leases);
   const candidates = [...(activeCandidates.get(leases) ?? [])];
-  if (candidates.length === 0) return null;
-  for (const candidate of candidates) Candidate.handleClose(candidate);
-  return () => Promise.allSettled(candidates.map(({ lease }) => leases.revoke(lease)));
+  const revocations = candidates.map((candidate) => Candidate.handleClose(candidate));
+  return () => Promise.allSettled(revocations.map((revoke) => revoke()));
 }
 
 function throwIfClosed({ leases, name }: Candidacy): void {
@@ -201,8 +200,12 @@ class Candidate implements Ownership {
   }
 
   /** @internal */
-  static handleClose(candidate: Candidate): void {
+  static handleClose(candidate: Candidate): () => Promise<unknown> {
     candidate.#endOwnership('the client was closed');
+    return () => {
+      candidate.#keepAlive.stop();
+      return candidate.#candidacy.leases.revoke(candidate.lease);
+    };
   }
 
   async release(options: CallOptions = {}): Promise<void> {
@@ -268,7 +271,7 @@ class Candidate implements Ownership {
 
   #endOwnership(reason: string): void {
     activeCandidates.get(this.#candidacy.leases)?.delete(this);
-    this.#keepAlive.stop();
+    if (!closedClients.has(this.#candidacy.leases)) this.#keepAlive.stop();
     const message = `this client does not own ${this.#candidacy.name}: ${reason}`;
     this.#ownershipEnded.abort(new RelevoError('not-owner', 'refused', message));
   }

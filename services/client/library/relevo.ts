@@ -266,6 +266,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   /**
    * Waits for calls in flight, then releases this client's locks and leaderships, and closes the connection. It takes
    * at most `timeoutMs` (default 5,000); a lock that is not released by then expires. Leases from `lease.grant` stay.
+   * Keep-alives continue while it waits.
    */
   close(timeoutMs: number = CLOSE_TIMEOUT_MS): Promise<void> {
     return this.#calls.close(timeoutMs, endCandidacies(this.lease));

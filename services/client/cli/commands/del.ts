@@ -1,5 +1,6 @@
 /** `relevo del` deletes one key, or all keys with a prefix in one revision. */
 import { endOfPrefix, hasCode } from '../../index.js';
+import { isEtcdMember } from '../cluster/status-client.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import type { Command } from '../command.js';
@@ -9,6 +10,8 @@ import { countKeys } from '../undo/preview.js';
 import { formatRevert } from '../undo/revert-command.js';
 
 const GROUPS_MAX = 10;
+/** The part of the quota that the deletion of one key takes (docs/decisions/history.md). */
+const BYTES_PER_DELETION = 40;
 
 export const del: Command<[string?], { prefix?: string; yes?: true }> = {
   name: 'del',
@@ -34,6 +37,7 @@ export const del: Command<[string?], { prefix?: string; yes?: true }> = {
         throw error;
       });
       if (count === 0) return reportMissing(invocation, name);
+      await warnIfFinal(invocation, count ?? 0);
       const keys = count === null ? 'all keys with this prefix' : countKeys(count);
       if (!(await invocation.confirm(`Delete ${keys}?`))) return ExitCode.negative;
     }
@@ -53,6 +57,17 @@ export const del: Command<[string?], { prefix?: string; yes?: true }> = {
     return ExitCode.ok;
   },
 };
+
+/** A store that is at its quota after a deletion compacts at once, because it would otherwise refuse all writes. */
+async function warnIfFinal(invocation: Invocation, count: number): Promise<void> {
+  const cluster = await invocation.status().catch(() => null);
+  const state = cluster?.nodes.find((node) => node.connected && node.state?.dataLimitBytes)?.state;
+  if (state === undefined || isEtcdMember(state)) return;
+  if (state.dataBytes + count * BYTES_PER_DELETION < state.dataLimitBytes) return;
+  invocation.print.note(
+    'The store is too full to keep these keys for an undo. Save them with export first.',
+  );
+}
 
 /** Lists the keys, grouped up to their next `/`, so that `config` reveals `config-old/`. Returns their number. */
 async function previewPrefix(invocation: Invocation, prefix: Uint8Array): Promise<number> {

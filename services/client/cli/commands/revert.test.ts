@@ -1,4 +1,5 @@
 /** `revert`, `undelete`, `import` and the question of `del`, on a node in memory. Its first write has revision 2. */
+import { unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
 import type { RelevoClient } from '../../index.js';
 import { splitWords } from '../prompt/shell-words.js';
 import { TestWorld } from '../testing/test-world.js';
@@ -37,6 +38,21 @@ function answer(text: string, meanwhile?: () => unknown): void {
     return text;
   };
 }
+
+test.each([
+  [919, false],
+  [920, true],
+])(
+  'with %d of 1000 bytes in use, del warns that there is no undo: %s',
+  async (dataBytes, warns) => {
+    await write('k/a=1 k/b=1');
+    const ada = { ...unknownNodeState(1, 'ada'), dataBytes, dataLimitBytes: 1_000 };
+    const node = { state: ada, connected: true, silentMs: 0, reads: 0, writes: 0, address: '' };
+    world.cluster = { clusterId: 'memory', servedBy: 'proxy', queued: 0, nodes: [node] };
+    answer('n');
+    expect((await run('del --prefix k/')).err.includes('too full')).toBe(warns);
+  },
+);
 
 test('del --prefix shows what the prefix also matches, and asks', async () => {
   await write('config/a=1 config/b=2 config-old/a=3 other=4');

@@ -134,7 +134,7 @@ test('a voter is not removed if writes would stop', async () => {
   const [one, other] = await followers();
   await cluster.kill(one?.name ?? '');
   const refused = await member('remove', other?.name ?? '');
-  expect(refused.exit).toBe(1);
+  expect(refused.exit).toBe(2);
   expect(refused.err).toMatch(/only 1 of the 2 voters would answer then, and writes would stop/);
   expect(refused.err).toContain(`that do not answer: ${one?.name}`);
   const leader = await cluster.leader();

@@ -213,10 +213,10 @@ test('update records another address', async () => {
   expect(asked).toEqual(['update 2 10.0.0.9:2379']);
 });
 
-test('a refusal of the leader is an answer, and exits with 1', async () => {
+test('a refusal of the leader exits with 2, like other refusals', async () => {
   world.changeMember = () => Promise.reject(new AdminRefused('writes would stop'));
   expect(await world.run('member', 'remove', 'bob')).toMatchObject({
-    exit: 1,
+    exit: 2,
     err: 'relevo: writes would stop\n',
   });
 });

@@ -13,7 +13,7 @@ import type { Invocation } from '../invocation.js';
 import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
 import { joinInstructions, resolveNewMember } from '../cluster/new-member.js';
 import { parseDurationMs } from '../option-values.js';
-import { findLeader, StatusUnavailable } from '../cluster/status-client.js';
+import { AdminRefused, findLeader, StatusUnavailable } from '../cluster/status-client.js';
 import { withSubcommands, type Actions } from '../subcommands.js';
 
 const DEFAULT_WAIT_MS = 600_000;
@@ -50,7 +50,10 @@ export const member = withSubcommands(
   ACTIONS,
   async (run, invocation, [node = '', address = ''], options: { wait?: number }) => {
     const waitMs = options.wait ?? DEFAULT_WAIT_MS;
-    printMembers(invocation, await run(invocation, { node, address, waitMs }));
+    const members = await run(invocation, { node, address, waitMs }).catch((error: unknown) => {
+      throw error instanceof AdminRefused ? new PreconditionFailed(error.message) : error;
+    });
+    printMembers(invocation, members);
     return ExitCode.ok;
   },
   {

@@ -60,3 +60,10 @@ describe('the options of npm start', () => {
     expect(() => parse(...words)).toThrow(CommanderError);
   });
 });
+
+test('the help names no page, because the package has none', () => {
+  let help = '';
+  expect(() => parseStartOptions(['--wrong'], '/here', (text) => void (help += text))).toThrow();
+  expect(help).toContain('.env.example');
+  expect(help).not.toContain('docs/');
+});

@@ -223,7 +223,7 @@ export const ENGLISH = {
   'call-to-proxy': 'call {call}: {Request}, sent to the proxy',
   'call-to-node': 'call {call}: {Request}, sent to #{node}',
   'call-answered': 'call {call}, {Request}: {Result}, answered by #{node} at revision {revision}',
-  'call-failed': 'call {call}, {Request}: {Failure}: {detail}',
+  'call-failed': 'call {call}, {Request}: {Failure}',
   done: 'done',
   'no-such-key': 'no such key',
   'condition-false': 'the condition was false',

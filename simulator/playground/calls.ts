@@ -110,9 +110,9 @@ function describeResult({ action, value, succeeded }: CallStatus): Phrase {
 }
 
 function describeCall(status: CallStatus): Phrase {
-  const { call, action, message: detail, servedBy: node, revision } = status;
+  const { call, action, servedBy: node, revision } = status;
   const values = { call, Request: describeRequest(action) };
   const failure = describeFailure(status);
-  if (failure !== null) return phrase('call-failed', { ...values, Failure: failure, detail });
+  if (failure !== null) return phrase('call-failed', { ...values, Failure: failure });
   return phrase('call-answered', { ...values, Result: describeResult(status), node, revision });
 }

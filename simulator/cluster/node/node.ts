@@ -33,7 +33,7 @@ export interface NodeWatch {
   /** The node refuses to start because its directory is damaged. */
   refused(node: SimulatedNode, why: string): void;
   /** A peer was rejected because its directory is not the known one. */
-  strangerRefused(node: SimulatedNode, peer: number, why: string): void;
+  strangerRefused(node: SimulatedNode, peer: number): void;
   sent(node: SimulatedNode, to: NodeId, message: PeerMessage): void;
   reported(node: SimulatedNode, report: Report): void;
 }
@@ -79,8 +79,8 @@ export class SimulatedNode extends Process implements PeersOwner {
       world,
       this,
       {
-        refused: (peer, why) => {
-          watch.strangerRefused(this, peer, why);
+        refused: (peer) => {
+          watch.strangerRefused(this, peer);
         },
         sent: (to, message) => {
           watch.sent(this, to, message);

@@ -78,6 +78,12 @@ export class PlaygroundWatch implements NodeWatch {
   }
 
   reported(node: SimulatedNode, report: Report): void {
-    this.world.feed.push({ atMs: this.world.now, node: node.id, ...describeReport(report) });
+    // The feed already has the result of each call, without session numbers.
+    if (report.type === 'request') return;
+    const { feed, now } = this.world;
+    const line = { atMs: now, node: node.id, ...describeReport(report) };
+    // A restored link delivers many old heartbeats at once, and each gets the same answer.
+    const last = feed.at(-1);
+    if (last?.atMs !== now || last.node !== line.node || last.text !== line.text) feed.push(line);
   }
 }

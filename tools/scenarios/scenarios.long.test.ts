@@ -27,8 +27,8 @@ function failures({ steps }: ScenarioRunRecord): readonly string[] {
   );
 }
 
-/** JSON, a name from the code, or a node id that the dashboard would not replace with a name. */
-const INTERNAL_LABEL = /":|\b[A-Z]?[a-z]+[A-Z]|nodes? \d{4}/;
+/** JSON, a request id, a name from the code, or a node id that the dashboard would not replace with a name. */
+const INTERNAL_LABEL = /":|\d:\d|\b[A-Z]?[a-z]+[A-Z]|nodes? \d{4}/;
 
 /** The steps whose text comes after its picture: they only look at a still picture, or wait for what has happened. */
 function findLateSteps({ steps }: ScenarioRunRecord): readonly string[] {

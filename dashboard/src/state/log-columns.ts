@@ -22,7 +22,7 @@ const HOUSEKEEPING = new Set([
   'begin-epoch',
 ]);
 
-const isHousekeeping = ({ kind, operation = '' }: LogCell): boolean =>
+export const isHousekeeping = ({ kind, operation = '' }: LogCell): boolean =>
   kind === 'empty' || kind === 'snapshot' || HOUSEKEEPING.has(operation);
 
 /** Returns the newest columns in ascending order: at most `shown` normal ones, and `folded` folded ones. */

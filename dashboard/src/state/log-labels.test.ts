@@ -17,6 +17,10 @@ test('short keys keep their values', () => {
   ]);
 });
 
+test('internal entries do not show their names', () => {
+  expect(labels(10, 'open-session', 'member')).toEqual(['∗', '∗']);
+});
+
 test('long keys show the part in which they differ, wherever it is', () => {
   const keys = [
     '/registry/services/api-17/config',

@@ -3,8 +3,9 @@
  * so a label shows the part in which its key differs from the other visible keys.
  */
 import type { LogCell } from '../../../proto/generated/relevo/v1/status.js';
+import { isHousekeeping } from './log-columns.js';
 
-const SYMBOLS: Readonly<Record<string, string>> = { empty: '∗', snapshot: '▣', membership: '⚇' };
+const SYMBOLS: Readonly<Record<string, string>> = { snapshot: '▣', membership: '⚇' };
 const NAME_LENGTH_MIN = 3;
 const SEPARATOR = /[/_.:-]/;
 
@@ -14,7 +15,9 @@ export function createLabeller(
   lengthMax: number,
 ): (cell: LogCell) => string {
   const keys = [...new Set(cells.flatMap((cell) => cell.key ?? []))];
-  return ({ kind, operation = '', key, value }) => {
+  return (cell) => {
+    const { kind, operation = '', key, value } = cell;
+    if (isHousekeeping(cell)) return SYMBOLS[kind] ?? '∗';
     if (key === undefined) return SYMBOLS[kind] ?? truncate(operation, lengthMax);
     const sign = operation === 'delete' ? '−' : '';
     if (value !== undefined && key.length <= lengthMax / 2)

@@ -85,9 +85,9 @@ export const LESSON_TEXTS = {
   open: ['abrir', 'ouvrir'],
   Keyboard: ['Teclado', 'Clavier'],
   Symbols: ['Símbolos', 'Symboles'],
-  'Logs: a dashed cell is a missing entry. A narrow cell is an internal entry.': [
-    'Entradas del registro: con trazos, falta; estrecha, no la escribió ningún usuario.',
-    'Entrées du journal : en tirets, elle manque ; étroite, aucun utilisateur ne l’a écrite.',
+  'Logs: a dashed cell is a missing entry. A narrow cell or ∗ is an internal entry.': [
+    'Entradas del registro: con trazos, falta; estrecha o con ∗, no la escribió ningún usuario.',
+    'Entrées du journal : en tirets, elle manque ; étroite ou avec ∗, aucun utilisateur ne l’a écrite.',
   ],
   'Votes: ✓ granted, ✗ rejected. A dashed outline marks a pre-vote (a trial vote).': [
     '✓ y ✗ son respuestas a un candidato. Un borde con trazos indica un voto previo, que no compromete.',

@@ -46,7 +46,7 @@ export function Help() {
         )}
       </dl>
       <h2>{t('Symbols')}</h2>
-      <p>{t('Logs: a dashed cell is a missing entry. A narrow cell is an internal entry.')}</p>
+      <p>{t('Logs: a dashed cell is a missing entry. A narrow cell or ∗ is an internal entry.')}</p>
       <p>{t('Votes: ✓ granted, ✗ rejected. A dashed outline marks a pre-vote (a trial vote).')}</p>
       <p>{t('Links: ● in use, ○ connected, – not connected, ✂ cut.')}</p>
       <p class="buttons">

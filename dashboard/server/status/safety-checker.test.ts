@@ -70,7 +70,7 @@ test.each<[string, readonly NodeStatus[]]>([
     [statusOf(1), statusOf(2, { log: [cell(2, 1)] })],
   ],
   [
-    'equal state: as of entry 2 #1 has revision 3, 1 keys, and #2 has revision 4, 1 keys',
+    'all nodes must have the same data: as of entry 2 #1 has revision 3, 1 keys, and #2 has revision 4, 1 keys',
     [statusOf(1), statusOf(2, { store: { revision: 4, compactedRevision: 0, keys: 1 } })],
   ],
 ])('%s', (words, statuses) => {

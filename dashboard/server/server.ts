@@ -8,14 +8,15 @@
  *   GET  /api/state              the same, once
  *   GET  /api/past               earlier states, recorded while a dashboard was open
  *   GET  /api/keys?prefix=&node= the first keys of one node, without values
- *   GET  /api/files/NODE[/PATH]  the files of a node's data directory, or one of them
+ *   GET  /api/files/NODE[/PATH]  the files of a node's data directory, or one of them (null if it is gone)
  *   POST /api/action             carries out an action, given as JSON
  *   POST /api/v3/…               a part of etcd's JSON gateway, with the rights of the viewer
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { status as grpcStatus } from '@grpc/grpc-js';
 import { phrase } from '../../core/events/phrase.js';
 import type { ProxyConfig } from '../../runtime/config/index.js';
-import { readBeginning } from '../../runtime/rpc/admin/data-files.js';
+import { allowedPath, readBeginning } from '../../runtime/rpc/admin/data-files.js';
 import { failResponse, send, type KeepOpen, type Log } from '../../runtime/telemetry/index.js';
 import type { Calls, Transport } from '../../services/client/index.js';
 import type { Viewers } from '../../services/proxy/backends/backend.js';
@@ -332,7 +333,14 @@ export class DashboardServer {
     return this.#createClient(request).withObserver(node, async (observer) => {
       if (path === '') return observer.listFiles();
       // With `bytesMax` 0, the node chooses the size of each chunk.
-      return readBeginning((offset) => observer.readFile({ path, offset, bytesMax: 0 }));
+      return readBeginning((offset) => observer.readFile({ path, offset, bytesMax: 0 })).catch(
+        (error: unknown) => {
+          // This is no failure: a running node deletes old files with each snapshot, also just after it has listed them.
+          if ((error as Error).cause === grpcStatus.NOT_FOUND && allowedPath(path) !== null)
+            return null;
+          throw error;
+        },
+      );
     });
   }
 

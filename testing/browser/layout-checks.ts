@@ -78,7 +78,7 @@ async function showAll(place: Place, data: DataSet): Promise<undefined> {
     "document.querySelector('h1').style.cssText = 'width: 2em; overflow: hidden'",
   );
   assert.match((await watched.overflows()).join(), /H1/, 'a text that is cut off is not found');
-  await ended(watched, /502/);
+  await ended(watched);
   return undefined;
 }
 

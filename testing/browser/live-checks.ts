@@ -196,8 +196,17 @@ const forksTheLiveCluster: Check = {
     await watched.row(killed).click();
     await watched.press('kill');
     await watched.sees(killed, 'down');
-    await watched.leader();
-    await watched.press('copy into playground');
+    const leader = await watched.leader();
+    // The first list of the leader's files names a snapshot that a newer one has replaced.
+    const files = [{ path: 'data/00000000000000000001.jsonl' }];
+    const about = await watched.page.request.get(`${place.origin}/api/about`);
+    const { nodes } = (await about.json()) as { nodes: { id: number; name: string }[] };
+    const list = `**/api/files/${String(nodes.find(({ name }) => name === leader)?.id)}`;
+    await watched.page.route(list, (route) => route.fulfill({ json: { files } }), { times: 1 });
+    await Promise.all([
+      watched.page.waitForResponse(`${list}/data/*01.jsonl`),
+      watched.press('copy into playground'),
+    ]);
     await watched.page.getByRole('heading', { name: 'playground' }).waitFor();
     await watched.page.getByText('all properties hold').waitFor();
     await watched.leader(60_000);

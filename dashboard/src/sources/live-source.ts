@@ -100,7 +100,9 @@ export class LiveSource implements Source {
   }
 
   async readFile(node: number, path: string): Promise<string> {
-    return (await this.api.json<{ text: string }>(`files/${node}/${path}`)).text;
+    const file = await this.api.json<{ text: string } | null>(`files/${node}/${path}`);
+    if (file === null) throw new Error(t('a newer snapshot has replaced {path}', { path }));
+    return file.text;
   }
 
   /** Reads the data files of all nodes for a fork: a simulated cluster that continues from the real one's state. */

@@ -198,6 +198,10 @@ export const DATA_TEXTS = {
   text: ['texto', 'texte'],
   hex: ['hex', 'hex'],
   copy: ['copiar', 'copier'],
+  'a newer snapshot has replaced {path}': [
+    'una instantánea más reciente ha sustituido a {path}',
+    'un instantané plus récent a remplacé {path}',
+  ],
   download: ['descargar', 'télécharger'],
   'the value is copied': ['se ha copiado el valor', 'la valeur est copiée'],
   'the browser does not allow copying': [

@@ -18,7 +18,7 @@ import { openClient } from '../transport/open-client.js';
 
 const TIMEOUT_MS = 5_000;
 
-/** A connection to one node. The caller must close it. Methods reject with the error message of the node. */
+/** A connection to one node. The caller must close it. Errors have the node's message, and its gRPC status as `cause`. */
 export class NodeObserver {
   readonly #client: ObserverClient;
   readonly #token: string | undefined;
@@ -65,7 +65,7 @@ export class NodeObserver {
       const options = { deadline: Date.now() + TIMEOUT_MS };
       send(metadataOf({ token: this.#token }), options, (error, answer) => {
         if (error === null) resolve(answer);
-        else reject(new Error(error.details));
+        else reject(new Error(error.details, { cause: error.code }));
       });
     });
   }

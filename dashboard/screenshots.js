@@ -1,25 +1,25 @@
-// `node scripts/run.js --dev dashboard/screenshots.js` makes the pictures of the README, docs/pictures/*.png. They show the dashboard with a paused
-// playground that ran from a fixed seed, and the data browser, in light and dark. Needs Debian's Chromium, or CHROMIUM_PATH.
-import { createServer } from 'node:http';
-import { mkdirSync, readFileSync } from 'node:fs';
-import { extname, join } from 'node:path';
+// `node scripts/run.js --dev dashboard/screenshots.js` makes the pictures of the README in docs/pictures, in light and dark:
+// a failover of a running cluster, and the data browser. It needs ffmpeg, and Debian's Chromium or CHROMIUM_PATH.
+import { execFileSync } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
-const { Playground, encodeScript } = await import('../dist/simulator/playground/index.js');
 const { chromiumPath, launch } = await import('../dist/testing/browser/browser.js');
 const { live, withPlace } = await import('../dist/testing/browser/check.js');
 const { fill, SERVICES } = await import('../dist/testing/browser/data-sets.js');
 const { Relevo } = await import('../dist/services/client/index.js');
 
 const OUT = 'docs/pictures';
-const TYPES = {
-  '.html': 'text/html',
-  '.js': 'text/javascript',
-  '.css': 'text/css',
-  '.json': 'application/json',
-};
+const FRAME_MS = 100;
+/** The parts of the animation: from and to in ms after the failure, and how many times slower it plays. */
+const scenes = (failoverMs) => [
+  [-2_500, 0, 1],
+  [0, failoverMs + 100, 10],
+  [failoverMs + 100, failoverMs + 3_800, 1],
+];
 
 const path = chromiumPath();
 if (path === null) {
@@ -27,20 +27,8 @@ if (path === null) {
   process.exit(2);
 }
 mkdirSync(OUT, { recursive: true });
-const server = createServer(serve);
-await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
-const address = `http://127.0.0.1:${server.address().port}/#s=${encodeScript(story())}`;
 const browser = await launch(path);
-for (const colorScheme of ['light', 'dark']) {
-  const viewport = { width: 1280, height: 900 };
-  const page = await browser.newPage({ viewport, colorScheme });
-  await page.goto(address);
-  await page.getByText('all properties hold').waitFor();
-  await page.waitForTimeout(1_500);
-  const picture = join(OUT, `dashboard-${colorScheme}.png`);
-  await page.screenshot({ path: picture });
-  console.log(picture);
-}
+await withPlace(browser, filmFailover);
 await withPlace(browser, async (place) => {
   const relevo = await Relevo.connect(place.endpoints);
   await fill(relevo, SERVICES);
@@ -57,41 +45,63 @@ await withPlace(browser, async (place) => {
   }
 });
 await browser.close();
-server.close();
 
-/** An isolated old leader has an entry that no other node has. A new leader is replicating its own entries. */
-function story() {
-  const world = new Playground({ seed: 7, nodes: 5, linkMs: 60, diskMs: 8 });
-  const leader = () =>
-    world.status(0).members.find(({ status }) => status?.role === 'leader')?.node;
-  const until = (holds) => {
-    for (let i = 0; i < 3_000 && !holds(); i += 1) world.advance(10);
-  };
-  until(() => leader() !== undefined);
-  for (const [key, value] of Object.entries({ x: '1', y: '2', z: '3' })) {
-    world.applyAction({ type: 'set', key, value, via: 'proxy' });
-    world.advance(400);
+/** Kills the leader under load, and then takes the frames from the dashboard's own history. */
+async function filmFailover(place) {
+  const watched = await live(place);
+  const { page } = watched;
+  await page.emulateMedia({ reducedMotion: 'reduce' });
+  await watched.row(await watched.leader()).click();
+  const relevo = await Relevo.connect(place.endpoints);
+  const requests = [];
+  const load = setInterval(() => {
+    const count = requests.length;
+    requests.push(count % 8 === 0 ? relevo.put('x', String(count / 8)) : relevo.get('x'));
+  }, 12);
+  await page.waitForTimeout(3_000);
+  await watched.press('kill');
+  await page.waitForTimeout(5_000);
+  clearInterval(load);
+  // A failed request ends this script.
+  await Promise.all(requests);
+  await relevo.close();
+  const { status } = await (await page.request.get(`${place.origin}/api/state`)).json();
+  const { agoMs, durationMs } = status.proxies[0].lastHold;
+  const failedAt = status.atMs - agoMs - durationMs;
+  const moments = scenes(durationMs).flatMap(([from, to, slowdown]) => {
+    const stepMs = FRAME_MS / slowdown;
+    return Array.from(
+      { length: (to - from) / stepMs },
+      (_, step) => failedAt + from + step * stepMs,
+    );
+  });
+  await page.keyboard.press('Escape');
+  // At this width, the picture is as wide as a README on GitHub.
+  await page.setViewportSize({ width: 1_698, height: 700 });
+  for (const colorScheme of ['light', 'dark']) {
+    await page.emulateMedia({ colorScheme });
+    const frames = [];
+    for (const ms of moments) frames.push(await takeFrame(page, ms));
+    writeGif(frames, join(OUT, `failover-${colorScheme}.gif`));
   }
-  const old = leader();
-  world.applyAction({ type: 'isolate', node: old });
-  world.applyAction({ type: 'set', key: 'w', value: 'lost', via: old, once: true });
-  until(() =>
-    world.status(0).members.some(({ node, status }) => node !== old && status?.role === 'leader'),
-  );
-  world.advance(250);
-  world.applyAction({ type: 'set', key: 'x', value: '4', via: 'proxy', once: true });
-  world.applyAction({ type: 'set', key: 'y', value: '5', via: 'proxy', once: true });
-  until(() => world.status(0).flights.filter(({ kind }) => kind === 'append-request').length >= 3);
-  world.advance(20);
-  return world.script;
+  await watched.close();
 }
 
-function serve({ url = '/' }, response) {
-  const name = url === '/' ? 'index.html' : url.slice(1).split('?')[0];
-  try {
-    const data = readFileSync(join('dist/site', name));
-    response.writeHead(200, { 'content-type': TYPES[extname(name)] ?? 'text/plain' }).end(data);
-  } catch {
-    response.writeHead(404).end();
-  }
+async function takeFrame(page, ms) {
+  await page.getByLabel('shown moment').evaluate((slider, value) => {
+    slider.value = value;
+    slider.dispatchEvent(new Event('input'));
+  }, ms);
+  const stage = page.locator('.stage');
+  // The animations of the style sheet are off. This moves the dots on the routes with the time of the frame.
+  await stage.evaluate((element, value) => {
+    for (const flow of element.querySelectorAll('.flow')) flow.style.strokeDashoffset = -value / 16;
+  }, ms);
+  return page.screenshot({ clip: await stage.boundingBox() });
+}
+
+function writeGif(frames, file) {
+  const palette = 'split[a][b];[a]palettegen=max_colors=128[p];[b][p]paletteuse=dither=none';
+  const options = `-v error -y -f image2pipe -framerate ${1_000 / FRAME_MS} -i - -vf ${palette}`;
+  execFileSync('ffmpeg', [...options.split(' '), file], { input: Buffer.concat(frames) });
 }

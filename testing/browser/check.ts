@@ -11,6 +11,8 @@ export interface Place {
   readonly browser: Browser;
   /** `http://127.0.0.1:8080` */
   readonly origin: string;
+  /** The dashboards of further proxies. */
+  readonly otherOrigins?: readonly string[];
   readonly token: string;
   /** The addresses for clients. */
   readonly endpoints: readonly string[];
@@ -32,14 +34,17 @@ export interface Check {
 export async function withPlace<Result>(
   browser: Browser,
   body: (place: Place) => Promise<Result>,
+  size: { readonly nodes?: number; readonly proxies?: number } = {},
 ): Promise<Result> {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'relevo-page-'));
   const control = new ControlSocket();
-  const cluster = await Cluster.start({ dataDirectory, ports: 'random', control });
+  const cluster = await Cluster.start({ dataDirectory, ports: 'random', control, ...size });
   try {
     await control.serve(cluster);
-    const { name = '', httpPort = 0 } = cluster.proxies[0] ?? {};
-    const origin = `http://127.0.0.1:${String(httpPort)}`;
+    const { name = '' } = cluster.proxies[0] ?? {};
+    const [origin = '', ...otherOrigins] = cluster.proxies.map(
+      ({ httpPort }) => `http://127.0.0.1:${String(httpPort)}`,
+    );
     const proxy = {
       kill: () => cluster.kill(name),
       start: () => cluster.start(name),
@@ -49,6 +54,7 @@ export async function withPlace<Result>(
     return await body({
       browser,
       origin,
+      otherOrigins,
       token: control.token,
       endpoints: cluster.endpoints,
       proxy,

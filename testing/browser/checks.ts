@@ -6,10 +6,12 @@ import { LAYOUT_CHECKS } from './layout-checks.js';
 import { LECTURE_CHECKS } from './lecture-checks.js';
 import { LESSON_CHECKS } from './lesson-checks.js';
 import { LIVE_CHECKS } from './live-checks.js';
+import { PICTURE_CHECKS } from './picture-checks.js';
 import { PLAYGROUND_CHECKS } from './playground-checks.js';
 
 export const CHECKS: readonly Check[] = [
   ...LIVE_CHECKS,
+  ...PICTURE_CHECKS,
   ...DATA_CHECKS,
   ...ETCD_CHECKS,
   ...PLAYGROUND_CHECKS,

@@ -121,6 +121,7 @@ const ALONE: readonly Stage[] = [
     short: all(
       run('page-check', "'live: written'"),
       run('page-check', "'live: forked'"),
+      run('page-check', "'picture: live'"),
       run('page-check', "'a message dropped'"),
       run('page-check', "'data: pages'"),
     ),

@@ -26,7 +26,7 @@ function developersPath(): RegExp {
 describe('leftovers', () => {
   // Generated code and pictures are not checked.
   const files = repositoryFiles().filter(
-    (file) => !file.includes('/generated/') && !file.endsWith('.png'),
+    (file) => !file.includes('/generated/') && !/\.(png|gif)$/.test(file),
   );
 
   test.each(LEFTOVERS)('no file contains %s', (_what, pattern, where) => {

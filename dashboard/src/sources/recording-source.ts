@@ -7,7 +7,7 @@ import { t } from '../texts/translations.js';
 import type { Frame, Source, SourceEvents } from './source.js';
 
 const BYTES_MAX = 64 * 1024 * 1024;
-const HEADER = { relevo: 'recording', format: 1 } as const;
+const HEADER = { relevo: 'recording', format: 2 } as const;
 
 type RecordingEntry = { readonly frame: Frame } | { readonly line: FeedLine };
 
@@ -24,8 +24,8 @@ export function encodeRecording(frames: readonly Frame[], lines: readonly FeedLi
 export function openRecording(text: string, events: SourceEvents): Source {
   if (text.length > BYTES_MAX) throw new Error('the recording is larger than 64 MiB');
   const [header = '', ...rest] = text.split('\n').filter((line) => line !== '');
-  if (!header.includes('"relevo":"recording"')) {
-    throw new Error('this file is not a Relevo recording');
+  if (header.trim() !== JSON.stringify(HEADER)) {
+    throw new Error('this file is not a recording of this version of Relevo');
   }
   // Parse everything before the dashboard clears its current content.
   const records = rest.map((line, index) => {

@@ -1,0 +1,148 @@
+/** The picture shows the four duties of the proxy, and can be read. With PAGE_PICTURES=FOLDER, each is saved. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import process from 'node:process';
+import type { Locator } from 'playwright-core';
+import { Relevo } from '../../services/client/index.js';
+import { ended, live, playground, withPlace, type Check, type Place } from './check.js';
+import type { WatchedPage } from './watched-page.js';
+
+const LABEL_PX_MIN = 12;
+/** A phone, and what a browser leaves of a laptop's 1366 x 768. */
+const SCREENS = [
+  { width: 390, height: 1_000, ring: '.ring:not(.wide)' },
+  { width: 1_366, height: 683, ring: '.ring.wide' },
+];
+
+/** Runs in the browser. Lists the labels that are too small as rendered, leave their frame, or cover another one. */
+const UNREADABLE = `[...document.querySelectorAll('.ring :is(.proxy, .node) text:not(.icon)')]
+  .filter((label) => label.textContent !== '').flatMap((label, _, all) => {
+  const px = parseFloat(getComputedStyle(label).fontSize) * label.getScreenCTM().a;
+  const box = label.getBoundingClientRect();
+  const frame = (label.closest('g:has(> rect.box)')?.querySelector('rect.box:last-of-type') ?? label.closest('.ring')).getBoundingClientRect();
+  const covers = (other) => Math.min(box.right, other.right) - Math.max(box.left, other.left) > 2 &&
+    Math.min(box.bottom, other.bottom) - Math.max(box.top, other.top) > 3;
+  return [
+    px < ${LABEL_PX_MIN} && 'has ' + px + ' px',
+    (box.left < frame.left || box.right > frame.right || box.top < frame.top || box.bottom > frame.bottom) && 'is outside',
+    all.some((other) => other !== label && covers(other.getBoundingClientRect())) && 'covers a label',
+  ].filter(Boolean).map((problem) => label.textContent + ' ' + problem);
+})`;
+
+async function assertReadable({ page }: WatchedPage, name: string): Promise<void> {
+  const folder = process.env['PAGE_PICTURES'];
+  await page.emulateMedia({ reducedMotion: 'reduce' });
+  for (const { ring, ...size } of SCREENS) {
+    await page.setViewportSize(size);
+    await page.locator(`${ring} .backend`).first().waitFor();
+    assert.deepEqual(await page.evaluate(UNREADABLE), [], `${name} at ${size.width} px`);
+    if (folder === undefined) continue;
+    for (const colorScheme of ['dark', 'light'] as const) {
+      await page.emulateMedia({ colorScheme });
+      await page.screenshot({
+        path: join(folder, `picture-${name}-${size.width}-${colorScheme}.png`),
+        fullPage: true,
+      });
+    }
+  }
+}
+
+const rowOf = ({ page }: WatchedPage, node: string): Locator =>
+  page.locator('.backend').filter({ has: page.getByText(node, { exact: true }) });
+
+/** Waits until this many nodes get reads, and each has answered `reads` of them. */
+function seesReads({ page }: WatchedPage, nodes: number, reads: number): Promise<void> {
+  return page
+    .locator('.count.reads.used')
+    .getByText(String(reads), { exact: true })
+    .nth(nodes - 1)
+    .waitFor();
+}
+
+/** Three nodes lose their majority, so the queue stays full however slow this machine is. */
+async function showDuties(watched: WatchedPage, name: string): Promise<undefined> {
+  const { page } = watched;
+  page.on('dialog', (dialog) => void dialog.accept());
+  await page.locator('.states tr.leader').waitFor();
+  await seesReads(watched, 2, 0);
+  // After a stall of this machine the proxy may skip a follower, so the counts need not be equal.
+  const unread = page.locator('.count.reads.used').getByText('0', { exact: true });
+  for (let reads = 0; (await unread.count()) > 0; reads += 1) {
+    assert.ok(reads < 100, 'a follower gets no reads');
+    await watched.press('get');
+  }
+  const leader = await watched.leader();
+  await rowOf(watched, leader).locator('.writes.used').waitFor();
+  const follower = await page.locator('.states tr.follower th b').first().innerText();
+  for (const node of [leader, follower]) {
+    await watched.row(node).click();
+    await watched.press('kill');
+    await rowOf(watched, node).getByText('unreachable').waitFor();
+  }
+  await page.locator('.route .writes').waitFor({ state: 'detached' });
+  await page.keyboard.press('Escape');
+  await watched.press('set');
+  await page.locator('.queue .waiting').first().waitFor();
+  await watched.row(follower).click();
+  await watched.press('start');
+  await page.getByText(/last time: held [1-9]/).waitFor();
+  await page.getByText('0 waiting').waitFor();
+  await rowOf(watched, await watched.leader())
+    .locator('.writes.used')
+    .waitFor();
+  await assertReadable(watched, name);
+  await page.evaluate("document.querySelector('.ring').style.width = '90%'");
+  assert.match(String(await page.evaluate(UNREADABLE)), / px/, 'small labels are not found');
+  await ended(watched);
+  return undefined;
+}
+
+async function showTwoProxies(place: Place, nodes: number): Promise<undefined> {
+  const readers = Math.max(1, nodes - 1);
+  const relevo = await Relevo.connect(place.endpoints.slice(1));
+  for (const key of ['config/database/url', 'locks/nightly', 'x']) {
+    await relevo.put(key, 'a value');
+    await relevo.get(key);
+  }
+  await relevo.close();
+  const idle = await live(place);
+  await seesReads(idle, readers, 0);
+  await ended(idle);
+  const used = await live({ ...place, origin: place.otherOrigins?.[0] ?? '' });
+  await used.page.locator('.count.reads').getByText(/[1-9]/).first().waitFor();
+  await used.leader();
+  await assertReadable(used, `${nodes}-nodes`);
+  await ended(used);
+  return undefined;
+}
+
+export const PICTURE_CHECKS: readonly Check[] = [
+  {
+    name: 'picture: live, the routes, the health and the queue, with labels of 12 px',
+    run: ({ browser }) =>
+      withPlace(browser, async (place) => showDuties(await live(place), 'live')),
+  },
+  {
+    name: 'picture: the same in the playground',
+    run: async (place) => showDuties(await playground(place), 'playground'),
+  },
+  ...[1, 5].map((nodes): Check => ({
+    name: `picture: a cluster of ${nodes}, in which each of two proxies shows its own counts`,
+    run: ({ browser }) =>
+      withPlace(browser, (place) => showTwoProxies(place, nodes), { nodes, proxies: 2 }),
+  })),
+  {
+    name: 'picture: seven nodes, in Spanish and French',
+    async run(place) {
+      for (const language of ['Español', 'Français']) {
+        const watched = await live(place);
+        for (const name of ['Lessons', language, /^7 n/]) await watched.press(name);
+        await watched.hurry();
+        await seesReads(watched, 6, 0);
+        await assertReadable(watched, language.slice(0, 2).toLowerCase());
+        await ended(watched);
+      }
+      return undefined;
+    },
+  },
+];

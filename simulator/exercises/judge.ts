@@ -160,7 +160,7 @@ function writeLesson({ title, settings, steps }: Check, rule: string, observed: 
   const sections = steps.flatMap(({ story, expected, run }, index) => [
     `## step-${index + 1}: ${story}`,
     expected,
-    `> off: ${index === steps.length - 1 ? `Your rule fails here. ${observed}` : 'Your rule passes this step.'}`,
+    `> off: ${index === steps.length - 1 ? `Your rule fails here. ${observed}` : 'This step ends as expected.'}`,
     "> on: This run uses Relevo's own rule.",
     ...toLines(run),
   ]);

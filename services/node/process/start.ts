@@ -149,11 +149,7 @@ async function startLocked(
   const clientMemory = new ClientMemory(config.memory.clients);
   const servers = createGrpcServers(config, identities, clientMemory, log);
   const clients = serveClients(servers.clients, config, program, log, handle);
-  const replicaConfig = {
-    ...toReplicaConfig(config, options.asksToLead, incarnation),
-    program,
-    rules,
-  };
+  const replicaConfig = toReplicaConfig(config, options.asksToLead, incarnation);
   const observation = new Observation(config.nodeId, () => {
     return { replica, disk, peers, faultInjector };
   });
@@ -183,7 +179,7 @@ async function startLocked(
   };
   const unsent = (peer: number): number => peers.pendingBytes(peer);
   const replica: Replica = new Replica(
-    replicaConfig,
+    { ...replicaConfig, program, rules },
     { ...recovered, identity },
     environment.ports(ports, unsent),
   );

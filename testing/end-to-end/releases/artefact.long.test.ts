@@ -135,7 +135,7 @@ describe('R4 the artefact, unpacked in an empty directory', () => {
     // A bundle names each of its sources in a comment.
     expect(containing('// tools/cluster/layout.ts')).not.toEqual([]);
     expect(containing('// tools/exercises/')).toEqual([]);
-    expect(containing('node:vm')).toEqual([]);
+    expect(containing('ExerciseError')).toEqual([]);
     const start = [join(release, 'lib/bin/cluster.mjs'), '--exercise', 'majority'];
     const { stderr } = spawnSync(process.execPath, start, { cwd: root, encoding: 'utf8' });
     expect(stderr).toContain("unknown option '--exercise'");

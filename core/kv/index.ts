@@ -26,8 +26,6 @@ export type * from './commands/command.js';
 export {
   CommandMalformed,
   decodeCommand,
-  formatRaisedBy,
-  RAISE_FORMAT_PREFIX,
   compaction,
   encodeCommand,
 } from './commands/command-text.js';
@@ -45,6 +43,7 @@ export { EtcdImport } from './etcd-snapshot/import.js';
 export { CHECKSUM_BYTES, hasChecksum } from './etcd-snapshot/schema.js';
 export { epochIdFrom, epochOf } from './epoch.js';
 export { FIRST_RELEASE_FORMAT } from './format-level.js';
+export { FormatLevelCheck } from './format-level-check.js';
 export { KeyListing } from './text/key-listing.js';
 export { ReadableBytes } from './text/readable-bytes.js';
 export type { Member } from './members.js';

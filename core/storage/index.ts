@@ -27,6 +27,7 @@ export {
 } from './paths.js';
 export { encodeCommitted } from './metadata-files.js';
 export { prepareQuarantine } from './recovery/quarantine.js';
+export { describeOtherFormat } from './other-format.js';
 export { WriteBudget } from './write-budget.js';
 export { RULES, type StorageRules } from './rules.js';
 export {

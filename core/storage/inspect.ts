@@ -21,6 +21,7 @@ import {
   VOTE,
   parseFileNumbers,
 } from './paths.js';
+import { checkFormat, refuseFormat } from './other-format.js';
 import { recover } from './recovery/recovery.js';
 import { RULES } from './rules.js';
 import {
@@ -109,26 +110,37 @@ export interface Inspection {
   };
 }
 
-/** Inspects a directory, and returns at most `linesMax` entries and as many notes. It yields only `list` and `read` operations. */
-export function* inspect(linesMax = Infinity): Steps<Inspection> {
+/**
+ * Inspects a directory, and returns at most `linesMax` entries and as many notes. It yields only `list` and `read` operations.
+ * Throws `Refused` if a file has another format, or if `reader` reports a `formatProblem`.
+ */
+export function* inspect(linesMax = Infinity, reader = NO_READER): Steps<Inspection> {
   const identityBytes = yield* readFile(IDENTITY);
   const voteBytes = yield* readFile(VOTE);
+  checkFormat(IDENTITY, identityBytes);
+  checkFormat(VOTE, voteBytes);
   const identity = identityBytes === null ? null : readIdentity(identityBytes);
   const snapshots: InspectedSnapshot[] = [];
   for (const index of parseFileNumbers(yield* listDirectory(DATA)).reverse()) {
-    snapshots.push(yield* inspectSnapshot(index));
+    snapshots.push(yield* inspectSnapshot(index, reader));
   }
+  // The lines of a damaged snapshot must not count.
+  reader.begin?.();
   const newestValid = snapshots.find(({ fault }) => fault === null);
   const truncationBytes = yield* readFile(CUT);
   const truncationFrom =
     truncationBytes === null ? null : (readTruncation(truncationBytes)?.from ?? null);
-  const scanner = new LogScanner(snapshotPosition(newestValid), truncationFrom, null, false);
+  const scanner = new LogScanner(
+    snapshotPosition(newestValid),
+    truncationFrom,
+    null,
+    false,
+    reader,
+  );
   const log = yield* inspectLog(scanner, linesMax);
   const { scan } = scanner;
-  // A number is the version of another file format.
-  const validIdentity = identity === null || typeof identity === 'number' ? null : identity;
   return {
-    identity: validIdentity,
+    identity,
     vote: voteBytes === null ? null : (readVote(voteBytes)?.vote ?? null),
     base: scan.base.index,
     last: scan.last.index,
@@ -137,7 +149,7 @@ export function* inspect(linesMax = Infinity): Steps<Inspection> {
     committed: scan.committed,
     bad: scan.bad ? { ...scan.bad, isDamage: isDamaged(scan, RULES) } : null,
     snapshots,
-    verdict: yield* dryRunRecovery(validIdentity, scan),
+    verdict: yield* dryRunRecovery(identity, scan),
   };
 }
 
@@ -153,15 +165,16 @@ function snapshotPosition(snapshot: InspectedSnapshot | undefined): ChainPositio
   return { index: snapshot.index, term: snapshot.term, chain };
 }
 
-function* inspectSnapshot(index: number): Steps<InspectedSnapshot> {
+function* inspectSnapshot(index: number, stateReader: StateReader): Steps<InspectedSnapshot> {
   const path = snapshotPath(index);
-  const reader = new SnapshotReader(NO_READER);
+  const reader = new SnapshotReader(stateReader);
   let crc = 0;
   const size = yield* readParts(path, (part) => {
     reader.feed(part);
     crc = crc32(part, 0, part.length, crc);
   });
   const contents = reader.finish();
+  refuseFormat(path, reader.formatProblem);
   const file = { path, index, size: size ?? 0, checksum: hex(crc) };
   const noHeader = { clusterId: null, term: null, chain: null, membership: null };
   if (typeof contents === 'string') return { ...file, ...noHeader, fault: contents };

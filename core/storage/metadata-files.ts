@@ -23,12 +23,11 @@ export const encodeIdentity = (identity: Identity): Uint8Array =>
 const isValidText = (text: unknown): text is string =>
   typeof text === 'string' && /^[^\0-\x1f\x7f-\x9f]{0,256}$/.test(text);
 
-/** Returns null if the file is damaged. If it is intact but has another format, returns the number of that format. */
-export function readIdentity(bytes: Uint8Array): Identity | number | null {
+/** Returns null if the file is damaged, or has another format. */
+export function readIdentity(bytes: Uint8Array): Identity | null {
   const value = asObject(unsealFile('identity', bytes));
   const { format, clusterId, nodeId: node, name, storeId, voters, askedToLead } = value;
-  if (!isCount(format)) return null;
-  if (format !== FORMAT) return format;
+  if (format !== FORMAT) return null;
   if (!isCount(node) || !isValidText(clusterId) || !isValidText(name)) return null;
   if (!isValidText(storeId) || typeof askedToLead !== 'boolean') return null;
   if (!Array.isArray(voters) || !voters.every(isCount)) return null;

@@ -3,12 +3,7 @@ import { ClientSession } from '../../services/client/core/session.js';
 import type { ReplicaRules } from '../../services/node/core/replica.js';
 import { Router } from '../../services/proxy/core/router.js';
 
-export {
-  highestFormatLevel,
-  named,
-  Replica,
-  describeReport,
-} from '../../services/node/core/replica.js';
+export { named, Replica, describeReport } from '../../services/node/core/replica.js';
 export { Storage } from '../../core/storage/index.js';
 export { ClientSession, Router };
 export type {

@@ -94,12 +94,11 @@ function faultOfRefusal(
   hasChanged: boolean,
 ): string | null {
   if (code === 'blank') return 'the directory counts as blank';
+  if (code === 'other-format') return `damage counts as another format: ${message}`;
   if (hasChanged) return `it is refused, and something was changed: ${message}`;
   const folder = path.split('/')[0] ?? path;
   if (!message.includes(folder)) return `the refusal does not name the place: ${message}`;
-  return /Nothing was changed\.|Use the version of Relevo/.test(message)
-    ? null
-    : `the refusal has no remedy: ${message}`;
+  return message.includes('Nothing was changed.') ? null : `the refusal has no remedy: ${message}`;
 }
 
 function faultOf(

@@ -170,7 +170,7 @@ function decodeSessionFields(json: JsonObject, operation: WriteOperation): Write
   return json['sum'] === undefined ? write : { ...write, sum: readCount(json, 'sum') };
 }
 
-export const RAISE_FORMAT_PREFIX = '"format":';
+const RAISE_FORMAT_PREFIX = '"format":';
 
 /** Returns the level that the command raises the format to, or `INITIAL_FORMAT` for any other text. */
 export function formatRaisedBy(text: string): number {

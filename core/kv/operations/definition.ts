@@ -63,7 +63,7 @@ export interface WriteDefinition<
 > extends GuardedDefinition<Operation, Method> {
   /**
    * The version of the log format that introduced the operation (docs/releases.md). The leader refuses the operation
-   * until all nodes can read that version. Before the first release, use `FIRST_RELEASE_FORMAT`.
+   * until all nodes can read that version. A new operation needs a level that no release has yet.
    */
   readonly formatLevel: number;
   /** Writes and reads the JSON fields of the operation in the log (`../text/json-fields.ts`). */

@@ -36,8 +36,8 @@ export class SnapshotMalformed extends Error {
  * because the caller must first find out whether the file is complete.
  */
 export class SnapshotRestorer {
-  /** A node that starts looks for the format level, members and users in its log, before it has applied them. */
-  readonly isReadEarly = (text: string): boolean => /^"(?:format|member|auth)":/.test(text);
+  /** A node that starts looks for members and users in its log, before it has applied them. */
+  readonly isReadEarly = (text: string): boolean => /^"(?:member|auth)":/.test(text);
   /** Counts the work of the restoration, and later the work on the restored state. */
   readonly counter: WorkCounter;
   readonly #sliceUnits: number;

@@ -7,18 +7,14 @@
  */
 import type { Entry, RecoveredEntry } from '../../raft/index.js';
 import type { ChainPosition, Segment } from './log-state.js';
-import {
-  BEGINNING,
-  isOtherFormat,
-  readHeader,
-  readNote,
-  type SegmentHeader,
-} from './notes-and-headers.js';
+import { BEGINNING, readHeader, readNote, type SegmentHeader } from './notes-and-headers.js';
 import { RecoveredPiece, type PieceReader } from './evicted-lines.js';
 import { segmentPath } from '../paths.js';
 import { readEntry, skipLine, type LineCursor } from './entry-line.js';
 import { endOfBlock, LINE_FEED, startsWith, TAIL_BYTES, TAIL_START } from '../sealed-line.js';
 import type { StorageRules } from '../rules.js';
+import type { StateReader } from '../types.js';
+import { checkFormat, refuseFormat } from '../other-format.js';
 import { createLazyEntry, StoredEntry, withLazyText } from './stored-entry.js';
 
 export interface SegmentFile {
@@ -95,6 +91,7 @@ export class LogScanner {
   readonly scan = new Scan();
   readonly #pieceReader: PieceReader | null;
   readonly #isReadEarly: LazyReader['isReadEarly'];
+  readonly #stateReader: StateReader | undefined;
   /** How many files come before the current one. The first `add` raises it to 0. */
   #fileNumber = -1;
   #evictedPieceCount = 0;
@@ -102,14 +99,16 @@ export class LogScanner {
   /**
    * `snapshot` is the position of the newest valid snapshot. `truncationFrom` is the start of an interrupted truncation, or
    * null. With a `reader`, most committed lines do not stay in memory. Without `keepsEntries`, the scanner only verifies,
-   * and its memory does not grow with the log.
+   * and its memory does not grow with the log. `stateReader` gets each command.
    */
   constructor(
     snapshot: ChainPosition | null,
     truncationFrom: number | null,
     reader: LazyReader | null = null,
     readonly keepsEntries = true,
+    stateReader?: StateReader,
   ) {
+    this.#stateReader = stateReader;
     this.#pieceReader = reader?.pieces ?? null;
     this.#isReadEarly = reader?.isReadEarly;
     this.#snapshot = snapshot;
@@ -120,11 +119,14 @@ export class LogScanner {
     return this.scan.segments.length === 0;
   }
 
+  /** Throws `Refused` if the file needs another release. */
   add(file: SegmentFile): void {
+    checkFormat(segmentPath(file.first), file.bytes);
     this.#fileNumber++;
     if (this.scan.bad === null || this.#startsReplacementLog(file)) this.#readSegment(file);
     // The notes after an interrupted truncation describe removed entries, so they do not count.
     else if (!this.scan.bad.isCut) this.#scanForSyncedIndex(file.bytes, 0);
+    refuseFormat(segmentPath(file.first), this.#stateReader?.formatProblem);
   }
 
   /**
@@ -144,7 +146,7 @@ export class LogScanner {
     this.scan.bad = null;
     const lineEnd = file.bytes.indexOf(LINE_FEED);
     const after = readSegmentHeader(file.bytes)?.after ?? null;
-    const why = this.#headerProblem(file, lineEnd, after);
+    const why = this.#headerProblem(file, after);
     if (why !== null) {
       // A crash explains only an unreadable header, and not that of the oldest segment, which is always synced.
       const isCorrupt = this.#hasNoSegment || after !== null;
@@ -158,12 +160,8 @@ export class LogScanner {
   }
 
   /** Returns why the header is invalid, or null. `after` is the entry before the segment, or null if unreadable. */
-  #headerProblem(file: SegmentFile, lineEnd: number, after: ChainPosition | null): string | null {
-    if (after === null) {
-      return isOtherFormat(file.bytes, 0, lineEnd)
-        ? 'another version of Relevo wrote it, in another format'
-        : 'it is not a segment header with a correct checksum';
-    }
+  #headerProblem(file: SegmentFile, after: ChainPosition | null): string | null {
+    if (after === null) return 'it is not a segment header with a correct checksum';
     if (after.index + 1 !== file.first) return `it begins with entry ${after.index + 1}`;
     const last = this.scan.last;
     if (this.#hasNoSegment || samePosition(after, last) || this.#isCoveredBySnapshot(after))
@@ -251,6 +249,7 @@ export class LogScanner {
     const { index, term, body } = entry;
     if (index !== expected) return `it is entry ${index}, but entry ${expected} was expected`;
     this.scan.last = { index, term, chain: cursor.chain };
+    if (body.kind === 'command') this.#stateReader?.addCommand?.(body.text);
     if (!this.keepsEntries) return null;
     const lineInPiece = piece.addLine(cursor.bytes.subarray(startInBlock, cursor.at));
     this.scan.entries.push(new StoredEntry(index, term, body, piece, lineInPiece));

@@ -4,6 +4,7 @@
  */
 import { LOG, segmentPath, parseFileNumbers } from '../paths.js';
 import { extractContent } from './entry-line.js';
+import { checkFormat } from '../other-format.js';
 import { LINE_FEED } from '../sealed-line.js';
 import { listDirectory, perform, type Steps } from '../disk/steps.js';
 
@@ -68,6 +69,7 @@ export class LogTail {
     const from = offset - fingerprint.length;
     const path = segmentPath(segment);
     const { data } = yield* perform({ op: 'read', path, offset: from, length: SEGMENT_BYTES_MAX });
+    if (from === 0) checkFormat(path, data);
     if (!data || decoder.decode(data.subarray(0, fingerprint.length)) !== fingerprint) return false;
     let start = fingerprint.length;
     for (let end = data.indexOf(LINE_FEED, start); end >= 0; end = data.indexOf(LINE_FEED, start)) {

@@ -49,12 +49,6 @@ export function readHeader(bytes: Uint8Array, start: number, end: number): Segme
   return { owner: { clusterId, storeId }, after };
 }
 
-/** Returns true if the bytes are a valid header of another format version. */
-export function isOtherFormat(bytes: Uint8Array, start: number, end: number): boolean {
-  const { format } = asObject(unseal('log', bytes, start, end));
-  return isCount(format) && format !== FORMAT;
-}
-
 export function readPosition(value: unknown): ChainPosition | null {
   const { index, term, chain } = asObject(value);
   if (!isCount(index) || !isCount(term) || typeof chain !== 'string') return null;

@@ -4,6 +4,7 @@
  * entries.
  */
 import { readSnapshotHeader, type SnapshotHeader } from '../snapshot/snapshot-file.js';
+import { checkFormat, HEADER_BYTES_MAX } from '../other-format.js';
 import { LINE_FEED } from '../sealed-line.js';
 import { perform, Refused, type Steps } from '../disk/steps.js';
 import type { Identity, Owner } from '../types.js';
@@ -30,12 +31,10 @@ export function checkOwner(path: string, { clusterId, storeId }: Owner, identity
   });
 }
 
-/** No header is larger than this. */
-const HEADER_BYTES_MAX = 64 * 1024;
-
-/** Returns the header of a snapshot, or null if it is not valid. */
+/** Returns the header of a snapshot, or null if it is not valid. Throws `Refused` for another format. */
 export function* loadSnapshotHeader(path: string): Steps<SnapshotHeader | null> {
   const { data } = yield* perform({ op: 'read', path, offset: 0, length: HEADER_BYTES_MAX });
+  checkFormat(path, data);
   const feed = data?.indexOf(LINE_FEED) ?? -1;
   return data === undefined || data === null || feed < 0 ? null : readSnapshotHeader(data, 0, feed);
 }

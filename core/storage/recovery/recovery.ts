@@ -28,6 +28,7 @@ import {
   VOTE,
   parseFileNumbers,
 } from '../paths.js';
+import { checkFormat, refuseFormat } from '../other-format.js';
 import { moveToQuarantine } from './quarantine.js';
 import { RULES, type StorageRules } from '../rules.js';
 import { PieceReader, type LineReader } from '../log/evicted-lines.js';
@@ -110,6 +111,7 @@ function* recoverOrThrow(
     truncation?.from ?? null,
     disk && { pieces: new PieceReader(disk), isReadEarly: reader.isReadEarly },
     !isDryRun,
+    reader,
   );
   const files = yield* readSegments(names.log, scanner, identity);
   yield* checkSnapshotOwners(identity, snapshots);
@@ -149,6 +151,7 @@ function* checkBlank(log: readonly string[], data: readonly string[]): Steps<Bla
   let fileWithData = snapshotName === undefined ? null : `${DATA}/${snapshotName}`;
   for (const name of segments) {
     const bytes = yield* readFile(`${LOG}/${name}`);
+    checkFormat(`${LOG}/${name}`, bytes);
     if (bytes !== null && holdsMoreThanHeader(bytes)) fileWithData ??= `${LOG}/${name}`;
   }
   const vote = yield* readFile(VOTE);
@@ -169,16 +172,10 @@ function holdsMoreThanHeader(bytes: Uint8Array): boolean {
 }
 
 function checkIdentity(bytes: Uint8Array, expected: ExpectedIdentity, remarks: string[]): Identity {
+  checkFormat(IDENTITY, bytes);
   const identity = readIdentity(bytes);
   if (identity === null) {
     throw damageError(`${IDENTITY}, line 1: it is not an identity with a correct checksum`);
-  }
-  // A number is the version of another file format.
-  if (typeof identity === 'number') {
-    throw new Refused({
-      code: 'other-format',
-      message: `${IDENTITY}: the directory has format ${identity}, and this program reads format 1. Use the version of Relevo that wrote it.`,
-    });
   }
   if (!matchesCluster(identity.clusterId, expected.clusterId)) {
     throw new Refused({
@@ -214,6 +211,7 @@ function* recoverVote(
       message: `${VOTE} is missing beside ${beside}: the node may have voted, and must not vote twice. ${RESTORE_ADVICE}`,
     });
   }
+  checkFormat(VOTE, bytes);
   const found = readVote(bytes);
   if (found === null)
     throw damageError(`${VOTE}, line 1: it is not a vote with a correct checksum`);
@@ -249,6 +247,7 @@ function* readSnapshot(index: number, stateReader: StateReader): Steps<SnapshotC
   const reader = new SnapshotReader(stateReader);
   yield* readParts(snapshotPath(index), (part) => reader.feed(part));
   const contents = reader.finish();
+  refuseFormat(snapshotPath(index), reader.formatProblem);
   if (typeof contents === 'string' || contents.header.at.index === index) return contents;
   return `line 1 says that it has index ${contents.header.at.index}`;
 }

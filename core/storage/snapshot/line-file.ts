@@ -5,6 +5,7 @@
  */
 import { crc32, fromHex, hex } from '../crc32.js';
 import { LINE_FEED, TEXT_BLOCK_BYTES, endOfBlock, decodeUtf8, encodeUtf8 } from '../sealed-line.js';
+import { describeOtherFormat } from '../other-format.js';
 import type { StateReader } from '../types.js';
 import { concatenate } from '../../collections/concatenate.js';
 
@@ -116,6 +117,7 @@ export class LineFileReader<Header> {
   #bytesRead = 0;
   #lineCount = 0;
   #firstError: string | null = null;
+  #formatProblem: string | null = null;
   /** The header, or null until it is read. */
   #header: Header | null = null;
 
@@ -123,6 +125,11 @@ export class LineFileReader<Header> {
     this.#headerParser = headerParser;
     this.#stateReader = reader;
     reader.begin?.();
+  }
+
+  /** After `end`: why the file needs another release, or null. Such a file is not damaged. */
+  get formatProblem(): string | null {
+    return this.#formatProblem;
   }
 
   /** Reads the next bytes of the file. They may end in the middle of a line, or of a character. */
@@ -184,8 +191,10 @@ export class LineFileReader<Header> {
       from = bytes.indexOf(LINE_FEED) + 1;
       this.#header = this.#headerParser.read(bytes, 0, from - 1);
       if (this.#header === null) {
+        this.#formatProblem = describeOtherFormat(bytes);
         this.#fail(
-          `line 1 is not the header of a Relevo ${this.#headerParser.name}: its format or its checksum is wrong`,
+          this.#formatProblem ??
+            `line 1 is not the header of a Relevo ${this.#headerParser.name}: its format or its checksum is wrong`,
         );
         return;
       }
@@ -207,11 +216,15 @@ export class LineFileReader<Header> {
   /** Call it at the end of the file. Returns the result, or what is wrong with the file. */
   end(): LineFile<Header> | string {
     if (this.#firstError !== null) return this.#firstError;
-    if (this.#header === null) return 'it has no footer: its end is missing';
+    if (this.#header === null) {
+      this.#formatProblem = describeOtherFormat(concatenate(this.#heldBack));
+      return this.#formatProblem ?? 'it has no footer: its end is missing';
+    }
     const footer = decodeUtf8(concatenate(this.#heldBack));
     if (footer !== decodeUtf8(encodeFooter(this.#lineCount, this.#crc)))
       return describeBadFooter(footer, this.#lineCount, this.#crc);
-    return { header: this.#header, size: this.#bytesRead, crc: this.#crc };
+    this.#formatProblem = this.#stateReader.formatProblem ?? null;
+    return this.#formatProblem ?? { header: this.#header, size: this.#bytesRead, crc: this.#crc };
   }
 }
 

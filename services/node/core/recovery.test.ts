@@ -2,7 +2,7 @@
 import { logIndex, nodeId, term, type Vote } from '../../../core/raft/index.js';
 import { encodeCommand, SnapshotRestorer } from '../../../core/kv/index.js';
 import { commandBody, commands, StorageHarness } from '../../../simulator/cluster/index.js';
-import { highestFormatLevel, Replica } from './replica.js';
+import { Replica } from './replica.js';
 import type { Ports } from './ports.js';
 import type { ReplicaConfig } from './replica-config.js';
 import { digest } from '../process/digest.js';
@@ -87,10 +87,12 @@ test('a start keeps few objects of a long log, and still has every entry', () =>
   bench.storage.noteCommit(logIndex(66_000));
   bench.settle();
   bench.kill();
-  const recovered = bench.disk.runStart(Replica.recover(identity, undefined, bench.disk));
+  const recover = (formatMax: number) =>
+    bench.disk.runStart(Replica.recover(identity, undefined, bench.disk, formatMax));
+  expect(recover(8)).toMatchObject({ code: 'other-format' });
+  const recovered = recover(9);
   if ('code' in recovered) throw new Error(recovered.message);
   expect(recovered.entries.length).toBeLessThan(55_000);
-  expect(highestFormatLevel(recovered)).toBe(9);
   const { raft } = new Replica(configOf(false), recovered, ports);
   const textOf = (entries: typeof log): string =>
     entries.map((each) => [each.index, each.term, 'text' in each.body && each.body.text]).join();

@@ -2,13 +2,7 @@
  * Builds Raft, the storage and the replicated state from what a node has found in its data directory. The
  * constructor of `Replica` uses it at each start. `core/storage/recovery/` has read and verified the files before.
  */
-import {
-  formatRaisedBy,
-  productionRules,
-  RAISE_FORMAT_PREFIX,
-  Store,
-  SnapshotRestorer,
-} from '../../../core/kv/index.js';
+import { productionRules, Store, SnapshotRestorer } from '../../../core/kv/index.js';
 import { Raft, type Membership } from '../../../core/raft/index.js';
 import { Storage, type Recovered } from '../../../core/storage/index.js';
 import type { Ports } from './ports.js';
@@ -61,17 +55,6 @@ export function restoreStore(
   return snapshot === null
     ? new Store(rules?.state, state.counter)
     : Store.restored(state, snapshot.index, rules?.state);
-}
-
-/** Returns the highest format level (version of the data format) that the snapshot or an entry of the log sets. */
-export function highestFormatLevel({ state, entries }: RecoveredReplica): number {
-  let level = state.formatLevel;
-  for (const { body } of entries) {
-    // `startsWith`, where an entry has it, avoids decoding the whole text.
-    if (body.kind !== 'command' || body.startsWith?.(RAISE_FORMAT_PREFIX) === false) continue;
-    level = Math.max(level, formatRaisedBy(body.text));
-  }
-  return level;
 }
 
 /** The membership in the snapshot, or the initial one. Later changes come from the log. */

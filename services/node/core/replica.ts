@@ -6,7 +6,7 @@
  * `handle` processes one event completely, in three steps. `#dispatch` passes the event to its module. `#advance`
  * proposes new entries, applies committed ones, and answers reads. `#endEvent` sends the replies in batches.
  */
-import { SnapshotRestorer, type Store } from '../../../core/kv/index.js';
+import { FormatLevelCheck, SnapshotRestorer, type Store } from '../../../core/kv/index.js';
 import type { MemoryBudget } from '../../../core/memory/budget.js';
 import {
   logIndex,
@@ -17,6 +17,7 @@ import {
   type Membership,
 } from '../../../core/raft/index.js';
 import type { NodeState } from '../../../core/session/frames.js';
+import { PROGRAM } from '../../../core/session/versions.js';
 import {
   Storage,
   type Blank,
@@ -70,7 +71,7 @@ import { buildState, buildStatus, type StatusView } from './status/status.js';
 export { named, describeReport, type ReportDescription } from './status/report-text.js';
 export type { ReplicaConfig, ReplicaRules } from './replica-config.js';
 export { NODE_RULES, type NodeRules } from './rules.js';
-export { highestFormatLevel, type RecoveredReplica } from './recovery.js';
+export type { RecoveredReplica } from './recovery.js';
 export type { PeerMessage, Ports, ReplicaEvent, Report } from './ports.js';
 
 /** After a storage failure a node handles only these events: it answers stale reads, rejects other requests, and stops. */
@@ -166,9 +167,12 @@ export class Replica {
     expect: ExpectedIdentity,
     rules?: StorageRules,
     disk?: LineReader,
+    formatMax = PROGRAM.formatMax,
   ): Steps<RecoveredReplica | Refusal | Blank> {
     const state = new SnapshotRestorer();
-    const found = yield* Storage.recover(expect, rules, state, disk);
+    const { isReadEarly } = state;
+    const reader = Object.assign(new FormatLevelCheck(formatMax, state), { isReadEarly });
+    const found = yield* Storage.recover(expect, rules, reader, disk);
     return 'code' in found ? found : { ...found, state };
   }
 

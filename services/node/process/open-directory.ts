@@ -20,9 +20,9 @@ import { createGrpcServers, type Identities } from './grpc-servers.js';
 import { randomBytes } from 'node:crypto';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import { nodeId } from '../../../core/raft/index.js';
-import { formatProblem, type Program } from '../../../core/session/versions.js';
+import type { Program } from '../../../core/session/versions.js';
 import { findCluster, haveOthersFormedCluster } from './peers/find-cluster.js';
-import { highestFormatLevel, Replica, type RecoveredReplica } from '../core/replica.js';
+import { Replica, type RecoveredReplica } from '../core/replica.js';
 import type { NodeDisk } from './environment.js';
 import { ClientMemory } from '../../../core/memory/client-memory.js';
 
@@ -47,8 +47,8 @@ export async function prepareDirectory(
 
 /**
  * Recovers the data directory, and initialises it first if it is empty. A node without data asks the other nodes, and
- * joins their cluster if they have formed one without it. Throws `StartRefused` if the directory needs a later release,
- * and the storage's `Refused` if it is damaged or belongs to another node.
+ * joins their cluster if they have formed one without it. Throws the storage's `Refused` if the directory needs another
+ * release, is damaged, or belongs to another node.
  */
 export async function recoverDirectory(
   config: NodeConfig,
@@ -60,7 +60,8 @@ export async function recoverDirectory(
   const { clusterName, name } = config;
   const id = nodeId(config.nodeId);
   const expectedIdentity = { clusterId: clusterName, nodeId: id, name };
-  const recover = () => disk.runStart(Replica.recover(expectedIdentity, undefined, disk));
+  const recover = () =>
+    disk.runStart(Replica.recover(expectedIdentity, undefined, disk, program.formatMax));
   let result = await recover();
   if (hasNoData(result) && (await haveOthersFormedCluster(config, clientTls, result.identity))) {
     const message = 'the nodes in NODES formed a cluster without this one, which joins it now';
@@ -79,8 +80,6 @@ export async function recoverDirectory(
   }
   if ('code' in result)
     throw result.code === 'blank' ? new Error(result.message) : new Refused(result);
-  const problem = formatProblem({ who: name, versions: program }, highestFormatLevel(result));
-  if (problem !== null) throw new StartRefused(`DATA_DIR ${config.dataDirectory}: ${problem}`);
   return result;
 }
 

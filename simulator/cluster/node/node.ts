@@ -3,9 +3,9 @@ import { productionRules } from '../../../core/kv/index.js';
 import type { MembershipChange, NodeId } from '../../../core/raft/index.js';
 import type { Refusal } from '../../../core/storage/index.js';
 import type { NodeState } from '../../../core/session/frames.js';
-import { formatProblem, PROGRAM, type Program } from '../../../core/session/versions.js';
+import { PROGRAM, type Program } from '../../../core/session/versions.js';
 import { SimulatedDisk } from '../disk/disk.js';
-import { highestFormatLevel, describeReport } from '../state-machines.js';
+import { describeReport } from '../state-machines.js';
 import type { PeerMessage, RecoveredReplica, Replica, Report } from '../state-machines.js';
 import type { Stream } from '../network.js';
 import { listed, showReply, showRequest } from './descriptions.js';
@@ -207,6 +207,7 @@ export class SimulatedNode extends Process implements PeersOwner {
       this.voters,
       () => `${this.name}-${String(this.random.bits())}`,
       rules.storage,
+      this.program.formatMax,
       {
         begun: (recovered) => {
           this.begin(recovered);
@@ -278,6 +279,13 @@ export class SimulatedNode extends Process implements PeersOwner {
   }
 
   private notStarted(refusal: Refusal): void {
+    if (refusal.code === 'other-format') {
+      this.say(`refuses to start: ${refusal.message}`);
+      this.world.count('format refused at start');
+      this.leaving = true;
+      this.crash('exits');
+      return;
+    }
     if (!this.spoiled) {
       throw new PropertyBroken('recovery', `${this.name} refuses to start: ${refusal.message}`);
     }
@@ -289,15 +297,6 @@ export class SimulatedNode extends Process implements PeersOwner {
 
   private begin(recovered: RecoveredReplica): void {
     this.starting = null;
-    const level = highestFormatLevel(recovered);
-    const problem = formatProblem({ who: this.name, versions: this.program }, level);
-    if (problem !== null) {
-      this.say(`refuses to start: ${problem}`);
-      this.world.count('format refused at start');
-      this.leaving = true;
-      this.crash('exits');
-      return;
-    }
     this.identity = recovered.identity;
     for (const remark of recovered.remarks) this.say(`recovery: ${remark}`);
     const { plan } = this.world;

@@ -10,7 +10,7 @@ import { PROGRAM, type Program } from '../../../core/session/versions.js';
 export const OLD: Program = PROGRAM;
 /** It writes a format that this release cannot read. */
 export const NEW: Program = {
-  release: '0.9.0',
+  release: '4.0.0',
   protocolMin: 1,
   protocolMax: 2,
   formatMax: PROGRAM.formatMax + 1,

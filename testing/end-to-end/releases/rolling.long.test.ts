@@ -147,7 +147,7 @@ test('from one release to the next: followers first, the leader last, and nothin
   // Each acknowledged write was applied exactly once.
   expect(versions.reduce((sum, version) => sum + version, 0)).toBe(acknowledged);
   // The next format level is written only when all nodes can read it.
-  const [fresh] = [{ release: '0.9.0', protocolMax: 2, formatLevel: LEVEL }];
+  const [fresh] = [{ release: NEW.release, protocolMax: 2, formatLevel: LEVEL }];
   await until(
     'all nodes say the same',
     async () => JSON.stringify(await said()) === JSON.stringify([fresh, fresh, fresh]),
@@ -165,7 +165,7 @@ test("a node that cannot read the cluster's format refuses to start, and a rolli
   await until('the node has stopped', () => process.state === 'stopped');
   expect(process.exit?.code).toBe(2);
   const words = new RegExp(
-    `reads formats up to level ${OLD.formatMax}, and the cluster writes level ${LEVEL}, .*start a release`,
+    `at format level ${LEVEL}, and this release reads up to level ${OLD.formatMax}.*Use the release`,
   );
   expect(told('cy', words)).not.toEqual([]);
   becomes(process, NEW);
@@ -176,7 +176,7 @@ test("a node that cannot read the cluster's format refuses to start, and a rolli
   order = [];
   await expect(rolling()).rejects.toThrow(
     new RegExp(
-      `no node was changed.*the new release \\(release 0.1.0\\) reads formats up to level ${LEVEL - 1}`,
+      `no node was changed.*the new release \\(release ${OLD.release}\\) reads formats up to level ${LEVEL - 1}`,
     ),
   );
   expect(order).toEqual([]);
@@ -187,7 +187,7 @@ test('releases that share no version of the protocol refuse each other, and say 
   becomes(cluster.process('cy'), STRANGE);
   await cluster.start('cy');
   const spoken =
-    /release 5.0.0\) speaks versions 5 to 6 .*release 0.9.0\) versions 1 to 2: upgrade by way/;
+    /release 5.0.0\) speaks versions 5 to 6 .*release 4.0.0\) versions 1 to 2: upgrade by way/;
   await until('both peers have refused cy', () => told('cy', /refused by peer/).length === 2);
   // Each has tried again twice by then.
   await sleep(5_000);

@@ -1,5 +1,11 @@
 /** Whole data directories, as a start and `inspect` read them. */
-import { compare, inspect } from '../../../core/storage/index.js';
+import {
+  compare,
+  inspect,
+  Refused,
+  type Inspection,
+  type Steps,
+} from '../../../core/storage/index.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import {
   isRecovered,
@@ -140,15 +146,24 @@ export const recovery: Target = {
   },
 };
 
+function* inspectOrRefuse(): Steps<Inspection | Refused> {
+  try {
+    return yield* inspect();
+  } catch (error) {
+    if (error instanceof Refused && error.refusal.code === 'other-format') return error;
+    throw error;
+  }
+}
+
 export const inspection: Target = {
   name: 'inspect',
-  about: 'changed directories, explained and compared: never a throw, and a verdict with a message',
+  about: 'changed directories, explained and compared: a verdict with a message, or another format',
   weight: 3,
   shows: 'text',
   make: someDirectory,
   take(input) {
     const volume = Volume.holding(filesOf(input));
-    const steps = inspect();
+    const steps = inspectOrRefuse();
     let step = steps.next();
     while (step.done !== true) {
       const { op } = step.value;
@@ -157,6 +172,10 @@ export const inspection: Target = {
       step = steps.next(volume.finish(step.value));
     }
     const found = step.value;
+    if (found instanceof Refused) {
+      checkMessage(found.message);
+      return 'refused';
+    }
     checkMessage(found.verdict.message);
     const { differences } = compare([
       { name: 'one', inspection: found },

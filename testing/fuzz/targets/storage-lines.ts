@@ -15,11 +15,11 @@ import {
 } from '../../../core/storage/metadata-files.js';
 import {
   encodeHeader,
-  isOtherFormat,
   encodeNote,
   readHeader,
   readNote,
 } from '../../../core/storage/log/notes-and-headers.js';
+import { describeOtherFormat } from '../../../core/storage/other-format.js';
 import { mutateBytes, splice } from '../mutations/bytes.js';
 import { pooled } from '../sources/pool.js';
 import {
@@ -81,10 +81,7 @@ export const logLines: Target = {
 
 /** Each kind of line with its reader and its writer. The reader returns null for an invalid line. */
 const SEALED: readonly ((line: Uint8Array) => Uint8Array | null)[] = [
-  (line) => {
-    const identity = readIdentity(line);
-    return identity === null || typeof identity === 'number' ? null : encodeIdentity(identity);
-  },
+  (line) => written(readIdentity(line), encodeIdentity),
   (line) => written(readVote(line), encodeVote),
   (line) => written(readTruncation(line), encodeTruncation),
   (line) => written(readNote(line, 0, line.length - 1), encodeNote),
@@ -111,7 +108,7 @@ export const sealedLines: Target = {
     return [changed, line];
   },
   take([line = new Uint8Array(0), original]) {
-    isOtherFormat(line, 0, line.length - 1);
+    describeOtherFormat(line);
     const read = SEALED.map((each) => each(line)).filter((each) => each !== null);
     holds(read.length <= 1, () => 'it is read as two kinds of line');
     const [again] = read;

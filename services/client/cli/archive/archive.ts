@@ -4,9 +4,16 @@
  */
 import { createHash } from 'node:crypto';
 import { statSync } from 'node:fs';
-import { Malformed, parseStateLine, type StateLine } from '../../../../core/kv/index.js';
+import {
+  FormatLevelCheck,
+  Malformed,
+  parseStateLine,
+  type StateLine,
+} from '../../../../core/kv/index.js';
+import { PROGRAM } from '../../../../core/session/versions.js';
 import {
   ARCHIVE_HEADER,
+  describeOtherFormat,
   LineFileReader,
   type ArchiveHeader,
 } from '../../../../core/storage/index.js';
@@ -43,7 +50,7 @@ export function isArchiveLocation(source: string): boolean {
   }
 }
 
-/** The methods throw `ArchiveDamaged`, or `PreconditionFailed` if the target can't be read. */
+/** The methods throw `ArchiveDamaged`, or `PreconditionFailed` if the target can't be read or a file has another format. */
 export class Archive {
   readonly location: string;
   readonly target: Target;
@@ -77,6 +84,7 @@ export class Archive {
     }
     const header = ARCHIVE_HEADER.read(start, 0, start.indexOf('\n'));
     if (header !== null) return header;
+    this.#refuseFormat(series, file, describeOtherFormat(start));
     throw this.damaged(series, file, 'line 1 is not the header of a Relevo archive');
   }
 
@@ -86,28 +94,48 @@ export class Archive {
     file: number,
     onLine: (line: StateLine) => void,
   ): Promise<FileSummary> {
+    const unreadable: string[] = [];
     const add = (text: string): void => {
+      if (unreadable.length > 0) return;
       try {
         onLine(parseStateLine(text));
       } catch (error) {
         if (!(error instanceof Malformed)) throw error;
-        throw this.damaged(series, file, `a line ${error.message}`);
+        unreadable.push(error.message);
       }
     };
-    const reader = new LineFileReader(ARCHIVE_HEADER, { add });
+    const reader = new LineFileReader(
+      ARCHIVE_HEADER,
+      new FormatLevelCheck(PROGRAM.formatMax, { add }),
+    );
     const hash = createHash('sha256');
     for await (const chunk of this.#readChunks(series, file)) {
       hash.update(chunk);
       reader.feed(chunk);
     }
     const result = reader.end();
+    this.#refuseFormat(series, file, reader.formatProblem);
     if (typeof result === 'string') throw this.damaged(series, file, result);
+    // Only a base names its format level. In a file of changes, a newer level shows as a line that is not known here.
+    if (unreadable.length > 0) {
+      const problem = `it is intact, but this release cannot read its format: a line ${unreadable[0]}`;
+      this.#refuseFormat(
+        series,
+        file,
+        `${problem}. Nothing was changed. Use the release that wrote it, or a later one.`,
+      );
+    }
     const name = fileName(series.id, file);
     return { ...result.header, name, bytes: result.size, sha256: hash.digest('hex') };
   }
 
   damaged({ id }: Series, file: number, problem: string): ArchiveDamaged {
     return new ArchiveDamaged(`${fileName(id, file)} in ${this.location}: ${problem}`);
+  }
+
+  #refuseFormat({ id }: Series, file: number, problem: string | null): void {
+    if (problem !== null)
+      throw new PreconditionFailed(`${fileName(id, file)} in ${this.location}: ${problem}`);
   }
 
   async *#readChunks(series: Series, file: number): AsyncGenerator<Uint8Array> {

@@ -17,6 +17,8 @@ export async function removeExpired(archive: Archive, oldestMs: number): Promise
     if (Date.parse(header.takenAt) >= oldestMs) return;
     const base = await archive.read(next, 0, () => undefined).catch(catchDamage);
     if (base instanceof ArchiveDamaged) continue;
+    // This throws for a series of another format, which must stay.
+    await archive.readHeader({ id, files }).catch(catchDamage);
     const names = files.map((file) => fileName(id, file));
     while (names.length > 0) {
       const batch = names.splice(-CONCURRENT_DELETIONS);

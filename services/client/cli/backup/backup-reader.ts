@@ -6,16 +6,18 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import {
   tableLines,
   BackupCheck,
+  FormatLevelCheck,
   SnapshotMalformed,
   restoredLine,
   type RestorePlan,
 } from '../../../../core/kv/index.js';
+import { PROGRAM } from '../../../../core/session/versions.js';
 import {
   backupReader,
   type BackupHeader,
   type LineFileReader,
 } from '../../../../core/storage/index.js';
-import { UsageError } from '../exit-code.js';
+import { PreconditionFailed, UsageError } from '../exit-code.js';
 import type { Progress } from '../output/progress.js';
 
 const CHUNK_BYTES = 1024 * 1024;
@@ -37,7 +39,7 @@ export class BackupReader {
    */
   check(): { readonly header: BackupHeader; readonly head: RestorePlan } {
     const check = new BackupCheck();
-    const reader = backupReader(check);
+    const reader = backupReader(new FormatLevelCheck(PROGRAM.formatMax, check));
     for (const chunk of this.#readChunks('checked')) reader.feed(chunk);
     const header = this.#finishPass(reader);
     try {
@@ -82,6 +84,8 @@ export class BackupReader {
   /** Ends one pass over the file and returns its header. Throws a UsageError if the file is damaged or was replaced. */
   #finishPass(reader: LineFileReader<BackupHeader>): BackupHeader {
     const result = reader.end();
+    if (reader.formatProblem !== null)
+      throw new PreconditionFailed(`${this.#path}: ${reader.formatProblem}`);
     // For a damaged file, the result is an error message.
     if (typeof result === 'string')
       throw new UsageError(`${this.#path}: ${result}; use another backup`);

@@ -5,6 +5,8 @@
 import { closeSync, existsSync, openSync, readdirSync, readSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import process from 'node:process';
+import { FormatLevelCheck } from '../../../../core/kv/index.js';
+import { PROGRAM } from '../../../../core/session/versions.js';
 import {
   DATA,
   IDENTITY,
@@ -90,6 +92,8 @@ export function explainReadError(directory: string, error: unknown): unknown {
   if (!(error instanceof Error) || error instanceof TypeError) return error;
   if (error instanceof Refused && error.message.includes('EACCES'))
     return permissionError(directory);
+  if (error instanceof Refused && error.refusal.code === 'other-format')
+    return new PreconditionFailed(`${directory}: ${error.message}`);
   return new UsageError(`${directory}: ${error.message}`);
 }
 
@@ -98,7 +102,10 @@ export function inspectDirectory(directory: string, entriesMax: number): Inspect
   for (let attempt = 1; ; attempt++) {
     checkReadable(directory);
     const namesBefore = joinFileNames(directory);
-    const inspection = readOrRefuse(directory, inspectSteps(entriesMax));
+    const inspection = readOrRefuse(
+      directory,
+      inspectSteps(entriesMax, new FormatLevelCheck(PROGRAM.formatMax)),
+    );
     // A running node may replace files during the read, which looks like damage. So retry if the file names changed.
     const isReliable = isIntact(inspection) || joinFileNames(directory) === namesBefore;
     if (isReliable || attempt === INSPECT_ATTEMPTS_MAX) return inspection;

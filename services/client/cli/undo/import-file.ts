@@ -47,7 +47,8 @@ async function* readEntries(
     }
   }
   const head = await text(createReadStream(path, { end: HEAD_BYTES }));
-  if (/^\{"(backup|snapshot)":/.test(head)) {
+  // A later format of an export must begin with a header too, and `BackupReader` refuses it (docs/releases.md).
+  if (/^\{"(backup|snapshot|export)":/.test(head)) {
     const backup = new BackupReader(path, progress);
     yield* parseStateLines(backup.keyLines(backup.check().head));
     return;

@@ -34,6 +34,11 @@ export const PROGRAMS: readonly Program[] = [
     checks: 'random messages, settings and data directories',
   },
   {
+    name: 'upgrade',
+    file: 'dist/testing/compatibility/upgrade/main.js',
+    checks: 'a rolling upgrade between two packages and its way back, under load',
+  },
+  {
     name: 'storage-proof',
     file: 'dist/testing/power-cuts/main.js',
     checks: 'crash states, damaged files and power failures',

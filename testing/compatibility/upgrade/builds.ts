@@ -1,0 +1,39 @@
+/** The two unpacked packages of an upgrade. */
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { PROGRAM } from '../../../core/session/versions.js';
+
+export interface Build {
+  readonly release: string;
+  /** The folder with follower.mjs, proxy.mjs and client.mjs. */
+  readonly programs: string;
+}
+
+export function unpack(packageFile: string, parent: string): Build {
+  const folder = mkdtempSync(join(parent, 'build-'));
+  execFileSync('tar', ['-xzf', packageFile, '-C', folder]);
+  const { version } = JSON.parse(readFileSync(join(folder, 'package/package.json'), 'utf8')) as {
+    version: string;
+  };
+  return { release: version, programs: join(folder, 'package/dist/package/lib/bin') };
+}
+
+/** Turns a build of this release into a successor: it announces one more protocol version, and reads one more format level. */
+export function makeSuccessor({ programs }: Build): Build {
+  const release = `${PROGRAM.release}+next`;
+  const next = {
+    ...PROGRAM,
+    release,
+    protocolMax: PROGRAM.protocolMax + 1,
+    formatMax: PROGRAM.formatMax + 1,
+  };
+  for (const name of readdirSync(programs)) {
+    const code = readFileSync(join(programs, name), 'utf8');
+    writeFileSync(
+      join(programs, name),
+      code.replace(/(?<=var PROGRAM = Object\.freeze\()\{[^}]*\}/, JSON.stringify(next)),
+    );
+  }
+  return { release, programs };
+}

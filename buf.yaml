@@ -16,4 +16,5 @@ lint:
     - proto/etcd
 breaking:
   use:
-    - WIRE
+    # Unlike WIRE, this also protects methods, and the names that the JSON gateway and generated clients use.
+    - PACKAGE

@@ -2,6 +2,7 @@
 // prints the time of each check. For a failed check, it also prints the output and the command that fixes it. Names
 // select single checks: npm run verify -- types lint
 import { spawn } from 'node:child_process';
+import { readdirSync } from 'node:fs';
 import process from 'node:process';
 import { performance } from 'node:perf_hooks';
 import { fileURLToPath } from 'node:url';
@@ -14,6 +15,9 @@ process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 
 /** A command of an installed package, run with the current version of Node. */
 const tool = (path, ...args) => ({ path: `node_modules/${path}`, args });
+
+const FIXTURES = 'testing/compatibility/fixtures';
+const releases = readdirSync(FIXTURES).filter((name) => !name.startsWith('.'));
 
 // The native compiler checks the types, which is several times faster. Lint needs the older one, which has an API.
 // The slowest checks come first, so that the last ones to finish are short.
@@ -55,6 +59,11 @@ const checks = [
     run: tool('knip/bin/knip.js', '--no-progress'),
   },
   {
+    name: 'API of the library',
+    mend: 'undo the change; or, if it breaks no program, node scripts/library-api.js --write',
+    run: { path: 'scripts/library-api.js', args: [] },
+  },
+  {
     name: 'links',
     mend: 'by hand',
     run: tool(
@@ -74,6 +83,16 @@ const checks = [
     mend: 'by hand, in proto/',
     run: tool('@bufbuild/buf/bin/buf', 'lint'),
   },
+  ...releases.map((release) => ({
+    name: `protocol of ${release}`,
+    mend: 'by hand, in proto/: add fields and methods, but do not change or remove any',
+    run: tool(
+      '@bufbuild/buf/bin/buf',
+      'breaking',
+      '--against',
+      `${FIXTURES}/${release}/protocol.binpb`,
+    ),
+  })),
   { name: 'generated code is up to date', mend: 'npm run generate', run: generatedCode },
   { name: '.env.example is up to date', mend: 'npm run fix', run: envExample },
   {

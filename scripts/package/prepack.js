@@ -11,8 +11,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { generateDtsBundle } from 'dts-bundle-generator';
-import { BUNDLED_PROTOS, bundlePackage, MODULES } from './bundle.js';
+import { BUNDLED_PROTOS, bundlePackage } from './bundle.js';
+import { bundleDeclarations } from './declarations.js';
 import { CONTENTS, DESTINATION } from './folders.js';
 
 const { version, bin } = JSON.parse(readFileSync('package.json', 'utf8'));
@@ -52,15 +52,10 @@ function setMode(path) {
 
 /** The types of each module as one file, for `import` and for `require`. */
 function declarations() {
-  const output = { noBanner: true, exportReferencedTypes: false };
-  const texts = generateDtsBundle(
-    Object.values(MODULES).map((filePath) => ({ filePath, output })),
-    { preferredConfigPath: 'scripts/package/tsconfig.json' },
-  );
-  return Object.keys(MODULES).flatMap((name, index) =>
+  return bundleDeclarations().flatMap(({ name, text }) =>
     ['mts', 'cts'].map((ending) => ({
       name: `lib/api/${name}.d.${ending}`,
-      data: `/// <reference types="node" />\n/// <reference lib="esnext.disposable" />\n${texts[index]}`,
+      data: `/// <reference types="node" />\n/// <reference lib="esnext.disposable" />\n${text}`,
     })),
   );
 }

@@ -10,12 +10,15 @@ import { checksumAt, FORMAT, LINE_FEED, TAIL_BYTES } from './sealed-line.js';
 export const HEADER_BYTES_MAX = 64 * 1024;
 
 const HEADER = /^(\{"[a-z-]+":\{"format":)([1-9]\d{0,8})([,}].*\})$/s;
+/** The archives of development versions did not name their cluster. */
+const ARCHIVE_WITHOUT_SOURCE = /^\{"(?:backup|changes)":(?!.*"source":).*"previous":/;
 
 /** Returns a message with a remedy if `start`, the first bytes of a file, has another format. Otherwise it returns null. */
 export function describeOtherFormat(start: Uint8Array): string | null {
   const end = start.subarray(0, HEADER_BYTES_MAX).indexOf(LINE_FEED);
   const line = start.subarray(0, Math.max(0, end));
-  const [, before, format, after] = HEADER.exec(new TextDecoder().decode(line)) ?? [];
+  const text = new TextDecoder().decode(line);
+  const [, before, format, after] = HEADER.exec(text) ?? [];
   if (format !== undefined && Number(format) !== FORMAT) {
     // If the checksum fits our own number, then damage has changed the number.
     if (isSealedWith(crc32, new TextEncoder().encode(`${before}${FORMAT}${after}`))) return null;
@@ -24,7 +27,10 @@ export function describeOtherFormat(start: Uint8Array): string | null {
       'Nothing was changed. Use the release that wrote it, or a later one.'
     );
   }
-  if (isSealedWith(crc32, line) || !isSealedWith(crc32c, line)) return null;
+  const isOld = isSealedWith(crc32, line)
+    ? ARCHIVE_WITHOUT_SOURCE.test(text)
+    : isSealedWith(crc32c, line);
+  if (!isOld) return null;
   return (
     'a development version before Relevo 1.0.0 wrote it, in a format that no release reads. Nothing was changed. ' +
     'To keep the data, run a cluster of that version with it, and give the file of `etcdctl snapshot save` to `relevo restore`.'

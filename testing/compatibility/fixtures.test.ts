@@ -25,8 +25,8 @@ import { createCluster, FIXTURES, hashFolder, PASSWORD, replayLog } from './fixt
 const RELEASES = [
   {
     release: '1.0.0',
-    sha256: '62f353313fb67cd7093cbbee84a7d61f19b0d6bad50f038621cc2fd587e7e29a',
-    stateHash: 'ae1f6c7aca3189bb',
+    sha256: '412b9ad44c14dbb9055fb4a14029184d63521edf3c1740b7ae3252c7184337b6',
+    stateHash: 'e8a76ff3f3643c8d',
   },
 ];
 

@@ -152,6 +152,12 @@ describe.each(FORMATS)('%s', (_name, message, file) => {
   });
 });
 
+test('an archive of a development version with our checksum', async () => {
+  const header = { format: 1, takenAt: '2026-11-26T19:19:48.265Z', previous: null, revision: 1 };
+  writeFileSync(at(BASE), Buffer.concat([...lineFile(seal('backup', header), [])]));
+  expect(await findWrongAnswers(BASE, 'a development version')).toEqual([]);
+});
+
 describe('a higher format level', () => {
   test.each([
     [`node/${SNAPSHOT}`, HIGHER_LEVEL],

@@ -37,8 +37,9 @@ const { from, rounds, rate } = new Command('npm run proof -- upgrade')
 
 const scratch = mkdtempSync(join(tmpdir(), 'relevo-upgrade-'));
 console.log(`after a failure, the data and the logs stay in ${scratch}`);
-const older = unpack(from ?? packageFile(), scratch);
-const current = unpack(packageFile(), scratch);
+const ownPackage = packageFile();
+const older = unpack(from ?? ownPackage, scratch);
+const current = unpack(ownPackage, scratch);
 const newer = from === undefined ? makeSuccessor(current) : current;
 assert.notEqual(older.release, newer.release, 'the two packages must have different versions');
 

@@ -22,9 +22,9 @@ export interface Program extends Versions {
   readonly formatWritten: number;
 }
 
-/** This release. A test in testing/repository compares it with package.json. */
+/** This release. `npm version` copies `release` from package.json. */
 export const PROGRAM: Program = Object.freeze({
-  release: '0.1.0',
+  release: '1.0.0',
   protocolMin: 1,
   protocolMax: 1,
   formatMax: 2,
@@ -86,7 +86,7 @@ export function nodesProblem(first: NamedNodeVersions, second: NamedNodeVersions
   );
 }
 
-/** Names the release in a message, for example `release 0.1.0`. */
+/** Names the release in a message, for example `release 1.0.0`. */
 export function describeRelease(versions: Versions): string {
   return `release ${printableRelease(versions)}`;
 }

@@ -1,10 +1,11 @@
 // Bundles the programs and the library with all their imports. Code that programs share goes into separate chunks.
 import { spawnSync } from 'node:child_process';
-import { readFileSync, readdirSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { basename } from 'node:path';
+import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
+import { licences } from './licences.js';
 
 /** The folders whose main.ts is a program of the package. tools/cluster/programs.ts finds them there. */
 const PROGRAMS = [
@@ -107,23 +108,30 @@ export async function bundlePackage() {
   // The dashboard is built already. This only finds the packages in it.
   const dashboard = await build({
     ...OPTIONS,
-    entryPoints: ['dashboard/src/main.tsx'],
+    entryPoints: ['main.tsx', 'sources/worker.ts', 'style.css'].map(
+      (name) => `dashboard/src/${name}`,
+    ),
+    platform: 'browser',
     outdir: 'site',
     format: 'esm',
   });
-  const inputs = [programs, modules, dashboard].flatMap(({ metafile }) =>
+  const inputs = [programs, modules, common, dashboard].flatMap(({ metafile }) =>
     Object.keys(metafile.inputs),
   );
   return [
     ...filesOf(programs, 'lib/bin'),
     ...filesOf(modules, 'lib/api'),
     ...filesOf(common, 'lib/api'),
-    { name: 'LICENCES.txt', data: licences([...inputs, 'node_modules/bcryptjs']) },
+    {
+      name: 'LICENCES.txt',
+      data: licences([...inputs, 'node_modules/bcryptjs', ...BUNDLED_PROTOS.map(([from]) => from)]),
+    },
   ];
 }
 
-/** The current commit, with a + if files were changed since; empty outside a repository. */
-function commit() {
+/** The current commit, with a + if files were changed since; empty outside a repository, unless RELEVO_COMMIT names it. */
+export function commit() {
+  if (process.env.RELEVO_COMMIT !== undefined) return process.env.RELEVO_COMMIT;
   const git = (...words) => spawnSync('git', words, { encoding: 'utf8' });
   const { status, stdout } = git('rev-parse', '--short=12', 'HEAD');
   if (status !== 0) return '';
@@ -135,21 +143,4 @@ function filesOf({ outputFiles }, folder) {
     name: `${folder}/${basename(path)}`,
     data: contents,
   }));
-}
-
-/** The licence texts of all bundled packages. Most licences require that their text is distributed with the code. */
-function licences(inputs) {
-  const packages = new Set(
-    inputs
-      .map((path) => /^(?:.*\/)?node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0])
-      .filter((folder) => folder !== undefined),
-  );
-  return [...packages].sort().map(licence).join('\n');
-}
-
-function licence(folder) {
-  const { name, version, license } = JSON.parse(readFileSync(`${folder}/package.json`, 'utf8'));
-  const file = readdirSync(folder).find((each) => /^(licen[cs]e|copying)/i.test(each));
-  const text = file === undefined ? '' : readFileSync(`${folder}/${file}`, 'utf8').trim();
-  return `=== ${name} ${version} (${license})\n\n${text}\n`;
 }

@@ -153,6 +153,7 @@ const ALONE: readonly Stage[] = [
   fault('locks', 'paired', '--seconds 5'),
   fault('deletion', 'alone', '--keys 30000'),
   fault('members', 'alone', ''),
+  script('upgrade', 'alone', 'upgrade', '', '--rounds 10 --rate 1000'),
   fault('full-disk', 'alone', ''),
   fault('over-etcd', 'alone', '', '--runs 7 --seed $SEED'),
   {
@@ -280,6 +281,7 @@ const IDLE: readonly Stage[] = [
     needs: ['go'],
   },
   quick('verify', 'idle', run('verify')),
+  quick('release', 'idle', run('release')),
   script(
     'simulate-over-etcd',
     'idle',

@@ -156,7 +156,7 @@ describe('greetings that do not match are refused on both sides, with both value
     [
       'protocol',
       { protocolMin: 2, protocolMax: 3, release: '0.9.0' },
-      /ada\) \(release 0.9.0\) speaks versions 2 to 3 .*bob \(release 0.1.0\) version 1: upgrade by way of/,
+      /ada\) \(release 0.9.0\) speaks versions 2 to 3 .*bob \(release \S+\) version 1: upgrade by way of/,
     ],
     [
       'cluster',

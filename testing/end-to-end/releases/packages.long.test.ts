@@ -93,8 +93,18 @@ test('it has no dependency and no install script, but the licences of what it bu
     'hasInstallScript',
   );
   expect(installed('LICENCES.txt').match(/(?<=^=== )\S+/gm)).toEqual(
-    expect.arrayContaining(['@grpc/grpc-js', 'winston', 'bcryptjs', 'preact']),
+    expect.arrayContaining([
+      '@grpc/grpc-js',
+      'winston',
+      'bcryptjs',
+      'preact',
+      'uplot',
+      'grpc-health-check',
+      'etcd',
+    ]),
   );
+  // @bufbuild/protobuf has this licence only in a source file.
+  expect(installed('LICENCES.txt')).toContain('Copyright 2008 Google Inc.');
 });
 
 test('a strict TypeScript project can import and require it', () => {

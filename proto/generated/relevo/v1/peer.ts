@@ -46,7 +46,7 @@ export interface PeerGreeting {
   /** The value of NODES, as `id=host:port`, sorted by id. Only for the log: lists may differ. */
   nodeList: string;
   protocolMax: number;
-  /** The release of the program, such as `0.1.0`. */
+  /** The release of the program, such as `1.0.0`. */
   release: string;
   /** The highest format level that the node can read, and the current format level of its replicated state. */
   formatMax: number;

@@ -123,7 +123,7 @@ export interface Greeting {
   name: string;
   /** The highest protocol version that the caller supports. Both sides use the highest version that both support. */
   protocolMax: number;
-  /** The release of the caller's program, such as `0.1.0`, or empty if it is unknown. */
+  /** The release of the caller's program, such as `1.0.0`, or empty if it is unknown. */
   release: string;
   /** The caller understands `Reply.same_data`. */
   takesSameData?: boolean | undefined;

@@ -125,7 +125,7 @@ function formatRow(view: NodeView, commitMax: number): readonly string[] {
 }
 
 /**
- * Returns the cells RELEASE, PROTOCOL and FORMAT, for example `0.1.0`, `1-2`, `1 of 2`. FORMAT is the version of the
+ * Returns the cells RELEASE, PROTOCOL and FORMAT, for example `1.0.0`, `1-2`, `1 of 2`. FORMAT is the version of the
  * data format in use, and the highest that the node supports. An etcd member has neither, and reports protocol 0.
  */
 function versionCells(state: NodeState): readonly string[] {

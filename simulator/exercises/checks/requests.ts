@@ -58,6 +58,28 @@ export const ROUND_ROBIN: readonly Check[] = [
     settings: cluster(1),
     steps: [ADA_LEADS, readInTurn('Ada is the only node.', '', ['ada'])],
   },
+  {
+    title: 'No follower is healthy',
+    // With rare heartbeats, the proxy notices the silent followers before the leader does.
+    settings: `${cluster(3)}; heartbeat 2s`,
+    steps: [
+      ADA_LEADS,
+      {
+        ...readInTurn('', '', ['bob']),
+        expected: 'The read must go to bob, the only healthy node.',
+        story:
+          'Bob becomes the leader. Ada and cy hang while a client sends a read, and then return.',
+        run: `${transfer('bob')}; pause ada; pause cy; wait 1s; get x as first; wait 50ms; resume ada; resume cy; until call first done`,
+      },
+      {
+        story: 'All nodes hang, and the client sends a read.',
+        expected: 'The read must wait in the proxy until a node is healthy.',
+        run: 'pause ada; pause bob; pause cy; wait 1s; get x as second; wait 100ms',
+        verify: (playground) =>
+          playground.routerView()?.queued === 1 ? null : 'the read went to a node that hangs',
+      },
+    ],
+  },
 ];
 
 /** Our client hides an error by a retry, so this counts the errors at the proxy. */
@@ -81,10 +103,13 @@ const loseAnswers = (keys: readonly string[], option = ''): Step => ({
   run: `${each(keys, (key) => `set ${key} 1 ${option} as ${key} within 10s`)}; wait 75ms; kill ada; expect uncommitted bob`,
 });
 
+const changedOnce = (keys: readonly string[]): string =>
+  each(keys, (key) => `until call ${key} done; expect version bob ${key} 1`);
+
 const applyOnce = (keys: readonly string[]): Step => ({
   story: 'Bob becomes the leader, and gets the requests that wait in the proxy.',
   expected: 'Each write must succeed, and change its key exactly once.',
-  run: `${elect('bob')}; ${each(keys, (key) => `until call ${key} done; expect version bob ${key} 1`)}`,
+  run: `${elect('bob')}; ${changedOnce(keys)}`,
 });
 
 const arrivesInElection = (request: string, statement: string): Check =>
@@ -121,4 +146,18 @@ const KEYS = ['a', 'b', 'c'];
 export const REPEATED_WRITE = [
   check('A write loses its answer', loseAnswers(['y']), applyOnce(['y'])),
   check('Three writes lose their answers', loseAnswers(KEYS), applyOnce(KEYS)),
+  check(
+    'A write overtakes an earlier one',
+    {
+      story: 'Ada is cut off. A client sends it a write of a. Bob campaigns.',
+      expected: 'Bob must become the leader, without that write.',
+      run: `set x 2 via ada; isolate ada; set a 1 via ada as a within 10s; ${elect('bob')}`,
+    },
+    {
+      ...applyOnce([]),
+      story:
+        'The network heals. The same client writes b, and only then is the lost write of a sent again.',
+      run: `heal; until role ada follower; set b 1 via ada as b; ${changedOnce(['b', 'a'])}`,
+    },
+  ),
 ];

@@ -92,6 +92,8 @@ export const SOLUTIONS: Record<ExerciseName, Solutions> = {
       nextOf('nodes.filter((node) => node.isHealthy)'),
       nextOf('nodes.filter((node) => !node.isLeader)'),
       nextOf(FOLLOWERS, 'null'),
+      nextOf(FOLLOWERS, 'nodes[0]'),
+      nextOf(FOLLOWERS, 'nodes.find((node) => node.isLeader)'),
       `(${FOLLOWERS}.find(({ id }) => id !== previous) ?? ${LEADER}).id`,
       'nodes[turn++ % 3 % 2].id',
     ],
@@ -116,6 +118,7 @@ export const SOLUTIONS: Record<ExerciseName, Solutions> = {
     wrong: [
       'serial === applied.at(-1)',
       'serial < Math.max(...applied)',
+      'serial <= Math.max(...applied)',
       'applied.length > 0',
       'serial in applied',
       'true',

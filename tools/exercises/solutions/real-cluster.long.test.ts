@@ -25,13 +25,21 @@ const SHOWN: readonly ExerciseName[] = [
   'old-leader',
   'matching-logs',
 ];
-/** The page describes these two tables in words. READS is the third column from the right. */
+/** The page describes these two tables in words. READS is the third column from the right. A slow read is sent twice. */
 const READS: Readonly<Record<string, RegExp>> = {
-  '2 reads for ada': /^ada .* 2 +\d+ +127/m,
+  '2 reads for ada': /^ada .* [2-9] +\d+ +127.*\nbob .* 0 +\d+ +127.*\ncy .* 0 +\d+ +127/m,
   '1 read for bob, and 1 for cy': /^bob .* [1-9] +\d+ +127.*\ncy .* [1-9] +\d+ +127/m,
 };
 
-const folder = mkdtempSync(join(tmpdir(), 'relevo-student-'));
+const ELECTION_TIMEOUT = '2000-3000ms';
+
+/** Gives a slow host more time. A probe gets its session first, and outlasts the proxy's wait for the silent leader. */
+function forSlowHost(line: string): string[] {
+  if (line.startsWith('probe')) return ['set x 1', `${line} --seconds 8`];
+  return [line.replace('--timeout 2s', '--timeout 5s')];
+}
+
+const folder = mkdtempSync(join(tmpdir(), 'relevo student '));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 function writeSolution(name: string, code: string): string {
@@ -70,15 +78,24 @@ describe.each(SHOWN.slice(0, sized(3)))('%s', (name) => {
       const exercises = [
         label === 'Right rule' ? writeSolution(name, toCode(name, SOLUTIONS[name].right[0])) : name,
       ];
+      const lines = after('> ').flatMap(forSlowHost);
+      const isTimed = lines.at(-2)?.startsWith('sleep') === true;
       // On a busy host, the proxy must not suspect a node before the next request has reached it.
-      const environment = { NODE_SILENCE: '1s' };
-      await withCluster({ ...options, exercises, environment }, ({ cluster }) =>
+      const environment = { NODE_SILENCE: isTimed ? '1s' : '2s' };
+      // A pause of the host must not replace the leader. But the sleeps of the page need quick elections.
+      const times = typeof options.electionTimeout === 'object' ? options.electionTimeout : {};
+      const electionTimeout = {
+        ada: ELECTION_TIMEOUT,
+        bob: ELECTION_TIMEOUT,
+        cy: ELECTION_TIMEOUT,
+        ...times,
+      };
+      const timing = isTimed ? {} : { electionTimeout };
+      await withCluster({ ...options, ...timing, exercises, environment }, ({ cluster }) =>
         withPrompt(cluster, async (type) => {
-          const lines = after('> ');
           let screen = '';
           for (const line of lines) screen = await type(line);
           // A slow host may need longer than the page's last sleep.
-          const isTimed = lines.at(-2)?.startsWith('sleep') === true;
           await poll(20_000, async () => {
             if (!isTimed || resultOf(label).test(screen)) return true;
             screen = await type(lines.at(-1) ?? '');

@@ -24,9 +24,9 @@ function developersPath(): RegExp {
 }
 
 describe('leftovers', () => {
-  // Generated code and pictures are not checked.
+  // Generated code, pictures and the files that students edit are not checked.
   const files = repositoryFiles().filter(
-    (file) => !file.includes('/generated/') && !/\.(png|gif)$/.test(file),
+    (file) => !file.includes('/generated/') && !/\.(png|gif)$|^exercises\/.*\.ts$/.test(file),
   );
 
   test.each(LEFTOVERS)('no file contains %s', (_what, pattern, where) => {

@@ -28,9 +28,9 @@ function check(source: string) {
 const rule = (body: string): string => `export function mayVote(vote: number | null) {\n${body}\n}`;
 
 test('a right rule passes, and what it prints stays out of the JSON', () => {
-  const { stderr, ...rest } = check(rule('console.log("hello"); return !vote'));
+  const { stderr, ...rest } = check(rule('console.log("hello\\x1b[2J"); return !vote'));
   expect(rest).toMatchObject({ status: 0, result: 'passed', link: null });
-  expect(stderr).toContain('hello');
+  expect(stderr).toContain('hello\\x1b[2J');
 });
 
 test('a wrong rule fails with a story and a page', () => {
@@ -49,6 +49,10 @@ test.each([
   [rule('return vote.id'), /^mayVote\(null, \d+\) threw TypeError/],
   [rule('return 1'), /returned 1, but it must return true or false/],
   ['export async function mayVote() { throw 1 }', /returned a promise/],
+  [rule('throw Error("\\x1b[2J\\rPASSED")'), /Error: \\x1b\[2J\\rPASSED/],
+  [rule('return Math.random() < 0.5'), /cannot use random numbers or the clock/],
+  [rule('return Date.now() % 2 === 0'), /cannot use random numbers or the clock/],
+  [`let calls = 0; ${rule('return !vote && calls++ < 1')}`, /returned both true and false/],
   [rule('for (;;);'), /endless loop/],
   [rule('process.exit(0)'), /not call process.exit/],
   [rule('console.log.constructor("process.exit(0)")()'), /ended without a result/],

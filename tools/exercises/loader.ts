@@ -5,18 +5,25 @@
 import { transformSync, type TransformFailure } from 'esbuild';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { inspect, types } from 'node:util';
+import { format, inspect, types } from 'node:util';
 import { createContext, Script } from 'node:vm';
+import { printable } from '../../core/text/safe-text.js';
 import { EXERCISES, type Ask, type ExerciseName } from '../../simulator/exercises/catalogue.js';
 
 const CALL_MS_MAX = 3_000;
 const PRINTS_MAX = 200;
+const PRINT_LENGTH_MAX = 2_000;
 
-/** Buffers are removed, because the limit of the heap does not count their memory. */
+/**
+ * Buffers are removed, because the limit of the heap does not count their memory. Random numbers and the clock are
+ * removed, so that a file always gets the same grade.
+ */
 const PRELUDE = new Script(`
   var module = { exports: {} };
   var require = (name) => { throw new Error('an exercise cannot import ' + name); };
   var process = { exit() { throw new Error('a rule must return its answer, and not call process.exit'); } };
+  Math.random = Date = function () { throw new Error('a rule cannot use random numbers or the clock'); };
+  Date.now = Date;
   for (const name of Object.getOwnPropertyNames(globalThis)) {
     if (/.Array$|ArrayBuffer|WebAssembly/.test(name)) delete globalThis[name];
   }
@@ -109,7 +116,8 @@ function createConsole(): Partial<Console> {
   let count = 0;
   const log = (...values: unknown[]): void => {
     count += 1;
-    if (count <= PRINTS_MAX) console.log(...values);
+    if (count <= PRINTS_MAX)
+      console.log(printable(format(...values).slice(0, PRINT_LENGTH_MAX), '\n\t'));
     else if (count === PRINTS_MAX + 1) console.log('(Further output is left out.)');
   };
   return { log, info: log, debug: log, warn: log, error: log, table: log, dir: log };

@@ -3,6 +3,7 @@ import { Argument, program } from 'commander';
 import { resolve } from 'node:path';
 import process from 'node:process';
 import wrapAnsi from 'wrap-ansi';
+import { escapeControl, printable } from '../../core/text/safe-text.js';
 import {
   EXERCISE_NAMES,
   EXERCISES,
@@ -25,7 +26,8 @@ const fromUser = (path: string): string => resolve(process.env['INIT_CWD'] ?? '.
 
 async function check(name: ExerciseName, file: string, out: string): Promise<Result> {
   const judgement = await checkFile(name, file);
-  if ('error' in judgement) return { result: 'error', message: judgement.error, link: null };
+  if ('error' in judgement)
+    return { result: 'error', message: printable(judgement.error, '\n\t'), link: null };
   if (judgement.failure === null) {
     return {
       result: 'passed',
@@ -46,7 +48,7 @@ async function check(name: ExerciseName, file: string, out: string): Promise<Res
     return { result: 'failed', message, link: writePage(out, name, lesson) };
   } catch (error) {
     console.error(
-      `Cannot write the picture; choose another directory with --out. ${String(error)}`,
+      `Cannot write the picture; choose another directory with --out. ${printable(String(error))}`,
     );
     return { result: 'failed', message, link: null };
   }
@@ -83,7 +85,7 @@ await program
       const { result, message, link } = await check(name, file, out);
       process.exitCode = EXIT_STATUS[result];
       if (options.json) {
-        console.log(JSON.stringify({ exercise: name, file, result, message, link }));
+        console.log(escapeControl(JSON.stringify({ exercise: name, file, result, message, link })));
         return;
       }
       console.log(`${name}: ${result.toUpperCase()}\n\n${wrapAnsi(message, 80)}`);

@@ -1,14 +1,24 @@
-import { leaderOf, until, withCluster } from '../../../testing/end-to-end/temporary.js';
+import { mkdirSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import {
+  followersOf,
+  leaderOf,
+  until,
+  withCluster,
+} from '../../../testing/end-to-end/temporary.js';
 import { withPrompt } from '../testing/typing.js';
 
 test('the prompt takes the words that people try', async () => {
-  await withCluster({ breakable: true }, ({ cluster }) =>
+  // A pause of a busy host must not cause an election.
+  await withCluster({ breakable: true, electionTimeout: '2000-3000ms' }, ({ cluster }) =>
     withPrompt(cluster, async (type) => {
       const stopped = (): string[] =>
         [...cluster.nodes, ...cluster.proxies].flatMap(({ name, process }) =>
           process.state === 'stopped' ? name : [],
         );
 
+      mkdirSync(join(cluster.dataDirectory, 'a folder'));
+      symlinkSync('loop', join(cluster.dataDirectory, 'a folder/loop'));
       expect(await type('SET a 1')).toContain('OK');
       await until('bob has the key', async () => (await type('cat bob')).includes('a = 1'));
       for (const [line, expected] of [
@@ -22,17 +32,22 @@ test('the prompt takes the words that people try', async () => {
         ['cat bob/vote.json', '"votedFor"'],
         ['cat Bob log', '"put":{"key":"a"'],
         ['cat bob nothing', 'does not exist'],
+        ['cat "a folder/"', 'cannot read'],
         ['cat proxy', 'proxy is not a node'],
         ['logs -n 1000', 'leads in term'],
         ['kill bob zed', 'unknown name "zed"'],
         ['start bob', 'bob is running'],
         ['remove-node all', 'several nodes'],
         ['cut bob', 'both ends'],
+        ['get a --via proxy', '1'],
+        ['probe kill', 'needs a name'],
         ['probe set a 2', 'can run only'],
       ] as const) {
-        expect([line, await type(line)]).toEqual([line, expect.stringContaining(expected)]);
+        const unwrapped = (await type(line)).replaceAll('\n  ', ' ');
+        expect([line, unwrapped]).toEqual([line, expect.stringContaining(expected)]);
       }
       expect(stopped()).toEqual([]);
+      expect(await type('kill a-node-with-a-long-name')).toMatch(/^(.{1,79}\n){2}$/);
 
       const isolated = await leaderOf(cluster);
       await type(`isolate ${isolated}`);
@@ -50,8 +65,16 @@ test('the prompt takes the words that people try', async () => {
       expect((await type('start all')).match(/is back/g)).toHaveLength(4);
       expect(await type('freeze followers')).toContain('no majority');
       expect((await type('resume')).match(/is back/g)).toHaveLength(2);
-      expect(await type('restart bob')).toMatch(/bob stopped.*bob is back/s);
+      const [follower = ''] = await followersOf(cluster);
+      await type(`isolate ${follower}`);
+      const restarted = await type(`restart ${follower}`);
+      expect(restarted).toMatch(/ stopped.* is back/s);
+      expect(restarted).toContain(`the links of ${follower} are restored`);
       expect(await type('read a')).toMatch(/^2$/m);
+
+      await type('auth enable a-long-secret');
+      expect(await type('heal')).toMatch(/^relevo: /);
+      expect(await type('heal --user root:a-long-secret')).toContain('restored');
     }),
   );
 }, 120_000);

@@ -14,6 +14,7 @@ import {
 } from '../../../services/client/cli/index.js';
 import type { Cluster } from '../cluster.js';
 import { ClusterError } from '../error.js';
+import { wrapLines } from '../wrap.js';
 import { catCommand, findDirectories, logsCommand } from './file-commands.js';
 import { networkCommands } from './network-commands.js';
 import { memberCommands, processCommands } from './process-commands.js';
@@ -34,6 +35,8 @@ const ALIASES: Readonly<Record<string, readonly string[]>> = {
 /** How long `probe COMMAND` writes before the command, and after it. */
 const PROBE_BEFORE_MS = 1_000;
 const PROBE_AFTER_MS = 2_000;
+/** Node fires a longer timer at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export function promptCommands(cluster: Cluster): readonly Command[] {
   const faults = [...processCommands(cluster), ...networkCommands(cluster)];
@@ -53,7 +56,12 @@ export function promptCommands(cluster: Cluster): readonly Command[] {
       if (command.failsFast === true) requireProxy(cluster, invocation.settings.endpoints);
       return command.run(invocation, args, options).catch((error: unknown) => {
         // An error of the cluster is a problem of the command, and not a bug.
-        throw error instanceof ClusterError ? new PreconditionFailed(error.message) : error;
+        if (!(error instanceof ClusterError || error instanceof PreconditionFailed)) throw error;
+        const { isTerminal, columns } = invocation.cli.stderr;
+        // The errors of `relevo` may have a long command to copy, which must stay on one line.
+        const isOwn = findCommand(COMMANDS, command.name) === undefined;
+        const width = isTerminal && isOwn ? columns - 'relevo: '.length : Infinity;
+        throw new PreconditionFailed(wrapLines(error.message, width).join('\n'));
       });
     },
   }));
@@ -126,7 +134,7 @@ function withVia(command: Command, cluster: Cluster): Command {
       parser.option('--via <node>', 'ask this node directly, and not the proxy');
       parser.hook('preAction', async () => {
         const { via } = parser.opts<{ via?: string }>();
-        if (via === undefined) return;
+        if (via === undefined || via === 'proxy') return;
         parser.parent?.setOptionValue('endpoints', (await findNode(cluster, via)).address);
       });
     },
@@ -144,6 +152,8 @@ function withFault(probe: Command, faults: readonly Command[]): Command {
       const fault = findCommand(faults, name);
       if (fault === undefined)
         throw new UsageError(`probe can run only: ${faults.map((each) => each.name).join(', ')}`);
+      if (words.length === 0 && fault.usage.startsWith('<'))
+        throw new UsageError(`${name} needs a name, as in: probe kill leader`);
       const stop = new AbortController();
       const probing = invocation.until(stop.signal);
       const runFault = async (): Promise<void> => {
@@ -176,7 +186,7 @@ function withProcess({ nodes }: Cluster, view: NodeView): NodeView {
 }
 
 const wait = (ms: number, signal: AbortSignal): Promise<void> =>
-  pause(ms, undefined, { signal }).catch(() => undefined);
+  pause(Math.min(ms, TIMER_MS_MAX), undefined, { signal }).catch(() => undefined);
 
 const sleep: Command<[number]> = {
   name: 'sleep',

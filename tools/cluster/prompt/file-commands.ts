@@ -42,18 +42,24 @@ export function catCommand(cluster: Cluster): Command<[string?, string?]> {
     async run(invocation, [first = 'all', second]) {
       for (const path of await findPaths(cluster, first, second)) {
         if (!existsSync(path)) throw new PreconditionFailed(`${path} does not exist; see: files`);
-        const files = statSync(path).isDirectory()
-          ? readdirSync(path)
-              .sort()
-              .map((name) => join(path, name))
-          : [path];
-        const regular = files.filter((file) => statSync(file, { throwIfNoEntry: false })?.isFile());
+        const regular = listRegularFiles(path);
         if (regular.length === 0) print(invocation, `${path} has no files`);
         for (const file of regular) await printFile(invocation, file);
       }
       return invocation.signal.aborted ? ExitCode.interrupted : ExitCode.ok;
     },
   };
+}
+
+function listRegularFiles(path: string): readonly string[] {
+  try {
+    const files = statSync(path).isDirectory()
+      ? readdirSync(path).map((name) => join(path, name))
+      : [path];
+    return files.sort().filter((file) => statSync(file, { throwIfNoEntry: false })?.isFile());
+  } catch (error) {
+    throw new PreconditionFailed(`cannot read ${path}: ${(error as Error).message}`);
+  }
 }
 
 /** Accepts `NODE`, `NODE FILE`, `NODE/FILE`, a `FILE` of all nodes, and any other path. */

@@ -22,6 +22,26 @@ const CALLERS = 0;
 
 type Injection = readonly [ClusterNode, InflictRequest['fault']];
 
+/** The nodes from which the prompt has cut a node off. They drop what they send to it. */
+const cutOffFrom = new WeakMap<ClusterNode, Set<ClusterNode>>();
+
+/** Call it when nodes start. They have forgotten their halves of the cuts, so this removes the other halves. */
+export async function restoreLinks(
+  invocation: Invocation,
+  nodes: readonly ClusterNode[],
+): Promise<void> {
+  for (const node of nodes) {
+    const peers = [...(cutOffFrom.get(node) ?? [])];
+    if (peers.length === 0) continue;
+    const halves = setLinks([node], peers, false).filter(([from]) => !nodes.includes(from));
+    const report = await inject(invocation, halves).then(
+      () => `the links of ${node.name} are restored, because a cut ends with its process`,
+      () => `the links to ${node.name} are still cut; to undo this: heal`,
+    );
+    print(invocation, report);
+  }
+}
+
 export function networkCommands(cluster: Cluster): readonly Command<[string[]]>[] {
   const common = {
     usage: '[names...]',
@@ -71,9 +91,8 @@ export function networkCommands(cluster: Cluster): readonly Command<[string[]]>[
       summary: 'restore the links and the disks of these nodes (default: all)',
       async run(invocation, [words]) {
         const group = words.length > 0 ? await findNodes(cluster, words) : cluster.nodes;
-        const others = cluster.nodes.filter((node) => !group.includes(node));
         const heals = group.map((node): Injection => [node, { $case: 'heal', value: {} }]);
-        await inject(invocation, [...heals, ...setLinks(group, others, false)]);
+        await inject(invocation, [...heals, ...setLinks(group, cluster.nodes, false)]);
         print(invocation, `the links of ${namesOf(group)} are restored`);
         return ExitCode.ok;
       },
@@ -110,15 +129,20 @@ function setLink(from: ClusterNode, to: number, cut: boolean): Injection {
   return [from, { $case: 'cutLink', value: { to, cut } }];
 }
 
-/** Cuts or restores both directions of each link between the two groups. */
+/** Cuts or restores both directions of each link between the two groups, and notes that in `cutOffFrom`. */
 function setLinks(
   group: readonly ClusterNode[],
   others: readonly ClusterNode[],
   cut: boolean,
 ): readonly Injection[] {
-  return group.flatMap((a) =>
-    others.flatMap((b) => (a === b ? [] : [setLink(a, b.id, cut), setLink(b, a.id, cut)])),
-  );
+  const set = (from: ClusterNode, to: ClusterNode): Injection => {
+    const peers = cutOffFrom.get(to) ?? new Set();
+    if (cut) peers.add(from);
+    else peers.delete(from);
+    cutOffFrom.set(to, peers);
+    return setLink(from, to.id, cut);
+  };
+  return group.flatMap((a) => others.flatMap((b) => (a === b ? [] : [set(a, b), set(b, a)])));
 }
 
 /** Sends all requests at the same time. Only a running node can take one. */

@@ -10,6 +10,7 @@ import { describeEnd, endNode, endProxy, type StopSignal } from '../failover.js'
 import { addMember, promote, removeMember } from '../members.js';
 import type { ClusterProcess, ProcessState } from '../process.js';
 import { rejoin, describeRejoin, waitForProxy } from '../rejoin.js';
+import { restoreLinks } from './network-commands.js';
 import { print, showNoteIfSlow } from './output.js';
 import { ANY_STATE, findNode, findProcesses, listNodeWords, listProcesses } from './targets.js';
 
@@ -193,13 +194,23 @@ async function bringBack(
     print(invocation, await waitForProxy(cluster, proxy, invocation.signal));
   }
   const nodes = targets.filter((target) => !isProxy(target));
+  const stopped = nodes.filter(({ state }) => state === 'stopped');
+  // This runs beside the start, because its login may have to wait for a majority.
+  const restored = restoreLinks(
+    invocation,
+    stopped.map(({ name }) => cluster.node(name)),
+  );
   const work = nodes.map(async (node) => {
     const result = await rejoin(cluster, node.name, () => begin(node), invocation.signal);
     print(invocation, describeRejoin(node.name, cluster, result));
     return result.type === 'rejoined';
   });
   const note = `waiting for ${nodes.map(({ name }) => name).join(', ')} to follow a leader`;
-  const areBack = await showNoteIfSlow(invocation, note, Promise.all(work));
+  const areBack = await showNoteIfSlow(
+    invocation,
+    note,
+    Promise.all(work).finally(() => restored),
+  );
   if (invocation.signal.aborted) return ExitCode.interrupted;
   return areBack.every(Boolean) ? ExitCode.ok : ExitCode.negative;
 }

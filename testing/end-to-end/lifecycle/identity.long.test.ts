@@ -1,4 +1,4 @@
-/** No generated id comes twice, and running clients notice a cluster with other data. docs/decisions/epochs.md lists the ids. */
+/** No generated id comes twice, and running clients notice a cluster with other data. docs/decisions/epochs.md says why. */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, readFileSync, rmSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * Only tests can replace rules. The services load no wrong rule, no code between a `main.ts` and a state machine passes
- * one in, and the production tables are frozen.
+ * Only tests and exercises can replace rules. The services load no wrong rule, no code between a `main.ts` and a state
+ * machine chooses one, and the production tables are frozen.
  */
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path/posix';
@@ -42,6 +42,14 @@ function mentionsRules(text: string): boolean {
   return /rules\b/i.test(code);
 }
 
+/** The exercises have their own entry point. This code only passes its argument on. */
+const PASSING_ON: Readonly<Record<string, RegExp>> = {
+  'services/proxy/process/run.ts': /type \{ RouterRules \}|rules\?: RouterRules|, rules\);/g,
+  'services/proxy/process/start.ts': /type RouterRules|rules\?: RouterRules|, rules\);/g,
+  'services/node/process/environment.ts': /type \{ ReplicaRules \}|rules\?: ReplicaRules/g,
+  'services/node/process/start.ts': /rules = \{\} \} = environment|program, rules \},/g,
+};
+
 const loaded = loadedFrom(mains);
 const isPure = (file: string): boolean =>
   new RegExp(pureFiles.isPure).test(file) && !new RegExp(pureFiles.isNotPure).test(file);
@@ -65,7 +73,9 @@ test('code that creates a state machine of a service does not replace its rules'
       'services/client/library/calls.ts',
     ]),
   );
-  expect(drivers.filter((file) => mentionsRules(textOf(file)))).toEqual([]);
+  const ownCode = (file: string): string => textOf(file).replace(PASSING_ON[file] ?? '', '');
+  expect(drivers.filter((file) => mentionsRules(ownCode(file)))).toEqual([]);
+  expect(textOf('services/proxy/main.ts')).toContain('runProxy(process.argv.slice(2));');
 });
 
 test('a rule that is passed in would be noticed', () => {

@@ -1,6 +1,6 @@
 /**
  * Deletes many keys of 1 KiB, and brings them back beside another client. It prints the time, which it does not check.
- * `TEST_SIZE=20` gives the 100,000 keys of docs/undo.md.
+ * `TEST_SIZE=20` gives 100,000 keys.
  */
 import { createHash } from 'node:crypto';
 import process from 'node:process';

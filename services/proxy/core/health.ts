@@ -60,6 +60,8 @@ export class TrackedNode implements RouterNodeView {
   /** How many reads and writes the node has answered, for the metrics. */
   reads = 0;
   writes = 0;
+  /** How many requests for the leader it has answered: writes, and also those for sessions, leases and logins. */
+  leaderReplies = 0;
   /** The broken connection, until the next state shows whether the node's process has survived it. */
   #lostConnection: LostConnection | null = null;
 

@@ -167,9 +167,9 @@ export class Router {
     if (!node.connected) return;
     node.recordMessage(now);
     // These are the values before the replies, for the comparisons below.
-    const { isAlive, isSuspected, hasStalledReads, hasStalledWrites, writes } = node;
+    const { isAlive, isSuspected, hasStalledReads, hasStalledWrites, leaderReplies } = node;
     for (const reply of replies) this.#dispatcher.receiveReply(node, reply, now);
-    if (node.writes !== writes) this.#failovers.recordWrite(node.id, now);
+    if (node.leaderReplies !== leaderReplies) this.#failovers.recordWrite(node.id, now);
     const hasRecovered =
       !isAlive ||
       hasStalledReads !== node.hasStalledReads ||

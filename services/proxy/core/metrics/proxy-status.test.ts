@@ -1,3 +1,4 @@
+import { RequestKind } from '../../../../core/session/frames.js';
 import { read, trio, write, type Bench } from '../../testing/bench.js';
 import { proxyStatus } from './proxy-status.js';
 
@@ -13,6 +14,14 @@ test('it counts the writes of the leader and the reads of each follower', () => 
     { node: 2, health: 'healthy', getsReads: true, reads: 2, writes: 0 },
     { node: 3, health: 'healthy', getsReads: true, reads: 1, writes: 0 },
   ]);
+});
+
+test('opening a session counts neither as a write nor as a read', () => {
+  const bench = trio();
+  bench.request(50, read(1, { kind: RequestKind.openSession }), write(2));
+  bench.answerAll(1);
+  expect(bench.takeAnswers(50)).toHaveLength(2);
+  expect(statusOf(bench).routes[0]).toMatchObject({ reads: 0, writes: 1 });
 });
 
 test('it says why the proxy avoids a node', () => {

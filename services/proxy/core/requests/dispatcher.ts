@@ -291,7 +291,8 @@ export class Dispatcher {
         return;
       }
     }
-    if (pending.type === 'write') node.writes += 1;
+    if (pending.request.kind === RequestKind.write) node.writes += 1;
+    if (pending.type === 'write') node.leaderReplies += 1;
     else node.reads += 1;
     const result = copyWithId(reply, pending.request.id);
     if (!isOk && this.#isOutcomeUnknown(pending, reply)) result.outcome = Outcome.unknown;

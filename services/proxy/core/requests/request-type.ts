@@ -1,6 +1,6 @@
 /**
  * Sorts the many kinds of requests of the session protocol into four types, by the nodes that may answer them. The
- * router routes, queues and counts requests by these types.
+ * router routes and queues requests by these types.
  */
 import { RequestKind } from '../../../../core/session/frames.js';
 

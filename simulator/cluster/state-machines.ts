@@ -27,4 +27,6 @@ export interface WorldRules extends ReplicaRules {
   readonly stateOf?: (capacity: number) => Partial<NonNullable<ReplicaRules['state']>>;
   readonly router?: ConstructorParameters<typeof Router>[2];
   readonly session?: ConstructorParameters<typeof ClientSession>[2];
+  /** The properties whose violation the playground does not report. */
+  readonly ignoredProperties?: readonly string[];
 }

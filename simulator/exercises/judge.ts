@@ -2,7 +2,6 @@
  * Judges a student's rule by the behaviour of simulated clusters that use it. The simulator's invariants check safety
  * after every event, and the steps of each check demand progress. A failure becomes a lesson that the dashboard plays.
  */
-import { worldRules } from '../mutants/bugs/wrong.js';
 import type { Playground } from '../playground/index.js';
 import {
   parseScenario,
@@ -15,7 +14,7 @@ import { capitalize, FAILOVERS, type Check, type Step } from './checks/check.js'
 import { COMMIT, MATCHING_LOGS, NEWER_LOG, OLD_LEADER } from './checks/logs.js';
 import { MAJORITY, ONE_VOTE, SAFE_READS } from './checks/quorums.js';
 import { ELECTION_QUEUE, REPEATED_WRITE, ROUND_ROBIN } from './checks/requests.js';
-import { Recording } from './recording.js';
+import { exerciseRules, Recording } from './recording.js';
 
 const CHECKS: Record<ExerciseName, readonly Check[]> = {
   majority: MAJORITY,
@@ -30,8 +29,21 @@ const CHECKS: Record<ExerciseName, readonly Check[]> = {
   'repeated-write': REPEATED_WRITE,
 };
 
-/** These invariants only repeat a rule of production. A student's rule fails if it does harm, and not if it differs. */
-const RESTATED_RULES = /^(commit of the own term|elected by a majority|one vote a term)/;
+/** Turns the details of the common violations into sentences for a student. */
+const EXPLANATIONS: readonly (readonly [RegExp, string])[] = [
+  [
+    /^election safety: (\w+) .* in (term \d+), in which (\d+) led/,
+    '$3 and $1 both became the leader of $2',
+  ],
+  [
+    /^leader completeness: (.*?) without (entry \d+ of term \d+).*/s,
+    '$1, but lacks the committed $2',
+  ],
+  [
+    /^state machine safety: (\w+) has (entry \d+ of term \d+) .* where (entry \d+ of term \d+).*/s,
+    '$1 committed $2, but $3 was already committed',
+  ],
+];
 const LAST_CALLS = 3;
 
 export interface CounterExample {
@@ -42,6 +54,8 @@ export interface CounterExample {
   readonly observed: string;
   /** The last calls of the student's function that had different arguments, oldest first. */
   readonly lastCalls: readonly { readonly args: unknown[]; readonly answer: Answer }[];
+  /** The id and the name of each node that appears in `lastCalls`. */
+  readonly names: readonly (readonly [number, string])[];
   /** A lesson in one file, with the recorded answers as its rule. */
   readonly lesson: string;
 }
@@ -73,7 +87,7 @@ function runCheck(name: ExerciseName, check: Check, ask: Ask): CounterExample | 
       throw error;
     }
   });
-  const stage = new PlaygroundStage({ resolve: () => worldRules(rules), sha256: () => '' });
+  const stage = new PlaygroundStage({ resolve: () => exerciseRules(rules), sha256: () => '' });
   const steps: Step[] = [];
   let failure: CounterExample | null = null;
   const stepDone = (record: StepRecord): void => {
@@ -84,15 +98,19 @@ function runCheck(name: ExerciseName, check: Check, ask: Ask): CounterExample | 
     steps.push({ ...step, run: problem?.run ?? step.run });
     if (problem === null) return;
     const observed = `${capitalize(problem.text)}.`;
+    const lastCalls = [...recording.answers].slice(-LAST_CALLS);
     failure = {
       title: check.title,
       story: steps.map(({ story }) => story),
       expected: step.expected,
       observed,
-      lastCalls: [...recording.answers].slice(-LAST_CALLS).map(([args, answers]) => ({
+      lastCalls: lastCalls.map(([args, answers]) => ({
         args: JSON.parse(args) as unknown[],
         answer: answers.at(-1) ?? null,
       })),
+      names: [...stage.playground.names()].filter(([id]) =>
+        lastCalls.some(([args]) => args.split(/\D+/).includes(String(id))),
+      ),
       lesson: writeLesson({ ...check, steps }, recording.encode(name), observed),
     };
   };
@@ -107,7 +125,7 @@ function findProblem(
   { statements, beganMs }: StepRecord,
   playground: Playground,
 ): { text: string; run: string } | null {
-  const violation = playground.broken().find((text) => !RESTATED_RULES.test(text));
+  const [violation] = playground.broken();
   const failed = statements.find(({ verdict }) => verdict === 'failed');
   const calls = playground.calls().filter(({ sentMs }) => sentMs >= beganMs);
   const text =
@@ -126,14 +144,16 @@ function findProblem(
   return { text, run: run.join(';') };
 }
 
-/** The feed has one line in plain words for each violation. Only a node's own assertion needs the details. */
+/** Says which node did what. For a rare violation, it returns the line of the feed, which names only the property. */
 function describeViolation(violation: string, playground: Playground): string {
   const lines = playground.feed().filter(({ kind }) => kind === 'broken');
   const { node = 0, text = violation } = lines[playground.broken().indexOf(violation)] ?? {};
   const [, isProperty, reason] =
     /^InvariantBroken: (invariant broken: )?([^:(]*[^:( ])/.exec(violation) ?? [];
-  if (reason === undefined) return text;
   const nameOf = (id: string): string => playground.names().get(Number(id)) ?? id;
+  const explanation = EXPLANATIONS.find(([pattern]) => pattern.test(violation));
+  if (explanation !== undefined) return violation.replace(...explanation).replace(/^\d+/, nameOf);
+  if (reason === undefined) return text;
   const cause = isProperty
     ? `it broke the safety property "${reason}"`
     : reason.replace(

@@ -40,6 +40,15 @@ export class Recording {
   }
 }
 
+/**
+ * Adds production's other rules to a student's. The ignored properties only repeat a rule of production, so they would
+ * give the answer away. A student's rule fails if it does harm, and not if it differs.
+ */
+export function exerciseRules(replaced: Wrong): WorldRules {
+  const ignoredProperties = ['commit of the own term', 'elected by a majority', 'one vote a term'];
+  return { ...worldRules(replaced), ignoredProperties };
+}
+
 export const isRecording = (text: string): boolean => text.startsWith(PREFIX);
 
 /**
@@ -69,7 +78,7 @@ export function replayRules(text: string): WorldRules {
       };
     }
   }
-  return worldRules(replaced);
+  return exerciseRules(replaced);
 }
 
 function decode(text: string): { name: ExerciseName; answers: Map<unknown, unknown[]> } {

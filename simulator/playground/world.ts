@@ -69,7 +69,7 @@ export class PlaygroundWorld extends Simulation<WorldEvent> {
     this.conditions = { linkMs, jitter: JITTER, loss: 0, heartbeatMs, electionMs };
     this.identities = assignIdentities(forked);
     this.voters = this.identities.slice(0, start.nodes).map(({ id }) => id);
-    this.invariants = this.makeInvariants(forked);
+    this.invariants = this.makeInvariants(forked, rules);
     this.watch = new PlaygroundWatch(this);
     for (let i = 0; i < start.nodes; i += 1) this.makeMember();
     const ids = this.identities.map(({ id }) => id);
@@ -220,7 +220,7 @@ export class PlaygroundWorld extends Simulation<WorldEvent> {
       this.later(CAMPAIGN_RETRY_MS, { type: 'campaign', node, attempts: attempts + 1 });
   }
 
-  private makeInvariants(forked: Fork | null): Invariants {
+  private makeInvariants(forked: Fork | null, { ignoredProperties = [] }: WorldRules): Invariants {
     const first: Membership = forked?.membership ?? { voters: this.voters, learners: [] };
     return new Invariants(
       () => this.views.ever,
@@ -228,7 +228,9 @@ export class PlaygroundWorld extends Simulation<WorldEvent> {
       () => undefined,
       {
         base: forked?.commitIndex ?? 0,
-        broken: (violation) => this.reportViolation(violation),
+        broken: (violation) => {
+          if (!ignoredProperties.includes(violation.property)) this.reportViolation(violation);
+        },
       },
     );
   }

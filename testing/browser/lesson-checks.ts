@@ -12,6 +12,7 @@ const teaches: Check = {
     assert.deepEqual(titles.slice(0, 2), ['One node', 'Replication']);
     await watched.press(/^An acknowledged write is lost/);
     await watched.page.locator('.lesson').waitFor();
+    await watched.page.getByText('all properties hold').waitFor({ state: 'detached' });
     await watched.hurry();
     const next = watched.page.getByRole('button', { name: 'next step' });
     while (!(await next.isDisabled())) await next.click();

@@ -93,15 +93,20 @@ export function loadExercise(name: ExerciseName, code: string): Ask {
     const result = run(call, subject);
     const answer = allowed.find((each) => each === result);
     if (answer !== undefined) return answer;
+    const hint = result === undefined ? ' Is a "return" missing?' : '';
     throw new ExerciseError(
-      `${subject()} returned ${describe(result)}, but it must return ${allowed.map(String).join(' or ')}.`,
+      `${subject()} returned ${describe(result)}, but it must return ${allowed.map(String).join(' or ')}.${hint}`,
     );
   };
 }
 
 /** Writes a call of the student's function as code, such as `isMajority(2, 4)`. */
 export function describeCall(name: ExerciseName, args: readonly unknown[]): string {
-  return `${EXERCISES[name].functionName}(${args.map(describe).join(', ')})`;
+  // A list of objects gets one line for each object.
+  const list = args.map((each) =>
+    describe(each).replace(/(?<=\[|\},) (?=\{)|(?<=\}) (?=\])/g, '\n'),
+  );
+  return `${EXERCISES[name].functionName}(${list.join(', ')})`;
 }
 
 function describe(value: unknown): string {

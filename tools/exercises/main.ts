@@ -35,7 +35,8 @@ async function check(name: ExerciseName, file: string, out: string): Promise<Res
       link: null,
     };
   }
-  const { title, story, expected, observed, lastCalls, lesson } = judgement.failure;
+  const { title, story, expected, observed, lastCalls, names, lesson } = judgement.failure;
+  const ids = names.map(([id, node]) => `${id} is ${node}`).join(', ');
   const message = [
     `${title}:`,
     ...story.map((text, index) => `${index + 1}. ${text}`),
@@ -43,6 +44,7 @@ async function check(name: ExerciseName, file: string, out: string): Promise<Res
     ...lastCalls.map(
       ({ args, answer }) => `${describeCall(name, args)} returned ${String(answer)}`,
     ),
+    ...(ids === '' ? [] : [`Node ids: ${ids}.`]),
   ].join('\n');
   try {
     return { result: 'failed', message, link: writePage(out, name, lesson) };

@@ -61,6 +61,8 @@ export const LESSON_TEXTS = {
   ],
   lesson: ['lección', 'leçon'],
   rule: ['regla', 'règle'],
+  'your rule': ['tu regla', 'votre règle'],
+  'right rule': ['regla correcta', 'règle correcte'],
   'rule off': ['sin la regla', 'sans la règle'],
   'rule on': ['con la regla', 'avec la règle'],
   previous: ['anterior', 'précédente'],

@@ -1,7 +1,7 @@
 /** This is not part of `npm test`, which must still pass after a student has changed the starting files. */
 import { EXERCISE_NAMES, EXERCISES } from '../../../simulator/exercises/catalogue.js';
 import { judge } from '../../../simulator/exercises/judge.js';
-import { worldRules } from '../../../simulator/mutants/bugs/wrong.js';
+import { exerciseRules } from '../../../simulator/exercises/recording.js';
 import { rulesOf } from '../../../simulator/mutants/rules.js';
 import {
   parseScenario,
@@ -29,6 +29,7 @@ describe.each(EXERCISE_NAMES)('the exercise %s', (name) => {
     const code = compileExercise(exerciseFile(name));
     const failure = failureOf(code);
     expect(failure).not.toBeNull();
+    expect(failure?.observed).not.toContain('Violated property');
     const { scenario, texts } = splitLesson(failure?.lesson ?? '');
     expect(parseTexts(name, texts ?? '').steps.size).toBe(failure?.story.length);
     const play = (resolve: typeof rulesOf) => {
@@ -39,7 +40,7 @@ describe.each(EXERCISE_NAMES)('the exercise %s', (name) => {
       return stage.playground.feed();
     };
     expect(play(rulesOf)).toEqual(
-      play(() => worldRules(EXERCISES[name].rules(loadExercise(name, code)))),
+      play(() => exerciseRules(EXERCISES[name].rules(loadExercise(name, code)))),
     );
   });
 });

@@ -3,6 +3,7 @@
  * afterwards what that proves. It has the buttons that move between the steps.
  */
 import { useEffect } from 'preact/hooks';
+import { isRecording } from '../../../../simulator/exercises/recording.js';
 import { conclusionOf } from '../../../../simulator/scenarios/index.js';
 import type { LessonStep } from '../../sources/messages.js';
 import { leaveLesson, showStep, startLesson } from '../../state/commands.js';
@@ -67,6 +68,7 @@ export function LessonStrip() {
   const step = active.steps[stepIndex];
   const isConcluded = step !== undefined && shown !== undefined && showsConclusion(step, shown);
   const position = step === undefined ? '…' : `${stepIndex + 1}/${active.steps.length}`;
+  const isExercise = isRecording(definition.rule?.name ?? '');
   const stepTexts = step === undefined ? undefined : texts.steps[step.id];
   return (
     <section class="lesson" aria-label={t('lesson')} lang={language.value}>
@@ -91,14 +93,14 @@ export function LessonStrip() {
               aria-pressed={active.ruleOff}
               onClick={() => startLesson(definition, true)}
             >
-              {t('rule off')}
+              {isExercise ? t('your rule') : t('rule off')}
             </button>
             <button
               type="button"
               aria-pressed={!active.ruleOff}
               onClick={() => startLesson(definition, false)}
             >
-              {t('rule on')}
+              {isExercise ? t('right rule') : t('rule on')}
             </button>
           </span>
         )}

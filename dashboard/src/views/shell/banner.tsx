@@ -11,6 +11,7 @@ import {
   frame,
   isDisconnected,
   isPresenting,
+  lesson,
   sourceKind,
   names,
   silentMs,
@@ -116,6 +117,8 @@ export function SafetyLight() {
   )
     return null;
   const isBroken = status.broken !== undefined || status.health?.statesDiffer === true;
+  // A wrong rule can do harm that these properties do not cover, such as a stale read.
+  if (!isBroken && lesson.value?.ruleOff === true) return null;
   return (
     <span
       class={`lamp ${isBroken ? 'bad' : 'good'}`}

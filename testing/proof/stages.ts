@@ -80,7 +80,7 @@ const ALONE: readonly Stage[] = [
     ...quick(
       'newest-etcd',
       'alone',
-      `ETCD=${NEWEST_ETCD} ${run('test:long', `etcd/over-etcd.long -t 'idle watch|dashboard' ${REPORT}`)}`,
+      `ETCD=${NEWEST_ETCD} ${run('test:long', `etcd/over-etcd.long commands/archive.long -t 'idle watch|dashboard|etcd .*up to date' ${REPORT}`)}`,
     ),
     needs: [NEWEST_ETCD],
   },

@@ -11,6 +11,7 @@ import {
 import { join } from 'node:path';
 import { credentials } from '@grpc/grpc-js';
 import { jest } from '@jest/globals';
+import { FIRST_LEASE, RECORDS_PREFIX } from '../../../core/api/reserved.js';
 import { ArchiveClient } from '../../../proto/generated/relevo/v1/admin.js';
 import { metadataOf } from '../../../runtime/rpc/caller.js';
 import { fileName } from '../../../services/client/cli/archive/archive.js';
@@ -34,7 +35,7 @@ async function takeTime(): Promise<string> {
   return new Date(now + 2).toISOString();
 }
 
-onBothBackends((clients) => {
+onBothBackends((clients, reportsProgress) => {
   let client: Relevo;
   const write = async (key: string, value: string) => {
     const written = await client.put(key, value);
@@ -90,6 +91,21 @@ onBothBackends((clients) => {
     expect(await bench.restoreModel()).toEqual(await readModel(client));
     expect(bench.files).toEqual([0, 1, 2].map((file) => fileName(1, file)));
   });
+
+  if (reportsProgress) {
+    test('it is not up to date while its watch has yet to deliver a change', async () => {
+      for (const name of ['one', 'two', 'three']) {
+        await bench.stop();
+        const count = bench.files.length;
+        await client.put(name, 'missed');
+        // The archiver saves this role as soon as it believes that it is up to date.
+        await client.auth.addRole(name);
+        await bench.start('continuing', '--archive-interval=10ms');
+        await until('both are saved', () => bench.files.includes(fileName(1, count + 1)));
+        expect(readFileSync(join(bench.folder, fileName(1, count)), 'utf8')).toContain('missed');
+      }
+    });
+  }
 
   test('a gap is shown and refused, and retention keeps the series before it', async () => {
     const last = await write('a', '1');
@@ -186,6 +202,38 @@ onBothBackends((clients) => {
     );
     proxy.close();
     expect(String(error)).toContain('permission denied');
+  });
+});
+
+needsEtcd('a direct client of etcd', () => {
+  const { etcd, clients } = sharedEtcd(1);
+  const post = async (path: string, body: object): Promise<void> => {
+    const request = { method: 'POST', body: JSON.stringify(body) };
+    expect((await fetch(`http://${etcd().addresses.join()}/v3/${path}`, request)).ok).toBe(true);
+  };
+
+  test('leaves the archive up to date when it writes a hidden key', async () => {
+    bench.endpoints = clients.endpoint();
+    await bench.start('wrote the base');
+    await post('kv/put', { key: btoa(RECORDS_PREFIX) });
+    for (const file of [1, 2]) {
+      await post('auth/role/add', { name: `role-${file}` });
+      await until('the role is saved', () => bench.files.includes(fileName(1, file)));
+    }
+    expect(await bench.restoreModel()).toEqual(new Map());
+  });
+
+  test('stops neither the archive nor a revert with a lease that proxies reserve', async () => {
+    const client = await clients.connect();
+    bench.endpoints = clients.endpoint();
+    await bench.start('wrote the base');
+    await post('lease/grant', { ID: FIRST_LEASE, TTL: 600 });
+    await post('kv/put', { key: btoa('app/a'), lease: FIRST_LEASE });
+    await bench.untilArchived(await client.put('app/b', 'precious'));
+    expect(await bench.restoreModel()).toEqual(await readModel(client));
+    const { revision } = await client.delete({ prefix: 'app/' });
+    expect(await bench.run(`revert ${revision} --yes`)).toMatchObject({ exit: 0 });
+    expect((await client.get('app/b'))?.text).toBe('precious');
   });
 });
 

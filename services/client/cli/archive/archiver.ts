@@ -79,8 +79,8 @@ export class Archiver {
       const batch = await source.collect(waitMs, Date.parse(lastFileOf(series).takenAt));
       const collectedMs = Date.now();
       if (batch !== null) await this.#append(series, batch);
-      // In front of etcd, the proxy's hidden records make revisions that no watch sees.
-      const isCurrent = source.position >= wanted || (source.isEtcd && batch === null);
+      const isCurrent =
+        source.position >= wanted || (batch === null && (await source.lacksOnlyRecords(wanted)));
       if (isCurrent) await this.#appendUsers(series, collectedMs);
       // Only a start makes a gap, but the operator can remove it at any time.
       this.#reporter.hasGap &&= await hasGap(this.#archive).catch(() => true);

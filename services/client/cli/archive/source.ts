@@ -22,6 +22,7 @@ import { isEtcdMember } from '../cluster/status-client.js';
 import { Interrupted } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { Progress } from '../output/progress.js';
+import { replay } from '../undo/replay.js';
 
 /** A batch of this size does not wait for the end of the interval. */
 const BATCH_BYTES = 8 * 1024 * 1024;
@@ -129,6 +130,23 @@ export class Source {
     }
     if (this.isEtcd && sample !== null) await this.#checkHistory(sample);
     return this.#toBatch(revisions, [...leases], previousMs);
+  }
+
+  /**
+   * Whether the uncollected revisions up to `to` have only the records that a proxy hides in etcd. A silent watch does not
+   * prove that, because it may be behind. An etcd that is too old to report its progress gives true.
+   */
+  async lacksOnlyRecords(to: number): Promise<boolean> {
+    if (!this.isEtcd) return false;
+    const changes = replay(this.invocation, { all: true }, { from: this.position + 1, to });
+    try {
+      return (await changes.next()).done === true;
+    } catch (error) {
+      if (hasCode(error, 'unimplemented')) return true;
+      throw error;
+    } finally {
+      await changes.return(undefined);
+    }
   }
 
   /** etcd gives the hashes of passwords only in a snapshot, so one is downloaded whenever its users have changed. */

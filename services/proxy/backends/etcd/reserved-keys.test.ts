@@ -76,3 +76,10 @@ test.each(['LeaseGrant', 'LeaseRevoke', 'LeaseKeepAlive', 'LeaseTimeToLive'] as 
     }
   },
 );
+
+test('a put cannot attach its key to the lease of a proxy', () => {
+  const requestPut = encode(METHODS.Put.request, { key: 'a', lease: FIRST_LEASE });
+  expect(() => hideReservedKeys('Put', requestPut)).toThrow('reserved');
+  const txn = encode(TxnRequest, { failure: [{ requestTxn: { success: [{ requestPut }] } }] });
+  expect(() => hideReservedKeys('Txn', txn)).toThrow('reserved');
+});

@@ -68,7 +68,9 @@ function truncateRange(type: MessageType<unknown, Keys>, message: Uint8Array): U
 }
 
 function checkPut(request: Uint8Array): Uint8Array {
-  checkKey(decodeViews(PutRequest, request).key);
+  const { key, lease } = decodeViews(PutRequest, request);
+  checkKey(key);
+  checkLeaseId(lease);
   return request;
 }
 
@@ -97,7 +99,12 @@ function sanitizeWatch(request: Uint8Array): Uint8Array {
 }
 
 function checkLease(type: MessageType<unknown, { ID: Int64 }>, request: Uint8Array): Uint8Array {
-  if (!isReservedLease(decodeViews(type, request).ID)) return request;
+  checkLeaseId(decodeViews(type, request).ID);
+  return request;
+}
+
+function checkLeaseId(id: Int64): void {
+  if (!isReservedLease(id)) return;
   throw apiError('invalid', 'this lease is reserved for the proxies of Relevo');
 }
 

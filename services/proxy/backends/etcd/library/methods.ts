@@ -9,6 +9,7 @@ import {
   type NewResponse,
   type RequestOf,
 } from '../../../../../core/api/methods.js';
+import { isReservedLease } from '../../../../../core/api/reserved.js';
 import { decode, encode } from '../../../../../core/protobuf/index.js';
 import { RequestKind, type Caller, type Request } from '../../../../../core/session/frames.js';
 import { apiError } from '../../../api/errors.js';
@@ -70,6 +71,11 @@ export class LibraryMethods {
         header,
         keys: keys.filter((key) => key > after).sort(),
       });
+    }
+    if (name === 'LeaseTimeToLive') {
+      // A direct client of etcd can give a key such a lease. An error would stop each archive and revert at that key.
+      const { ID } = decode(METHODS[name].request, payload);
+      if (isReservedLease(ID)) return encode(METHODS[name].response, { ID, TTL: -1 });
     }
     if (name === 'DescribeAuth') {
       return encode(

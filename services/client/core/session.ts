@@ -409,7 +409,8 @@ export class ClientSession {
     // The server knows the timeout, so it ends a waiting request at that time by itself.
     const isStillOpen = call.begun || code === 'cancelled';
     if (isStillOpen && call.id !== NOT_IN_FLIGHT) this.#outgoing.cancel(call.id);
-    this.#fail(call, outcome, code, describeGivingUp(call, reason, this.#dialer.status));
+    const status = code === 'closed' ? 'That needs a new client.' : this.#dialer.status;
+    this.#fail(call, outcome, code, describeGivingUp(call, reason, status));
   }
 
   #settle(call: PendingCall, settlement: Settlement): void {

@@ -340,6 +340,11 @@ export class Calls {
     });
   }
 
+  /** Whether the client closes, or has closed. */
+  get isClosing(): boolean {
+    return this.#isClosed || this.#closeListeners.length > 0;
+  }
+
   /** Fails all pending calls, and closes the connection at once. */
   abort(): void {
     this.#handle({ type: 'abort' });

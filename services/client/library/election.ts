@@ -6,6 +6,7 @@ import { checkArguments } from './argument-checks.js';
 import { RelevoError } from './error.js';
 import type { Leases } from './leases.js';
 import {
+  isClientClosed,
   selectCandidates,
   waitForChange,
   acquire,
@@ -73,11 +74,12 @@ export class Election {
 
   /**
    * Yields the current leader and then each new one, or null while there is none. A leader or a value that is soon
-   * replaced may be skipped. It ends with `break`, or with the signal.
+   * replaced may be skipped. It ends with `break`, with the signal, or when the client closes.
    */
   async *observe(options: Pick<CallOptions, 'signal'> = {}): AsyncGenerator<Pair | null, void> {
     const { signal = new AbortController().signal } = options;
     const candidates = selectCandidates(this.name);
+    const beganOpen = !isClientClosed(this.#leases);
     try {
       for (let lastFingerprint = ''; ;) {
         const { pairs, revision } = await this.#keys.range(candidates, {
@@ -94,7 +96,8 @@ export class Election {
         lastFingerprint = fingerprint;
       }
     } catch (error) {
-      if (!signal.aborted) throw error;
+      const isStopped = signal.aborted || (beganOpen && isClientClosed(this.#leases));
+      if (!isStopped) throw error;
     }
   }
 }

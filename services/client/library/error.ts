@@ -16,7 +16,7 @@ export class RelevoError extends Error {
   /** A `RelevoErrorCode`. The type is open, because a newer server may have more codes. */
   readonly code: string;
   readonly outcome: FailureOutcome;
-  /** The id (`session:sequence`) of a write with an unknown outcome. Valid until its session expires. */
+  /** The id of a write with an unknown outcome, for the option `requestId`. Valid until its session expires. */
   declare readonly requestId?: string;
 
   constructor(code: string, outcome: FailureOutcome, message: string, requestId?: string) {
@@ -30,3 +30,16 @@ export class RelevoError extends Error {
 /** @internal */
 export const hasCode = (error: unknown, code: string): error is RelevoError =>
   error instanceof RelevoError && error.code === code;
+
+/**
+ * Converts the unknown outcome of a preparing write, such as the grant of a lease, which the caller cannot repeat.
+ * `consequence` says what did not happen. Other errors stay as they are.
+ *
+ * @internal
+ */
+export function asNotDone(error: unknown, consequence: string): unknown {
+  if (!(error instanceof RelevoError) || error.outcome !== 'unknown') return error;
+  // The rest of the message advises a retry with the request id.
+  const reason = error.message.replace(/;.*/, '');
+  return new RelevoError(error.code, 'not-done', `${consequence}: ${reason}`);
+}

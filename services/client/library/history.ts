@@ -45,7 +45,8 @@ export async function readHistory(
         isCompacted: from > requestedFrom,
       });
       if (history !== null) return history;
-      const code = timeout.aborted ? 'timeout' : 'cancelled';
+      const stopCode = stopSignal.aborted ? 'cancelled' : 'closed';
+      const code = timeout.aborted ? 'timeout' : stopCode;
       throw new RelevoError(code, 'not-done', 'the history was not read to its end');
     } catch (error) {
       // `oldestRevision` is set only if a compaction has ended the watch.

@@ -113,7 +113,7 @@ export class LeaseCalls {
   /** Reads the remaining time of a lease, and with `keys` also its keys. Resolves with null if the lease has ended. */
   async timeToLive(
     lease: LeaseId,
-    options: CallOptions & { readonly keys?: boolean } = {},
+    options: CallOptions & { readonly keys?: boolean | undefined } = {},
   ): Promise<LeaseStatus | null> {
     const ID = normalizeLeaseId(lease);
     // Read the keys first. If the lease ends meanwhile, the result is then null instead of an incomplete list.

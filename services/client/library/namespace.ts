@@ -3,6 +3,7 @@
  * name clashes. It adds the prefix to requests, and removes it from results.
  */
 import { checkArguments } from './argument-checks.js';
+import { fullKeys, fullPrefixes, toFullKey } from './full-keys.js';
 import { Keyspace } from './keyspace.js';
 import type { Leases } from './leases.js';
 import { toWireBytes, endOfPrefix, toKeyRange, toSelector } from './requests.js';
@@ -54,6 +55,7 @@ export class Namespace extends Keyspace implements Keys {
     this.lease = parent.lease;
     this.#parent = parent;
     this.#prefix = Buffer.from(asBytes(toWireBytes(prefix)));
+    fullPrefixes.set(this, toFullKey(parent, this.#prefix));
   }
 
   namespace(prefix: Data): Namespace {
@@ -147,7 +149,9 @@ export class Namespace extends Keyspace implements Keys {
         : this.#replaceSelector(original);
     };
     return {
-      compares: compares.map((compare) => this.#replaceSelector(compare)),
+      compares: compares.map((compare) =>
+        fullKeys.has(compare) ? compare : this.#replaceSelector(compare),
+      ),
       success: success.map(prefixOperation),
       failure: failure.map(prefixOperation),
     };

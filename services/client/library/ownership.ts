@@ -6,18 +6,19 @@
 import { inspect } from 'node:util';
 import { KEY_IN_USE } from '../../../core/api/errors.js';
 import { checkArguments } from './argument-checks.js';
-import { hasCode, RelevoError } from './error.js';
+import { asNotDone, hasCode, RelevoError } from './error.js';
+import { fullKeys, toFullKey } from './full-keys.js';
 import type { Leases } from './leases.js';
 import { OWNERSHIP_SIGNATURES } from './signatures.js';
 import type { CallOptions, Compare, Data, KeptAlive, Keys, KeySelector, LeaseId } from './types.js';
 
 export interface LockOptions {
   /** If this program dies, the next candidate wins after this many seconds. The default is 10. */
-  readonly ttl?: number;
+  readonly ttl?: number | undefined;
   /** The longest wait, in milliseconds. Default: no limit. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** Ends the wait. It has no effect once the call has returned. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** A lock that this program holds, or an election that it has won. */
@@ -28,7 +29,10 @@ export interface Ownership extends AsyncDisposable {
   readonly revision: number;
   /** Keys with this lease are deleted when the owner releases, or dies. */
   readonly lease: LeaseId;
-  /** A compare that lets a transaction succeed only while the ownership lasts. Use it in the namespace of the lock. */
+  /**
+   * A compare that lets a transaction succeed only while the ownership lasts. It works in any namespace;
+   * a copy of it works only in that of the lock.
+   */
   readonly isOwner: Compare;
   /**
    * This signal is aborted with a `RelevoError` when the ownership ends or may have ended. A paused process learns that
@@ -69,6 +73,9 @@ export function endCandidacies(leases: Leases): () => Promise<unknown> {
   return () => Promise.allSettled(revocations.map((revoke) => revoke()));
 }
 
+/** Whether the client of these leases closes, or has closed. */
+export const isClientClosed = (leases: Leases): boolean => closedClients.has(leases);
+
 function throwIfClosed({ leases, name }: Candidacy): void {
   if (!closedClients.has(leases)) return;
   throw new RelevoError('closed', 'not-done', `the client was closed before it won ${name}`);
@@ -97,7 +104,7 @@ export function selectCandidates(name: string): { readonly prefix: string } {
   throw new TypeError('the name of a lock or an election has to be text, and not empty');
 }
 
-/** Resolves when a selected key changes after `revision`, that revision is compacted, or the signal is aborted. */
+/** Resolves when a selected key changes after `revision`, that revision is compacted, or the watch is ended. */
 export async function waitForChange(
   keys: Pick<Keys, 'watch'>,
   selector: KeySelector,
@@ -178,7 +185,10 @@ class Candidate implements Ownership {
   }
 
   get isOwner(): Compare {
-    return { key: this.key, target: 'create', result: 'equal', number: this.#revision };
+    const { key, revision } = this;
+    const compare: Compare = { key, target: 'create', result: 'equal', number: revision };
+    fullKeys.set(compare, toFullKey(this.#candidacy.keys, Buffer.from(key)));
+    return compare;
   }
 
   toJSON(): object {
@@ -307,8 +317,6 @@ class WaitLimits {
       const message = `${this.#name} was not won within ${this.#timeoutMs} ms`;
       throw new RelevoError('timeout', 'not-done', message);
     }
-    throw error.outcome === 'unknown'
-      ? new RelevoError(error.code, 'not-done', error.message)
-      : error;
+    throw asNotDone(error, `${this.#name} was not won`);
   };
 }

@@ -9,13 +9,13 @@ import { Calls, type MessageReader } from './calls.js';
 import { checkArguments } from './argument-checks.js';
 import { SESSION_DEFAULTS } from '../core/session-types.js';
 import { parseEndpoints } from './endpoints.js';
-import { RelevoError } from './error.js';
 import { readHistory } from './history.js';
 import { Keyspace } from './keyspace.js';
 import { LeaseCalls, type Leases } from './leases.js';
 import { Login } from './login.js';
 import { Namespace } from './namespace.js';
 import { endCandidacies } from './ownership.js';
+import { putWithTtl } from './put-with-ttl.js';
 import {
   toWireBytes,
   deleteRequest,
@@ -34,7 +34,6 @@ import {
   putResult,
   putWithPrevious,
   rangePart,
-  withJsonLease,
 } from './results.js';
 import { readStamps } from './revisions.js';
 import { chooseIdentity } from './tls.js';
@@ -165,7 +164,8 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   /** Writes one key. */
   put(key: Data, value: Data, options: PutOptions = {}): Promise<PutResult> {
     try {
-      if (options.ttl !== undefined) return this.#putWithTtl(options.ttl, key, value, options);
+      if (options.ttl !== undefined)
+        return putWithTtl(this.lease, options.ttl, options, this.put.bind(this, key, value));
       const request = putRequest(key, value, options);
       return options.returnPrevious === true
         ? callWithPairs(this.#calls, 'Put', request, options).then(putWithPrevious)
@@ -274,34 +274,6 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-
-  async #putWithTtl(ttl: number, key: Data, value: Data, options: PutOptions): Promise<PutResult> {
-    const {
-      ttl: _,
-      requestId,
-      lease: existingLease,
-      keepLease,
-      returnPrevious = false,
-      ...rest
-    } = options;
-    if (requestId !== undefined || existingLease !== undefined || keepLease === true) {
-      throw new TypeError(
-        'a put with a ttl gets a new lease; leave out lease, keepLease and requestId',
-      );
-    }
-    const { lease } = await this.lease.grant(ttl, rest);
-    try {
-      return withJsonLease({
-        ...(await this.put(key, value, { ...rest, returnPrevious, lease })),
-        lease,
-      });
-    } catch (error) {
-      // If the put may have been applied, the lease must stay: revoking it would delete the key early.
-      const mayBeApplied = error instanceof RelevoError && error.outcome === 'unknown';
-      if (!mayBeApplied) this.lease.revoke(lease).catch(() => undefined);
-      throw error;
-    }
   }
 }
 

@@ -13,6 +13,7 @@ import {
   type Compare as WireCompare,
   type RequestOp,
 } from '../../../proto/generated/messages.js';
+import { fullKeys } from './full-keys.js';
 import type {
   Compare,
   Data,
@@ -144,7 +145,9 @@ const COMPARE_RESULTS = {
 };
 
 function toWireCompare(compare: Compare): Encodable<WireCompare<Uint8Array>> {
-  const common = { ...toKeyRange(compare), result: COMPARE_RESULTS[compare.result] };
+  const key = fullKeys.get(compare);
+  const range = toKeyRange(key === undefined ? compare : { key });
+  const common = { ...range, result: COMPARE_RESULTS[compare.result] };
   switch (compare.target) {
     case 'version':
       return { ...common, target: CompareTarget.VERSION, version: compare.number };

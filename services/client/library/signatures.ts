@@ -89,9 +89,10 @@ const WRITE_OPTIONS = writeOptions<Api.WriteOptions>(WRITE_FIELDS);
 const PUT_OPTIONS = writeOptions<Api.PutOptions>({
   ...WRITE_FIELDS,
   ...PUT_FIELDS,
-  ttl: optional(SECONDS),
+  // Other stores read 0 as "for ever". Here it would delete the key within seconds.
+  ttl: optional(numeric('a whole number of seconds from 1 on', (ttl) => isCount(ttl) && ttl > 0)),
 });
-const LOCK_OPTIONS = options<Api.CallOptions & { ttl?: number }>({
+const LOCK_OPTIONS = options<Api.CallOptions & { ttl?: number | undefined }>({
   ...CALL_FIELDS,
   ttl: optional(SECONDS),
 });
@@ -305,7 +306,7 @@ export const LEASE_SIGNATURES = {
   timeToLive: asyncMethod(
     'lease, options',
     LEASE,
-    options<Api.CallOptions & { keys?: boolean }>({ ...CALL_FIELDS, keys: FLAG }),
+    options<Api.CallOptions & { keys?: boolean | undefined }>({ ...CALL_FIELDS, keys: FLAG }),
   ),
   list: asyncMethod('options', CALL_OPTIONS),
 };

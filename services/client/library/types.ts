@@ -22,28 +22,28 @@ export type TlsFiles =
   | { readonly directory: string }
   | {
       /** The CA certificates that verify the proxies. Default: the root CAs of Node.js. */
-      readonly authority?: string | null;
+      readonly authority?: string | null | undefined;
       /** The certificate of this client, followed by its intermediates. Default: none. */
-      readonly certificate?: string | null;
+      readonly certificate?: string | null | undefined;
       /** Default: the key in `certificate`. */
-      readonly key?: string | null;
+      readonly key?: string | null | undefined;
     };
 
 export interface ConnectOptions {
   /** The default timeout of a call, in milliseconds. Default 30,000. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** Identifies this client in the logs of the server. */
-  readonly name?: string;
+  readonly name?: string | undefined;
   /** The id or the name of the cluster that must answer. If it is left out, any cluster may answer. */
-  readonly clusterId?: string;
+  readonly clusterId?: string | undefined;
   /** The files for TLS. Without this option, connections are not encrypted. */
-  readonly tls?: TlsFiles;
+  readonly tls?: TlsFiles | undefined;
   /** Allows connections without TLS to other machines. Anyone on the network path can then read and change the data. */
-  readonly plaintext?: boolean;
+  readonly plaintext?: boolean | undefined;
   /** The user of all requests. Needed if the cluster has authentication enabled. */
-  readonly user?: User;
+  readonly user?: User | undefined;
   /** Cancels the wait for the first connection, which otherwise takes up to `timeoutMs`. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /**
@@ -59,43 +59,43 @@ export interface User {
 
 export interface CallOptions {
   /** The call fails after this many milliseconds. The outcome of the error says whether it may have happened. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** Ends the call like a timeout. If it is aborted before the call, nothing is sent. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface ReadOptions extends CallOptions {
-  readonly consistency?: Consistency;
+  readonly consistency?: Consistency | undefined;
   /** The answer comes from at least this revision. With `stale`, this lets a client read its own writes. */
-  readonly minRevision?: number;
+  readonly minRevision?: number | undefined;
   /** Reads the state at this revision. The default, 0, is the current state. */
-  readonly revision?: number;
+  readonly revision?: number | undefined;
 }
 
 export interface WriteOptions extends CallOptions {
   /**
-   * The id (`session:sequence`) of a write whose outcome was unknown; see `RelevoError.requestId`. The call repeats
+   * The id of a write whose outcome was unknown; see `RelevoError.requestId`. The call repeats
    * this write, which happens at most once, and returns its answer. The operation must be the same.
    */
-  readonly requestId?: string;
+  readonly requestId?: string | undefined;
   /** Sends the write without a session. If the connection breaks, the outcome is unknown, and no retry is safe. */
-  readonly once?: boolean;
+  readonly once?: boolean | undefined;
 }
 
 export interface PutOptions extends WriteOptions {
   /** Attaches the key to this lease: it is deleted when the lease ends. Without a lease, the key is detached. */
-  readonly lease?: LeaseId;
-  /** Deletes the key after this many seconds, unless it is written again: grants a lease for this key alone. */
-  readonly ttl?: number;
+  readonly lease?: LeaseId | undefined;
+  /** Deletes the key after this many seconds (at least 1), unless it is written again: grants a lease for this key alone. */
+  readonly ttl?: number | undefined;
   /** The key keeps the lease that it has. The call is refused if the key does not exist. */
-  readonly keepLease?: boolean;
+  readonly keepLease?: boolean | undefined;
   /** Return the previous pair. */
-  readonly returnPrevious?: boolean;
+  readonly returnPrevious?: boolean | undefined;
 }
 
 export interface DeleteOptions extends WriteOptions {
   /** Return the deleted pairs. */
-  readonly returnPrevious?: boolean;
+  readonly returnPrevious?: boolean | undefined;
 }
 
 /** Selects one key; the keys from `key` up to, but not including, `end`; the keys with a prefix; or all keys. */
@@ -104,14 +104,14 @@ export type KeySelector =
 
 export interface RangeView {
   /** The maximum number of pairs. The default, 0, means no limit. */
-  readonly limit?: number;
-  readonly keysOnly?: boolean;
-  readonly countOnly?: boolean;
+  readonly limit?: number | undefined;
+  readonly keysOnly?: boolean | undefined;
+  readonly countOnly?: boolean | undefined;
   /** The default is `key`. `create` and `mod` sort by `createRevision` and `modRevision`. */
-  readonly sortBy?: 'key' | 'version' | 'create' | 'mod' | 'value';
-  readonly descending?: boolean;
+  readonly sortBy?: 'key' | 'version' | 'create' | 'mod' | 'value' | undefined;
+  readonly descending?: boolean | undefined;
   /** Leaves out the keys that were created after this revision. `count` still includes them. */
-  readonly maxCreateRevision?: number;
+  readonly maxCreateRevision?: number | undefined;
 }
 
 export interface RangeOptions extends ReadOptions, RangeView {
@@ -120,7 +120,7 @@ export interface RangeOptions extends ReadOptions, RangeView {
    * pairs. If the function returns a promise, the next part waits for it, and the node reads no further. An error ends
    * the call.
    */
-  readonly onPart?: (part: RangePart) => void | Promise<void>;
+  readonly onPart?: ((part: RangePart) => void | Promise<void>) | undefined;
 }
 
 export interface WatchOptions {
@@ -128,13 +128,13 @@ export interface WatchOptions {
    * The first revision whose changes you want; the default is the next one. With the revision of a read plus one, you
    * miss no change after that read.
    */
-  readonly from?: number;
+  readonly from?: number | undefined;
   /** Also return the pairs before the changes. */
-  readonly previous?: boolean;
+  readonly previous?: boolean | undefined;
   /** Returns only this kind of change. */
-  readonly only?: 'puts' | 'deletes';
+  readonly only?: 'puts' | 'deletes' | undefined;
   /** Ends the watch. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** A batch of changes of the watched keys, in order. */
@@ -161,9 +161,9 @@ export type Change = {
 
 export interface HistoryOptions extends CallOptions {
   /** The first revision whose changes you want. Default: as far back as possible. */
-  readonly from?: number;
+  readonly from?: number | undefined;
   /** Return only the newest changes, at most this many. Default 1,000. */
-  readonly limit?: number;
+  readonly limit?: number | undefined;
 }
 
 /** What happened to one key. */
@@ -184,7 +184,10 @@ export interface KeyHistory {
 /** Names a revision for `describeRevisions`. A `Change` has these fields. */
 export interface RevisionKey {
   readonly revision: number;
-  /** A key that the revision has changed. You learn the user only with such a key, and must have the right to read it. */
+  /**
+   * A key that the revision has changed, with the prefix of its namespace.
+   * You learn the user only with such a key, and must have the right to read it.
+   */
   readonly key?: Data;
 }
 
@@ -276,7 +279,7 @@ export interface Lease {
 
 export interface GrantOptions extends WriteOptions {
   /** The id of the new lease. With the default, 0, the cluster chooses it. */
-  readonly lease?: LeaseId;
+  readonly lease?: LeaseId | undefined;
 }
 
 /** `ttl` may be longer than requested, because a lease must outlive an election. */
@@ -360,19 +363,19 @@ export type TxnOperation =
       readonly kind: 'put';
       readonly key: Data;
       readonly value: Data;
-      readonly returnPrevious?: boolean;
-      readonly lease?: LeaseId;
-      readonly keepLease?: boolean;
+      readonly returnPrevious?: boolean | undefined;
+      readonly lease?: LeaseId | undefined;
+      readonly keepLease?: boolean | undefined;
     }
-  | (KeySelector & RangeView & { readonly kind: 'range'; readonly revision?: number })
-  | (KeySelector & { readonly kind: 'delete'; readonly returnPrevious?: boolean })
+  | (KeySelector & RangeView & { readonly kind: 'range'; readonly revision?: number | undefined })
+  | (KeySelector & { readonly kind: 'delete'; readonly returnPrevious?: boolean | undefined })
   | ({ readonly kind: 'txn' } & Txn);
 
 /** If all compares hold, `success` is carried out, else `failure`. All operations have the same revision. */
 export interface Txn {
-  readonly compares?: readonly Compare[];
-  readonly success?: readonly TxnOperation[];
-  readonly failure?: readonly TxnOperation[];
+  readonly compares?: readonly Compare[] | undefined;
+  readonly success?: readonly TxnOperation[] | undefined;
+  readonly failure?: readonly TxnOperation[] | undefined;
 }
 
 export type TxnOperationResult =
@@ -383,8 +386,8 @@ export type TxnOperationResult =
 
 /** `consistency` and `minRevision` apply only to a read-only transaction. */
 export interface TxnOptions extends WriteOptions {
-  readonly consistency?: Consistency;
-  readonly minRevision?: number;
+  readonly consistency?: Consistency | undefined;
+  readonly minRevision?: number | undefined;
 }
 
 /** The other side of the connection: a proxy (`nodeId` 0) or a node. */
@@ -405,9 +408,9 @@ export interface Permission {
 }
 
 export interface AuthOptions extends CallOptions {
-  readonly consistency?: Consistency;
+  readonly consistency?: Consistency | undefined;
   /** Also returns the password hashes, for a backup. This needs the role root. */
-  readonly secrets?: boolean;
+  readonly secrets?: boolean | undefined;
 }
 
 export interface AuthStatus {

@@ -11,7 +11,7 @@ import {
   type Event,
 } from '../../../proto/generated/messages.js';
 import type { Calls, OpenWatch } from './calls.js';
-import { RelevoError } from './error.js';
+import { hasCode, RelevoError } from './error.js';
 import { toKeyRange } from './requests.js';
 import {
   decodeResponse,
@@ -54,6 +54,11 @@ export class Watch implements Watcher {
         this.#received.push({ payload, acknowledge });
         this.#wake();
       });
+    // A watch that begins after `close` must throw, or a loop that watches again would spin for ever.
+    const isClosing = (): boolean => calls.isClosing;
+    const beganOpen = !isClosing();
+    const isStopped = (error: unknown): boolean =>
+      stopSignal.aborted || (beganOpen && isClosing() && hasCode(error, 'closed'));
     this.#call = calls.watch(encodeWatch(selector, options), stopSignal, onMessage);
     // The server ends a watch with a result only if its next change is compacted.
     this.#call.ended
@@ -61,7 +66,7 @@ export class Watch implements Watcher {
         this.oldestRevision = decodeResponse(WatchResponse, payload).compactRevision;
         this.#finish(compactedError(this.oldestRevision));
       })
-      .catch((error: unknown) => this.#finish(stopSignal.aborted ? null : (error as Error)));
+      .catch((error: unknown) => this.#finish(isStopped(error) ? null : (error as Error)));
   }
 
   async next(): Promise<IteratorResult<Changes, undefined>> {

@@ -1,0 +1,16 @@
+/**
+ * Lets `isOwner` guard a transaction in any namespace. Its key is relative to the namespace of its lock, so elsewhere
+ * it would name another key, and never hold.
+ */
+import type { Compare } from './types.js';
+
+/** The prefix of each namespace, including the prefixes of its parents. */
+export const fullPrefixes = new WeakMap<object, Uint8Array>();
+
+/** The keys that are sent for these compares. A namespace passes such a compare on unchanged. */
+export const fullKeys = new WeakMap<Compare, Uint8Array>();
+
+/** Converts a key of a client or a namespace to the key in the store. */
+export function toFullKey(keyspace: object, key: Uint8Array): Uint8Array {
+  return Buffer.concat([fullPrefixes.get(keyspace) ?? new Uint8Array(), key]);
+}

@@ -23,6 +23,7 @@ import {
   checkHealth,
   checkIdentity,
   combineNodeViews,
+  currentNodes,
   type Answer,
   type ExpectedCluster,
 } from '../doctor/cluster.js';
@@ -90,6 +91,8 @@ interface CheckPlan {
   readonly addresses: readonly string[];
   /** The cluster that the settings describe. It is null for a client, which knows only endpoints. */
   readonly expected: ExpectedCluster | null;
+  /** The nodes that are the targets, if they differ from those of the settings. */
+  readonly nodes?: readonly NodeAddress[];
   /** The id or the name that the cluster must have, or null for any cluster. */
   readonly clusterId: string | null;
   /** The TLS settings of each kind of connection, or the error that they caused. */
@@ -111,9 +114,9 @@ interface DoctorReport {
 }
 
 async function runChecks(invocation: Invocation, role: HostRole): Promise<DoctorReport> {
-  const plan = planChecks(invocation, role);
+  const plan = await followMembers(invocation, planChecks(invocation, role), role);
   const { targets, profiles, dataDirectory, etcd } = plan;
-  // This runs first and alone, because the time for reading certificates would otherwise count as network latency.
+  // This runs alone, because the time for reading certificates would otherwise count as network latency.
   const reachability = await Promise.all(targets.map(checkReachability));
   const report = await (etcd === null ? checkCluster(invocation, plan) : checkEtcd(etcd));
   const findings = [
@@ -125,6 +128,22 @@ async function runChecks(invocation: Invocation, role: HostRole): Promise<Doctor
     ...report.findings,
   ];
   return { ...report, findings };
+}
+
+/** NODES still names a node after its replacement. The checks must then go to the current members. */
+async function followMembers(
+  invocation: Invocation,
+  plan: CheckPlan,
+  role: HostRole,
+): Promise<CheckPlan> {
+  if (plan.expected === null || plan.etcd !== null) return plan;
+  const nodes = currentNodes(plan.expected, (await queryTargets(invocation, plan)) ?? []);
+  return {
+    ...plan,
+    nodes,
+    targets: nodes.map((node) => nodeTarget(node, role === 'node')),
+    addresses: nodes.map(({ host, port }) => endpointText(host, port)),
+  };
 }
 
 async function checkEtcd(etcd: EtcdBackend): Promise<DoctorReport> {
@@ -171,8 +190,11 @@ async function queryTargets(
 }
 
 /** A node or proxy has asked each node about itself. A client has asked proxies, and one answer covers all nodes. */
-function combineAnswers({ expected }: CheckPlan, answers: readonly Answer[]): ClusterView | null {
-  if (expected !== null) return combineNodeViews(expected.nodes, answers);
+function combineAnswers(
+  { expected, nodes }: CheckPlan,
+  answers: readonly Answer[],
+): ClusterView | null {
+  if (expected !== null) return combineNodeViews(nodes ?? expected.nodes, answers);
   return answers.find(({ view }) => view !== null)?.view ?? null;
 }
 

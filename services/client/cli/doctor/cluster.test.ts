@@ -1,5 +1,6 @@
 import { evaluateHealth, unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
-import { checkHealth } from './cluster.js';
+import { parseNodeList } from '../../../../runtime/config/index.js';
+import { checkHealth, currentNodes } from './cluster.js';
 
 const MIB = 1024 * 1024;
 
@@ -27,4 +28,22 @@ test('the doctor warns when the data has 80 % of its limit, and reports refused 
 
 test('nothing is said of the data if no node reports a limit', () => {
   expect(dataFinding(MIB, 0)).toBeUndefined();
+});
+
+test('after a replacement, the doctor checks the new node and not the removed one', () => {
+  const state = { ...unknownNodeState(2, 'bob'), members: '2=bob:6787,4=dee:6787' };
+  const node = { state, address: '', connected: true, silentMs: 0, reads: 0, writes: 0 };
+  const bob = {
+    clusterId: 'shop-1f2e3d4c',
+    servedBy: 'bob',
+    queued: 0,
+    clockMs: 0,
+    ...evaluateHealth([node]),
+  };
+  const answers = [null, bob].map((view) => ({ view, failure: '', aheadMs: 0 }));
+  const nodes = parseNodeList('1=ada:6787,2=bob:6787') ?? [];
+  const hosts = (clusterName: string) =>
+    currentNodes({ clusterName, nodes }, answers).map(({ host }) => host);
+  expect(hosts('shop')).toEqual(['bob', 'dee']);
+  expect(hosts('other')).toEqual(['ada', 'bob']);
 });

@@ -86,6 +86,30 @@ export function combineNodeViews(
   return { ...first, ...evaluateHealth(reports) };
 }
 
+/**
+ * Returns the nodes of the settings, without those that were removed and do not answer, and with the members that were
+ * added. `answers` has the order of `nodes`. If this cluster does not answer, it returns the nodes of the settings.
+ */
+export function currentNodes(
+  { nodes, clusterName }: ExpectedCluster,
+  answers: readonly Answer[],
+): readonly NodeAddress[] {
+  const view = combineNodeViews(nodes, answers);
+  if (view === null || !matchesCluster(view.clusterId, clusterName)) return nodes;
+  // The leader may be a new node, which was not asked.
+  const [newest] = view.nodes
+    .flatMap(({ state, connected }) => (connected ? (state ?? []) : []))
+    .sort((a, b) => b.commitIndex - a.commitIndex);
+  const members = parseNodeList(newest?.members ?? '');
+  if (members === null) return nodes;
+  const has = (list: readonly NodeAddress[], node: NodeAddress): boolean =>
+    list.some(({ id }) => id === node.id);
+  return [
+    ...nodes.filter((node, at) => has(members, node) || answers[at]?.view !== null),
+    ...members.filter((member) => !has(nodes, member)),
+  ];
+}
+
 /** Checks that the processes belong to the cluster that this host's settings name. */
 export function checkIdentity(expected: ExpectedCluster, answers: readonly Answer[]): Finding[] {
   const views = answers.flatMap(({ view }) => view ?? []);

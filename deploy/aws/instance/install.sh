@@ -2,6 +2,7 @@
 # Installs, upgrades or removes Relevo on this host; docs/ec2.md shows how to use it. This file works alone: it
 # fetches, checks and unpacks the artefact, and the scripts in the artefact do the rest.
 # Exit status: 0 done; 1 something failed; 2 wrong arguments; 3 to 6 as in bootstrap.sh.
+[ -n "${BASH_VERSION:-}" ] || { echo 'relevo: this script needs bash; run: sudo bash install.sh' "$@" >&2 && exit 2; }
 set -euo pipefail
 umask 022
 

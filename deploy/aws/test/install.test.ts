@@ -125,7 +125,14 @@ describe('one command', () => {
       { when: /^curl .*readyz/, status: 22 },
       { when: /^journalctl/, out: 'WARN  bob refused by peer peer=3 message="its disk was wiped"' },
     );
-    assert.match(succeeds(`follower ${LIST} --plaintext`), /refuses bob: its disk was wiped\n/);
+    const output = succeeds(`follower ${LIST} --plaintext`);
+    assert.match(output, /refuses bob: its disk was wiped\n/);
+    assert.doesNotMatch(output, /waits for a majority/);
+  });
+
+  test('a node whose list has only its own address is warned', () => {
+    assert.match(succeeds('leader 172.31.0.12 --plaintext'), /forms a cluster alone/);
+    assert.doesNotMatch(succeeds('leader 172.31.0.12,172.31.0.13 --plaintext'), /WARNING/);
   });
 
   test('the first node does not wait for the others', () => {

@@ -30,6 +30,10 @@ configure() {
     printf 'relevo: %s\n' "${problems[@]}" >&2
     fail 2 'nothing was changed; bash install.sh --help lists the options'
   fi
+  # A single node is its own majority. It forms a cluster at once, and a corrected list adds no members to that.
+  if [[ -n $node_id && -z $joins && $nodes != *,* && ! -e $DATA_ROOT/data/identity.json ]]; then
+    say "WARNING: the list has one address, so $name forms a cluster alone. If you want more nodes, run: sudo bash install.sh remove --delete-data; then install with the addresses of all nodes"
+  fi
   write_configuration
 }
 

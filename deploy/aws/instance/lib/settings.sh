@@ -136,7 +136,7 @@ check_proxies() {
   for endpoint in ${ENDPOINTS//,/ }; do
     # shellcheck disable=SC2016 # the inner shell expands them
     timeout 2 bash -c ': <"/dev/tcp/$0/$1"' "${endpoint%:*}" "${endpoint##*:}" 2>/dev/null ||
-      say "WARNING: no proxy answers at $endpoint. If it is installed already, check this private address and the security group"
+      say "WARNING: no proxy answers at $endpoint. If it is installed already, check the security group, and that this is the private address of the proxy, not of a node"
   done
 }
 
@@ -159,7 +159,11 @@ wait_for_service() {
     if ((SECONDS >= end)); then
       is_cloud && fail 6 "$NAME is running, but not ready yet; see sudo journalctl -u $unit"
       refusal=$(log_of "$unit" | sed -n 's/.* refused by peer .*message="\(.*\)"$/\1/p' | tail -n 1)
-      if [[ -n $refusal ]]; then say "another node refuses $NAME: $refusal"; fi
+      if [[ -n $refusal ]]; then
+        say "WARNING: another node refuses $NAME: $refusal"
+        say "$NAME is running, but is not in the cluster; see sudo journalctl -u $unit"
+        return
+      fi
       say "$NAME is running, and waits for a majority of the nodes."
       say "if they are installed already, check the addresses ($NODES), and read: sudo journalctl -u $unit"
       return

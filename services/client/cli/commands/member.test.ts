@@ -167,6 +167,16 @@ test('promote waits until the node has the log, and tells after the time limit w
   expect(asked).toEqual(['promote 4']);
 });
 
+test('promote says what to check while the node has no entries', async () => {
+  members.push(member(4, 'dot', { learner: true, matchIndex: 0 }));
+  world.changeMember = (change) => {
+    members = changed(change);
+    return Promise.reject(new StatusUnavailable('#4 has no entries yet'));
+  };
+  const { err } = await world.run('member', 'promote', 'dot');
+  expect(err).toMatch(/^waiting: node 4 has no entries yet; .* runs at 10.0.0.4:2379/);
+});
+
 test('remove lets the leader hand over first', async () => {
   expect((await world.run('member', 'remove', 'cy')).exit).toBe(0);
   expect((await world.run('member', 'remove', '1')).exit).toBe(0);

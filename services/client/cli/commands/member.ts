@@ -227,10 +227,16 @@ async function promoteMember(
     }
     if (invocation.cli.now() >= nextProgressAt) {
       nextProgressAt += PROGRESS_INTERVAL_MS;
-      invocation.print.note(`waiting: ${membersOrReason}`);
+      invocation.print.note(`waiting: ${membersOrReason}${startHint(found)}`);
     }
     await pause(RETRY_INTERVAL_MS);
   }
+}
+
+/** A learner without entries may be receiving a snapshot. More often it does not run, or has another address. */
+function startHint({ matchIndex, address }: Member): string {
+  if (matchIndex > 0) return '';
+  return `; if this lasts, check that it runs at ${address || 'its address'}, and read its log`;
 }
 
 /** Returns the message of an error that a retry may solve, and rewrites `#7` as `node 7`. Rethrows other errors. */

@@ -2,6 +2,7 @@
  * `relevo doctor` checks this host, its connections and the cluster, and prints each result (a finding) with a remedy.
  * This file selects the checks of `../doctor/` that fit the role of the host: node, proxy or client.
  */
+import { isDeepStrictEqual } from 'node:util';
 import {
   parseEndpoint,
   endpointText,
@@ -138,12 +139,10 @@ async function followMembers(
 ): Promise<CheckPlan> {
   if (plan.expected === null || plan.etcd !== null) return plan;
   const nodes = currentNodes(plan.expected, (await queryTargets(invocation, plan)) ?? []);
-  return {
-    ...plan,
-    nodes,
-    targets: nodes.map((node) => nodeTarget(node, role === 'node')),
-    addresses: nodes.map(({ host, port }) => endpointText(host, port)),
-  };
+  if (isDeepStrictEqual(nodes, plan.expected.nodes)) return plan;
+  const targets = nodes.map((node) => nodeTarget(node, role === 'node'));
+  const addresses = nodes.map(({ host, port }) => endpointText(host, port));
+  return { ...plan, nodes, targets, addresses };
 }
 
 async function checkEtcd(etcd: EtcdBackend): Promise<DoctorReport> {

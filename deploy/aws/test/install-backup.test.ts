@@ -101,7 +101,7 @@ test('--archive stays until it is switched off, and restarts only after a change
     /LOCATION=s3:\/\/b\/a\n[^]*root:x/,
   );
   assert.equal(stops(), before);
-  install('--archive s3://b/other');
+  assert.match(install('--archive s3://b/other'), /it works if relevo doctor/);
   assert.equal(stops(), before + 1);
   install('--archive off');
   assert.equal(count(/^systemctl disable -q --now relevo-archive/), 1);

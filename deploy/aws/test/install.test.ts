@@ -78,6 +78,19 @@ describe('one command', () => {
     assert.deepEqual([NODE_ID, NODE_NAME, CLUSTER_STATE], ['4', 'dee', 'existing']);
   });
 
+  test('a node that has lost its data starts only with --join, and forms no cluster', () => {
+    succeeds(`follower ${LIST} --plaintext`);
+    assert.equal(host.run('formed.sh').status, 0);
+    mkdirSync(host.path('data/data'), { recursive: true });
+    writeFileSync(host.path('data/data/identity.json'), '{}');
+    // While the data is there, the option does not allow a later loss.
+    succeeds(`follower ${LIST} --join --plaintext`);
+    rmSync(host.path('data'), { recursive: true });
+    assert.equal(install(`follower ${LIST} --plaintext`).status, 5);
+    succeeds(`follower ${LIST} --join --plaintext`);
+    assert.equal(host.dotEnv('relevo-node')['CLUSTER_STATE'], 'existing');
+  });
+
   test('a proxy gets a token that other users cannot read, and that is not printed', () => {
     const output = succeeds(`proxy ${LIST} --plaintext`);
     const { DASHBOARD_TOKEN: token = '' } = host.dotEnv('relevo-proxy');

@@ -37,7 +37,8 @@ set_up_archive() {
     fi
   done
   systemctl start "$ARCHIVE_UNIT"
-  say "started the archive in $ARCHIVE; check it with: relevo archive verify $ARCHIVE"
+  # "relevo archive verify" is no such check: it also accepts the files of an earlier cluster.
+  say "started the archiver for $ARCHIVE; it works if relevo doctor on a client says that the archive is ok"
 }
 
 archive_drop_in() {

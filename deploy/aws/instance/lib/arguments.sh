@@ -221,7 +221,8 @@ compare_with_installed() {
 write_configuration() {
   local state cluster_name
   state=$(installed STATE)
-  if [[ ${state:-new} == new && -n $joins ]]; then state=joining; fi
+  # With --join, a node may have lost its data: it founds no cluster, and the others refuse it until "member replace".
+  if [[ -n $joins && (${state:-new} == new || ! -e $DATA_ROOT/data/identity.json) ]]; then state=joining; fi
   # The data belongs to the name with which the service runs, and the user may have changed that name.
   cluster_name=$(sed -n 's/^CLUSTER_NAME=//p' "$SETTINGS"/relevo-*/.env 2>/dev/null | tail -n 1) || true
   : "${cluster_name:=$(installed CLUSTER_NAME)}"

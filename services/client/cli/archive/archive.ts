@@ -164,3 +164,7 @@ export function catchDamage(error: unknown): ArchiveDamaged {
   if (error instanceof ArchiveDamaged) return error;
   throw error;
 }
+
+/** Each command that makes a new cluster prints this, because the archiver refuses that cluster only in its own log. */
+export const NEW_LOCATION_REMINDER =
+  'if you keep an archive, give it an empty location: the old one takes no changes of the new cluster';

@@ -102,13 +102,14 @@ test('what is restored into a directory is recovered from it, and in a new clust
 
   const directory = join(folder, 'node');
   const whose = ['--node-id', '1', '--nodes', '1=127.0.0.1:1', '--cluster-name', 'new'];
-  expect(await world.run('restore', first, directory, ...whose)).toMatchObject({ exit: 0 });
+  const reminds = { exit: 0, out: expect.stringContaining('give it an empty location') as string };
+  expect(await world.run('restore', first, directory, ...whose)).toMatchObject(reminds);
   const { out } = await world.run('recover', directory, second);
   expect(out).toContain('3 keys at revision 9');
   expect(out).toContain('ends with entry 1 of term 1');
   expect(keysIn(second)).toEqual(keysIn(first));
 
-  expect(await world.run('recover', directory, '--new-cluster')).toMatchObject({ exit: 0 });
+  expect(await world.run('recover', directory, '--new-cluster')).toMatchObject(reminds);
   // So the node starts at once.
   expect(readFileSync(join(directory, 'lock.json'), 'utf8')).toContain('"state":"released"');
   expect(await world.run('recover', directory, third)).toMatchObject({ exit: 0 });

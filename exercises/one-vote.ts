@@ -7,7 +7,8 @@
 
 /**
  * @param votedFor The id of the node that got this node's vote in the current term, or null.
- * @param candidateId The id of the node that asks. It may ask again if a reply was lost.
+ * @param candidateId The id of the node that asks. It may ask again if a reply was lost. Both answers
+ *   are then safe, but a no can cost another election.
  */
 export function mayVote(votedFor: number | null, candidateId: number): boolean {
   return true;

@@ -8,7 +8,8 @@ import { fileURLToPath, pathToFileURL, URL } from 'node:url';
 const setupOptions = ['--pack', '--dev'].includes(process.argv[2]) ? process.argv.splice(2, 1) : [];
 const setup = fileURLToPath(new URL('setup.js', import.meta.url));
 const { status } = spawnSync(process.execPath, [setup, ...setupOptions], { stdio: 'inherit' });
-if (status !== 0) process.exit(status === null ? 1 : status);
+// The status 1 is left to the program, where it means that a check has failed.
+if (status !== 0) process.exit(2);
 
 const program = resolve(process.argv[2]);
 process.argv.splice(1, 2, program);

@@ -271,7 +271,9 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
     TEST_MS_MAX,
   );
 
-  test.each([{ BACKEND_USER: 'root:secret' }, { BACKEND_USER: 'root:wrong' }, {}])(
+  // Later releases tell their status only to a user, so a proxy without one soon serves nobody.
+  const invalidUsers = /\b3\.4\./.test(version) ? [{ BACKEND_USER: 'root:wrong' }, {}] : [];
+  test.each([{ BACKEND_USER: 'root:secret' }, ...invalidUsers])(
     'forged tokens are refused at once, and do not stop other writes (%j)',
     async (settings) => {
       const etcd = await startEtcd(() => ['--bcrypt-cost=4']);

@@ -130,6 +130,9 @@ async function runUntilShutdown(cluster: Cluster, control: Control): Promise<num
 /** Runs until the prompt ends or a signal arrives. Without a terminal there is no prompt. */
 async function runPrompt(cluster: Cluster, shutdown: Shutdown): Promise<void> {
   if (!process.stdin.isTTY || !process.stdout.isTTY) {
+    printLine(
+      'no terminal, so no prompt: standard input is not read; send commands with the client',
+    );
     const stopWatching = cluster.onDeath(printLine);
     await shutdown.requested;
     stopWatching();

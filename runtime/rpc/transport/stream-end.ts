@@ -67,11 +67,11 @@ const TLS_HINTS: readonly (readonly [RegExp, string])[] = [
   [
     /Protocol not secure enough/,
     'it requires TLS and a certificate that it trusts, and its log has the details; give this ' +
-      'side a certificate of its cluster, for example with TLS_DIR',
+      'side a certificate of its cluster, for example with TLS_DIR (in the library: the option `tls`)',
   ],
   [
     /alert protocol version|wrong version number/,
-    'it does not speak TLS; give it TLS_DIR as well, or remove TLS_DIR on this side',
+    'it does not speak TLS; give it TLS_DIR as well, or remove TLS_DIR on this side (in the library: the option `tls`)',
   ],
   [
     /self-signed certificate|unable to (get|verify)|signature failure/,

@@ -59,7 +59,7 @@ function twoCandidates(first: string, second: string, voter: string): Check {
     steps: [
       {
         story: `${capitalize(first)} and ${second} cannot reach each other. Both campaign in term 1, and ask ${voter}.`,
-        expected: 'Exactly one of them must become the leader.',
+        expected: `Exactly one of them must become the leader. If ${voter} voted for both, both would lead, and could commit different entries.`,
         run: `wait 500ms; cut ${first} <-> ${second}; ${campaign(first)}; wait 15ms; expire timer ${second}; wait 300ms; expect leader`,
       },
     ],

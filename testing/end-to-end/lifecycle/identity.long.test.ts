@@ -261,3 +261,27 @@ test(
     }),
   TEST_MS_MAX,
 );
+
+test(
+  'a node from an earlier restore of the same backup is refused, and answers no read',
+  () =>
+    withCluster({}, async ({ cluster, connect }) => {
+      const file = await backUp(cluster, 'backup');
+      const restoreAndWrite = async (names: string[], values: string[]): Promise<Relevo> => {
+        await Promise.all(names.map((name) => restore(cluster, cluster.node(name), file)));
+        await Promise.all(names.map((name) => cluster.start(name)));
+        await untilItAnswers(cluster.endpoints.join());
+        const client = await connect();
+        for (const value of values) await client.put('k', value);
+        return client;
+      };
+      for (const { name } of cluster.nodes) await cluster.kill(name);
+      await restoreAndWrite(['ada', 'bob'], Array<string>(10).fill('first'));
+      for (const name of ['ada', 'bob']) await cluster.kill(name);
+      const client = await restoreAndWrite(['bob', 'cy'], ['second']);
+      await cluster.start('ada');
+      await until('cy refuses ada', () => logOf(cluster.node('cy')).includes('from before a wipe'));
+      for (let n = 0; n < 6; n++) expect((await client.get('k'))?.text).toBe('second');
+    }),
+  TEST_MS_MAX,
+);

@@ -42,7 +42,7 @@ test.each([
 });
 
 test("etcdctl's JSON keeps all bits of a lease, and omits an empty value", () => {
-  const json = '{"header":{},"kvs":[{"key":"/w==","lease":7587869165154215937}]}';
+  const json = '{"header":{},"kvs":[{"key":"/w==","value":"","lease":7587869165154215937}]}';
   expect(parseEtcdJson(Buffer.from(json), 'f')).toEqual([
     { key: Buffer.of(0xff), value: Buffer.of(), lease: 7587869165154215937n },
   ]);
@@ -53,6 +53,7 @@ test.each([
   ['"kvs":1', 'not a list'],
   ['"more":true', 'incomplete'],
   ['"count":3', 'only counts'],
+  ['"kvs":[{"key":"YQ=="},{"key":"Yg=="}]', 'without --keys-only'],
   ['"kvs":[null]', 'pair 1: it has no key'],
   ['"kvs":[{"key":"YQ==","value":"a b"}]', 'not base64'],
   ['"kvs":[{"key":"YQ==","lease":9999999999999999999}]', '64 bits'],

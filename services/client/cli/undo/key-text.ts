@@ -78,7 +78,7 @@ export function parseEtcdJson(bytes: Buffer, name: string): Entry[] {
   if (!Array.isArray(kvs)) throw invalid(name, '"kvs" is not a list');
   if (more === true) throw invalid(name, 'it is incomplete; run etcdctl get without --limit');
   if (kvs.length === 0 && count !== 0) throw invalid(name, 'it only counts the keys');
-  return sortUnique(
+  const entries = sortUnique(
     kvs.map((pair: Record<string, unknown> | null, index) => {
       const place = `${name}, pair ${index + 1}`;
       const { key = '', value = '', lease = '0' } = pair ?? {};
@@ -94,6 +94,14 @@ export function parseEtcdJson(bytes: Buffer, name: string): Entry[] {
       };
     }),
   );
+  // etcdctl omits an empty value, so a list of only empty values looks the same as one of --keys-only.
+  if (kvs.length > 0 && !kvs.some((pair: object) => 'value' in pair)) {
+    throw invalid(
+      name,
+      'it has no values; run etcdctl get without --keys-only. If all values are empty, add "value":"" to one pair',
+    );
+  }
+  return entries;
 }
 
 function decodeBase64(text: unknown, place: string): Buffer {

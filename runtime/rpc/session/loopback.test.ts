@@ -65,7 +65,7 @@ test.each([
   [
     'another protocol',
     { protocolMin: 8, protocolMax: 9, release: '9.0' },
-    /the caller \(release 9.0\) speaks versions 8 to 9 .*ada \(release 0.1.0\) version 1: upgrade by way/,
+    /the caller \(release 9.0\) speaks versions 8 to 9 .*ada \(release \S+\) version 1: upgrade by way/,
   ],
 ])('a greeting of %s is rejected with both values and the remedy', async (_, change, text) => {
   const { journal, address } = await serve();

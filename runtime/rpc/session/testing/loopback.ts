@@ -1,4 +1,5 @@
 /** A session server and its callers in one process, over real sockets. The tests in this folder use it. */
+import { PROGRAM } from '../../../../core/session/versions.js';
 import { Journal } from '../../transport/testing/journal.js';
 import { SERVER_OPTIONS, SESSION_LIMITS } from '../../server/port-options.js';
 import type { StreamEnd } from '../../transport/stream-end.js';
@@ -21,7 +22,7 @@ import { ClientMemory } from '../../../../core/memory/client-memory.js';
 
 export const WELCOME: Welcome = {
   protocol: 1,
-  release: '0.1.0',
+  release: PROGRAM.release,
   clusterId: 'c0ffee',
   name: 'ada',
   nodeId: 6787,
@@ -56,7 +57,7 @@ export const STATE: NodeState = {
   processId: 1,
   voters: 3,
   members: '1=a:1',
-  release: '0.1.0',
+  release: PROGRAM.release,
   protocolMin: 1,
   protocolMax: 1,
   formatMax: 1,

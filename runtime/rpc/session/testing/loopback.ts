@@ -1,5 +1,4 @@
 /** A session server and its callers in one process, over real sockets. The tests in this folder use it. */
-import { PROGRAM } from '../../../../core/session/versions.js';
 import { Journal } from '../../transport/testing/journal.js';
 import { SERVER_OPTIONS, SESSION_LIMITS } from '../../server/port-options.js';
 import type { StreamEnd } from '../../transport/stream-end.js';

@@ -308,13 +308,15 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
       }
       const all = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), startRevision: 1 };
       const watches = await Promise.all(keys.map(() => watch(address, all)));
-      await until(
-        'all events have come',
-        () => watches.every(({ length }) => length >= keys.length),
-        TEST_MS_MAX,
-      );
+      // A slow host needs minutes for these 400 MB, so only a standstill is a failure.
+      while (watches.some(({ length }) => length < keys.length)) {
+        const received = watches.flat();
+        expect(received).not.toContain('ended');
+        await until('more events come', () => watches.flat().length > received.length, TEST_MS_MAX);
+      }
       expect(watches).toEqual(keys.map(() => keys));
     },
+    10 * TEST_MS_MAX,
   );
 
   test.each(['wiped', 'restarted'])(

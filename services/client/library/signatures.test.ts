@@ -181,7 +181,7 @@ test('a missing password does not remove the password', async () => {
 });
 
 test('an option that is undefined counts as left out', async () => {
-  await relevo.put('a', 'b', { ttl: undefined } as never);
+  await relevo.put('a', 'b', { ttl: undefined });
   expect(await relevo.get('a', undefined)).toMatchObject({ text: 'b', lease: 0 });
 });
 

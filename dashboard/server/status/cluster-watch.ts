@@ -106,6 +106,11 @@ export class ClusterWatch {
     return unseenLines <= 0 ? [] : this.#feed.slice(-unseenLines);
   }
 
+  /** Whether the proxy knows where to send writes. */
+  get hasLeader(): boolean {
+    return this.#options.view().leader !== 0;
+  }
+
   get highestCommitIndex(): number {
     return Math.max(0, ...this.#nodeWatches.map(({ report }) => report?.status?.commitIndex ?? 0));
   }

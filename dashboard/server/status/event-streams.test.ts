@@ -10,7 +10,7 @@ import { EventStreams } from './event-streams.js';
 const MINUTE_MS = 60_000;
 const VIEW: RouterView = {
   nodes: [],
-  leader: 0,
+  leader: 1,
   readers: [],
   clients: 0,
   queued: 0,
@@ -48,6 +48,7 @@ class OpenViewer extends EventEmitter {
   }
 
   write(text: string): boolean {
+    if (!this.isOver) this.lastText = text;
     if (text.includes('\ndata: ')) this.events += 1;
     return true;
   }
@@ -60,9 +61,11 @@ class OpenViewer extends EventEmitter {
 let watch: ClusterWatch;
 let streams: EventStreams;
 let requiresLogin: boolean;
+let view: RouterView;
 
 beforeEach(() => {
   requiresLogin = false;
+  view = VIEW;
   jest.useFakeTimers();
   watch = new ClusterWatch({
     isOverEtcd: false,
@@ -72,7 +75,7 @@ beforeEach(() => {
     proxyName: 'proxy',
     supervisor: null,
     token: () => undefined,
-    view: () => VIEW,
+    view: () => view,
     cluster: () => CLUSTER,
     nameOf: String,
   });
@@ -96,6 +99,21 @@ test('one page is told for as long as it is open, and nobody is asked once it is
   jest.advanceTimersByTime(MINUTE_MS);
   expect(viewer.events).toBe(told);
   expect(watch.isWatching).toBe(false);
+});
+
+test('a short election is shown, and a long one adds few updates', () => {
+  const viewer = new OpenViewer();
+  streams.add(viewer.response, '');
+  view = { ...VIEW, leader: 0, queued: 3 };
+  jest.advanceTimersByTime(40);
+  expect(viewer.lastText).toContain('"queued":3');
+  view = VIEW;
+  jest.advanceTimersByTime(20);
+  expect(viewer.lastText).toContain('"queued":0');
+
+  view = { ...VIEW, leader: 0 };
+  jest.advanceTimersByTime(MINUTE_MS);
+  expect(viewer.events).toBeLessThan(620);
 });
 
 test('who asks for the state alone, once, has the cluster watched for a few seconds', () => {

@@ -1,7 +1,7 @@
 /**
  * Sends the state of the cluster to all open dashboards, as server-sent events. Each event has the whole status, and
- * the new lines of the feed (the list of what happened in the cluster). It is encoded once for all viewers: at most ten
- * times a second, and less often under load.
+ * the new lines of the feed (the list of what happened in the cluster). It is encoded once for all viewers: ten times a
+ * second, less often under load, and more often when an election begins.
  *
  * The id of an event is `instanceId.lineCount`, so a viewer that reconnects continues where it was. A slow viewer skips
  * statuses, but still gets every feed line that the server has kept.
@@ -12,7 +12,10 @@ import { UpdateThrottle } from '../../../runtime/lifecycle/index.js';
 import type { ClusterWatch } from './cluster-watch.js';
 import { StatusHistory } from './status-history.js';
 
-const UPDATE_INTERVAL_MS = 100;
+const TICK_MS = 20;
+const TICKS_PER_UPDATE = 5;
+/** An election can fit between two updates. To show the queue fill, each of its first ticks sends an update. */
+const ELECTION_TICKS = 10;
 const RECONNECT_MS = 500;
 /** The interval of keep-alive comments, which stop reverse proxies from closing the stream as idle. */
 const PING_MS = 15_000;
@@ -40,6 +43,8 @@ export class EventStreams {
   readonly #viewers = new Set<Viewer>();
   readonly #throttle = new UpdateThrottle();
   readonly #history = new StatusHistory();
+  #ticks = 0;
+  #ticksWithoutLeader = 0;
   #updateTimer: NodeJS.Timeout | undefined;
   #pingTimer: NodeJS.Timeout | undefined;
   #lingerTimer: NodeJS.Timeout | undefined;
@@ -96,7 +101,7 @@ export class EventStreams {
     this.#watch.start();
     clearTimeout(this.#lingerTimer);
     this.#lingerTimer = undefined;
-    this.#updateTimer ??= setInterval(() => this.#broadcast(), UPDATE_INTERVAL_MS);
+    this.#updateTimer ??= setInterval(() => this.#tick(), TICK_MS);
     this.#pingTimer ??= setInterval(() => {
       for (const { response, isBufferFull } of this.#viewers)
         if (!isBufferFull) response.write(': ping\n\n');
@@ -125,9 +130,18 @@ export class EventStreams {
     this.#watch.stop();
   }
 
+  #tick(): void {
+    if (this.#viewers.size === 0) return;
+    const { hasLeader, highestCommitIndex } = this.#watch;
+    // The first tick with a new leader belongs to the election too.
+    const isElection = !hasLeader || this.#ticksWithoutLeader > 0;
+    const isUrgent = isElection && this.#ticksWithoutLeader < ELECTION_TICKS;
+    this.#ticksWithoutLeader = hasLeader ? 0 : this.#ticksWithoutLeader + 1;
+    const isDue = ++this.#ticks % TICKS_PER_UPDATE === 0;
+    if ((isDue && !this.#throttle.shouldSkip(highestCommitIndex)) || isUrgent) this.#broadcast();
+  }
+
   #broadcast(): void {
-    if (this.#viewers.size === 0 || this.#throttle.shouldSkip(this.#watch.highestCommitIndex))
-      return;
     this.#history.record(() => this.#watch.status(), performance.now());
     // Nearly all viewers need the same text, because they have received the same lines.
     const textsBySentLines = new Map<number, string>();

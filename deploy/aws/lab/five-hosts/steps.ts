@@ -218,11 +218,11 @@ const upgrade: PageStep = {
     'a new artefact is installed on one host after the other; remove keeps the data for the next installation',
   isLong: true,
   async run(world) {
-    await typed(world, `sed -i 's/"version": ".*"/"version": "0.999.0"/' package.json`);
+    await typed(world, `sed -i 's/"version": ".*"/"version": "1.999.0"/' package.json`);
     await typed(world, world.page.take('copy').replace('ada bob cy', 'bob cy dee'));
     await typed(world, world.page.take('upgrade'));
     for (const name of SURVIVORS)
-      assert.match(await world.host(name).must('relevo --version'), /0\.999\.0/);
+      assert.match(await world.host(name).must('relevo --version'), /1\.999\.0/);
     await typed(world, world.page.take('remove'));
     const left =
       'ls -d /opt/relevo /etc/relevo /usr/local/bin/relevo* /etc/systemd/system/relevo* /etc/systemd/system/*/relevo*; pgrep -u relevo';
@@ -232,7 +232,7 @@ const upgrade: PageStep = {
       'ssh bob sudo bash install.sh follower $NODES --plaintext\nssh client relevo set bob back',
     );
     await sameKeys(world, ['bob', 'cy', 'dee'], 'bob = back');
-    return '5 hosts run 0.999.0; bob was removed, and is back';
+    return '5 hosts run 1.999.0; bob was removed, and is back';
   },
 };
 

@@ -6,7 +6,7 @@ import { changedArtefact } from '../template/artefacts.js';
 import { checked } from './checked.js';
 import type { Step } from './step.js';
 
-const NEXT_VERSION = '0.999.0';
+const NEXT_VERSION = '1.999.0';
 
 /** The release of every host, and the one that a replaced host would start. */
 async function runs(lab: Lab, sha256: string): Promise<void> {

@@ -103,7 +103,7 @@ needs('etcd-server and etcd-client', isInstalled)('docs/over-etcd.md', () => {
     }
     const gone = once(child, 'close');
     running.push(async () => {
-      if (child.exitCode === null) process.kill(-(child.pid ?? 0), 'SIGTERM');
+      if (child.exitCode === null) process.kill(-Number(child.pid), 'SIGTERM');
       await gone;
     });
     const isReady = async (): Promise<boolean> => {
@@ -140,7 +140,7 @@ needs('etcd-server and etcd-client', isInstalled)('docs/over-etcd.md', () => {
       [...statuses.matchAll(new RegExp(`^"${name}" : (\\d+)$`, 'gm'))].map(([, id]) => id),
     );
     const at = members?.indexOf(leaders?.[0]) ?? -1;
-    process.kill(etcd.processIds[at] ?? 0, 'SIGKILL');
+    process.kill(Number(etcd.processIds[at]), 'SIGKILL');
   }
 
   test('installs the proxy on a host', async () => {

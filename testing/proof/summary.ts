@@ -58,7 +58,7 @@ function slowestFiles(results: readonly Result[]): string[] {
 function timeLines(results: readonly Result[], processors: number): string[] {
   const row = (one: Result): string =>
     `${[one.startSeconds, one.seconds, one.processorSeconds].map(column).join('')}  ` +
-    `${one.stage.lane.padEnd(8)}${one.stage.name.padEnd(18)}${verdictText(one)}`;
+    `${one.stage.lane.padEnd(8)}${one.stage.name.padEnd(17)} ${verdictText(one)}`;
   const lanes = [...new Set(results.map(({ stage }) => stage.lane))].map((lane) => {
     const own = results.filter(({ stage }) => stage.lane === lane);
     return `${spanOf(own).map(column).join('')}  ${lane.padEnd(8)}all of this lane`;

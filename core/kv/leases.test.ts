@@ -132,6 +132,16 @@ describe('leases', () => {
     expect(driver.store.leaseCount).toBe(0);
   });
 
+  test('a retry at a leader with a higher minimum gets the first time to live, also after a restart', () => {
+    const driver = new Driver();
+    const session = driver.open();
+    const first = write(driver, { kind: 'grant', lease: 0, ttl: 2 }, session, 1);
+    const retry = () => write(driver, { kind: 'grant', lease: 0, ttl: 3 }, session, 1);
+    expect(retry()).toEqual(first);
+    driver.store = storeFrom(driver.store.lines(), driver.store.appliedIndex);
+    expect(retry()).toEqual(first);
+  });
+
   test('only the quota limits their number', () => {
     const driver = new Driver();
     const capacity = 2 * 400 * 200_100;

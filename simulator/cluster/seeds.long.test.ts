@@ -45,6 +45,7 @@ const SEEDS: readonly (readonly [number, string])[] = [
   [827364292, 'a checker did not know that a node without a leader may have missed auth enable'],
   [827364408, 'a replaced node refused its leader, whose earlier disk was in the first entries'],
   [5400065, 'a stopping node was elected, and exited after the cluster seemed settled'],
+  [5610222, 'a retried grant reported the minimum time to live of the new leader'],
 ];
 
 test.each(SEEDS)('seed %i: %s', (seed) => {

@@ -25,8 +25,8 @@ import { createCluster, FIXTURES, hashFolder, PASSWORD, replayLog } from './fixt
 const RELEASES = [
   {
     release: '1.0.0',
-    sha256: '412b9ad44c14dbb9055fb4a14029184d63521edf3c1740b7ae3252c7184337b6',
-    stateHash: 'e8a76ff3f3643c8d',
+    sha256: '4ab90236c5e80d4af6604e4acbfdc66d0bc34872e8a19d45c5b23d849bb065ee',
+    stateHash: '5e650bcbeae43445',
   },
 ];
 

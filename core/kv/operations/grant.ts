@@ -51,7 +51,8 @@ export const grant: WriteDefinition<Grant, GrantResult, 'LeaseGrant'> = {
     leases.add({ lease, ttl, granted: index });
     return { kind: 'grant', revision: keyspace.revision, lease, ttl };
   },
-  remember: ({ revision, lease }) => ({ revision, value: lease }),
-  recall: ({ ttl }, { revision, value }) => ({ kind: 'grant', revision, lease: value, ttl }),
+  // Each leader has its own minimum, so the entry of a retry may have another `ttl` than the lease.
+  remember: ({ revision, lease, ttl }) => ({ revision, value: lease, ttl }),
+  recall: (_, { revision, value, ttl }) => ({ kind: 'grant', revision, lease: value, ttl }),
   respond: ({ revision, lease, ttl }) => ({ header: { revision }, ID: lease, TTL: ttl }),
 };

@@ -11,6 +11,8 @@ export interface ResultSummary {
   readonly revision: number;
   /** One number that the write has chosen or computed, such as the id of a lease. */
   readonly value?: Int64;
+  /** Only with `value`: the time to live that a lease got, in seconds. */
+  readonly ttl?: number;
   /** How many keys each delete removed, in order. */
   readonly counts?: readonly number[];
   /** Whether the compares of each transaction succeeded, in order. */
@@ -34,8 +36,8 @@ export function packAnswer(summary: ResultSummary): Answer {
 /** Reverses `packAnswer`, and fills in the missing fields. */
 export function unpackAnswer(answer: number | ResultSummary): Required<ResultSummary> {
   const summary: ResultSummary = typeof answer === 'number' ? { revision: answer } : answer;
-  const { revision, value = 0, counts = [], branches = [] } = summary;
-  return { revision, value, counts, branches };
+  const { revision, value = 0, ttl = 0, counts = [], branches = [] } = summary;
+  return { revision, value, ttl, counts, branches };
 }
 
 /** The approximate bytes of an answer, of its two lists, and of a detail: one element of `counts` or `branches`. */

@@ -128,6 +128,7 @@ function encodePair(pair: Pair): string {
 /**
  * A stored answer is a list: the sequence number, the checksum of the request, and then a revision ([12,7,40]), a
  * refusal ([13,7,"duplicate-key"]), or a revision with delete counts and compare results ([14,7,41,[3],[true]]).
+ * After the revision, a grant has the id and the time to live of its lease ([15,7,41,99,60]), and an alarm one number.
  */
 export function encodeSession(session: Session): string {
   const answers = [...session.answers].sort(([a], [b]) => a - b).map(encodeAnswer);
@@ -142,8 +143,9 @@ export function encodeSession(session: Session): string {
 function encodeAnswer([sequence, { sum, answer }]: readonly [number, StoredAnswer]): string {
   if (typeof answer === 'number') return `[${sequence},${sum},${answer}]`;
   if (typeof answer === 'string') return `[${sequence},${sum},"${answer}"]`;
-  const { revision, value, counts = [], branches = [] } = answer;
-  if (value !== undefined) return `[${sequence},${sum},${revision},${encodeInt64(value)}]`;
+  const { revision, value, ttl, counts = [], branches = [] } = answer;
+  if (value !== undefined)
+    return `[${sequence},${sum},${revision},${encodeInt64(value)}${ttl === undefined ? '' : `,${ttl}`}]`;
   return `[${sequence},${sum},${revision},[${counts.join(',')}],[${branches.join(',')}]]`;
 }
 
@@ -271,14 +273,16 @@ function decodeStoredAnswer(value: unknown): readonly [number, StoredAnswer] {
   ];
 }
 
-function decodeAnswer([revisionOrCode, counts, branches]: readonly unknown[]): Answer {
+function decodeAnswer([revisionOrCode, ...rest]: readonly unknown[]): Answer {
   if (typeof revisionOrCode === 'string') return decodeRefusalCode(revisionOrCode);
   const revision = asCount(revisionOrCode, 'revision');
-  if (counts === undefined) return revision;
-  if (!Array.isArray(counts) && branches === undefined) {
-    // A single number in place of the two lists is the `value`, such as the id of a granted lease.
-    return { revision, value: asInt64(counts, 'value') };
+  if (rest.length === 0) return revision;
+  if (!rest.some(Array.isArray)) {
+    const [value, ttl] = rest;
+    const summary = { revision, value: asInt64(value, 'value') };
+    return ttl === undefined ? summary : { ...summary, ttl: asCount(ttl, 'ttl') };
   }
+  const [counts, branches] = rest;
   if (!Array.isArray(counts) || !Array.isArray(branches)) {
     throw new Malformed('has an answer without its counts and branches');
   }

@@ -53,9 +53,9 @@ export const SECRET = 'hush-4711';
 /** The characters that control a terminal: C0 except the line feed, DEL, and C1. */
 const CONTROL = /[\0-\t\v-\x1f\x7f-\x9f]/;
 
-/** Messages may name keys, users, roles, directories and clusters, and a mutation may have moved the marker into such a name. */
+/** Messages may name keys, users, roles, purposes, directories and clusters, and a mutation may have moved the marker into such a name. */
 const NAMED =
-  /\b(?:key|user|role)(?: "(?:[^"\\]|\\.)*"(?:, not)?)+|\b(?:store|cluster) [\p{L}\p{N}._-]+/gu;
+  /\b(?:key|user|role|purpose)(?: "(?:[^"\\]|\\.)*"(?:, not)?)+|\b(?:store|cluster) [\p{L}\p{N}._-]+/gu;
 
 /** Checks a message for people: no control characters, no values, and short enough for a log. */
 export function checkMessage(words: string): void {

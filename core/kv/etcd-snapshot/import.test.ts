@@ -194,6 +194,7 @@ test.each<[string, Contents, RegExp]>([
   ['a key that is no revision', { key: [['short', '']] }, /has no revision/],
   ['a value that is no message', { key: [[revisionKey(2), '\x0a\x09a']] }, /can't be decoded/],
   ['a version of another revision', { key: [[revisionKey(3), putAt(2, 0, 'a')[1]]] }, /revision 3/],
+  ['a huge sub-revision', { key: [putAt(2, 2 ** 32, 'a')] }, /has no revision/],
   ['a huge revision', { key: [putAt(2 ** 52, 0, 'a')] }, /can't continue/],
   [
     'a lease under another id',

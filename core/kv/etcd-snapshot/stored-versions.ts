@@ -119,8 +119,8 @@ export function toPair({ key, revision, isDeletion, fields }: StoredVersion): Pa
 /** Decodes the revision in `bytes`, which are the key or the value of the entry. Throws `DatabaseDamaged`. */
 export function readRevision(bytes: Uint8Array, entry: StoredEntry): RevisionKey {
   const found = decodeRevision(bytes);
-  if (found === null || !Number.isSafeInteger(found.sub))
-    throw damagedEntryError(entry, 'has no revision');
+  // The store has 32 bits for the sub-revision.
+  if (found === null || found.sub >= 2 ** 32) throw damagedEntryError(entry, 'has no revision');
   if (found.revision <= RESTORED_REVISION_MAX) return found;
   throw damagedEntryError(
     entry,

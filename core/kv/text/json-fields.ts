@@ -198,7 +198,12 @@ export function optional<Value>(
   const codec = createCodec(name);
   return {
     write: (value) => (value === undefined ? '' : codec.write(value)),
-    read: (json, depth) => (json[name] === undefined ? undefined : codec.read(json, depth)),
+    read(json, depth) {
+      if (json[name] === undefined) return undefined;
+      const value = codec.read(json, depth);
+      // A value that is never written, such as 0, means the same as an absent field.
+      return codec.write(value) === '' ? undefined : value;
+    },
   };
 }
 

@@ -2,9 +2,11 @@
 import fc from 'fast-check';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
 import { emptyRequest } from '../../../core/session/frames.js';
+import * as peer from '../../../proto/generated/relevo/v1/peer.js';
 import { ForwardRequest } from '../../../proto/generated/relevo/v1/peer.js';
+import * as session from '../../../proto/generated/relevo/v1/session.js';
 import { sized } from '../../../testing/jest/size.js';
-import { encode, encodedBytes, Reader } from './generated-codecs.js';
+import { encode, encodedBytes, Reader, Writer, type Codec } from './generated-codecs.js';
 
 const edge = fc.tuple(fc.nat(52), fc.nat(2)).map(([bits, more]) => 2 ** bits - 1 + more);
 const unsigned = fc.oneof(edge, fc.maxSafeNat());
@@ -53,6 +55,22 @@ test('changed and short bytes are malformed, or have the same meaning', () => {
     }),
     { numRuns: sized(300) },
   );
+});
+
+test('a number that never ends is malformed, in each field of each message', () => {
+  const codecs = [...Object.values<unknown>(peer), ...Object.values<unknown>(session)].filter(
+    (each): each is Codec<unknown> => 'decode' in Object(each),
+  );
+  expect(codecs).toContain(ForwardRequest);
+  for (const codec of codecs) {
+    for (let field = 1; field < 64; field++) {
+      for (const wireType of [0, 2]) {
+        const tag = new Writer().uint32(8 * field + wireType).finish();
+        const reader = new Reader(Buffer.concat([tag, Buffer.alloc(12, 0xf8)]));
+        expect(() => reader.read(codec)).toThrow(MalformedMessage);
+      }
+    }
+  }
 });
 
 test.each([-1, 2 ** 53, NaN])('the number %d is not sent', (id) => {

@@ -150,6 +150,10 @@ export class Reader extends BinaryReader {
     return this.#varint(INT32_MAX);
   }
 
+  override bool(): boolean {
+    return this.#varint(Number.MAX_SAFE_INTEGER) !== 0;
+  }
+
   /** The generated code converts the result from a string to a number. */
   override uint64(): string {
     return String(this.#varint(Number.MAX_SAFE_INTEGER));

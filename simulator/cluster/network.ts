@@ -97,6 +97,8 @@ export interface NetworkConditions {
 
 const DIAL_RETRY_MS = 200;
 const DIALS = 10;
+/** A spike on a clogged link must not outlast the time for recovery. A real connection would time out. */
+const DELAY_MS_MAX = 10_000;
 
 export class Network<WireMessage> {
   readonly streams = new Map<number, Stream<WireMessage>>();
@@ -271,7 +273,7 @@ export class Network<WireMessage> {
     let delay = delayMin + this.random.exponential(delayMean);
     if (spikeChance > 0 && this.random.chance(spikeChance)) delay += this.random.next() * spikeMs;
     if (this.clogs.size > 0) delay *= this.clogs.get(linkOf(from, to)) ?? 1;
-    return delay;
+    return Math.min(delay, DELAY_MS_MAX);
   }
 
   handle(event: NetworkEvent, now: number): void {

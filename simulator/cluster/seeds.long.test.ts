@@ -46,6 +46,8 @@ const SEEDS: readonly (readonly [number, string])[] = [
   [827364408, 'a replaced node refused its leader, whose earlier disk was in the first entries'],
   [5400065, 'a stopping node was elected, and exited after the cluster seemed settled'],
   [5610222, 'a retried grant reported the minimum time to live of the new leader'],
+  [5620235, 'the simulated network delayed a handshake for 37 s, far beyond the faults'],
+  [5620392, 'the simulated disk damaged a note after the last confirmed entry'],
 ];
 
 test.each(SEEDS)('seed %i: %s', (seed) => {

@@ -1,8 +1,9 @@
 /**
  * Damage to old data by a bad disk: a flipped bit, or a sector from another place. Damages only data that the files can
- * verify. Damage after the last note of the log looks like a tail that was never synced (core/storage/FORMAT.md, "What
+ * verify. Damage after the last confirmed entry looks like a tail that was never synced (core/storage/FORMAT.md, "What
  * cannot be detected").
  */
+import { fromBytes } from '../../../core/kv/index.js';
 import type { Random } from '../random.js';
 
 export interface Damage {
@@ -57,7 +58,17 @@ function vouchedFor(
   const behind = segments.filter(([name]) => name > path);
   if (behind.some(([, bytes]) => lastNote(bytes) > 0)) return null;
   const own = segments.find(([name]) => name === path);
-  return own === undefined ? 0 : Math.max(0, lastNote(own[1]));
+  return own === undefined ? 0 : confirmedBytes(own[1]);
+}
+
+/** Where the entry ends that the last note confirms; 0 if it is not in this segment. */
+function confirmedBytes(bytes: Uint8Array): number {
+  const note = lastNote(bytes);
+  if (note < 0) return 0;
+  const text = fromBytes(bytes);
+  const synced = /"synced":(\d+)/.exec(text.slice(note))?.[1] ?? '';
+  const before = text.lastIndexOf(`\n{"index":${synced},`, note);
+  return before < 0 ? 0 : text.indexOf('\n', before + 1) + 1;
 }
 
 /** The position of the last note in the file; -1 if there is none. */

@@ -1,6 +1,8 @@
 import { METHODS, type NewRequest, type ResponseOf } from '../../../core/api/methods.js';
 import { encodeCommand, isQuery, parseRequest, Store } from '../../../core/kv/index.js';
 import { decode, encode, type MessageType } from '../../../core/protobuf/index.js';
+import { encodeRequest } from '../../client/core/encoded-request.js';
+import { LoneLeader } from '../../node/core/testing/leader.js';
 import { Expiry, leaseExpiry } from './expiry.js';
 import { leaseDeadlines } from './lease-deadlines.js';
 
@@ -98,4 +100,32 @@ test('a long list comes in parts', () => {
     parts.push(ask('ListLeases', { after: parts.at(-1)?.leases.at(-1) }, 0));
   expect(parts.map((part) => part?.leases.length)).toEqual([1_000, 1_000, 500]);
   expect(new Set(parts.flatMap((part) => part?.leases.map(({ lease }) => lease))).size).toBe(2_500);
+});
+
+test('a lease does not report the time of an earlier one with its id', () => {
+  const { store, leases, ask } = leaderWithLease();
+  leases.poll(store, 0);
+  for (const operation of [
+    { kind: 'revoke', lease: 7 },
+    { kind: 'grant', lease: 7, ttl: 2 },
+  ] as const)
+    store.apply(store.appliedIndex + 1, encodeCommand({ ...WRITE, operation }));
+  expect(ask('LeaseTimeToLive', { ID: 7 }, 0)).toMatchObject({ TTL: 2 });
+});
+
+test('a revoke frees the timer, but its retry leaves that of a new lease with the same id', () => {
+  const leader = new LoneLeader();
+  const { leases } = leader.duties;
+  const grant = encodeRequest('LeaseGrant', { ID: 7, TTL: 60 });
+  const revoke = {
+    ...encodeRequest('LeaseRevoke', { ID: 7 }),
+    session: leader.open(),
+    sequence: 1,
+  };
+  const timers = [grant, revoke, grant, revoke].map((request) => {
+    leader.ask(request.kind, request);
+    leases.poll(leader.store, 0);
+    return leases.leftMs(7, 0);
+  });
+  expect(timers).toEqual([60_000, null, 60_000, 60_000]);
 });

@@ -20,6 +20,7 @@ export function leaseDeadlines(
       leases.renew(lease, ttl * 1_000, now);
       return true;
     },
-    leftMs: ({ lease, ttl }) => leases.leftMs(lease, now) ?? ttl * 1_000,
+    // Until the next check, the timer may be that of an earlier lease with this id.
+    leftMs: ({ lease, ttl }) => Math.min(ttl * 1_000, leases.leftMs(lease, now) ?? Infinity),
   };
 }

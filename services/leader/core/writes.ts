@@ -157,6 +157,10 @@ export class Writes {
         return;
       }
       if (command.kind === 'close-session') duties?.sessions.remove(command.session);
+      // Before a repeat, the same id may have been granted again.
+      if (command.kind === 'write' && command.operation.kind === 'revoke' && !isRepeat) {
+        if (result.kind === 'revoke') duties?.leases.remove(command.operation.lease);
+      }
       const refusal = result.kind === 'refused' ? result : null;
       if (refusal !== null) this.#replies.logRefusal(proposal, refusal.code);
       if (command.kind === 'write') auditWrite(this.#ports, command, address, refusal, isRepeat);

@@ -100,7 +100,7 @@ async function keepAlive(
   if (invocation.print.isJson) invocation.print.json({ ok: true, lease: id, ttl });
   else invocation.print.line(`lease ${id} lives for ${ttl} s`);
   if (options.once === true) return ExitCode.ok;
-  const renewal = client.lease.keepAlive(id);
+  const renewal = client.lease.keepAlive(id, ttl * 1_000);
   const stop = (): void => renewal.stop();
   invocation.signal.addEventListener('abort', stop, { once: true });
   if (invocation.signal.aborted) stop();

@@ -20,6 +20,7 @@ const LIMITS = { requestBytesMax: 999, txnOperationsMax: 9 };
 
 export class LoneLeader {
   readonly store = new Store();
+  readonly duties = new LeaderDuties(LEADER, 0);
   readonly reports: Report[] = [];
   readonly audited: AuditRecord[] = [];
   /** The texts of the committed commands. */
@@ -62,7 +63,7 @@ export class LoneLeader {
       role: 'leader',
       leader: nodeId(1),
       store: this.store,
-      duties: new LeaderDuties(LEADER, 0),
+      duties: this.duties,
       caughtUp: true,
       completeness: { reason: null, knowsRights: true },
       unapplied: 0,
@@ -145,7 +146,7 @@ export class LoneLeader {
         throw new Error('no client proposed it');
       this.log.push(body.text);
       const result = this.store.apply(index, body.text);
-      this.handler.writes.onApplied(index, result, null, this.store.isDuplicate);
+      this.handler.writes.onApplied(index, result, this.duties, this.store.isDuplicate);
     }
   }
 }

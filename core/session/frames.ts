@@ -286,10 +286,13 @@ export function needsLogin({ code }: Reply): boolean {
 /**
  * Whether an earlier attempt of this refused write may have been applied. Only the session's owner gets the stored
  * result of that attempt, and a client needs a login to prove ownership. A proxy needs none for its own session.
+ * Limits are checked before that result is looked up, and the earlier attempt may have met a process with higher ones.
  */
 export function hidesEarlierAttempt(
   { kind, inProxySession }: Pick<Request, 'kind' | 'inProxySession'>,
   reply: Reply,
 ): boolean {
-  return kind === RequestKind.write && inProxySession !== true && needsLogin(reply);
+  if (kind !== RequestKind.write) return false;
+  if (reply.code === 'too-large' || reply.code === 'too-many-operations') return true;
+  return inProxySession !== true && needsLogin(reply);
 }

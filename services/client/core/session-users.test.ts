@@ -1,15 +1,18 @@
 import { Outcome } from '../../../core/session/frames.js';
 import { Bench } from '../testing/bench.js';
 
-test('a write that was sent twice and finds its login ended is unknown', () => {
-  const bench = new Bench().open();
-  bench.write(1);
-  bench.take();
-  bench.lost();
-  bench.connected();
-  bench.reply(bench.take()[0], { outcome: Outcome.refused, code: 'login-expired' });
-  expect(bench.outcome(1)).toBe('unknown login-expired 70:2');
-});
+test.each(['login-expired', 'too-large', 'too-many-operations'] as const)(
+  'a write that was sent twice and gets %s is unknown',
+  (code) => {
+    const bench = new Bench().open();
+    bench.write(1);
+    bench.take();
+    bench.lost();
+    bench.connected();
+    bench.reply(bench.take()[0], { outcome: Outcome.refused, code });
+    expect(bench.outcome(1)).toBe(`unknown ${code} 70:2`);
+  },
+);
 
 test('a proxy marks the writes of its own session, and lets no caller choose a number in it', () => {
   const bench = new Bench({ isProxy: true }).open();

@@ -428,7 +428,6 @@ export class ClientSession {
   }
 
   #classifyFailure(call: PendingCall, reply: Reply): FailureOutcome {
-    // A refusal for a missing login does not tell whether an earlier attempt was applied.
     const isAmbiguous = call.mayHaveHappened && hidesEarlierAttempt(call, reply);
     if (reply.outcome === Outcome.refused) return isAmbiguous ? 'unknown' : 'refused';
     if (reply.outcome === Outcome.unknown) return 'unknown';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
-import { StoredLease, StoredRole } from '../../../proto/generated/messages.js';
+import { KeyValue, StoredLease, StoredRole } from '../../../proto/generated/messages.js';
 import { FIRST_LEASE, RECORDS_PREFIX } from '../../api/reserved.js';
 import { DatabaseDamaged } from '../../bbolt/index.js';
 import { contentsOf, fileOf, written, type Contents } from '../../bbolt/testing/files.js';
@@ -195,6 +195,19 @@ test.each<[string, Contents, RegExp]>([
   ['a value that is no message', { key: [[revisionKey(2), '\x0a\x09a']] }, /can't be decoded/],
   ['a version of another revision', { key: [[revisionKey(3), putAt(2, 0, 'a')[1]]] }, /revision 3/],
   ['a huge sub-revision', { key: [putAt(2, 2 ** 32, 'a')] }, /has no revision/],
+  ['a deletion at revision 0', { key: [deleteAt(0, 0, 'a')] }, /revision 0/],
+  [
+    'a huge version',
+    {
+      key: [
+        [
+          revisionKey(2),
+          fromBytes(encode(KeyValue, { key: 'a', modRevision: 2, version: 2 ** 53 - 1 })),
+        ],
+      ],
+    },
+    /not a version/,
+  ],
   ['a huge revision', { key: [putAt(2 ** 52, 0, 'a')] }, /can't continue/],
   [
     'a lease under another id',

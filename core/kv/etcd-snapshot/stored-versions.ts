@@ -101,8 +101,12 @@ function decodeVersion(entry: StoredEntry): StoredVersion {
   const fields = decodeValue(KeyValue, entry);
   const { modRevision, createRevision, version } = fields;
   const isValidPut =
-    modRevision === revision && createRevision >= 0 && createRevision <= revision && version > 0;
-  const isValidChange = fields.key.length > 0 && (isDeletion || isValidPut);
+    modRevision === revision &&
+    createRevision >= 0 &&
+    createRevision <= revision &&
+    version > 0 &&
+    version <= RESTORED_REVISION_MAX;
+  const isValidChange = revision > 0 && fields.key.length > 0 && (isDeletion || isValidPut);
   const onlyMarksRevision = entry.value.length === 0;
   if (!isValidChange && !onlyMarksRevision)
     throw damagedEntryError(entry, `is not a version of revision ${revision}`);

@@ -86,6 +86,13 @@ test.each([
   [['{"key":"a","value":"1","create":2,"mod":2,"version":1}'], /line 1 .*before the head/],
   [backupLines(6, PAIRS).slice(0, 2), /announces 2 keys, not 1/],
   [backupLines(6, [...PAIRS].reverse()), /line 3 .*out of order/],
+  [
+    backupLines(
+      6,
+      PAIRS.map((pair) => ({ ...pair, version: 2 ** 53 - 1 })),
+    ),
+    /too high/,
+  ],
   [backupLines(3, PAIRS), /newer than the state/],
 ])('what is no state is refused: %j', (lines, why) => {
   expect(() => restoredState(lines)).toThrow(why);

@@ -179,6 +179,7 @@ export class BackupCheck {
     if (key === '') throw new Malformed('has an empty key');
     if (this.#isPastKeys || key <= this.#lastKey) throw new Malformed('is out of order');
     if (modRevision > this.#head.revision) throw new Malformed('is newer than the state');
+    if (line.pair.version > RESTORED_REVISION_MAX) throw new Malformed('has too high a "version"');
     this.#lastKey = key;
     this.#keyCount += 1;
     const bytes = key.length + value.length;

@@ -50,6 +50,10 @@ async function assertReadable({ page }: WatchedPage, name: string): Promise<void
 const rowOf = ({ page }: WatchedPage, node: string): Locator =>
   page.locator('.backend').filter({ has: page.getByText(node, { exact: true }) });
 
+/** The name of the node that gets the writes, if the table shows it as leader. One query, because the leader may change between two. */
+const LEADER_WITH_WRITES =
+  '//*[@class="backend"][*[contains(@class, "writes used")]]/*[. = //tr[contains(@class, "leader")]/th/b]';
+
 /** Waits until this many nodes get reads, and each has answered `reads` of them. */
 function seesReads({ page }: WatchedPage, nodes: number, reads: number): Promise<void> {
   return page
@@ -71,9 +75,9 @@ async function showDuties(watched: WatchedPage, name: string): Promise<undefined
     assert.ok(reads < 100, 'a follower gets no reads');
     await watched.press('get');
   }
-  const leader = await watched.leader();
-  await rowOf(watched, leader).locator('.writes.used').waitFor();
-  const follower = await page.locator('.states tr.follower th b').first().innerText();
+  const leader = (await page.locator(LEADER_WITH_WRITES).textContent()) ?? '';
+  const followers = page.locator('.states tr.follower th b').filter({ hasNotText: leader });
+  const follower = await followers.first().innerText();
   for (const node of [leader, follower]) {
     await watched.row(node).click();
     await watched.press('kill');
@@ -87,9 +91,7 @@ async function showDuties(watched: WatchedPage, name: string): Promise<undefined
   await watched.press('start');
   await page.getByText(/last time: held [1-9]/).waitFor();
   await page.getByText('0 waiting').waitFor();
-  await rowOf(watched, await watched.leader())
-    .locator('.writes.used')
-    .waitFor();
+  await page.locator(LEADER_WITH_WRITES).waitFor();
   await assertReadable(watched, name);
   await page.evaluate("document.querySelector('.ring').style.width = '90%'");
   assert.match(String(await page.evaluate(UNREADABLE)), / px/, 'small labels are not found');

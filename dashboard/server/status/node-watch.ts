@@ -37,6 +37,8 @@ export class NodeWatch {
   /** The newest report, or null before the first one. */
   report: NodeReport | null = null;
   #receivedAt = -Infinity;
+  /** Whether the newest report came over the open stream. If not, it may describe a process that has ended. */
+  #isReportCurrent = false;
 
   constructor(
     { id, address }: WatchedNode,
@@ -56,7 +58,7 @@ export class NodeWatch {
   }
 
   get isSilent(): boolean {
-    return this.silentMs > SILENT_MS;
+    return !this.#isReportCurrent || this.silentMs > SILENT_MS;
   }
 
   close(): void {
@@ -75,12 +77,14 @@ export class NodeWatch {
     stream.on('data', (report: NodeReport) => {
       this.report = report;
       this.#receivedAt = performance.now();
+      this.#isReportCurrent = true;
       this.#onReport(report);
     });
     // Errors need no handling, because `close` always follows and reconnects.
     stream.on('error', () => undefined);
     stream.on('close', () => {
       this.#stream = null;
+      this.#isReportCurrent = false;
       if (!this.#isClosed) this.#reconnectTimer = setTimeout(() => this.#connect(), RECONNECT_MS);
     });
   }

@@ -70,6 +70,34 @@ function events(
 
 const JSON_TYPE = { 'content-type': 'application/json' };
 
+test('a leader that was killed and restarted is not shown with the state of its dead process', async () => {
+  await withCluster({}, async ({ cluster }) => {
+    const leader = await cluster.leader();
+    const shownIncarnation = async (): Promise<string | undefined> => {
+      const member = (await state(cluster)).status.members.find(({ name }) => name === leader);
+      return member?.state === 'up' ? member.status?.incarnation : undefined;
+    };
+    let killed: string | undefined;
+    await until(
+      'the leader is shown',
+      async () => (killed = await shownIncarnation()) !== undefined,
+    );
+
+    await cluster.kill(leader);
+    await until('the proxy knows another leader', async () => {
+      const { members } = (await state(cluster)).status;
+      return members.some(
+        ({ status }) => status?.role === 'leader' && status.incarnation !== killed,
+      );
+    });
+    expect(await shownIncarnation()).toBeUndefined();
+
+    await cluster.start(leader);
+    await until('it is shown again', async () => (await shownIncarnation()) !== undefined);
+    expect(await shownIncarnation()).not.toBe(killed);
+  });
+});
+
 describe('a dashboard that may act', () => {
   test('R58 R59 R60 R62 R63 sees every node, acts on keys, links, timers, disks and processes, and gets the reasons', async () => {
     const control = new ControlSocket();

@@ -170,6 +170,8 @@ function live(world: World): void {
   const settled = runUntil(world, () => isSettled(world));
   world.examine();
   if (!settled) throw new NotConverged(standing(world));
+  // Spikes above a fixed timeout move a watch from node to node, so it has no short deadline while they go on.
+  world.network.endSpikes();
   mustDeliver(world, DELIVERED_WITHIN_MS);
   mustEndWatches(world);
   mustFreeMemory(world);

@@ -73,6 +73,7 @@ const JSON_TYPE = { 'content-type': 'application/json' };
 test('a leader that was killed and restarted is not shown with the state of its dead process', async () => {
   await withCluster({}, async ({ cluster }) => {
     const leader = await cluster.leader();
+    if (leader === null) throw new Error('a new cluster has a leader');
     const shownIncarnation = async (): Promise<string | undefined> => {
       const member = (await state(cluster)).status.members.find(({ name }) => name === leader);
       return member?.state === 'up' ? member.status?.incarnation : undefined;

@@ -73,7 +73,7 @@ export async function writeBatches(
       } catch (error) {
         if (!(error instanceof RelevoError)) throw error;
         const reason = REASONS[error.code];
-        if (reason === undefined) outcome.errors.push(error);
+        if (reason === undefined || error.outcome === 'unknown') outcome.errors.push(error);
         else splitOrSkip(batch, reason);
       }
     }

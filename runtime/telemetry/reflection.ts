@@ -2,8 +2,9 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Server } from '@grpc/grpc-js';
-import { loadSync } from '@grpc/proto-loader';
+import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
 import { ReflectionService } from '@grpc/reflection';
+import descriptor, { type IFileDescriptorProto } from 'protobufjs/ext/descriptor/index.js';
 
 /** The .proto files that define the services of etcd. */
 export const ETCD_FILES = ['rpc', 'lock', 'election'].map((name) => `etcd/${name}.proto`);
@@ -16,8 +17,30 @@ const FILES = [
 
 /** Makes these services visible. `services` are full names such as `etcdserverpb.KV`. */
 export function addReflection(server: Server, services: readonly string[]): void {
-  const definition = loadSync(FILES, { includeDirs: [protoDirectory()] });
-  new ReflectionService(definition, { services: [...services] }).addToServer(server);
+  const definition = loadSync(FILES, { includeDirs: [protoDirectory()], keepCase: true });
+  // Each message carries the descriptors of all files, so any one will do.
+  const loaded = definition['mvccpb.KeyValue'] as MessageTypeDefinition<object, object>;
+  const message = { ...loaded, fileDescriptorProtos: withImports(loaded.fileDescriptorProtos) };
+  new ReflectionService({ message }, { services: [...services] }).addToServer(server);
+}
+
+/**
+ * proto-loader describes each package as one file, but leaves out its imports (https://github.com/grpc/grpc-node/issues/2595).
+ * Without them, clients cannot resolve a type of another package.
+ */
+function withImports(encodedFiles: readonly Buffer[]): Buffer[] {
+  const { FileDescriptorProto } = descriptor;
+  const files = encodedFiles.map(
+    (bytes) => FileDescriptorProto.decode(bytes) as IFileDescriptorProto,
+  );
+  return files.map((file) => {
+    const declarations = JSON.stringify([file.messageType, file.service]);
+    const imported = files.filter(
+      (other) => other !== file && declarations.includes(`${other.package}.`),
+    );
+    const dependency = imported.map(({ name }) => name);
+    return Buffer.from(FileDescriptorProto.encode({ ...file, dependency }).finish());
+  });
 }
 
 /** Returns the path of proto/, or throws. It is two levels up in the source and in a release, and three levels up in dist/. */

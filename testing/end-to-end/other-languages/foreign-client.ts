@@ -7,7 +7,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
-const BUF = join(ROOT, 'node_modules/@bufbuild/buf/bin/buf');
+export const BUF = join(ROOT, 'node_modules/@bufbuild/buf/bin/buf');
 const PYTHON_CLIENT = join(ROOT, 'testing/end-to-end/other-languages/python/kv_client.py');
 const CALL_MS_MAX = 30_000;
 

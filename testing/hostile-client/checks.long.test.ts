@@ -14,8 +14,9 @@ import type { Violation } from './checks/violation.js';
 import { Corpus } from './inputs/corpus.js';
 import { Schema } from './inputs/schema.js';
 
-const TEST_MS = 300_000;
-const ROUNDS_MAX = 100;
+const TEST_MS = 600_000;
+/** Responses steer the search, so a seed does not fix its length. Over HTTP it takes 22 rounds on average, and at times 100. */
+const ROUNDS_MAX = 1_000;
 const SCHEMA = new Schema(REPOSITORY);
 const OPTIONS = { tree: REPOSITORY, seed: 1, patienceMs: 30_000 };
 

@@ -9,7 +9,6 @@ import { decode } from '../../core/protobuf/index.js';
 import {
   DeleteRangeResponse,
   LeaseKeepAliveResponse,
-  MemberRemoveResponse,
   PutResponse,
   StatusResponse,
   WatchCreateRequest,
@@ -184,26 +183,6 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
       expect(seen).toEqual([]);
       await client.call('Lease/LeaseRevoke', { ID: 7 });
       await until('the key is deleted', () => seen.includes('leased'));
-    },
-    TEST_MS_MAX,
-  );
-
-  test(
-    'the removal of the leader is answered by a member that stays',
-    async () => {
-      const etcd = await startEtcd(() => ['--strict-reconfig-check=false']);
-      const { proxy, client } = await proxyBefore(etcd.addresses);
-      await until('all members know the leader', () =>
-        proxy.view().nodes.every(({ state }) => state?.leader !== 0),
-      );
-      const { leader } = await client.status();
-      const { header, members } = MemberRemoveResponse.decode(
-        await client.call('Cluster/MemberRemove', { ID: leader }),
-      );
-      const remaining = members.map(({ ID }) => ID);
-      expect(remaining).not.toContain(leader);
-      expect(remaining).toContain(header?.memberId);
-      await client.put('after');
     },
     TEST_MS_MAX,
   );

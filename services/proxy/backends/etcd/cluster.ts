@@ -6,11 +6,7 @@
 import { ERRORS } from '../../../../core/api/errors.js';
 import type { Method } from '../../../../core/api/methods.js';
 import { decodeViews } from '../../../../core/protobuf/index.js';
-import {
-  MemberListRequest,
-  MemberRemoveRequest,
-  type ResponseHeader,
-} from '../../../../proto/generated/messages.js';
+import { MemberListRequest, type ResponseHeader } from '../../../../proto/generated/messages.js';
 import { ONCE, RelevoError, type Done } from '../../../client/index.js';
 import { apiError } from '../../api/errors.js';
 import type { ApiCall, Cluster } from '../../api/handler.js';
@@ -57,12 +53,7 @@ export class EtcdCluster implements Cluster {
     if (call.requestId !== null) throw apiError('unimplemented', NO_REQUEST_IDS);
     const request = hideReservedKeys(method.name, clientRequest);
     if (!this.#members.hasLeader && needsNoLeader(method, request)) {
-      return this.#members.invokeDirectly(method.name, request, call);
-    }
-    if (method.name === 'MemberRemove') {
-      // The router would ask the leader, but a member that removes itself may stop before it answers.
-      const follower = this.#members.followerOf(decodeViews(MemberRemoveRequest, request).ID);
-      if (follower) return this.#members.invokeDirectly(method.name, request, call, follower);
+      return this.#members.invokeAny(method.name, request, call);
     }
     // Older releases of etcd skip some permission checks within transactions (core/releases.ts).
     const hasWeakChecks =

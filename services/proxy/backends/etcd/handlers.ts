@@ -12,7 +12,13 @@ import {
   type Member,
 } from '../../../../proto/generated/messages.js';
 import { apiError } from '../../api/errors.js';
-import type { Cluster, Handlers, ServerStreamHandler, UnaryHandler } from '../../api/handler.js';
+import type {
+  ApiCall,
+  Cluster,
+  Handlers,
+  ServerStreamHandler,
+  UnaryHandler,
+} from '../../api/handler.js';
 import { unaryMachineHandler } from '../../api/machines.js';
 import { checkRangeStream, splitPairs } from '../../api/range-stream.js';
 import type { MachineMethodName } from '../../api/core/index.js';
@@ -20,6 +26,7 @@ import type { RELEVO_PACKAGE } from './cluster.js';
 import { LoginCall } from './core/logins.js';
 import { toClientError } from './failures.js';
 import { clientToken } from './login.js';
+import { createRemovalHandler } from './member-removal.js';
 import type { EtcdMembers } from './members.js';
 import type { UnreadResponses } from '../../api/limits/unread-responses.js';
 
@@ -43,9 +50,12 @@ export function createEtcdHandlers(
   unread: UnreadResponses,
 ): Handlers<Exclude<UnroutedMethodName, MachineMethodName>> & Partial<Handlers<MethodName>> {
   /** Replaces the members' client URLs by those of the proxies, because clients take their endpoints from this list. */
-  function withProxyUrls(method: MemberListMethod): UnaryHandler {
+  function withProxyUrls(
+    method: MemberListMethod,
+    send = (request: Uint8Array, call: ApiCall) => cluster.send(method, request, call),
+  ): UnaryHandler {
     return async (request, call) => {
-      const response = decodeViews(method.response, await cluster.send(method, request, call));
+      const response = decodeViews(method.response, await send(request, call));
       for (const member of [response.member, ...response.members]) {
         // A member that has never started has no client URLs.
         if (member?.clientURLs.length) member.clientURLs = clientUrls();
@@ -78,7 +88,10 @@ export function createEtcdHandlers(
       (ports, { caller }) => new LoginCall(ports, members.logins, caller),
     ),
     MemberAdd: withProxyUrls(METHODS.MemberAdd),
-    MemberRemove: withProxyUrls(METHODS.MemberRemove),
+    MemberRemove: withProxyUrls(
+      METHODS.MemberRemove,
+      createRemovalHandler(cluster, (id) => members.hasMember(id)),
+    ),
     MemberUpdate: withProxyUrls(METHODS.MemberUpdate),
     MemberList: withProxyUrls(METHODS.MemberList),
     MemberPromote: withProxyUrls(METHODS.MemberPromote),

@@ -154,6 +154,11 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     return this.#listedMembers.filter(({ isLearner }) => !isLearner).length;
   }
 
+  /** Whether this member has answered the proxy, which has not yet learnt of its removal. */
+  hasMember(memberId: Int64): boolean {
+    return [...this.#memberIds.values()].includes(memberId);
+  }
+
   toNodeId(memberId: Int64): number {
     for (const [node, knownId] of this.#memberIds) if (knownId === memberId) return node;
     return memberId === 0 ? 0 : UNKNOWN_NODE;
@@ -199,25 +204,15 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     });
   }
 
-  /** Returns another voter that has a leader, if `leaderId` is connected and any member reports it as the leader. */
-  followerOf(leaderId: Int64): EtcdMember | undefined {
-    const connected = this.connectedMembers;
-    const others = connected.filter(({ status }) => status?.header?.memberId !== leaderId);
-    // The members are polled at different times, so not all of them report a new leader yet.
-    const isLeader = connected.some(({ status }) => status?.leader === leaderId);
-    if (!isLeader || others.length === connected.length) return undefined;
-    return others.find(({ status }) => status?.isLearner === false && status.leader !== 0);
-  }
-
-  /** Calls a member without the router: by default the leader, or else any connected one. Rejects with a RelevoError. */
-  async invokeDirectly(
-    method: MethodName,
-    request: Uint8Array,
-    call: ApiCall,
-    member = this.#preferredMember(),
-  ): Promise<Uint8Array> {
+  /** Calls the leader, or else any connected member, directly, without the router. Rejects with a RelevoError. */
+  async invokeAny(method: MethodName, request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
     const timeoutMs = timeLeftMs(call) || CALL_TIMEOUT_MS;
-    const response = member.invoke(method, request, clientToken(call.caller), timeoutMs);
+    const response = this.#preferredMember().invoke(
+      method,
+      request,
+      clientToken(call.caller),
+      timeoutMs,
+    );
     return response.catch((error: unknown) => Promise.reject(toClientError(error)));
   }
 

@@ -85,7 +85,7 @@ export function createAdminService(
       return toList(await api.call('MemberUpdate', { ID, peerURLs }, call));
     if (type !== MemberChangeType.MEMBER_CHANGE_TYPE_REMOVE)
       throw apiError('invalid', 'the type of the change is unknown');
-    // A leader that removes itself may stop before it answers.
+    // Without a transfer, all requests would wait for an election.
     if (etcd.toNodeId(ID) === router.view().leader) await transfer(0, call);
     return toList(await api.call('MemberRemove', { ID }, call));
   }

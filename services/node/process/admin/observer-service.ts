@@ -14,7 +14,7 @@ import {
   readDataFile,
   allowedPath,
 } from '../../../../runtime/rpc/admin/data-files.js';
-import type { Operators } from './operators.js';
+import type { OperatorCall, Operators } from './operators.js';
 import { SUBSCRIBERS_MAX, type Observation } from './observation.js';
 import type { FaultInjector } from '../environment.js';
 import { toEnglish } from '../../../../core/events/phrase.js';
@@ -44,7 +44,7 @@ const FAULT_INJECTION_DISABLED: GrpcError = {
 
 export function observerService(dependencies: ObserverDependencies): ObserverServer {
   const { dataDirectory, observation, faultInjector, operators } = dependencies;
-  return {
+  const service: ObserverServer = {
     observe: (call) => {
       const refusal = operators.checkRightsLeniently(call, 'observe');
       if (refusal !== null) call.emit('error', refusal);
@@ -77,6 +77,32 @@ export function observerService(dependencies: ObserverDependencies): ObserverSer
       operators.auditSuccess(call, 'inflict fault', request.fault?.$case ?? '');
       callback(null, { faults: faultInjector.active().map(toEnglish) });
     },
+  };
+
+  /** A follower may get a call before it has applied the caller's login. */
+  function afterLogin(
+    call: OperatorCall & { readonly cancelled: boolean },
+    fail: (error: GrpcError) => void,
+    answer: () => void,
+  ): void {
+    operators
+      .awaitLogin(call)
+      .then(() => {
+        if (!call.cancelled) answer();
+      })
+      .catch((error: unknown) => fail(toGrpcError(error)));
+  }
+
+  return {
+    observe: (call) =>
+      afterLogin(
+        call,
+        (error) => call.emit('error', error),
+        () => service.observe(call),
+      ),
+    listFiles: (call, done) => afterLogin(call, done, () => service.listFiles(call, done)),
+    readFile: (call, done) => afterLogin(call, done, () => service.readFile(call, done)),
+    inflict: (call, done) => afterLogin(call, done, () => service.inflict(call, done)),
   };
 }
 

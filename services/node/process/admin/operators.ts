@@ -19,7 +19,7 @@ import type { Replica } from '../../core/replica.js';
 import { findUser } from '../../core/auth/users.js';
 
 type ReplicaView = Pick<Replica, 'store' | 'raft' | 'caughtUp' | 'completeness'>;
-type OperatorCall = Pick<ServerUnaryCall<unknown, unknown>, 'metadata' | 'getPeer'>;
+export type OperatorCall = Pick<ServerUnaryCall<unknown, unknown>, 'metadata' | 'getPeer'>;
 
 const LOGIN_POLLS_MAX = 50;
 const LOGIN_POLL_MS = 20;

@@ -63,8 +63,11 @@ export const LOCKS: Area = {
       async run(subject) {
         await grant(subject, 1, 2);
         await subject.call('Lock/Lock', { name: NAME, lease: 1 });
-        await enter(subject, 'Lock/Lock', { lease: 2 });
+        const waiter = await enter(subject, 'Lock/Lock', { lease: 2 });
         const { key = '' } = await subject.call('Lock/Lock', { name: NAME, lease: 1 });
+        // A waiter that is left behind would fail later, and delete the key n/2 of another behaviour.
+        await subject.call('Lock/Unlock', { key: 'n/1' });
+        await waiter.response;
         return key;
       },
     },

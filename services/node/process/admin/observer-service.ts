@@ -47,6 +47,8 @@ export function observerService(dependencies: ObserverDependencies): ObserverSer
   const service: ObserverServer = {
     observe: (call) => {
       const refusal = operators.checkRightsLeniently(call, 'observe');
+      // A stream that has already ended would never unsubscribe.
+      if (refusal === null && call.cancelled) return;
       if (refusal !== null) call.emit('error', refusal);
       else if (observation.subscriberCount < SUBSCRIBERS_MAX) observation.add(call);
       else call.emit('error', TOO_MANY_SUBSCRIBERS);
@@ -79,7 +81,7 @@ export function observerService(dependencies: ObserverDependencies): ObserverSer
     },
   };
 
-  /** A follower may get a call before it has applied the caller's login. */
+  /** A follower may get a call before it has applied the caller's login. A cancelled call is still audited. */
   function afterLogin(
     call: OperatorCall & { readonly cancelled: boolean },
     fail: (error: GrpcError) => void,
@@ -87,9 +89,7 @@ export function observerService(dependencies: ObserverDependencies): ObserverSer
   ): void {
     operators
       .awaitLogin(call)
-      .then(() => {
-        if (!call.cancelled) answer();
-      })
+      .then(answer)
       .catch((error: unknown) => fail(toGrpcError(error)));
   }
 

@@ -63,8 +63,8 @@ export class Operators {
   }
 
   /** Waits up to 1 s while the token is unknown (`login-expired`): a follower may not have applied the login yet. */
-  async awaitLogin(call: OperatorCall): Promise<void> {
-    for (let attempt = 0; attempt < LOGIN_POLLS_MAX; attempt++) {
+  async awaitLogin(call: OperatorCall & { readonly cancelled: boolean }): Promise<void> {
+    for (let attempt = 0; attempt < LOGIN_POLLS_MAX && !call.cancelled; attempt++) {
       const code = checkRoot(this.#replica, call)?.metadata.get(CODE_TRAILER)[0];
       if (code !== 'login-expired') return;
       await pause(LOGIN_POLL_MS);

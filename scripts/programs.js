@@ -8,7 +8,6 @@ const PROGRAMS = [
   'tools/command/main.ts',
   ...['leader', 'follower', 'proxy', 'client'].map((name) => `services/${name}/main.ts`),
   ...['leader', 'follower'].map((name) => `services/node/faults/${name}/main.ts`),
-  ...['leader', 'follower', 'proxy'].map((name) => `testing/failpoints/entries/${name}.ts`),
 ];
 
 await build({

@@ -44,7 +44,7 @@ export interface OneFaultHunt {
 export type Hunt = SimulatorHunt | SmallWorldHunt | CrashStatesHunt | OneFaultHunt;
 
 export interface Mutant {
-  /** A unique name, also for its files in kept/. */
+  /** A unique name, also for its file in kept/. */
   readonly name: string;
   /** What the mutant does wrong, in one sentence. */
   readonly what: string;

@@ -1,11 +1,10 @@
-/** The kept counter-examples. For each bug: the data that replays it, and a trace for people. */
+/** The kept counter-examples. Each is the seed or the steps that replay one bug. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { Mutant } from '../../simulator/mutants/bug.js';
 import { traceOfKept, type Kept } from './checkers/index.js';
 
 const FOLDER = 'testing/mutants/kept';
 
-export const traceFile = ({ name }: Mutant): string => `${FOLDER}/${name}.txt`;
 const replayFile = ({ name }: Mutant): string => `${FOLDER}/${name}.json`;
 
 /** Null: the bug has no kept counter-example. */
@@ -17,10 +16,9 @@ export function readKept(bug: Mutant): Kept | null {
 export function writeKept(bug: Mutant, kept: Kept): void {
   mkdirSync(FOLDER, { recursive: true });
   writeFileSync(replayFile(bug), `${JSON.stringify(kept, null, 2)}\n`);
-  writeFileSync(traceFile(bug), traceText(bug, kept));
 }
 
-/** The text in the file. */
+/** Replays the counter-example, and describes each step. */
 export function traceText(bug: Mutant, kept: Kept): string {
   const { name, what, rule, source, hunt } = bug;
   const seed = hunt.by === 'simulator' ? `, seed ${kept.number}, cut down` : '';

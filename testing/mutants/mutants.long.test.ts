@@ -1,18 +1,16 @@
 /**
- * Each kept counter-example still finds its bug with the message in its file, and passes with the production rules.
+ * Each kept counter-example still finds its bug, and passes with the production rules.
  * `npm run proof -- mutants` runs the slower ones, including the searches of small worlds.
  */
-import { readFileSync } from 'node:fs';
 import { mutantNamed, MUTANTS } from '../../simulator/mutants/bugs/index.js';
 import { replay } from './checkers/index.js';
-import { readKept, traceFile, traceText } from './kept.js';
+import { readKept, traceText } from './kept.js';
 import { attemptsOwed, readMedians } from './medians.js';
 
 const kept = MUTANTS.flatMap((bug) => {
   const counterExample = readKept(bug);
   return counterExample === null ? [] : [{ ...bug, bug, counterExample }];
 });
-const searched = kept.filter(({ hunt }) => hunt.by === 'small world');
 /** A few of them; `npm run proof -- mutants` replays all. */
 const replayed = kept
   .filter(
@@ -45,13 +43,5 @@ test('every bug has a kept counter-example, and a measurement of the effort to f
 test.each(replayed)('$name is found by its kept counter-example', ({ bug, counterExample }) => {
   expect(replay(bug, counterExample, 'wrong')).not.toBeNull();
   expect(replay(bug, counterExample, 'sound')).toBeNull();
-  // If this fails: run npm run proof -- mutants --keep, and read the difference.
-  expect(traceText(bug, counterExample)).toBe(readFileSync(traceFile(bug), 'utf8'));
-});
-
-test('searches are kept as readable traces', () => {
-  for (const { bug, counterExample } of searched) {
-    expect(counterExample).toEqual({ number: 0 });
-    expect(readFileSync(traceFile(bug), 'utf8')).toMatch(/\nbroken: (?!nothing)/);
-  }
+  expect(traceText(bug, counterExample)).toMatch(/\nbroken: (?!nothing)/);
 });

@@ -49,11 +49,6 @@ export const PROGRAMS: readonly Program[] = [
     checks: 'real processes under load and faults',
   },
   {
-    name: 'failpoints',
-    file: 'dist/testing/failpoints/main.js',
-    checks: 'processes are killed or delayed at named steps',
-  },
-  {
     name: 'hostile',
     file: 'dist/testing/hostile-client/main.js',
     checks: 'generated requests to every port',

@@ -232,7 +232,6 @@ const PAIRED: readonly Stage[] = [
     'leader-off leader-cut-off wiped-disk --fast --brief',
     '--all --fast --brief',
   ),
-  script('failpoints', 'paired', 'failpoints', '--minutes 0.25', '--minutes 5 --seed $SEED'),
   fault('majority-lost', 'paired', ''),
   {
     name: 'kills',

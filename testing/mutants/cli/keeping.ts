@@ -16,7 +16,7 @@ export function keepAnew(bug: Mutant, start: number, { again, runs }: Options): 
     return false;
   }
   writeKept(bug, kept);
-  console.error(`${bug.name}: ${stands ? 'stands, told anew' : 'kept'}, ${sizeText(kept)}`);
+  console.error(`${bug.name}: ${stands ? 'still valid' : 'kept'}, ${sizeText(kept)}`);
   return true;
 }
 

@@ -1,10 +1,9 @@
 /** A worker: makes the given attempt, and returns its result. */
-import { readFileSync } from 'node:fs';
 import { parentPort } from 'node:worker_threads';
-import type { Mutant, Finding } from '../../../simulator/mutants/bug.js';
+import type { Finding } from '../../../simulator/mutants/bug.js';
 import { mutantNamed } from '../../../simulator/mutants/bugs/index.js';
-import { attempt, replay, type Kept } from '../checkers/index.js';
-import { readKept, traceFile, traceText } from '../kept.js';
+import { attempt, replay } from '../checkers/index.js';
+import { readKept } from '../kept.js';
 
 /** `kept`: replays the kept counter-example, with the bug's rules and with the production rules. */
 export interface Task {
@@ -41,17 +40,7 @@ function perform(task: Task): Outcome {
     const fault = `its kept counter-example fails with the production rules: ${sound.reason}`;
     return { task, finding, fault, ms };
   }
-  return { task, finding, fault: isTraceOld(bug, kept) ? OLD_TRACE : null, ms };
-}
-
-const OLD_TRACE =
-  'its trace reads differently now: npm run proof -- mutants --keep, and read the difference';
-
-/** A search takes too long to be repeated for its trace. */
-function isTraceOld(bug: Mutant, kept: Kept): boolean {
-  return (
-    bug.hunt.by === 'simulator' && traceText(bug, kept) !== readFileSync(traceFile(bug), 'utf8')
-  );
+  return { task, finding, fault: null, ms };
 }
 
 parentPort?.on('message', (task: Task) => {

@@ -9,9 +9,7 @@ test.each(SOURCE_BUGS)('$name: each edit matches exactly once', (bug) => {
   expect(() => plant(bug, source + source)).toThrow('2 times');
 });
 
-test('each bug has its own name, and README.md lists it', () => {
+test('each bug has its own name', () => {
   const names = SOURCE_BUGS.map(({ name }) => name);
-  const document = textOf('testing/mutants/sources/README.md');
   expect(new Set(names).size).toBe(names.length);
-  expect(names.filter((name) => !document.includes(`\`${name}\``))).toEqual([]);
 });

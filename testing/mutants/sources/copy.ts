@@ -1,15 +1,14 @@
 /** A copy of the repository, in which bugs are planted and tests run. */
-import { buildSync } from 'esbuild';
-import { execFileSync, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { plant, type NamedTest, type SourceBug } from './bug.js';
 import type { Report } from './outcome.js';
 import { repositoryFiles } from '../../fault-injection/repository.js';
 
-/** Copies the sources with their uncommitted changes, and the build. The packages are shared. */
+/** Copies the sources with their uncommitted changes. The packages are shared. */
 export function copyRepository(root: string, copy: string): void {
-  for (const file of [...repositoryFiles(), 'dist']) {
+  for (const file of repositoryFiles()) {
     cpSync(join(root, file), join(copy, file), { recursive: true });
   }
   symlinkSync(join(root, 'node_modules'), join(copy, 'node_modules'), 'junction');
@@ -24,11 +23,6 @@ export function runTests(copy: string, tests: readonly NamedTest[]): Report {
     '--experimental-vm-modules',
     'node_modules/jest/bin/jest.js',
     '--runInBand',
-    // A test that fails may leave a socket or a timer open.
-    '--forceExit',
-    // The configuration would leave out the long tests.
-    '--testPathIgnorePatterns=/node_modules/',
-    '--testTimeout=120000',
     `--cacheDirectory=${join(copy, 'results')}`,
     '--json',
     `--outputFile=${report}`,
@@ -44,30 +38,11 @@ export function runTests(copy: string, tests: readonly NamedTest[]): Report {
 /** Plants the bug, runs its test, and removes the bug again. */
 export function runWithBug(copy: string, bug: SourceBug): Report {
   const source = readFileSync(join(copy, bug.file), 'utf8');
-  const write = (text: string): void => {
-    writeSource(copy, bug.file, text);
-    // Only these tests start nodes and proxies, which run from bundles.
-    if (!bug.test.file.startsWith('testing/')) return;
-    execFileSync(process.execPath, ['scripts/programs.js'], { cwd: copy });
-  };
+  const write = (text: string): void => writeFileSync(join(copy, bug.file), text);
   try {
     write(plant(bug, source));
     return runTests(copy, [bug.test]);
   } finally {
     write(source);
   }
-}
-
-/** Also compiles the file as scripts/build.js does, because the processes that tests start run the build. */
-function writeSource(copy: string, file: string, text: string): void {
-  writeFileSync(join(copy, file), text);
-  const outfile = join(copy, 'dist', file.replace(/\.ts$/, '.js'));
-  if (!existsSync(outfile)) return;
-  buildSync({
-    entryPoints: [join(copy, file)],
-    outfile,
-    format: 'esm',
-    platform: 'node',
-    target: 'node20',
-  });
 }

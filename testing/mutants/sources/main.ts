@@ -1,4 +1,4 @@
-/** `npm run proof -- source-mutants [NAME...]`: each edit brings a fixed bug back, and its test must then fail. */
+/** `npm run proof -- source-mutants [NAME...]`: each edit plants a bug in a copy, and a check of the simulator must then fail. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

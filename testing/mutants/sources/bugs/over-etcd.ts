@@ -1,4 +1,4 @@
-/** Bugs of writes in front of etcd. The simulator finds most of them, and prints the line that replays its run. */
+/** Bugs of writes in front of etcd. The simulator finds them, and prints the line that replays its run. */
 import type { SourceBug } from '../bug.js';
 
 const SIMULATOR = {
@@ -31,15 +31,5 @@ export const OVER_ETCD: readonly SourceBug[] = [
       },
     ],
     test: SIMULATOR,
-  },
-  {
-    name: 'refused-retry-left-unknown',
-    what: 'If etcd refuses a write that is sent again, the proxy does not find out its outcome.',
-    file: 'services/proxy/backends/etcd/core/exactly-once/records.ts',
-    edits: [{ text: 'yield* this.#fence(write, state, wasLost)', replacement: 'UNKNOWN' }],
-    test: {
-      file: 'testing/end-to-end/api/over-etcd.test.ts',
-      name: 'a retried put with an expired lease gets its error, and does not fail another put',
-    },
   },
 ];

@@ -9,4 +9,4 @@ export { fromWire, toWire } from './process/peers/peer-codec.js';
 export { decodeEnvelope, encodeEnvelope } from '../../runtime/rpc/peer/codec.js';
 export { startNode, type RunningNode } from './process/start.js';
 export { runNode } from './process/run.js';
-export { type NodeDisk, type Environment, type Unsent } from './process/environment.js';
+export { type NodeDisk, type Environment } from './process/environment.js';

@@ -4,7 +4,6 @@
  */
 import type { Durations } from '../../../core/diagnostics/durations.js';
 import type { DirectoryLease } from '../../../runtime/lifecycle/index.js';
-import type { NodeId } from '../../../core/raft/index.js';
 import type { InflictRequest } from '../../../proto/generated/relevo/v1/observe.js';
 import type { Disk, DiskCompletion, Steps } from '../../../core/storage/index.js';
 import type { Program } from '../../../core/session/versions.js';
@@ -27,9 +26,6 @@ export interface NodeDisk extends Required<Disk> {
   /** Waits for all submitted operations, and closes the files. */
   close(): Promise<void>;
 }
-
-/** Returns the bytes for a peer that wait in the send buffer. */
-export type Unsent = (peer: NodeId) => number;
 
 /** Injects faults into the disk and the network of this process. Only entry points for tests and lessons have one. */
 export interface FaultInjector {
@@ -54,7 +50,7 @@ export interface Environment {
     warn: DiskWarning,
   ): NodeDisk;
   /** Returns the ports that the replica gets instead of these. */
-  ports(ports: Ports, unsent: Unsent): Ports;
+  ports(ports: Ports): Ports;
   /** Without it, the node rejects requests to inject a fault. */
   readonly faultInjector?: FaultInjector;
   /** The release that the node behaves like: its protocol versions and format levels. Default: this release. */

@@ -177,11 +177,10 @@ async function startLocked(
       if (report.type === 'unreadable-entry') options.fatal(new StartRefused(report.message));
     },
   };
-  const unsent = (peer: number): number => peers.pendingBytes(peer);
   const replica: Replica = new Replica(
     { ...replicaConfig, program, rules },
     { ...recovered, identity },
-    environment.ports(ports, unsent),
+    environment.ports(ports),
   );
   refuseSingleNodeData(config, replica, recovered.entries);
   term = () => replica.raft.term;

@@ -20,8 +20,6 @@ export interface Backend {
   connect(): void;
   close(): void;
   send(node: number, requests: Request[]): void;
-  /** Returns how many bytes of requests for this node the back end still holds. */
-  pendingBytes(node: number): number;
   createServices(context: ProxyContext): BackendServices;
 }
 

@@ -16,18 +16,14 @@ import {
 } from '../../../runtime/config/index.js';
 import { runService } from '../../../runtime/lifecycle/index.js';
 import type { RouterRules } from '../core/router.js';
-import { startProxy, type PortsDecorator } from './start.js';
+import { startProxy } from './start.js';
 import type { Log } from '../../../runtime/telemetry/index.js';
 
 /**
- * Runs a proxy until a signal stops it. `argv` has the arguments without the name of the program. Only tests and
- * exercises pass `decorate` or `rules`.
+ * Runs a proxy until a signal stops it. `argv` has the arguments without the name of the program. Only
+ * exercises pass `rules`.
  */
-export function runProxy(
-  argv: readonly string[],
-  decorate?: PortsDecorator,
-  rules?: RouterRules,
-): Promise<void> {
+export function runProxy(argv: readonly string[], rules?: RouterRules): Promise<void> {
   const directory = settingsDirectory(process.env, process.cwd());
   return runService(
     argv,
@@ -35,7 +31,7 @@ export function runProxy(
     () => [loadProxyConfig(argv, process.env, directory)],
     async (config, { logger }) => {
       const log: Log = (level, event, data) => logger.log(level, event, data);
-      const proxy = await startProxy(config, log, decorate, rules);
+      const proxy = await startProxy(config, log, undefined, rules);
       recordAddress(config, join(directory, DATA_ROOT), log);
       return {
         label: `proxy ${config.name} on port ${proxy.port}`,

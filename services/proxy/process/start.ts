@@ -95,14 +95,8 @@ const LOCAL_WELCOME = {
 };
 const SERVER_SHUTDOWN_TIMEOUT_MS = 500;
 
-/** Tells how many bytes for a node or a client still wait in this process. */
-export interface Unsent {
-  toNode(node: number): number;
-  toClient(connection: number): number;
-}
-
 /** Wraps the router's output callbacks, so that a test can observe them or inject faults. */
-export type PortsDecorator = (ports: RouterPorts, unsent: Unsent) => RouterPorts;
+export type PortsDecorator = (ports: RouterPorts) => RouterPorts;
 
 /** Starts a proxy. Rejects with a StartRefused if a port can't be opened. */
 export async function startProxy(
@@ -335,12 +329,8 @@ export class RunningProxy {
         this.#cutOff.follow(report);
       },
     };
-    const unsent: Unsent = {
-      toNode: (node) => this.#backend.pendingBytes(node),
-      toClient: (connection) => this.#clients.unread(connection),
-    };
     const config = { ...ROUTER_DEFAULTS, ...this.#config, ...this.#backend.routerConfig };
-    return new Router(config, { ...decorate(ports, unsent), memory: this.#clientMemory }, rules);
+    return new Router(config, { ...decorate(ports), memory: this.#clientMemory }, rules);
   }
 
   /** Serves the session streams of Relevo's own clients. */

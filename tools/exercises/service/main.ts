@@ -22,7 +22,7 @@ const rules = worldRules(words.map(loadRules).reduce(merge));
 
 if (role === 'proxy') {
   const { runProxy } = await import('../../../services/proxy/process/run.js');
-  await runProxy([], undefined, rules.router);
+  await runProxy([], rules.router);
 } else if (role !== 'check') {
   const { runBreakableNode } = await import('../../../services/node/faults/breakable-node.js');
   await runBreakableNode({ asksToLead: role === 'leader' }, rules);

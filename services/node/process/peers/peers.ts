@@ -190,11 +190,6 @@ export class Peers {
     return greeting === undefined ? null : this.#replica.checkDirectory(nodeId(peer), greeting);
   }
 
-  /** The bytes for this peer that wait in the send buffer. */
-  pendingBytes(peer: number): number {
-    return this.#links.get(peer)?.pendingBytes ?? 0;
-  }
-
   /** Returns the state of this node, with the reasons why peers cannot be reached. */
   withProblems(state: NodeState): NodeState {
     const connectionProblems = this.#connectionWatch.problems;

@@ -141,8 +141,6 @@ export class EtcdMember {
   readonly #electionWatch = new ElectionWatch();
   #backoffDoublings = 0;
   #isClosed = false;
-  /** The bytes of requests without an answer. */
-  pendingBytes = 0;
   /** The last error of a poll, so that it is logged only once. */
   #lastPollError = '';
   /** Connections that have failed or broken since the start. */
@@ -296,7 +294,6 @@ export class EtcdMember {
   async #answer(request: Request): Promise<void> {
     const { id, kind, payload, session, timeoutMs } = request;
     const method = methodWithNumber(request.method)?.name;
-    this.pendingBytes += payload.length;
     let reply = emptyReply(id, Outcome.ok);
     reply.linearizable = kind !== RequestKind.staleRead;
     try {
@@ -314,7 +311,6 @@ export class EtcdMember {
           ? failure(id, Outcome.refused, 'session-expired', 'the lease of the proxy has ended')
           : toErrorReply(id, error, isSentOnce);
     }
-    this.pendingBytes -= payload.length;
     this.reply(reply);
   }
 

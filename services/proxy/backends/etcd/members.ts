@@ -137,10 +137,6 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     this.#byNodeId.get(node)?.send(requests);
   }
 
-  pendingBytes(node: number): number {
-    return this.#byNodeId.get(node)?.pendingBytes ?? 0;
-  }
-
   displayName(node: number): string {
     return this.reportedName(node) || `member-${node}`;
   }

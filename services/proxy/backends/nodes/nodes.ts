@@ -146,10 +146,6 @@ export class Nodes implements Backend, BackendStatus {
     this.#dialers.get(node)?.stream?.send(requests);
   }
 
-  pendingBytes(node: number): number {
-    return this.#dialers.get(node)?.stream?.pendingBytes ?? 0;
-  }
-
   displayName(node: number): string {
     return this.#nodeNames.get(node) ?? `node-${node}`;
   }

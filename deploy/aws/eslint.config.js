@@ -18,18 +18,4 @@ const withOwnTypes = (entry) =>
 export default [
   { ignores: ['node_modules/', 'cdk.out/'] },
   ...root.filter((entry) => !isIgnoreList(entry)).map(withOwnTypes),
-  {
-    files: ['**/*.ts'],
-    rules: {
-      // `describe` and `test` of node:test return promises, which the test runner awaits itself.
-      '@typescript-eslint/no-floating-promises': [
-        'error',
-        {
-          allowForKnownSafeCalls: [
-            { from: 'package', package: 'node:test', name: ['describe', 'test'] },
-          ],
-        },
-      ],
-    },
-  },
 ];

@@ -6,7 +6,6 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
 export const PACKAGE = fileURLToPath(new URL('..', import.meta.url));
-export const ROOT = join(PACKAGE, '../..');
 
 /** Installs packages once, and when the lock file changed. */
 export function installIfLockChanged() {
@@ -18,7 +17,7 @@ export function installIfLockChanged() {
 }
 
 /** Runs a command and prints how long it took. Exits this process if the command fails. */
-export function run(what, cwd, command, ...words) {
+function run(what, cwd, command, ...words) {
   const begun = performance.now();
   const { status, error } = spawnSync(command, words, {
     cwd,

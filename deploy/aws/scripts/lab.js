@@ -2,10 +2,8 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import process from 'node:process';
-import { installIfLockChanged, PACKAGE, ROOT, run } from './install.js';
+import { installIfLockChanged, PACKAGE } from './install.js';
 
-// The lab runs `npm pack` without a network.
-run('the project is set up', ROOT, process.execPath, 'scripts/setup.js', '--pack');
 installIfLockChanged();
 const words = ['--import', 'tsx', join(PACKAGE, 'lab/main.ts'), ...process.argv.slice(2)];
 const lab = spawn(process.execPath, words, { cwd: PACKAGE, stdio: 'inherit' });

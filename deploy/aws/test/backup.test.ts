@@ -1,6 +1,5 @@
 /** backup.sh on a proxy: in a cluster with users, the backup needs one. */
 import assert from 'node:assert/strict';
-import { afterEach, beforeEach, test } from 'node:test';
 import { Host } from './host.js';
 
 const PARAMETERS = '/relevo/relevo/proxy-1';

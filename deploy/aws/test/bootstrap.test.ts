@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, test } from 'node:test';
 import { Host, PACKAGE } from './host.js';
 
 const NODES = '1=ada.relevo.internal:6787,2=bob.relevo.internal:6787,3=cy.relevo.internal:6787';
@@ -29,16 +28,13 @@ describe('a node that is installed manually, without a cloud', () => {
     assert.equal(status, 0, output);
     assert.match(output, /installed relevo 0\.0\.0, artefact first, on \w/);
     assert.match(output, /ada is healthy/);
-    assert.deepEqual(
-      host.calls().filter((call) => call.startsWith('aws ')),
-      [],
-    );
+    expect(host.calls().filter((call) => call.startsWith('aws '))).toEqual([]);
   });
 
   test('R4 only its .env defines its identity', () => {
     host.configure(ADA);
     assert.equal(bootstrap().status, 0);
-    assert.deepEqual(dotEnv('relevo-node'), {
+    expect(dotEnv('relevo-node')).toEqual({
       NODES,
       CLUSTER_NAME: 'relevo',
       NODE_ID: '1',
@@ -74,7 +70,7 @@ describe('a node that is installed manually, without a cloud', () => {
         .sort();
     const before = [state(), host.read('etc/relevo-node/.env')];
     assert.equal(bootstrap().status, 0);
-    assert.deepEqual([state(), host.read('etc/relevo-node/.env')], before);
+    expect([state(), host.read('etc/relevo-node/.env')]).toEqual(before);
     assert.ok(!host.calls().some((call) => / (restart|stop) /.test(call)));
   });
 
@@ -137,7 +133,7 @@ describe('a node on AWS', () => {
     const { status, output } = bootstrap();
     assert.equal(status, 0, output);
     const { TLS_DIR, PLAINTEXT } = dotEnv('relevo-node');
-    assert.deepEqual({ TLS_DIR, PLAINTEXT }, { TLS_DIR: host.path('etc/tls'), PLAINTEXT: 'http' });
+    expect({ TLS_DIR, PLAINTEXT }).toEqual({ TLS_DIR: host.path('etc/tls'), PLAINTEXT: 'http' });
     assert.equal(host.read('etc/tls/peer.pem'), 'CERTIFICATE\n');
     assert.equal(host.run('formed.sh').status, 0);
     const put = `aws ssm put-parameter --name ${PARAMETERS}/state --value existing --type String --overwrite`;
@@ -199,9 +195,6 @@ describe('the settings that are written for Relevo', () => {
     assert.equal(bootstrap().status, 0);
     const written = [dotEnv('relevo-node'), dotEnv('relevo-proxy')].flatMap(Object.keys);
     assert.ok(written.length > 10);
-    assert.deepEqual(
-      written.filter((name) => !known.has(name)),
-      [],
-    );
+    expect(written.filter((name) => !known.has(name))).toEqual([]);
   });
 });

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
 import { estimateCost, HOURS_A_MONTH, sumHourlyCost } from '../lib/cost.js';
 import { createPlan } from '../lib/plan.js';
 import { PROFILES } from '../lib/profile.js';
@@ -35,9 +34,6 @@ for (const name of ['minimal', 'production'] as const) {
 test('what stays after destroy costs little, and is counted', () => {
   const lines = estimateCost(synthesizeTemplates(createPlan('relevo', PROFILES.minimal, 3)), 1);
   const kept = lines.filter(({ isKept }) => isKept);
-  assert.deepEqual(
-    kept.map(({ label: what }) => what),
-    ['30 GiB of data volumes'],
-  );
+  expect(kept.map(({ label: what }) => what)).toEqual(['30 GiB of data volumes']);
   assert.equal((sumHourlyCost(kept) * HOURS_A_MONTH).toFixed(2), '2.40');
 });

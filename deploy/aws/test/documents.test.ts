@@ -4,7 +4,6 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';
-import { test } from 'node:test';
 import { USAGE } from '../operator/commands.js';
 import { files } from './checkers.js';
 import { failingCommands } from './documented-commands.js';
@@ -21,26 +20,20 @@ test('every command in README.md and the runbooks is one of relevo-aws', () => {
   );
   const known = new Set([...USAGE.matchAll(/^ {2}([a-z][a-z-]*)/gm)].map(([, command]) => command));
   assert.ok(used.length > 10);
-  assert.deepEqual(
-    used.filter((command) => !known.has(command)),
-    [],
-  );
+  expect(used.filter((command) => !known.has(command))).toEqual([]);
 });
 
 test('every option of relevo-aws in README.md and the runbooks is in its usage', () => {
   const pages = [join(PACKAGE, 'README.md'), ...files(RUNBOOKS)].map(text).join('\n');
   const options = (pages.match(/relevo-aws [^`#\n]*/g) ?? []).join(' ').match(/--[a-z-]+/g) ?? [];
   assert.ok(options.length > 5);
-  assert.deepEqual(
-    options.filter((option) => option !== '--help' && !USAGE.includes(option)),
-    [],
-  );
+  expect(options.filter((option) => option !== '--help' && !USAGE.includes(option))).toEqual([]);
 });
 
 test('every command that touches the files of a service works for a user with sudo', () => {
   const pages = [join(PACKAGE, 'README.md'), ...files(RUNBOOKS), ...files(join(ROOT, 'docs'))];
   const forHosts = pages.filter((file) => /(?:aws\/README|runbooks\/.*|ec2)\.md$/.test(file));
-  assert.deepEqual(forHosts.map(text).flatMap(failingCommands), []);
+  expect(forHosts.map(text).flatMap(failingCommands)).toEqual([]);
 });
 
 test('planted: no sudo, or a pattern, a redirection or cd that the shell of the user would need to handle', () => {
@@ -52,18 +45,15 @@ test('planted: no sudo, or a pattern, a redirection or cd that the shell of the 
     'sudo relevo recover /var/lib/relevo/data',
   ];
   const right = "sudo sh -c 'cat /var/lib/relevo/data/log/*'";
-  assert.deepEqual(failingCommands(['```sh', right, ...wrong, '```'].join('\n')), wrong);
-  assert.deepEqual(failingCommands(`Run \`${[right, ...wrong].join('` or `')}\`.`), wrong);
+  expect(failingCommands(['```sh', right, ...wrong, '```'].join('\n'))).toEqual(wrong);
+  expect(failingCommands(`Run \`${[right, ...wrong].join('` or `')}\`.`)).toEqual(wrong);
 });
 
 test('every runbook that an alarm or a script names exists', () => {
   const sources = [...files(join(INSTANCE, 'lib')), join(PACKAGE, 'lib/alarms.ts')];
   const named = sources.flatMap((file) => text(file).match(/docs\/runbooks\/[a-z-]+\.md/g) ?? []);
   assert.ok(named.length >= 4);
-  assert.deepEqual(
-    named.filter((file) => !existsSync(join(ROOT, file))),
-    [],
-  );
+  expect(named.filter((file) => !existsSync(join(ROOT, file)))).toEqual([]);
 });
 
 test('relevo-aws starts without a build, and prints its usage', () => {

@@ -1,7 +1,6 @@
 /** The options of install.sh for backups: --restore and --archive. The lab tries them with the real programs. */
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { afterEach, beforeEach, describe, test } from 'node:test';
 import { Host } from './host.js';
 
 const LIST = '172.31.0.11,172.31.0.12,172.31.0.13';
@@ -45,12 +44,12 @@ describe('--restore', () => {
     install(`--restore s3://b/a --at 7 --archive-env ${host.path('keys')}`);
     assert.equal(identity(), '2 s3://b/a --at 7 a/b=');
     assert.match(host.calls().join('\n'), /^chown -hR relevo:relevo [^]*^systemctl start/m);
-    assert.deepEqual(readdirSync(host.path('data')), ['VOLUME', 'data']);
+    expect(readdirSync(host.path('data'))).toEqual(['VOLUME', 'data']);
   });
 
   test('a failure leaves no data, and no unit that could start an empty node', () => {
     assert.match(install('--restore s3://b/damaged', 1), /the node was not started/);
-    assert.deepEqual(readdirSync(host.path('data')), ['VOLUME']);
+    expect(readdirSync(host.path('data'))).toEqual(['VOLUME']);
     assert.equal(count(/^systemctl (?:enable|start)/), 0);
   });
 
@@ -77,7 +76,7 @@ describe('--restore', () => {
     install('--restore s3://b/damaged', 1);
     install('', 5);
     install('--restore s3://b/a');
-    assert.deepEqual(readdirSync(host.path('data/data')), ['identity.json', 'lost+found']);
+    expect(readdirSync(host.path('data/data'))).toEqual(['identity.json', 'lost+found']);
   });
 });
 
@@ -124,5 +123,5 @@ test('wrong options change nothing', () => {
   ] as const) {
     assert.match(install(options, 2), message);
   }
-  assert.deepEqual(readdirSync(host.path('etc')), []);
+  expect(readdirSync(host.path('etc'))).toEqual([]);
 });

@@ -15,7 +15,6 @@ import {
   writeFileSync,
 } from 'node:fs';
 import process from 'node:process';
-import { afterEach, beforeEach, describe, test } from 'node:test';
 import { Host } from './host.js';
 
 const LIST = '172.31.0.11,172.31.0.12,172.31.0.13';
@@ -64,10 +63,13 @@ describe('one command', () => {
       CLUSTER_STATE,
       PLAINTEXT,
     } = host.dotEnv('relevo-node');
-    assert.deepEqual(
-      [nodes, NODE_ID, NODE_NAME, CLUSTER_STATE, PLAINTEXT],
-      [NODES, '2', 'bob', 'new', 'all'],
-    );
+    expect([nodes, NODE_ID, NODE_NAME, CLUSTER_STATE, PLAINTEXT]).toEqual([
+      NODES,
+      '2',
+      'bob',
+      'new',
+      'all',
+    ]);
   });
 
   test('a node that joins takes its id from the list, and never forms a cluster', () => {
@@ -75,7 +77,7 @@ describe('one command', () => {
     succeeds(`follower ${list} --join --plaintext`);
     succeeds(`follower ${list} --plaintext`);
     const { NODE_ID, NODE_NAME, CLUSTER_STATE } = host.dotEnv('relevo-node');
-    assert.deepEqual([NODE_ID, NODE_NAME, CLUSTER_STATE], ['4', 'dee', 'existing']);
+    expect([NODE_ID, NODE_NAME, CLUSTER_STATE]).toEqual(['4', 'dee', 'existing']);
   });
 
   test('a node that has lost its data starts only with --join, and forms no cluster', () => {
@@ -191,7 +193,7 @@ describe('wrong arguments change nothing', () => {
       const { status, output } = install(words);
       assert.equal(status, 2, output);
       assert.match(output, message);
-      assert.deepEqual(readdirSync(host.path('etc')), []);
+      expect(readdirSync(host.path('etc'))).toEqual([]);
     });
   }
 });
@@ -308,7 +310,7 @@ describe('the artefact', () => {
     const { status, output } = install('client 172.31.0.14 --plaintext');
     assert.equal(status, 2);
     assert.match(output, why);
-    assert.deepEqual(readdirSync(host.path('opt/releases')), ['first']);
+    expect(readdirSync(host.path('opt/releases'))).toEqual(['first']);
     succeeds(`client 172.31.0.14 --plaintext --sha256 ${artefact.sum}`);
   };
 
@@ -379,14 +381,10 @@ describe('Node.js', () => {
 test('remove keeps the data, until --delete-data', () => {
   succeeds(`follower ${LIST} --plaintext`);
   assert.match(succeeds('remove'), /Its data is still in/);
-  assert.deepEqual(
+  expect(
     ['opt', 'etc', 'commands/relevo', 'data'].map((path) => existsSync(host.path(path))),
-    [false, false, false, true],
-  );
-  assert.deepEqual(readdirSync(host.path('units')), []);
+  ).toEqual([false, false, false, true]);
+  expect(readdirSync(host.path('units'))).toEqual([]);
   succeeds('remove --delete-data');
-  assert.deepEqual(
-    ['opt', 'data'].map((path) => existsSync(host.path(path))),
-    [false, false],
-  );
+  expect(['opt', 'data'].map((path) => existsSync(host.path(path)))).toEqual([false, false]);
 });

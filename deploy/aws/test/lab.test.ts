@@ -4,7 +4,6 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { STEPS } from '../lab/course.js';
 import { ingressOfPage, PAGE } from '../lab/five-hosts/five-hosts.js';
@@ -20,7 +19,7 @@ const STEP_FILES = here('../lab/steps');
 
 test('a folder and a process that are left behind are named', async () => {
   const names = namesOf(`test${process.pid}`);
-  assert.deepEqual(await leftovers(names), []);
+  expect(await leftovers(names)).toEqual([]);
   mkdirSync(names.folder);
   const file = join(names.folder, 'console.log');
   writeFileSync(file, 'started\n');
@@ -28,13 +27,13 @@ test('a folder and a process that are left behind are named', async () => {
   try {
     // At the `spawn` event, the kernel may not have set the command line of the new program yet.
     await once(left.stdout, 'data');
-    assert.deepEqual(await leftovers(names), [`process ${left.pid}`, names.folder]);
+    expect(await leftovers(names)).toEqual([`process ${left.pid}`, names.folder]);
   } finally {
     left.kill('SIGKILL');
     await once(left, 'close');
     rmSync(names.folder, { recursive: true });
   }
-  assert.deepEqual(await leftovers(names), []);
+  expect(await leftovers(names)).toEqual([]);
 });
 
 test('a missing write counts as lost, and one with a second version as doubled', () => {
@@ -44,7 +43,7 @@ test('a missing write counts as lost, and one with a second version as doubled',
     { key: 'run/1/0', value: '0', version: 2 },
   ];
   const { acknowledged, lost, doubled } = judged(said, pairs, 'run');
-  assert.deepEqual({ acknowledged, lost, doubled }, { acknowledged: 3, lost: 1, doubled: 1 });
+  expect({ acknowledged, lost, doubled }).toEqual({ acknowledged: 3, lost: 1, doubled: 1 });
 });
 
 describe('runbooks', () => {
@@ -61,13 +60,13 @@ describe('runbooks', () => {
       [...step.matchAll(/(?<!page\.)take\('([\w.-]+)'\)/g)].map(([, name]) => name),
     );
     assert.ok(marked.length >= 14);
-    assert.deepEqual([...new Set(marked)].sort(), [...new Set(taken)].sort());
+    expect([...new Set(marked)].sort()).toEqual([...new Set(taken)].sort());
     assert.equal(new Set(marked).size, marked.length);
   });
 
   test('a block within a list loses only its indent', () => {
     const text = '1. So:\n\n   ```sh lab=there\n   if a; then\n     b\n   fi\n   ```\n';
-    assert.deepEqual(blocksOf(text), [{ name: 'there', lines: 'if a; then\n  b\nfi' }]);
+    expect(blocksOf(text)).toEqual([{ name: 'there', lines: 'if a; then\n  b\nfi' }]);
   });
 });
 
@@ -79,26 +78,22 @@ describe('docs/ec2.md', () => {
       readFileSync(here(`../lab/five-hosts/${name}`), 'utf8'),
     );
     const taken = [...code.join('').matchAll(/take\('([\w.-]+)'\)/g)].map(([, name]) => name);
-    assert.deepEqual(
+    expect(
       blocksOf(page)
         .map(({ name }) => name)
         .sort(),
-      [...new Set(taken)].sort(),
-    );
+    ).toEqual([...new Set(taken)].sort());
     assert.doesNotMatch(page, /^```(?:sh|dotenv|ssh-config)$/m);
   });
 
   test('the security group of the lab is the table of the page', () => {
     const rules = ingressOfPage(page).map(({ from, port }) => `${from} ${port}`);
-    assert.deepEqual(rules, ['laptop 22', 'relevo 2379', 'relevo 6787', 'relevo 16787']);
+    expect(rules).toEqual(['laptop 22', 'relevo 2379', 'relevo 6787', 'relevo 16787']);
   });
 });
 
 test('every planted mistake names an existing step', () => {
   const names = new Set(STEPS.map(({ name }) => name));
   assert.ok(MUTATIONS.length >= 6);
-  assert.deepEqual(
-    MUTATIONS.filter(({ caughtBy }) => !names.has(caughtBy)),
-    [],
-  );
+  expect(MUTATIONS.filter(({ caughtBy }) => !names.has(caughtBy))).toEqual([]);
 });

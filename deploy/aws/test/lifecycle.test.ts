@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, beforeEach, describe, test } from 'node:test';
 import { committedTemplates } from '../lab/template/deployment.js';
 import type { Template } from '../lib/resources.js';
 import { runOperator } from '../operator/commands.js';
@@ -34,7 +33,7 @@ const STATES = [
 
 const folder = mkdtempSync(join(tmpdir(), 'relevo-lifecycle-'));
 writeFileSync(join(folder, 'relevo.tgz.sha256'), `${'ab'.repeat(32)}  relevo.tgz\n`);
-after(() => {
+afterAll(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
@@ -87,7 +86,7 @@ test('a stack of another project with the same name is neither deleted nor chang
       await assert.rejects(run('destroy', '--data'), /does not belong to Relevo/);
       await assert.rejects(deploy(), /does not belong to Relevo/);
       assert.ok(amazon.account.stacks.has(name));
-      assert.deepEqual(amazon.of('deploy'), []);
+      expect(amazon.of('deploy')).toEqual([]);
     }
   }
 });
@@ -106,8 +105,8 @@ describe('destroy', () => {
           /^(?:CREATE_COMPLETE|UPDATE_)/,
           states,
         );
-        assert.deepEqual(idsOf(/Volume$/), volumes, states);
-        assert.deepEqual(unlisted(), [], states);
+        expect(idsOf(/Volume$/)).toEqual(volumes);
+        expect(unlisted()).toEqual([]);
         assert.equal(
           said().includes('No data of relevo remains'),
           amazon.account.resources.size === 0,
@@ -131,11 +130,7 @@ describe('destroy', () => {
         seed(data, hosts);
         const states = `data ${data}, hosts ${hosts}`;
         assert.equal(await run('destroy', '--data'), 0, states);
-        assert.deepEqual(
-          [...amazon.account.stacks.keys(), ...amazon.account.resources.keys()],
-          [],
-          states,
-        );
+        expect([...amazon.account.stacks.keys(), ...amazon.account.resources.keys()]).toEqual([]);
         assert.equal(amazon.lines.at(-1), 'No data of relevo remains in this region.', states);
       }
     }
@@ -154,8 +149,7 @@ describe('destroy', () => {
     seed('CREATE_COMPLETE', 'CREATE_COMPLETE');
     await assert.rejects(runOperator(['destroy', '--data'], amazon, folder), /nothing was changed/);
     assert.match(said(), /the data of ada/);
-    assert.deepEqual(
-      amazon.calls.filter(([, verb = '']) => !/^(?:describe|list|get)-/.test(verb)),
+    expect(amazon.calls.filter(([, verb = '']) => !/^(?:describe|list|get)-/.test(verb))).toEqual(
       [],
     );
     amazon.answer = true;
@@ -168,7 +162,7 @@ describe('destroy', () => {
     const before = [...amazon.account.resources.keys()];
     assert.equal(await run('destroy', '--data', '--cluster', 'rel'), 0);
     await assert.rejects(run('destroy', '--data', '--cluster', 'rel*'), OperatorError);
-    assert.deepEqual([...amazon.account.resources.keys()], before);
+    expect([...amazon.account.resources.keys()]).toEqual(before);
   });
 
   test('--data deletes more parameters than one call takes', async () => {
@@ -182,7 +176,7 @@ describe('destroy', () => {
     seed('CREATE_COMPLETE', 'CREATE_IN_PROGRESS');
     amazon.account.whileDeleting = () => amazon.publishName('bob');
     assert.equal(await run('destroy'), 0);
-    assert.deepEqual(idsOf(/HostedZone/), []);
+    expect(idsOf(/HostedZone/)).toEqual([]);
   });
 
   test('deletes a log group that came back after its stack was gone', async () => {
@@ -215,7 +209,7 @@ describe('deploy after a failure', () => {
     const volumes = idsOf(/Volume$/);
     assert.equal(await deploy('--role', 'LabRole', '--instance-type', 't3.small'), 0);
     assert.equal(idsOf(/AutoScalingGroup/).length, 5);
-    assert.deepEqual(idsOf(/Volume$/), volumes);
+    expect(idsOf(/Volume$/)).toEqual(volumes);
     assert.match(said(), /^ {2}\.\/relevo-aws dashboard$/m);
 
     // The options need not be given again.

@@ -5,7 +5,6 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { describe, test } from 'node:test';
 import { estimateCost } from '../lib/cost.js';
 import { extractHosts } from '../lib/facts.js';
 import { imageParameterName, parseNetwork, createPlan } from '../lib/plan.js';
@@ -51,7 +50,7 @@ function planted<T>(value: T, from: string | RegExp, to: string): T {
 
 describe('alarms', () => {
   test('watch what is published, by the same dimensions', () => {
-    for (const each of [minimal, production]) assert.deepEqual(deafAlarms(each, SOURCES), []);
+    for (const each of [minimal, production]) expect(deafAlarms(each, SOURCES)).toEqual([]);
   });
 
   test('there is one for each node that is not healthy or silent, since one more failure may stop writes', () => {
@@ -59,10 +58,11 @@ describe('alarms', () => {
       const watched = ofType(made(profile).hosts, 'AWS::CloudWatch::Alarm')
         .map(([, { Properties = {} }]) => Properties)
         .filter(({ MetricName: name }) => name === 'relevo_node_healthy');
-      assert.deepEqual(
-        watched.map(({ TreatMissingData: missing }) => missing),
-        ['breaching', 'breaching', 'breaching'],
-      );
+      expect(watched.map(({ TreatMissingData: missing }) => missing)).toEqual([
+        'breaching',
+        'breaching',
+        'breaching',
+      ]);
     }
   });
 
@@ -88,7 +88,7 @@ describe('alarms', () => {
 
   test('planted: the agent removes a dimension named host when it appends others', () => {
     const [templates, sources] = planted([minimal, SOURCES] as const, 'host_name', 'host');
-    assert.deepEqual(deafAlarms(templates, sources), []);
+    expect(deafAlarms(templates, sources)).toEqual([]);
     const appended = '"append_dimensions": { "InstanceId": "${aws:InstanceId}" }, "namespace"';
     const agent = sources.agent.replace('"namespace"', appended);
     assert.match(
@@ -98,7 +98,7 @@ describe('alarms', () => {
   });
 
   test('may publish to their topic', () => {
-    for (const each of [minimal, production]) assert.deepEqual(muteAlarms(each), []);
+    for (const each of [minimal, production]) expect(muteAlarms(each)).toEqual([]);
   });
 
   test('planted: a policy that allows another service or account, or that denies TLS, mutes them all', () => {
@@ -115,14 +115,14 @@ describe('alarms', () => {
   test('go to the address that is given', () => {
     const subscriptions = (AlarmEmail: string) =>
       ofType(applyConditions(minimal.hosts, { AlarmEmail }), 'AWS::SNS::Subscription').length;
-    assert.deepEqual([subscriptions(''), subscriptions('ops@example.org')], [0, 1]);
+    expect([subscriptions(''), subscriptions('ops@example.org')]).toEqual([0, 1]);
   });
 });
 
 describe('an account for a course', () => {
   test('with an instance profile, no stack needs a right in IAM', () => {
     for (const { data, hosts } of [minimal, production]) {
-      assert.deepEqual([...needingRoles(data), ...needingRoles(hosts)], []);
+      expect([...needingRoles(data), ...needingRoles(hosts)]).toEqual([]);
     }
   });
 
@@ -142,8 +142,7 @@ describe('an account for a course', () => {
   test('every host gets the profile, the type and the matching image of the plan', () => {
     const hosting = { instanceType: 't3.small', instanceProfile: 'LabInstanceProfile' };
     const templates = synthesizeTemplates(createPlan('relevo', PROFILES.minimal, 3, null, hosting));
-    assert.deepEqual(
-      extractHosts(templates).map(({ instanceType }) => instanceType),
+    expect(extractHosts(templates).map(({ instanceType }) => instanceType)).toEqual(
       Array(5).fill('t3.small'),
     );
     const created = JSON.stringify(applyConditions(templates.hosts));
@@ -167,7 +166,7 @@ describe('an account for a course', () => {
 
 describe('the name of a host', () => {
   test('has an answer before any host starts, so that no resolver caches it as missing', () => {
-    for (const each of [minimal, production]) assert.deepEqual(earlyHosts(each), []);
+    for (const each of [minimal, production]) expect(earlyHosts(each)).toEqual([]);
   });
 
   test('planted: groups that do not wait for the wildcard, and a wildcard that is cached for long', () => {
@@ -179,7 +178,7 @@ describe('the name of a host', () => {
 describe('runbooks', () => {
   test('change nothing that another stack uses as an export', () => {
     assert.match(RUNBOOKS, /relevo-aws new-volume/);
-    assert.deepEqual(fixedByUse(minimal, RUNBOOKS), []);
+    expect(fixedByUse(minimal, RUNBOOKS)).toEqual([]);
   });
 
   test('planted: a volume that the hosts import can not be replaced', () => {
@@ -192,14 +191,14 @@ describe('runbooks', () => {
         Outputs: { Volume: { Value: { 'Fn::ImportValue': 'the-volume' } } },
       },
     };
-    assert.deepEqual(fixedByUse(wrong, RUNBOOKS), ['the-volume']);
+    expect(fixedByUse(wrong, RUNBOOKS)).toEqual(['the-volume']);
   });
 });
 
 describe('a volume that is encrypted with a key of the customer', () => {
   test('can be attached by its host', () => {
     for (const templates of [minimal, made('production')]) {
-      assert.deepEqual(policiesWithoutGrant(templates), []);
+      expect(policiesWithoutGrant(templates)).toEqual([]);
     }
   });
 
@@ -288,7 +287,7 @@ describe('an existing network', () => {
 
   test('is used as it is, by both profiles', () => {
     for (const profile of ['minimal', 'production']) {
-      assert.deepEqual(network(made(profile, place)), { made: [], used: new Set(SUBNETS) });
+      expect(network(made(profile, place))).toEqual({ made: [], used: new Set(SUBNETS) });
     }
   });
 

@@ -5,7 +5,6 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
-import { afterEach, beforeEach, describe, test } from 'node:test';
 import { BUCKET, VOLUME } from '../fake-aws/account.js';
 import { committedTemplates } from '../lab/template/deployment.js';
 import { PROXY_SETTINGS } from '../operator/dashboard.js';
@@ -38,8 +37,8 @@ const run = (...words: string[]) => runOperator(words, amazon, join(folder, 'cer
 describe('commands that observe', () => {
   test('leader asks a host of the cluster', async () => {
     assert.equal(await run('leader'), 0);
-    assert.deepEqual(amazon.lines, ['bob']);
-    assert.deepEqual(amazon.of('send-command'), [
+    expect(amazon.lines).toEqual(['bob']);
+    expect(amazon.of('send-command')).toEqual([
       [
         'ssm',
         'send-command',
@@ -89,7 +88,7 @@ describe('commands that observe', () => {
     };
     assert.equal(await run('dashboard', '--port', '9000'), 0);
     assert.equal(amazon.lines.at(-1)?.trim(), `http://127.0.0.1:9000/#token=${token}`);
-    assert.deepEqual(amazon.sessions, [
+    expect(amazon.sessions).toEqual([
       [
         'ssm',
         'start-session',
@@ -110,7 +109,7 @@ describe('commands that observe', () => {
   test('logs and shell take the terminal over', async () => {
     assert.equal(await run('logs', 'ada', '--follow'), 0);
     assert.equal(await run('shell', 'ada'), 0);
-    assert.deepEqual(amazon.sessions, [
+    expect(amazon.sessions).toEqual([
       [
         'logs',
         'tail',
@@ -138,7 +137,7 @@ describe('commands that observe', () => {
     for (const words of [[], ['explode'], ['inspect'], ['leader', 'x'], ['leader', '--colour']]) {
       assert.equal(await run(...words), 2);
     }
-    assert.deepEqual(amazon.calls, []);
+    expect(amazon.calls).toEqual([]);
   });
 });
 
@@ -159,17 +158,14 @@ describe('destructive commands', () => {
   for (const words of commands) {
     test(`${words[0] ?? ''} does nothing without a yes`, async () => {
       await assert.rejects(run(...words), /nothing was changed/);
-      assert.deepEqual(
-        amazon.calls.filter((call) => changing.includes(call[1] ?? '')),
-        [],
-      );
+      expect(amazon.calls.filter((call) => changing.includes(call[1] ?? ''))).toEqual([]);
       assert.ok(!amazon.ran.some((line) => /systemctl|restore\.sh/.test(line)));
     });
   }
 
   test('terminate-leader: the leader’s instance, while a probe writes', async () => {
     assert.equal(await run('terminate-leader', '--yes'), 0);
-    assert.deepEqual(amazon.of('terminate-instances'), [
+    expect(amazon.of('terminate-instances')).toEqual([
       ['ec2', 'terminate-instances', '--instance-ids', 'i-bob'],
     ]);
     const watch = amazon.ran.findIndex((line) =>
@@ -186,7 +182,7 @@ describe('destructive commands', () => {
     assert.equal(await run('restore', 's3://b/x.jsonl.gz', 'relevo-2', '--yes'), 0);
     const steps = amazon.ran.filter((line) => /systemctl|restore\.sh/.test(line));
     const script = '/opt/relevo/current/instance/restore.sh s3://b/x.jsonl.gz relevo-2';
-    assert.deepEqual(steps, [
+    expect(steps).toEqual([
       'proxy-1: systemctl stop relevo-proxy',
       ...['ada', 'bob', 'cy'].map((name) => `${name}: systemctl stop relevo-node`),
       ...['ada', 'bob', 'cy', 'proxy-1'].map((name) => `${name}: ${script}`),
@@ -201,20 +197,20 @@ describe('destructive commands', () => {
   test('restore refuses arguments with shell metacharacters', async () => {
     await assert.rejects(run('restore', 's3://b/x; reboot', 'relevo-2', '--yes'), OperatorError);
     await assert.rejects(run('restore', 's3://b/x.jsonl.gz', '$(reboot)', '--yes'), OperatorError);
-    assert.deepEqual(amazon.calls, []);
+    expect(amazon.calls).toEqual([]);
   });
 });
 
 describe('commands that change the cluster', () => {
   test('upgrade goes through followers, the leader after a transfer, then the rest', async () => {
     assert.equal(await run('upgrade', '--artefact', ARTEFACT()), 0);
-    assert.deepEqual(amazon.of('cp'), [
+    expect(amazon.of('cp')).toEqual([
       ['s3', 'cp', '--only-show-errors', ARTEFACT(), `s3://${newestId(BUCKET)}/${KEY}`],
     ]);
     const steps = amazon.ran
       .filter((line) => /upgrade|transfer/.test(line))
       .map((line) => line.replace(/^(\S+): .*(upgrade|transfer).*$/, '$1 $2'));
-    assert.deepEqual(steps, [
+    expect(steps).toEqual([
       'ada upgrade',
       'cy upgrade',
       'client transfer',
@@ -237,12 +233,12 @@ describe('commands that change the cluster', () => {
       run('upgrade', '--artefact', join(folder, 'a;reboot.tgz')),
       /invalid file name for/,
     );
-    assert.deepEqual(amazon.calls, []);
+    expect(amazon.calls).toEqual([]);
   });
 
   test('backup runs on a proxy', async () => {
     assert.equal(await run('backup'), 0);
-    assert.deepEqual(amazon.ran, ['proxy-1: /opt/relevo/current/instance/backup.sh']);
+    expect(amazon.ran).toEqual(['proxy-1: /opt/relevo/current/instance/backup.sh']);
   });
 });
 
@@ -262,7 +258,7 @@ describe('deploy', () => {
     const order = amazon.calls
       .map(([, command = '', , stack = '']) => (command === 'deploy' ? `deploy ${stack}` : command))
       .filter((command) => /^deploy|^cp$|^put-parameter$|termination/.test(command));
-    assert.deepEqual(order, [
+    expect(order).toEqual([
       'deploy relevo-data',
       'update-termination-protection',
       'cp',
@@ -285,7 +281,7 @@ describe('deploy', () => {
     certificates();
     assert.equal(await run('deploy', '--artefact', ARTEFACT(), '--yes'), 0);
     const [first = []] = amazon.of('put-parameter');
-    assert.deepEqual(first, [
+    expect(first).toEqual([
       'ssm',
       'put-parameter',
       '--overwrite',
@@ -303,7 +299,7 @@ describe('deploy', () => {
       run('deploy', '--artefact', ARTEFACT(), '--yes'),
       /did not create certificates for this host/,
     );
-    assert.deepEqual(amazon.programs.at(-1)?.slice(2), [
+    expect(amazon.programs.at(-1)?.slice(2)).toEqual([
       'certs',
       join(folder, 'certificates'),
       '--nodes',
@@ -368,7 +364,7 @@ describe('the real command', () => {
     shim('echo printed');
     const words = ['ec2', 'x', '--query', 'Tags[?Key==`a b`]|[0]', '{"commands":["[ $? = 1 ]"]}'];
     assert.equal(await createRealIo().aws(words), 'printed\n');
-    assert.deepEqual(readFileSync(join(folder, 'words'), 'utf8').trim().split('\n'), words);
+    expect(readFileSync(join(folder, 'words'), 'utf8').trim().split('\n')).toEqual(words);
   });
 
   test('that fails gives an OperatorError with its error output', async () => {
@@ -396,7 +392,7 @@ test('new-volume creates a volume in the node’s zone, and updates the hosts’
   const [made = []] = amazon.of('create-volume');
   assert.equal(made[made.indexOf('--availability-zone') + 1], 'z-b');
   const [noted = []] = amazon.of('put-parameter');
-  assert.deepEqual(noted.slice(-4), [
+  expect(noted.slice(-4)).toEqual([
     '--name',
     '/relevo/relevo/bob/volume',
     '--value',

@@ -5,11 +5,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { after, describe, test } from 'node:test';
 import { PACKAGE } from './host.js';
 
 const out = mkdtempSync(join(tmpdir(), 'relevo-synth-'));
-after(() => {
+afterAll(() => {
   rmSync(out, { recursive: true, force: true });
 });
 

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, test } from 'node:test';
 import {
   extractHosts,
   extractIngress,
@@ -41,10 +40,10 @@ for (const each of CASES) {
       const groups = ofType(hosts, 'AWS::AutoScaling::AutoScalingGroup');
       assert.equal(groups.length, extractHosts(templates).length);
       for (const [, { Properties = {}, UpdatePolicy = {} }] of groups) {
-        assert.deepEqual([Properties['MinSize'], Properties['MaxSize']], ['1', '1']);
+        expect([Properties['MinSize'], Properties['MaxSize']]).toEqual(['1', '1']);
         assert.equal((Properties['VPCZoneIdentifier'] as unknown[]).length, 1);
         assert.equal(Properties['HealthCheckType'], 'EC2');
-        assert.deepEqual(Object.keys(UpdatePolicy), ['AutoScalingScheduledAction']);
+        expect(Object.keys(UpdatePolicy)).toEqual(['AutoScalingScheduledAction']);
       }
     });
 
@@ -61,11 +60,7 @@ for (const each of CASES) {
       const resources = kept.flatMap((type) => ofType(data, type));
       assert.equal(resources.length, 3 * nodes + 1);
       for (const [id, { DeletionPolicy, UpdateReplacePolicy }] of resources) {
-        assert.deepEqual(
-          [DeletionPolicy, UpdateReplacePolicy],
-          ['RetainExceptOnCreate', 'Retain'],
-          id,
-        );
+        expect([DeletionPolicy, UpdateReplacePolicy]).toEqual(['RetainExceptOnCreate', 'Retain']);
       }
     });
 
@@ -82,7 +77,7 @@ for (const each of CASES) {
       for (const template of properties(hosts, 'AWS::EC2::LaunchTemplate')) {
         const launch = template['LaunchTemplateData'] as Record<string, unknown>;
         const options = launch['MetadataOptions'];
-        assert.deepEqual(options, { HttpPutResponseHopLimit: 1, HttpTokens: 'required' });
+        expect(options).toEqual({ HttpPutResponseHopLimit: 1, HttpTokens: 'required' });
         assert.equal(launch['KeyName'], undefined);
       }
     });
@@ -103,7 +98,7 @@ for (const each of CASES) {
         `Balancer Proxies ${PORTS.proxyHttp}`,
       ];
       const all = each.profile === 'production' ? [...expected, ...balanced] : expected;
-      assert.deepEqual([...ways].sort(), [...all].sort());
+      expect([...ways].sort()).toEqual([...all].sort());
       const ingress = ofType(hosts, 'AWS::EC2::SecurityGroup').map(
         ([, group]) => group.Properties?.['SecurityGroupIngress'],
       );
@@ -194,7 +189,7 @@ describe('a role', () => {
     });
     assert.ok(actions.includes('ssmmessages:OpenDataChannel'));
     const tooMuch = actions.filter((action) => /Parameter|^s3|^ec2:|^route53|\*/.test(action));
-    assert.deepEqual(tooMuch, []);
+    expect(tooMuch).toEqual([]);
     assert.equal(JSON.stringify(templates.hosts).includes('ManagedPolicyArns'), false);
   });
 });
@@ -213,7 +208,7 @@ test('another artefact changes launch templates and nothing else', () => {
     /"Ref":"Artefact(?:Sha256|Key)"/.test(JSON.stringify(resource)),
   );
   assert.equal(using.length, extractHosts(made({ profile: 'production', nodes: 5 })).length);
-  assert.deepEqual(new Set(using.map(({ Type }) => Type)), new Set(['AWS::EC2::LaunchTemplate']));
+  expect(new Set(using.map(({ Type }) => Type))).toEqual(new Set(['AWS::EC2::LaunchTemplate']));
 });
 
 test('invalid counts, profiles and names are refused', () => {

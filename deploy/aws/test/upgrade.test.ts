@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, readlinkSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { afterEach, beforeEach, describe, test } from 'node:test';
 import { Host } from './host.js';
 
 const NODES = '1=ada.relevo.internal:6787';
@@ -66,7 +65,7 @@ describe('upgrade', () => {
     assert.equal(status, 1);
     assert.match(output, /wrong SHA-256 checksum/);
     assert.equal(current(), 'first');
-    assert.deepEqual(readdirSync(host.path('opt/releases')), ['first']);
+    expect(readdirSync(host.path('opt/releases'))).toEqual(['first']);
     assert.equal(restarts(), 0);
   });
 
@@ -119,7 +118,7 @@ describe('upgrade', () => {
     const { status, output } = host.functions('"$RELEVO_HOME/releases/broken/instance/upgrade.sh"');
     assert.equal(status, 1);
     assert.match(output, /broken does not run on this host/);
-    assert.deepEqual([current(), restarts()], ['first', 0]);
+    expect([current(), restarts()]).toEqual(['first', 0]);
   });
 
   test('reports a missing previous release, and wrong arguments', () => {

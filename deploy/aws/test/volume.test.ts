@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { closeSync, openSync, truncateSync, writeSync } from 'node:fs';
-import { afterEach, beforeEach, describe, test } from 'node:test';
 import { Host } from './host.js';
 
 const MIB = 1024 * 1024;
@@ -84,8 +83,7 @@ describe('attaching', () => {
     assert.match(output, /the volume vol-0abc failed for too long/);
     const calls = host.calls().filter((call) => call.startsWith('aws'));
     assert.ok(calls.length > 1);
-    assert.deepEqual(
-      new Set(calls),
+    expect(new Set(calls)).toEqual(
       new Set(['aws ec2 attach-volume --volume-id vol-0abc --instance-id i-1 --device /dev/sdf']),
     );
   });

@@ -2,7 +2,6 @@
 // Tests may import anything; nothing imports tests.
 
 const { isPure, isNotPure } = require('./scripts/pure-files.cjs');
-const { dependencies } = require('./scripts/small-install/package.json');
 
 const TEST = '\\.test\\.ts$|^testing/|/testing/';
 const MAIN = '(^|/)main\\.ts$';
@@ -243,14 +242,12 @@ module.exports = {
     },
     {
       name: 'no-development-package-in-production',
-      comment:
-        '`npm start` installs only the `dependencies` of scripts/small-install/package.json.',
+      comment: '`npm start` installs only the `dependencies` of package.json.',
       severity: 'error',
-      from: { path: '^(core|runtime|services|dashboard/server)/', pathNot: TEST },
+      from: { path: '^(core|runtime|services|tools|dashboard/(server|src))/', pathNot: TEST },
       to: {
         dependencyTypes: ['npm-dev'],
         dependencyTypesNot: ['type-only'],
-        pathNot: Object.keys(dependencies).map((name) => `node_modules/${name}/`),
       },
     },
   ],

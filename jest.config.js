@@ -1,19 +1,35 @@
 import { availableParallelism } from 'node:os';
 import process from 'node:process';
 
-// The workers inherit this. Each would warn that Jest's support for ES modules is experimental.
-if (process.allowedNodeEnvironmentFlags.has('--disable-warning')) {
-  process.execArgv.push('--disable-warning=ExperimentalWarning');
-}
+/** Tests that are slow, or need more than Node, run only if an argument names them, as in `npm test -- .long.test.ts`. */
+const isRequested = (pattern) => process.argv.slice(2).some((word) => pattern.test(word));
 
-/** Tests are next to their sources. swc transforms the ES modules, and `npm run verify` checks the types. */
 export default {
+  roots: [
+    'core',
+    'dashboard',
+    'deploy/aws/test',
+    'proto',
+    'runtime',
+    'services',
+    'simulator',
+    'testing',
+    'tools',
+  ],
+  testRegex: '\\.test\\.ts$',
+  testPathIgnorePatterns: [
+    ...(isRequested(/\.long\b/) ? [] : ['\\.long\\.test\\.ts$']),
+    ...(isRequested(/deploy.aws/) ? [] : ['/deploy/aws/test/']),
+  ],
+  transform: {
+    '\\.ts$': ['@swc/jest', { jsc: { target: 'es2022' }, inlineSourcesContent: false }],
+  },
+  extensionsToTreatAsEsm: ['.ts'],
+  // Imports use the name of the built .js file.
+  moduleNameMapper: { '^(\\.{1,2}/.*)\\.js$': '$1' },
   testEnvironment: './testing/jest/environment.js',
   testEnvironmentOptions: { globalsCleanup: 'off' },
-  setupFilesAfterEnv: ['./testing/jest/equality.js'],
-  reporters: process.argv.includes('--verbose')
-    ? ['default']
-    : ['./testing/jest/reporter.js', ['summary', { summaryThreshold: 0 }]],
+  setupFilesAfterEnv: ['./testing/jest/setup.js'],
   // testing/end-to-end/temporary.ts has a range of ports for each of six workers.
   maxWorkers: Math.min(availableParallelism(), 6),
   // Node keeps the modules of every test file in memory, and collecting such a heap takes seconds. A new worker is cheaper.
@@ -22,23 +38,4 @@ export default {
   testTimeout: 120_000,
   // A worker may need more than Jest's default of 500 ms to exit. One that a socket or an interval keeps alive is still reported.
   workerGracefulExitTimeout: 10_000,
-  // deploy/ is a separate package with its own tests. No pattern here may depend on the path of the checkout.
-  roots: ['core', 'dashboard', 'proto', 'runtime', 'services', 'simulator', 'testing', 'tools'],
-  testRegex: '\\.test\\.ts$',
-  // `npm run test:long` runs the long tests.
-  testPathIgnorePatterns: ['\\.long\\.test\\.ts$'],
-  extensionsToTreatAsEsm: ['.ts'],
-  transform: {
-    '^.+\\.ts$': [
-      '@swc/jest',
-      {
-        jsc: { parser: { syntax: 'typescript' }, target: 'es2022' },
-        module: { type: 'es6' },
-        sourceMaps: true,
-        inlineSourcesContent: false,
-      },
-    ],
-  },
-  // Imports use the name of the built .js file.
-  moduleNameMapper: { '^(\\.{1,2}/.*)\\.js$': '$1' },
 };

@@ -10,3 +10,6 @@ declare class TextDecoder {
 /** Base64 of a text with codes 0 to 255, and back. */
 declare function btoa(bytes: string): string;
 declare function atob(text: string): string;
+
+// @ts-expect-error If this compiles, an import has brought Node's types into pure code. `tsc --explainFiles` names it.
+type NodeTypesAreAbsent = NodeJS.Process;

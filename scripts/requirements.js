@@ -19,7 +19,7 @@ for (const [, number] of fresh.matchAll(/^\| \*\*(R\d+)\*\* .*\| - \|$/gm)) {
 }
 if (!process.argv.includes('--check')) writeFileSync(PAGE, fresh);
 else if (fresh !== page) {
-  console.error('docs/requirements.md names other tests than there are: npm run fix');
+  console.error('docs/requirements.md names other tests than there are: npm run generate');
   process.exitCode = 1;
 }
 

@@ -1,38 +1,22 @@
-// Runs before every command: checks the version of Node, installs packages if the lock file has changed, and builds if
-// a source has changed. It needs no packages itself, and prints only what it does. Running Relevo needs few packages;
-// `--pack` also installs those that write the package's types, and `--dev` those for tests and checks.
+// `prestart`, `pretest` and their like: makes a command work as the first one in a fresh download. It installs missing packages, and
+// builds if a source has changed (unless `--no-build`). `--dev` adds the devDependencies, and the generated code that tests import.
 // Node 12, which Ubuntu 22.04 has, must be able to parse this file: it may use no `await` at the top level, `?.` or `??`.
-import { spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
-const INSTALLED = 'node_modules/.relevo-lock';
-const UNFINISHED = 'unfinished';
-const BUILT = 'dist/.stamp';
-/**
- * Each set of packages contains those before it. Our package bundles its code and must install without a registry, so
- * package.json has only devDependencies. The workspace scripts/small-install selects the smaller sets from them.
- */
-const SETS = [
-  { name: 'production', size: '50 MB', flags: ['--omit=dev'] },
-  { name: 'pack', size: '75 MB', flags: ['--include=dev', '--workspace=scripts/small-install'] },
-  { name: 'dev', size: 'with those for tests, 400 MB', flags: ['--include=dev'] },
-];
+/** This file exists while npm installs, and after it was killed. */
+const UNFINISHED = 'node_modules/.relevo-unfinished';
+const isDev = process.argv.includes('--dev');
 
 process.chdir(join(dirname(fileURLToPath(import.meta.url)), '..'));
 refuseOldNode();
-if (process.argv.includes('--help')) {
-  console.log(
-    'Usage: npm run build\n\nInstalls packages and builds dist/, if necessary. See CONTRIBUTING.md.',
-  );
-  process.exit(0);
-}
-setUp(SETS.find(({ name }) => process.argv.includes(`--${name}`)) || SETS[0]).catch((error) => {
+setUp().catch((error) => {
   console.error(`relevo: ${error.message}`);
-  process.exit(1);
+  // The status 1 is left to the programs, where it means that a check has failed.
+  process.exit(2);
 });
 
 function refuseOldNode() {
@@ -45,42 +29,58 @@ function refuseOldNode() {
   process.exit(2);
 }
 
-async function setUp(needed) {
-  const { stampOfSources } = await import('./sources.js');
+async function setUp() {
+  const { BUILD, TEST_CLIENT } = await import('./sources.js');
   const { alone } = await import('./setup-lock.js');
-  const hash = createHash('sha256').update(readFileSync('package-lock.json')).digest('hex');
-  const stampOf = ({ name }) => `${hash} ${process.platform} ${process.arch} ${name}`;
-  const isInstalled = () =>
-    SETS.slice(SETS.indexOf(needed)).map(stampOf).includes(textOf(INSTALLED));
-  // Code that uses a new message can't be built before that message is generated.
-  const isBuilt = () => process.argv.includes('--no-build') || textOf(BUILT) === stampOfSources();
-  if (isInstalled() && isBuilt()) return;
+  const isCurrent = ({ stampFile, stamp }) => textOf(stampFile) === stamp();
+  const isGenerated = () => !isDev || isCurrent(TEST_CLIENT);
+  const isBuilt = () => process.argv.includes('--no-build') || isCurrent(BUILD);
+  if (isInstalled() && isGenerated() && isBuilt()) return;
   await alone(async () => {
-    if (!isInstalled()) {
-      // Packages for tests stay where they were installed before.
-      const set = existsSync('node_modules/jest') ? SETS[SETS.length - 1] : needed;
-      install(set);
-      writeFileSync(INSTALLED, stampOf(set));
-    }
-    if (!isBuilt()) await import('./build.js');
+    if (!isInstalled()) install();
+    if (!isGenerated()) generate(TEST_CLIENT);
+    if (!isBuilt()) await import('../esbuild.config.js');
   });
 }
 
-function install({ size, flags }) {
+/** Compares the lock file with npm's record of what it has installed. So `npm ci` and `npm install` count too. */
+function isInstalled() {
+  const packagesOf = (file) => JSON.parse(textOf(file) || '{}').packages || {};
+  const installed = packagesOf('node_modules/.package-lock.json');
+  // The folder may have been copied from another system.
+  const bundler = `node_modules/@esbuild/${process.platform}-${process.arch}`;
+  const isNeeded = ([path, { dev, optional, devOptional }]) =>
+    path === bundler || (path !== '' && !optional && (isDev || !(dev || devOptional)));
+  return (
+    !existsSync(UNFINISHED) &&
+    Object.entries(packagesOf('package-lock.json'))
+      .filter(isNeeded)
+      .every(([path, { version }]) => path in installed && installed[path].version === version)
+  );
+}
+
+function generate({ stampFile, stamp }) {
+  const buf = 'node_modules/@bufbuild/buf/bin/buf';
+  execFileSync(process.execPath, [buf, 'generate', '--template', 'testing/buf.gen.yaml']);
+  writeFileSync(stampFile, stamp());
+}
+
+function install() {
+  // Packages for tests stay where they were installed before.
+  const withDev = isDev || existsSync('node_modules/jest');
+  const size = withDev ? 'with those for development, 400 MB' : '50 MB';
   console.error(`relevo: installing packages (${size}; only once) ...`);
   const begun = Date.now();
-  const before = textOf(INSTALLED) || UNFINISHED;
   // npm would take a package that is half unpacked for complete.
-  if (textOf(INSTALLED) === UNFINISHED) removePackages();
-  writeFileSync(INSTALLED, UNFINISHED);
+  if (existsSync(UNFINISHED)) removePackages();
+  writeFileSync(UNFINISHED, '');
   // After Ctrl+C, npm undoes its changes. This process must keep the lock until then.
   for (const signal of ['SIGINT', 'SIGHUP']) process.on(signal, () => process.exit(1));
-  // `npm ci` is stricter: it requires the packages of all platforms in the lock file, but a registry may offer only
-  // some. `--no-save` also respects the lock file, and does not change it. No package needs its install script, and only the
-  // linters need a newer Node than Relevo does.
+  // `npm ci` would first delete the packages under services that are running. `--no-save` also respects the lock file, and does not
+  // change it. No package needs its install script, and only the linters need a newer Node than Relevo does.
   const words = [
     'install',
-    ...flags,
+    withDev ? '--include=dev' : '--omit=dev',
     // `npm pack --dry-run` passes its flag on.
     '--no-dry-run',
     '--no-save',
@@ -96,9 +96,9 @@ function install({ size, flags }) {
     process.platform === 'win32'
       ? spawnSync(`npm ${words.join(' ')}`, { stdio, shell: true })
       : spawnSync('npm', words, { stdio });
+  // After an ordinary error, such as a missing network, the packages that were there remain usable.
+  if (status === 0 || status === 1) rmSync(UNFINISHED);
   if (status !== 0) {
-    // Without a network, the packages that were there remain usable.
-    if (status === 1) writeFileSync(INSTALLED, before);
     throw new Error(
       'npm install did not finish; correct any problem above, and run the command again.',
     );

@@ -1,4 +1,4 @@
-// Lists the files to build, and computes a hash that changes with any of them.
+// The inputs of what is built or generated. A stamp is a hash of them, which tells whether the output is up to date.
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 
@@ -18,8 +18,7 @@ const dashboardInputs = ['dashboard', 'simulator/scenarios'];
 
 /** The bundles contain packages, so the lock file counts too. */
 const ofTheBuild = [
-  'scripts/build.js',
-  'scripts/programs.js',
+  'esbuild.config.js',
   'scripts/package/bundle.js',
   'package.json',
   'package-lock.json',
@@ -37,15 +36,30 @@ export function sources() {
   return folders
     .flatMap(filesIn)
     .filter((name) => name.endsWith('.ts') && !name.endsWith('.test.ts') && !name.endsWith('.d.ts'))
+    .filter((name) => !name.startsWith('testing/generated/'))
     .sort();
 }
 
-/** A hash of the names and contents of all inputs of the build, and of the build script. */
-export function stampOfSources() {
-  const page = dashboardInputs.flatMap(filesIn).filter((name) => !/\.(test\.ts|md)$/.test(name));
-  const all = new Set([...sources(), ...page, ...ofTheBuild]);
+export const BUILD = {
+  stampFile: 'dist/.stamp',
+  stamp() {
+    const page = dashboardInputs.flatMap(filesIn).filter((name) => !/\.(test\.ts|md)$/.test(name));
+    return hashOf([...sources(), ...page, ...ofTheBuild]);
+  },
+};
+
+/** The client of etcd's API that only tests use. */
+export const TEST_CLIENT = {
+  stampFile: 'testing/generated/.stamp',
+  stamp() {
+    const protos = filesIn('proto').filter((name) => name.endsWith('.proto'));
+    return hashOf([...protos, 'testing/buf.gen.yaml', 'package-lock.json']);
+  },
+};
+
+function hashOf(files) {
   const hash = createHash('sha256');
-  for (const file of [...all].sort()) {
+  for (const file of [...new Set(files)].sort()) {
     hash.update(file).update('\0').update(readFileSync(file)).update('\0');
   }
   return hash.digest('hex');

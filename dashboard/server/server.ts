@@ -186,7 +186,7 @@ export class DashboardServer {
       sendText(
         response,
         503,
-        'the dashboard was not built; run node scripts/setup.js, and restart the proxy',
+        'the dashboard was not built; run npm run build, and restart the proxy',
       );
     } else {
       const file = this.#staticFiles.get(url.pathname);

@@ -1,6 +1,6 @@
 /**
  * Generates the documentation of the settings from their tables: the file .env.example, and the --help texts of nodes and
- * proxies. So the documentation always agrees with the code. `npm run fix` writes the file.
+ * proxies. So the documentation always agrees with the code. `npm run generate` writes the file.
  */
 import wrapAnsi from 'wrap-ansi';
 import type { Setting, SettingTable } from './setting.js';

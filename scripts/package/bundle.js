@@ -1,6 +1,5 @@
-// Bundles the programs and the library with all their imports. Code that programs share goes into separate chunks.
+// Bundles the programs with all their imports, and the library. Code that programs share goes into separate chunks.
 import { spawnSync } from 'node:child_process';
-import { isBuiltin } from 'node:module';
 import { basename } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
@@ -57,22 +56,10 @@ export const BUNDLED_PROTOS = [
 ];
 
 /**
- * Turns `require('fs')` of a bundled CommonJS package into an import. The library cannot use `createRequire` as the
- * programs do: it needs `import.meta.url`, which is lost when an app is bundled again.
+ * The library imports these, so that its users' tools see and update them. Its third package, leven, is bundled: Node 20.12 cannot
+ * `require` an ES module.
  */
-const importBuiltins = {
-  name: 'import-builtins',
-  setup(bundler) {
-    bundler.onResolve({ filter: /^[a-z]/ }, ({ path, kind }) =>
-      kind === 'require-call' && isBuiltin(path)
-        ? { path: path.replace('node:', ''), namespace: 'builtin' }
-        : null,
-    );
-    bundler.onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({
-      contents: `import builtin from 'node:${path}'; module.exports = builtin;`,
-    }));
-  },
-};
+const LIBRARY_IMPORTS = ['@grpc/grpc-js', '@bufbuild/protobuf'];
 
 /** Returns all bundles of the package, and the licences of the packages in them, each as { name, data }. */
 export async function bundlePackage() {
@@ -92,12 +79,17 @@ export async function bundlePackage() {
     outExtension: { '.js': '.mjs' },
     chunkNames: 'shared-[hash]',
   });
-  const library = { ...OPTIONS, define, entryPoints: MODULES, outdir: 'lib/api' };
+  const library = {
+    ...OPTIONS,
+    define,
+    entryPoints: MODULES,
+    external: LIBRARY_IMPORTS,
+    outdir: 'lib/api',
+  };
   const modules = await build({
     ...library,
     format: 'esm',
     outExtension: { '.js': '.mjs' },
-    plugins: [importBuiltins],
   });
   const common = await build({
     ...library,

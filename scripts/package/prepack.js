@@ -1,5 +1,5 @@
 // Builds the files of the package before `npm pack` archives them: library, types, command, servers, dashboard, and the
-// scripts for hosts. All code is bundled, so an installation needs no registry and runs no script.
+// scripts for hosts. The programs are bundles, so a host only unpacks them, and needs no registry.
 // The same commit, Node and npm give the same bytes. A ZIP lacks the commit's id.
 import {
   chmodSync,
@@ -13,7 +13,9 @@ import {
 import { dirname, join } from 'node:path';
 import { BUNDLED_PROTOS, bundlePackage } from './bundle.js';
 import { bundleDeclarations } from './declarations.js';
-import { CONTENTS, DESTINATION } from './folders.js';
+
+/** install.sh and the image unpack only this folder. */
+const CONTENTS = 'dist/package';
 
 const { version, bin } = JSON.parse(readFileSync('package.json', 'utf8'));
 const files = [
@@ -42,7 +44,6 @@ for (const { name, data } of files) {
   setMode(path);
 }
 for (const path of ['package.json', 'README.md', 'LICENSE', bin.relevo]) setMode(path);
-mkdirSync(DESTINATION, { recursive: true });
 
 /** npm archives the mode of a file. It must not depend on the umask, or on a ZIP, which keeps no modes. */
 function setMode(path) {

@@ -233,11 +233,6 @@ export const CASES = {
     ...NEMESIS,
     about: 'every kind of fault, several at once, with both kinds of clients',
   },
-  'nemesis-etcd-api': {
-    ...NEMESIS,
-    about: "the same, and all calls use etcd's API",
-    clients: ['etcd-api', 'etcd-api', 'etcd-api', 'etcd-api'],
-  },
   'over-etcd': { ...OVER_ETCD, about: 'no call fails while the leader of etcd or a proxy fails' },
   'etcd-resets': {
     ...OVER_ETCD,

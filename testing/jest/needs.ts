@@ -1,12 +1,12 @@
 /** Tests that need more than Node. */
 
-/**
- * Returns `describe`. If this machine lacks `what`, the tests of the block are skipped. The reporter then names them, and in CI the
- * run fails.
- */
+/** Returns `describe`. If this machine lacks `what`, the tests of the block are skipped with a warning. In CI the run then fails. */
 export function needs(what: string, isThere: boolean): (title: string, body: () => void) => void {
-  const block = isThere ? describe : describe.skip;
-  return (title, body) => block(isThere ? title : `${title} (needs ${what})`, body);
+  if (isThere) return describe;
+  return (title, body) => {
+    process.stderr.write(`NOT RUN: ${title} (needs ${what})\n`);
+    describe.skip(title, body);
+  };
 }
 
 /** Windows has no file modes, no SIGSTOP and no `sh`, and does not replace a file that is open. */

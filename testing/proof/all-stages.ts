@@ -13,7 +13,7 @@ import { execute } from './execution.js';
 import { PROGRAMS } from './programs.js';
 import { schedule } from './schedule.js';
 import type { Form, Result, Stage } from './stage.js';
-import { STAGES } from './stages.js';
+import { KINDS, STAGES } from './stages.js';
 import { countsOf, summaryOf, verdictText } from './summary.js';
 
 /**
@@ -36,7 +36,11 @@ const program = new Command('npm run proof --')
     'Every kind of test, in its long form or in the short form of .ci/run. See docs/testing.md.',
   )
   .usage('[options] [stages...]\n       npm run proof -- <program> [its options]')
-  .argument('[stages...]', 'only these stages; they must follow an option', addStage)
+  .argument(
+    '[stages...]',
+    'only these kinds of proof, or these stages; they must follow an option',
+    addStage,
+  )
   .option('--long', 'the long forms (default)')
   .option('--short', 'the short forms', false)
   .option('--list', 'prints the programs and the stages, and runs nothing', false)
@@ -85,9 +89,12 @@ function limitMsOf({ lane }: Stage, form: Form): number {
 function listing(): string {
   return [
     'Programs (npm run proof -- NAME [its options]):',
-    ...PROGRAMS.map(({ name, checks }) => `  ${name.padEnd(16)}${checks}`),
-    '\nStages (npm run proof -- --short NAME, or --long NAME):',
-    ...chosen.map(describe),
+    ...PROGRAMS.map(({ name, checks }) => `  ${name.padEnd(19)}${checks}`),
+    '\nKinds and their stages (npm run proof -- --short NAME, or --long NAME):',
+    ...[...KINDS].flatMap(([kind, stages]) => {
+      const shown = stages.filter((stage) => chosen.includes(stage));
+      return shown.length === 0 ? [] : [`\n== ${kind}`, ...shown.map(describe)];
+    }),
   ].join('\n');
 }
 
@@ -100,9 +107,11 @@ function describe(stage: Stage): string {
 }
 
 function addStage(name: string, earlier: readonly Stage[] = []): readonly Stage[] {
-  const stage = STAGES.find((each) => each.name === name);
-  if (stage !== undefined) return [...earlier, stage];
-  throw new InvalidArgumentError('There is no such stage; npm run proof -- --list shows all.');
+  const stages = KINDS.get(name) ?? STAGES.filter((each) => each.name === name);
+  if (stages.length > 0) return [...earlier, ...stages];
+  throw new InvalidArgumentError(
+    'There is no such kind or stage; npm run proof -- --list shows all.',
+  );
 }
 
 function seedOf(text: string): number {

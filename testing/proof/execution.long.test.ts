@@ -26,12 +26,15 @@ function run(
   });
 }
 
-function writesReport(passed: number, failed: number, unloaded: number): string {
+function writesReport(passed: number, failed: number, unloaded: number, more = {}): string {
   const report = {
     numPassedTests: passed,
     numFailedTests: failed,
+    numTotalTests: passed + failed,
+    snapshot: { unchecked: 0, filesRemoved: 0 },
     numRuntimeErrorTestSuites: unloaded,
     testResults: [{ name: 'slow.test.ts', startTime: 1_000, endTime: 13_000 }],
+    ...more,
   };
   return `echo '${JSON.stringify(report)}' >"$REPORT"`;
 }
@@ -66,7 +69,8 @@ test.each([
   'exit 77',
   'echo "NOT RUN: no browser"; exit 77',
   'echo "java: NOT RUN: no mvn"',
-  `echo "require('node:test')('a', { skip: true })" | node --test-reporter=spec`,
+  writesReport(0, 0, 0, { numTotalTests: 1 }),
+  writesReport(0, 0, 0, { snapshot: { unchecked: 1, filesRemoved: 0 } }),
 ])('in CI, a stage that did not run completely has failed: %s', async (command) => {
   expect(lastLineOf([await run('required', command, { mustRun: true })])).toBe(
     '0 passed, 1 failed',

@@ -17,8 +17,7 @@ export interface Conditions {
 }
 
 const NOT_RUN = 77;
-/** A line of our own programs, or of the summary of `node --test`, which deploy/aws uses. */
-const PART_NOT_RUN = /^.*(\bNOT RUN\b|ℹ (skipped|todo) [1-9]).*/m;
+const PART_NOT_RUN = /^.*\bNOT RUN\b.*/m;
 /** How long a stage may clean up after SIGTERM. */
 const GRACE_MS = 10_000;
 
@@ -53,9 +52,10 @@ export async function execute(stage: Stage, command: string, given: Conditions):
   clearTimeout(timer);
   given.signal.removeEventListener('abort', interrupt);
   const output = textOf(file('log'));
+  const report = JSON.parse(textOf(file('json')) || 'null') as JestReport | null;
   if (status === NOT_RUN) reason = output.trim().split('\n').at(-1)?.trim() ?? '';
   else if (status !== 0) reason ||= `exit status ${status}`;
-  else if (given.mustRun) reason ||= PART_NOT_RUN.exec(output)?.[0] ?? '';
+  else if (given.mustRun) reason ||= PART_NOT_RUN.exec(output)?.[0] ?? gapIn(report);
   const isExcused = status === NOT_RUN && !given.mustRun;
   return {
     stage,
@@ -66,7 +66,7 @@ export async function execute(stage: Stage, command: string, given: Conditions):
     startSeconds,
     seconds: process.uptime() - startSeconds,
     processorSeconds: processorSecondsOf(textOf(file('times'))),
-    ...testsOf(textOf(file('json'))),
+    ...testsOf(report),
   };
 }
 
@@ -106,13 +106,22 @@ function processorSecondsOf(times: string): number {
 interface JestReport {
   readonly numPassedTests: number;
   readonly numFailedTests: number;
+  readonly numTotalTests: number;
+  readonly snapshot: { readonly unchecked: number; readonly filesRemoved: number };
   readonly numRuntimeErrorTestSuites: number;
   readonly testResults: readonly { name: string; startTime: number; endTime: number }[];
 }
 
-function testsOf(text: string): Pick<Result, 'tests' | 'testFiles'> {
-  if (text === '') return { tests: null, testFiles: [] };
-  const report = JSON.parse(text) as JestReport;
+/** What a successful run of Jest has left unchecked; empty if there is nothing. */
+function gapIn(report: JestReport | null): string {
+  if (report === null) return '';
+  const { numPassedTests, numTotalTests, snapshot } = report;
+  if (numPassedTests < numTotalTests) return `only ${numPassedTests} of ${numTotalTests} tests ran`;
+  return snapshot.unchecked + snapshot.filesRemoved > 0 ? 'a snapshot is obsolete' : '';
+}
+
+function testsOf(report: JestReport | null): Pick<Result, 'tests' | 'testFiles'> {
+  if (report === null) return { tests: null, testFiles: [] };
   return {
     tests: {
       passed: report.numPassedTests,

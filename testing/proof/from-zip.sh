@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# from-zip.sh COMMAND...: runs the command in a download of the last commit: a ZIP without .git and without modes, which is
-# unpacked into a path with spaces.
+# A first use of a download of the last commit: a ZIP without .git and without modes, unpacked into a path with spaces.
 set -euo pipefail
 
 folder=$(mktemp -d)
@@ -9,4 +8,18 @@ git archive --format=zip --output="$folder/relevo.zip" HEAD
 unzip -q "$folder/relevo.zip" -d "$folder/relevo main (1)"
 cd "$folder/relevo main (1)"
 find . -type f -exec chmod a-x {} +
-"$@"
+
+# Five first commands at once. One installs and builds, and the others wait for it.
+started=()
+for service in leader follower proxy client; do
+  npm run -s "$service" -- --help >"$folder/$service" &
+  started+=($!)
+done
+npm start -- --smoke
+for pid in "${started[@]}"; do wait "$pid"; done
+for service in leader follower proxy client; do grep -q '^Usage: ' "$folder/$service"; done
+
+if [[ -e node_modules/jest || -e node_modules/typescript ]]; then
+  echo 'The first start has installed tools for development.'
+  exit 1
+fi

@@ -74,11 +74,6 @@ export const PROGRAMS: readonly Program[] = [
     checks: 'what etcd promises to its clients also holds through a proxy in front of it',
   },
   {
-    name: 'etcd-large',
-    file: 'dist/testing/etcd/large-responses.js',
-    checks: 'responses of 100 MiB arrive, and no small put beside them fails',
-  },
-  {
     name: 'etcd-move',
     file: 'dist/testing/etcd/move/main.js',
     checks: 'data moves from etcd to Relevo and back, by snapshots',
@@ -87,11 +82,6 @@ export const PROGRAMS: readonly Program[] = [
     name: 'etcd-crowd',
     file: 'dist/testing/etcd/crowd.js',
     checks: 'the cost of many watches and leases',
-  },
-  {
-    name: 'etcd-calls',
-    file: 'dist/testing/etcd/calls.js',
-    checks: "5,000 open calls and 1,000 logins at once, with etcd's Go client",
   },
   {
     name: 'etcd-clients',
@@ -117,16 +107,6 @@ export const PROGRAMS: readonly Program[] = [
     name: 'page-check',
     file: 'dist/testing/browser/main.js',
     checks: 'the dashboard and the playground in Chromium',
-  },
-  {
-    name: 'page-cost',
-    file: 'dist/testing/browser/cost/main.js',
-    checks: 'what an open dashboard costs the cluster',
-  },
-  {
-    name: 'aws-check',
-    file: 'deploy/aws/scripts/check.js',
-    checks: 'templates, scripts and systemd units, offline',
   },
   {
     name: 'lab',

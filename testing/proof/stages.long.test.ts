@@ -15,9 +15,6 @@ function filesOf(stage: string): string[] {
 
 test('CI runs every test file of the repository', () => {
   const all = repositoryFiles().filter((file) => /[._](test|spec)\.\w+$/.test(file));
-  // Without names, aws-check runs `npm test` of that package.
-  expect(shortFormOf('aws')).toContain('aws-check &&');
-  expect(textOf('deploy/aws/package.json')).toContain(' test/*.test.ts"');
   expect(shortFormOf('alerts')).toContain('alerts_test.yml');
   expect(shortFormOf('kubernetes-checks')).toContain('tally_test.go');
   expect(textOf('testing/end-to-end/releases/examples.long.test.ts')).toContain(
@@ -25,8 +22,7 @@ test('CI runs every test file of the repository', () => {
   );
   const inCi = [
     'examples/failover.test.mjs',
-    ...['test', 'long-tests', 'computing-tests'].flatMap(filesOf),
-    ...all.filter((file) => /^deploy\/aws\/test\/[^/]+\.test\.ts$/.test(file)),
+    ...['test', 'long-tests', 'computing-tests', 'aws-tests'].flatMap(filesOf),
     'deploy/monitoring/prometheus/alerts_test.yml',
     'testing/etcd/kubernetes/go/client/tally_test.go',
   ];

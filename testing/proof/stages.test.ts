@@ -1,6 +1,6 @@
 import { packageJson, textOf } from '../repository/tree.js';
 import { PROGRAMS } from './programs.js';
-import { STAGES } from './stages.js';
+import { KINDS, STAGES } from './stages.js';
 
 const shortForms = STAGES.map(({ short }) => short ?? '').join('\n');
 const longForms = STAGES.map(({ long }) => long).join('\n');
@@ -9,8 +9,9 @@ const longForms = STAGES.map(({ long }) => long).join('\n');
 const scriptsIn = (text: string): string[] =>
   [...text.matchAll(/npm run (?:-s )?(?:proof -- )?([\w:-]+)/g)].map(([, name = '']) => name);
 
-test('the names of the stages differ', () => {
-  expect(new Set(STAGES.map(({ name }) => name)).size).toBe(STAGES.length);
+test('the names of the kinds and stages differ', () => {
+  const names = [...KINDS.keys(), ...STAGES.map(({ name }) => name)];
+  expect([...new Set(names)]).toEqual(names);
 });
 
 test('the scripts that the stages name exist', () => {
@@ -20,11 +21,15 @@ test('the scripts that the stages name exist', () => {
   expect(known).toEqual(expect.arrayContaining(scriptsIn(commands)));
 });
 
-test('each test program of the documents has a stage, and nearly all have a short form', () => {
-  const [, table = ''] = textOf('docs/testing.md').split(/^## .*$/m);
-  const programs = new Set(table.split('\n').flatMap((row) => scriptsIn(row.split('|')[2] ?? '')));
+test('docs/testing.md explains each kind', () => {
+  const explained = textOf('docs/testing.md').match(/(?<=^\| \*\*)[\w-]+/gm);
+  expect(explained?.sort()).toEqual([...KINDS.keys()].sort());
+});
+
+test('each test program has a stage, and nearly all have a short form', () => {
+  const programs = PROGRAMS.map(({ name }) => name);
   const missingIn = (commands: string): string[] =>
-    [...programs].filter((name) => !scriptsIn(commands).includes(name)).sort();
+    programs.filter((name) => !scriptsIn(commands).includes(name)).sort();
   expect(missingIn(longForms)).toEqual([]);
   expect(missingIn(shortForms)).toEqual(['kubernetes']);
 });
@@ -37,9 +42,7 @@ test('each stage that CI leaves out is in the list of docs/testing.md', () => {
 
 test('the smoke runs from a ZIP on the oldest release of Node that package.json allows', () => {
   const [, oldest] = /"node": ">=(.*)"/.exec(textOf('package.json')) ?? [];
-  expect(shortForms).toMatch(
-    new RegExp(`on-node.sh ${oldest}.0 .*from-zip.sh npm start -- --smoke`),
-  );
+  expect(shortForms).toMatch(new RegExp(`on-node.sh ${oldest}.0 .*from-zip.sh`));
 });
 
 test('the long form of the simulator has new seeds in each run, and no short form has', () => {
@@ -47,8 +50,7 @@ test('the long form of the simulator has new seeds in each run, and no short for
   expect(shortForms).not.toContain('$SEED');
 });
 
-test('the image has the release of Node on which the smoke and a fault series run', () => {
+test('the image has the release of Node on which CI runs', () => {
   const [, major] = /^FROM node:(\d+)/m.exec(textOf('deploy/docker/Dockerfile')) ?? [];
-  expect(shortForms).toMatch(new RegExp(`on-node.sh ${major} .* --smoke`));
-  expect(shortForms).toMatch(new RegExp(`on-node.sh ${major} .* series`));
+  expect(textOf('.ci/run')).toContain(`on-node.sh ${major} `);
 });

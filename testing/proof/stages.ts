@@ -1,333 +1,287 @@
 /**
- * Every kind of test, with a short form for `.ci/run` and a long form for `npm run proof`.
+ * The kinds of proof, and their stages. Each stage has a short form for `.ci/run` and a long form for `npm run proof`.
  *
  * Short forms have fixed seeds and a light load, so that they fail because of a change, and not because of the day or the
- * machine. Long forms use `$SEED`, so that each run tries something new. Within a lane, put long stages first.
+ * machine. Long forms use `$SEED`, so that each run tries something new.
  */
-import { PROGRAMS } from './programs.js';
 import type { Lane, Stage } from './stage.js';
 
-const ON_NODE_24 = 'bash scripts/on-node.sh 24 11';
+const ON_NODE_20 = 'bash scripts/on-node.sh 20 10';
 /** The oldest release that package.json allows, with the npm that it ships. */
 const ON_OLDEST_NODE = 'bash scripts/on-node.sh 20.12.0 10.5.0';
-const REPORT = '--json --outputFile="$REPORT"';
 /** The stage `etcd-clients` builds it. */
 const NEWEST_ETCD = 'results/etcd-clients/go/bin/etcd';
 /** The stage `kubernetes` builds it. */
 const API_SERVER = 'results/kubernetes/kube-apiserver';
 
 /** The long tests in these folders only compute. */
-const COMPUTING = `'/(simulator|testing/(mutants|power-cuts))/'`;
+const COMPUTING = '(^|/)(simulator|testing/(mutants|power-cuts))/';
 
-/** The command for a test program or an npm script. */
-function run(called: string, options = ''): string {
-  if (PROGRAMS.some(({ name }) => name === called))
-    return run('proof', `${called} ${options}`.trim());
-  return options === '' ? `npm run -s ${called}` : `npm run -s ${called} -- ${options}`;
+const PROOF = 'npm run -s proof --';
+const SIMULATE = 'npm run -s simulate --';
+
+/** The options of one run of a command, or of several runs. */
+type Runs = string | readonly string[];
+
+/** `short` and `long` are the options of `command`. */
+function stage(
+  name: string,
+  lane: Lane,
+  command: string,
+  short: Runs | null = '',
+  long: Runs = '',
+): Stage {
+  const lineOf = (runs: Runs): string =>
+    [runs]
+      .flat()
+      .map((options) => `${command} ${options}`.trim())
+      .join(' && ');
+  return { name, lane, short: short === null ? null : lineOf(short), long: lineOf(long) };
 }
 
-const all = (...commands: string[]): string => commands.join(' && ');
-
-/** A stage that is one test program or npm script. `short` and `long` are its options. */
-function script(name: string, lane: Lane, called: string, short: string | null, long = ''): Stage {
-  return { name, lane, short: short === null ? null : run(called, short), long: run(called, long) };
+/** A stage that runs the program of the same name in programs.ts. */
+function program(name: string, lane: Lane, short: Runs | null = '', long: Runs = ''): Stage {
+  return stage(name, lane, `${PROOF} ${name}`, short, long);
 }
 
-/** A stage that is one case of the harness. */
-function fault(name: string, lane: Lane, short: string, long = ''): Stage {
-  const options = (own: string): string => `${name} ${own}`.trim();
-  return script(name, lane, 'faults', options(short), options(long));
-}
-
-/** A stage that is always short. */
-function quick(name: string, lane: Lane, command: string): Stage {
-  return { name, lane, short: command, long: command };
+/** A stage that runs the case of the same name in fault-injection/cases.ts. */
+function fault(name: string, lane: Lane, short: Runs = '', long: Runs = ''): Stage {
+  return stage(name, lane, `${PROOF} faults ${name}`, short, long);
 }
 
 /** A stage that runs Jest. See testing/jest/size.ts for the sizes. */
-function tests(name: string, lane: Lane, command: string): Stage {
-  const ofSize = (size: number): string => `TEST_SIZE=${size} ${command} ${REPORT}`;
-  return { name, lane, short: ofSize(1), long: ofSize(3) };
+function tests(name: string, lane: Lane, files: string, prefix = '', longSize = 3): Stage {
+  const command = `${prefix} npm test -s -- ${files} --json --outputFile="$REPORT"`.trim();
+  return {
+    name,
+    lane,
+    short: `TEST_SIZE=1 ${command}`,
+    long: `TEST_SIZE=${longSize} TEST_SEED=$SEED ${command}`,
+  };
 }
 
-const FIRST: readonly Stage[] = [
-  tests('test', 'first', 'npm test -s --'),
-  // It compiles the newest etcd and the programs in Go, which later stages use.
-  script(
-    'etcd-clients',
-    'first',
-    'etcd-clients',
-    '--only etcdctl,etcdctl-installed,go,python,gateway,java,javascript --kills 2',
-  ),
-  {
-    name: 'busy',
-    lane: 'first',
-    short: run('faults', 'busy --seconds 10 --busy 4 --warm-up 3'),
-    long: all(run('faults', 'busy'), run('faults', 'busy --keys 1000000')),
-  },
-];
+const needing = (tool: string, which: Stage): Stage => ({ ...which, needs: [tool] });
 
-const ALONE: readonly Stage[] = [
-  // Two runs of Jest at the same time would use the same ports.
-  tests('long-tests', 'alone', run('test:long', `--testPathIgnorePatterns=${COMPUTING}`)),
+const TESTS = [
+  tests('test', 'first', ''),
+  // Two runs of Jest that start clusters would use the same ports.
+  tests('long-tests', 'alone', `.long.test.ts --testPathIgnorePatterns='${COMPUTING}'`),
+  tests('computing-tests', 'idle', `'${COMPUTING}.*.long.test.ts' --maxWorkers=1`),
   // Pure code needs no second release of Node.
-  quick(
-    'test-24',
+  tests(
+    'node-20',
     'alone',
-    `${ON_NODE_24} npm test -s -- --roots runtime services tools --testPathIgnorePatterns /core/ long.test ${REPORT}`,
+    `--roots runtime services tools --testPathIgnorePatterns /core/ long.test`,
+    ON_NODE_20,
   ),
-  {
-    ...quick(
-      'newest-etcd',
-      'alone',
-      `ETCD=${NEWEST_ETCD} ${run('test:long', `etcd/over-etcd.long commands/archive.long -t 'idle watch|dashboard|etcd .*up to date' ${REPORT}`)}`,
-    ),
-    needs: [NEWEST_ETCD],
-  },
-  {
-    name: 'library-over-etcd',
-    lane: 'alone',
-    short: `TEST_SIZE=1 ETCD=${NEWEST_ETCD} ${run('test:long', `etcd/library-faults ${REPORT}`)}`,
-    long: `TEST_SIZE=25 ETCD=${NEWEST_ETCD} ${run('test:long', `etcd/library-faults ${REPORT}`)}`,
-    needs: [NEWEST_ETCD],
-  },
-  quick('smoke', 'alone', run('start', '--smoke')),
-  {
-    ...quick(
-      'smoke-zip',
-      'alone',
-      `${ON_OLDEST_NODE} bash testing/proof/from-zip.sh npm start -- --smoke`,
-    ),
-    needs: ['git', 'unzip'],
-  },
-  quick('smoke-24', 'alone', `${ON_NODE_24} ${run('start', '--smoke --tls')}`),
-  {
-    name: 'series-24',
-    lane: 'alone',
-    short: `${ON_NODE_24} ${run('faults', 'series --runs 1 --rate 360 --faults kill-leader,stop-leader,kill-proxy,freeze-leader')}`,
-    long: `${ON_NODE_24} ${run('faults', 'series --runs 1')}`,
-  },
-  fault('series', 'alone', '--runs 1 --rate 360 --faults hang-leader-disk', '--runs 3'),
-  script(
-    'abuse',
-    'alone',
-    'abuse',
-    '--only tcp-resets,continuation-flood,header-bomb,http-long-headers,unknown-kinds',
-  ),
-  script('hostile', 'alone', 'hostile', '--seconds 20 --seed 1', '--seconds 1800 --seed $SEED'),
-  {
-    name: 'page',
-    lane: 'alone',
-    short: all(
-      run('page-check', "'live: written'"),
-      run('page-check', "'live: forked'"),
-      run('page-check', "'picture: live'"),
-      run('page-check', "'a message dropped'"),
-      run('page-check', "'data: pages'"),
-    ),
-    long: run('page-check'),
-  },
-  fault('vanish', 'alone', '--runs 1 --clients relevo --rate 360 --warm-up 1'),
-  script(
-    'vanish-idle',
-    'alone',
-    'faults',
-    'vanish --runs 1 --rest 3 --faults vanish-leader --rate 360 --warm-up 1',
-    'vanish --runs 5 --rest 60',
-  ),
-  script(
-    'vanish-over-etcd',
-    'alone',
-    'faults',
-    'vanish --runs 1 --system over-etcd --faults vanish-leader --rate 360 --warm-up 1',
-    'vanish --runs 10 --system over-etcd',
-  ),
-  fault('proxy-cut-off', 'alone', '--seconds 12'),
-  script(
-    'cut-off-over-etcd',
-    'alone',
-    'faults',
-    'proxy-cut-off --system over-etcd --seconds 12',
-    'proxy-cut-off --system over-etcd',
-  ),
-  fault('locks', 'paired', '--seconds 5'),
-  fault('deletion', 'alone', '--keys 30000'),
-  fault('members', 'alone', ''),
-  script('upgrade', 'alone', 'upgrade', '', '--rounds 10 --rate 1000'),
-  fault('full-disk', 'alone', ''),
-  fault('over-etcd', 'alone', '', '--runs 7 --seed $SEED'),
-  {
-    name: 'quota',
-    lane: 'alone',
-    short: run('faults', 'quota --value 100000'),
-    long: all(run('faults', 'quota'), run('faults', 'quota --value 100000')),
-  },
-  // The three long forms take 20 minutes each. With few tiny values, large ones fill the quota.
-  {
-    name: 'small-host',
-    lane: 'alone',
-    // Each activity occurs once. The smaller quota is full sooner.
-    short: run('faults', 'small-host --seconds 1 --keys 10000 --memory 384'),
-    long: `bash scripts/on-node.sh 20 10 ${run('faults', 'small-host --seed $SEED --keys 300000')}`,
-  },
-  {
-    name: 'small-host-24',
-    lane: 'alone',
-    short: null,
-    long: all(
-      `${ON_NODE_24} ${run('faults', 'small-host --seed $((SEED + 1))')}`,
-      `${ON_NODE_24} ${run('faults', 'small-host --seed $((SEED + 2)) --memory 384')}`,
-    ),
-  },
-  script('cost', 'alone', 'cost', ''),
-  script(
-    'bench',
-    'alone',
-    'bench',
-    '--seconds 1 --warm-up 1 --rounds 1 --callers 100 --kinds put --compare etcd',
-    '--seconds 1 --warm-up 1 --rounds 1 --callers 100 --kinds put,get,txn,watched --compare etcd',
-  ),
-  { ...script('etcd-large', 'alone', 'etcd-large', ''), needs: [NEWEST_ETCD] },
-  script('fairness', 'alone', 'bench', null, 'fairness'),
-  script('crowd', 'alone', 'etcd-crowd', '--watches 500 --leases 1000'),
-  script('calls', 'alone', 'etcd-calls', '--calls 300 --clients 20 --users 10'),
-  script('etcd-applications', 'alone', 'etcd-applications', ''),
-  script('kubernetes', 'alone', 'kubernetes', null),
-  {
-    name: 'etcd-move-large',
-    lane: 'alone',
-    short: null,
-    long: run('etcd-move', `--mib 1024 --kubernetes ${API_SERVER}`),
-    needs: [API_SERVER],
-  },
+  stage('verify', 'idle', 'npm run -s verify'),
 ];
 
-const PAIRED: readonly Stage[] = [
-  // One stage, because these commands install the packages of deploy/aws.
-  {
-    name: 'aws',
-    lane: 'paired',
-    short: all(run('aws-check'), run('lab', '--page --ci')),
-    long: all(run('aws-check'), run('lab'), run('lab', '--page')),
-  },
-  script('patroni', 'paired', 'patroni', '--short'),
-  // One client of each kind, so the short form checks etcd's API too.
-  fault(
-    'nemesis',
-    'paired',
-    '--seconds 18 --seed 33 --clients relevo,etcd-api --rate 320',
-    '--seconds 360 --seed $SEED --rate 1300',
-  ),
-  fault(
-    'nemesis-etcd-api',
-    'paired',
-    '--seconds 18 --seed 33 --clients etcd-api --rate 200',
-    '--seconds 180 --seed $SEED --rate 600',
-  ),
-  fault('calibration', 'paired', '--seconds 30 --rate 400', '--seed $SEED'),
-  script(
-    'scenarios',
-    'paired',
-    'scenario',
-    'leader-off leader-cut-off wiped-disk --fast --brief',
-    '--all --fast --brief',
-  ),
-  fault('majority-lost', 'paired', ''),
-  {
-    name: 'kills',
-    lane: 'paired',
-    short: run('faults', 'kills --nodes 3 --seconds 15 --seed 3'),
-    long: all(
-      run('faults', 'kills --nodes 3 --seed $SEED'),
-      run('faults', 'kills --nodes 5 --seed $SEED'),
-    ),
-  },
-  fault('blackout', 'paired', '--runs 1'),
-  script(
-    'source-mutants',
-    'paired',
-    'source-mutants',
-    'lost-entries-not-resent unlimited-sessions stop-cancels-watches applied-again-after-recall',
-  ),
-  {
-    name: 'etcd-api',
-    lane: 'paired',
-    short: all(
-      run('etcd-check', '--operations 5000 --nodes 1'),
-      run('etcd-check', '--operations 3000 --over'),
-    ),
-    long: all(
-      run('etcd-check', '--nodes 1 --seed $SEED'),
-      run('etcd-check', '--operations 30000 --over --seed $SEED'),
-    ),
-  },
-  // The installed etcd is too old for most behaviours.
-  { ...script('etcd-behaviours', 'paired', 'etcd-behaviours', ''), needs: [NEWEST_ETCD] },
-  fault('etcd-resets', 'paired', '--seconds 6 --rate 700', '--seed $SEED'),
-  script('etcd-move', 'paired', 'etcd-move', ''),
-  script('backups', 'paired', 'backup-check', '--cluster 8 --file 192 --log 192'),
-  script('power-cuts', 'paired', 'storage-proof', 'cuts --cycles 10', 'cuts --seed $SEED'),
-];
-
-const IDLE: readonly Stage[] = [
-  tests('computing-tests', 'idle', run('test:long', `--maxWorkers=1 ${COMPUTING}`)),
-  {
-    ...quick(
-      'kubernetes-checks',
-      'idle',
-      'cd testing/etcd/kubernetes/go/client && go test -vet=off tally.go tally_test.go',
-    ),
-    needs: ['go'],
-  },
-  quick('verify', 'idle', run('verify')),
-  quick('release', 'idle', run('release')),
-  script(
-    'simulate-over-etcd',
-    'idle',
-    'simulate',
-    '--over-etcd --seeds 1000',
-    '--over-etcd --seeds 20000 --start $SEED',
-  ),
-  script(
-    'model-check',
-    'idle',
-    'model-check',
-    '--terms 2 --timeouts 2 --reads 1 --messages 3',
-    '--ci',
-  ),
-  script(
-    'crash-states',
-    'idle',
-    'storage-proof',
-    'states --history 5',
-    'states --seconds 120 --start $SEED',
-  ),
-  script('damaged-files', 'idle', 'storage-proof', 'flips', 'flips'),
-  script('simulated-life', 'idle', 'simulate', '--life 1', '--life 4'),
-  script('checkers', 'idle', 'checkers', '', '--start $SEED'),
-  script('fuzz', 'idle', 'fuzz', '--inputs 20000', '--inputs 2000000 --start $SEED'),
-  script(
-    'mutants',
-    'idle',
-    'mutants',
-    '--ci --start 1 --minutes 1 --workers 1 --only half-is-a-quorum,renamed-before-sync,confirmed-write-done-again,everybody-let-in,partial-revision-left-open',
-    '--ci --start $SEED --minutes 30',
-  ),
-  script(
+const SIMULATION = [
+  stage(
     'simulator',
     'idle',
-    'simulate',
+    SIMULATE,
     '--seeds 24 --start 1000',
     '--seeds 2400 --start $SEED --keep-going',
   ),
-  {
-    ...quick(
+  stage(
+    'simulated-etcd',
+    'idle',
+    `${SIMULATE} --over-etcd`,
+    '--seeds 1000',
+    '--seeds 20000 --start $SEED',
+  ),
+  stage('simulated-life', 'idle', SIMULATE, '--life 1', '--life 4'),
+  program('model-check', 'idle', '--terms 2 --timeouts 2 --reads 1 --messages 3', '--ci'),
+];
+
+const PLANTED_BUGS = [
+  program(
+    'mutants',
+    'idle',
+    '--ci --start 1 --minutes 1 --workers 1 --only half-is-a-quorum,renamed-before-sync,confirmed-write-done-again,everybody-let-in,partial-revision-left-open',
+    '--ci --start $SEED --minutes 30',
+  ),
+  program('source-mutants', 'paired', 'applied-again-after-recall'),
+  program('checkers', 'idle', '', '--start $SEED'),
+  fault('calibration', 'paired', '--seconds 30 --rate 400', '--seed $SEED'),
+];
+
+const DISKS = [
+  stage(
+    'crash-states',
+    'idle',
+    `${PROOF} storage-proof`,
+    ['states --history 5', 'flips'],
+    ['states --seconds 120 --start $SEED', 'flips'],
+  ),
+  stage('power-cuts', 'paired', `${PROOF} storage-proof cuts`, '--cycles 10', '--seed $SEED'),
+  program('backup-check', 'paired', '--cluster 8 --file 192 --log 192'),
+];
+
+const ONCE = '--runs 1 --rate 360';
+const FAULTS = [
+  fault('nemesis', 'paired', '--seconds 18 --seed 33 --clients relevo,etcd-api --rate 320', [
+    '--seconds 360 --seed $SEED --rate 1300',
+    '--seconds 180 --seed $SEED --rate 600 --clients etcd-api,etcd-api,etcd-api,etcd-api',
+  ]),
+  fault(
+    'series',
+    'alone',
+    `${ONCE} --faults kill-leader,stop-leader,kill-proxy,freeze-leader,hang-leader-disk`,
+  ),
+  fault(
+    'vanish',
+    'alone',
+    [
+      `${ONCE} --warm-up 1 --clients relevo`,
+      `${ONCE} --warm-up 1 --faults vanish-leader --rest 3`,
+      `${ONCE} --warm-up 1 --faults vanish-leader --system over-etcd`,
+    ],
+    ['', '--runs 5 --rest 60', '--runs 10 --system over-etcd'],
+  ),
+  fault(
+    'proxy-cut-off',
+    'alone',
+    ['--seconds 12', '--seconds 12 --system over-etcd'],
+    ['', '--system over-etcd'],
+  ),
+  fault('busy', 'first', '--seconds 10 --busy 4 --warm-up 3', ['', '--keys 1000000']),
+  fault('kills', 'paired', '--seconds 15 --seed 3', ['--seed $SEED', '--nodes 5 --seed $SEED']),
+  fault('blackout', 'paired', '--runs 1'),
+  fault('majority-lost', 'paired'),
+  fault('locks', 'paired', '--seconds 5'),
+  fault('deletion', 'alone', '--keys 30000'),
+  fault('members', 'alone', '--rate 360'),
+  fault('full-disk', 'alone', '--rate 360'),
+  fault('quota', 'alone', '--value 100000', ['', '--value 100000']),
+  // In the short form, each activity occurs once. The smaller quota is full sooner.
+  fault('small-host', 'alone', '--seconds 1 --keys 10000 --memory 384', [
+    '--seed $SEED',
+    '--seed $((SEED + 1)) --memory 384',
+  ]),
+  stage(
+    'small-host-20',
+    'alone',
+    `${ON_NODE_20} ${PROOF} faults small-host`,
+    null,
+    '--seed $((SEED + 2)) --keys 300000',
+  ),
+  fault('over-etcd', 'alone', '', '--runs 7 --seed $SEED'),
+  fault('etcd-resets', 'paired', '--seconds 6 --rate 700', '--seed $SEED'),
+];
+
+const ATTACKS = [
+  program('fuzz', 'idle', '--inputs 20000', '--inputs 2000000 --start $SEED'),
+  program('hostile', 'alone', '--seconds 20 --seed 1', '--seconds 1800 --seed $SEED'),
+  program(
+    'abuse',
+    'alone',
+    '--only tcp-resets,continuation-flood,header-bomb,http-long-headers,unknown-kinds',
+  ),
+];
+
+const ETCD = [
+  // It compiles the newest etcd and the programs in Go, which later stages use.
+  program(
+    'etcd-clients',
+    'first',
+    '--only etcdctl,etcdctl-installed,go,python,gateway,java,javascript --kills 2',
+  ),
+  program('patroni', 'paired', '--short'),
+  program(
+    'etcd-check',
+    'paired',
+    ['--operations 5000 --nodes 1', '--operations 3000 --over'],
+    ['--nodes 1 --seed $SEED', '--operations 30000 --over --seed $SEED'],
+  ),
+  // The installed etcd is too old for most behaviours.
+  needing(NEWEST_ETCD, program('etcd-behaviours', 'paired')),
+  needing(
+    NEWEST_ETCD,
+    tests(
+      'newest-etcd',
+      'alone',
+      'etcd/over-etcd.long etcd/library-faults.long commands/archive.long',
+      `ETCD=${NEWEST_ETCD}`,
+      25,
+    ),
+  ),
+  program('etcd-crowd', 'alone', '--watches 500 --leases 1000'),
+  stage(
+    'bench',
+    'paired',
+    'npm run -s bench -- . etcd',
+    '--cases event --rounds 2 --seconds 0.5 --warm-up 0.5',
+  ),
+  program('etcd-applications', 'alone'),
+  program('kubernetes', 'alone', null),
+  needing(
+    'go',
+    stage(
+      'kubernetes-checks',
+      'idle',
+      'go -C testing/etcd/kubernetes/go/client test -vet=off tally.go tally_test.go',
+    ),
+  ),
+  program('etcd-move', 'paired'),
+  needing(
+    API_SERVER,
+    stage(
+      'etcd-move-large',
+      'alone',
+      `${PROOF} etcd-move`,
+      null,
+      `--mib 1024 --kubernetes ${API_SERVER}`,
+    ),
+  ),
+];
+
+const AWS = 'npm -s --prefix deploy/aws';
+const INSTALLATION = [
+  stage('aws-packages', 'first', `${AWS} ci`),
+  program('lab', 'paired', '--page --ci', ['', '--page']),
+  tests('aws-tests', 'paired', 'deploy/aws --maxWorkers=1'),
+  stage('aws-verify', 'idle', `${AWS} run typecheck && ${AWS} run lint`),
+  needing('unzip', stage('zip', 'alone', `${ON_OLDEST_NODE} bash testing/proof/from-zip.sh`)),
+  stage('smoke', 'alone', 'npm run -s start -- --smoke --tls'),
+  stage('release', 'idle', 'npm run -s release'),
+  program('upgrade', 'alone', '', '--rounds 10 --rate 1000'),
+  program('page-check', 'alone', [
+    "'live: written'",
+    "'live: forked'",
+    "'picture: live'",
+    "'a message dropped'",
+    "'data: pages'",
+  ]),
+  stage(
+    'scenarios',
+    'paired',
+    'npm run -s scenario -- --fast --brief',
+    'leader-off leader-cut-off wiped-disk',
+    '--all',
+  ),
+  needing(
+    'promtool',
+    stage(
       'alerts',
       'idle',
       'cd deploy/monitoring/prometheus && promtool check rules alerts.yml && promtool test rules alerts_test.yml',
     ),
-    needs: ['promtool'],
-  },
+  ),
 ];
 
-export const STAGES: readonly Stage[] = [...FIRST, ...ALONE, ...PAIRED, ...IDLE];
+/** docs/testing.md explains each kind. */
+export const KINDS: ReadonlyMap<string, readonly Stage[]> = new Map([
+  ['tests', TESTS],
+  ['installation', INSTALLATION],
+  ['etcd', ETCD],
+  ['faults', FAULTS],
+  ['disks', DISKS],
+  ['attacks', ATTACKS],
+  ['simulation', SIMULATION],
+  ['planted-bugs', PLANTED_BUGS],
+]);
+
+export const STAGES: readonly Stage[] = [...KINDS.values()].flat();

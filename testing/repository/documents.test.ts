@@ -33,3 +33,9 @@ test.each([
 ])('R66 the README has %s', (_topic, text) => {
   expect(textOf('README.md')).toContain(text);
 });
+
+test('no command of the README has a comment, which zsh and cmd.exe would pass on as arguments', () => {
+  const blocks = textOf('README.md').match(/^```sh\n[^`]*/gm) ?? [];
+  expect(blocks.join()).toContain('npm start');
+  expect(blocks.filter((block) => /\s#/.test(block))).toEqual([]);
+});

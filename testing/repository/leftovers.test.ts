@@ -1,5 +1,7 @@
 /** What must not be left behind in any file of the repository. */
-import { repositoryFiles, textOf } from './tree.js';
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import { repositoryFiles, ROOT, textOf } from './tree.js';
 
 /** Written in parts, so that this file does not contain the text that it searches for. */
 const word = (...parts: string[]): string => parts.join('');
@@ -8,7 +10,7 @@ const LEFTOVERS: readonly (readonly [what: string, pattern: RegExp, where: RegEx
   ["a path of a developer's machine", developersPath(), /./],
   [
     "a developer's registry",
-    new RegExp(word('"resolved": "(?!https://registry.npm', 'js.org/|scripts/)')),
+    new RegExp(word('"resolved": "(?!https://registry.npm', 'js.org/)')),
     /package-lock\.json$/,
   ],
 ];
@@ -34,6 +36,11 @@ describe('leftovers', () => {
     const found = looked.filter((file) => pattern.test(textOf(file)));
     expect(looked.length).toBeGreaterThan(0);
     expect(found).toEqual([]);
+  });
+
+  test('no file is larger than 512 KiB, as a recording or a program would be', () => {
+    const isLarge = (file: string): boolean => statSync(join(ROOT, file)).size > 512 * 1024;
+    expect(repositoryFiles().filter(isLarge)).toEqual([]);
   });
 
   test('each pattern finds what it looks for', () => {

@@ -3,6 +3,7 @@ import { execSync, spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import ignore from 'ignore';
 import { parse } from 'yaml';
@@ -10,7 +11,7 @@ import { chooseNodePorts } from '../../../tools/cluster/ports.js';
 import { needs } from '../../jest/needs.js';
 import { repositoryFiles, textOf } from '../../repository/tree.js';
 import { portsOfCluster, until } from '../temporary.js';
-import { copyRepository, npm, PACKAGE_NAME, packageFile } from './package.js';
+import { copyRepository, PACKAGE_NAME, packageFile } from './package.js';
 
 interface Service {
   readonly command?: readonly string[];
@@ -25,20 +26,25 @@ const { services } = parse(textOf('compose.yaml').replaceAll('$$', '$'), { merge
 };
 
 let context: string;
+/** /opt/relevo of the image. No node_modules is above it. */
+let installed: string;
 
 beforeAll(() => {
+  installed = mkdtempSync(join(tmpdir(), 'relevo-image-'));
   context = copyRepository(ignore().add(textOf('.dockerignore')).filter(repositoryFiles()));
-  const [pack, install = ''] = DOCKERFILE.match(/(?<=^RUN )npm [^&\n]*/gm) ?? [];
+  const [, buildStage = ''] = DOCKERFILE.replaceAll('/opt/relevo', installed).split(/^FROM /m);
   const steps = [
     // The bytes of the package must not depend on this.
     'umask 077 && chmod 600 README.md',
-    `${pack} --no-ignore-scripts`,
-    `${install.replace('/tmp/relevo.tgz', `./${PACKAGE_NAME}`)} --prefix global`,
+    ...(buildStage.match(/(?<=^RUN ).*/gm) ?? []),
   ];
-  execSync(steps.join(' && '), { cwd: context, stdio: 'pipe' });
+  const env = { ...process.env, npm_config_ignore_scripts: 'false', TZ: 'Pacific/Kiritimati' };
+  execSync(steps.join(' && '), { cwd: context, env, stdio: 'pipe' });
 }, 300_000);
 
-afterAll(() => rmSync(context, { recursive: true, force: true }));
+afterAll(() => {
+  for (const folder of [context, installed]) rmSync(folder, { recursive: true, force: true });
+});
 
 test('a build in another folder gives the same bytes, and the checksum file matches them', () => {
   const sumOf = (file: string): string =>
@@ -48,8 +54,7 @@ test('a build in another folder gives the same bytes, and the checksum file matc
   expect(readFileSync(`${file}.sha256`, 'utf8')).toBe(`${sumOf(file)}  ${PACKAGE_NAME}\n`);
 });
 
-test('npm pack fails without its scripts, and finds no old files to pack', () => {
-  expect(() => npm(context, 'pack', '--ignore-scripts')).toThrow('needs--no-ignore-scripts');
+test('npm pack leaves no files that a later run without scripts would pack', () => {
   expect(existsSync(join(context, 'dist/package'))).toBe(false);
 });
 
@@ -66,7 +71,7 @@ needs('wget', spawnSync('wget', ['--help']).error === undefined)('the services',
     const names = Object.keys(services);
     const ports = await chooseNodePorts(names.length, portsOfCluster());
     const portsOf = (name: string) => ports[names.indexOf(name)];
-    const PATH = `${context}/global/bin:${process.env['PATH']}`;
+    const PATH = `${installed}/bin:${process.env['PATH']}`;
     const defaultCommand = JSON.parse(/^CMD (.*)$/m.exec(DOCKERFILE)?.[1] ?? '') as string[];
     let output = '';
     const running = names.map((name) => {

@@ -1,4 +1,4 @@
-/** Makes the package with `npm pack`, and installs it as a user does. Neither needs a network. */
+/** Makes the package with `npm pack`, and installs it as a user does. */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
@@ -43,8 +43,8 @@ export function packageFile(): string {
   for (const file of sources) hash.update(file).update(readFileSync(join(REPOSITORY, file)));
   const file = join(REPOSITORY, 'dist/packed', hash.digest('hex').slice(0, 16), PACKAGE_NAME);
   if (existsSync(file)) return file;
-  // With these two, the copy needs no build of its own.
-  const copy = copyRepository([...sources, 'dist/site', 'dist/.stamp']);
+  // With these, the copy needs no build of its own.
+  const copy = copyRepository([...sources, 'dist/site', 'dist/.stamp', 'testing/generated']);
   try {
     mkdirSync(dirname(file), { recursive: true });
     const own = mkdtempSync(`${file}-`);
@@ -56,10 +56,10 @@ export function packageFile(): string {
   }
 }
 
-/** Returns a new temporary project that has installed only the package, with an empty cache. The caller removes it. */
+/** Returns a new temporary project that has installed only the package. The caller removes it. */
 export function installPackage(): string {
   const project = mkdtempSync(join(tmpdir(), 'relevo-project-'));
   writeFileSync(join(project, 'package.json'), '{ "name": "mine", "private": true }');
-  npm(project, 'install', '--offline', '--cache', join(project, '.npm'), packageFile());
+  npm(project, 'install', '--prefer-offline', '--ignore-scripts', packageFile());
   return project;
 }

@@ -5,7 +5,6 @@ import {
   copyFileSync,
   existsSync,
   mkdtempSync,
-  readdirSync,
   readFileSync,
   rmSync,
   writeFileSync,
@@ -13,6 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { build } from 'esbuild';
+import ts from 'typescript';
 import { chooseNodePorts } from '../../../tools/cluster/ports.js';
 import { startCluster, type TestCluster } from '../../../tools/cluster/test-cluster.js';
 import { ROOT, runNode } from '../../repository/tree.js';
@@ -20,6 +20,7 @@ import { portsOfCluster, until } from '../temporary.js';
 import { installPackage, packageFile } from './package.js';
 
 const RELEVO = 'node_modules/.bin/relevo';
+const REQUIRE = "const require = (await import('node:module')).createRequire(import.meta.url);";
 
 const MODULE = `
 import { Relevo, RelevoError, type Pair } from 'relevo';
@@ -85,13 +86,27 @@ const tool = (path: string): string => join(ROOT, 'node_modules', path);
 const installed = (path: string): string =>
   readFileSync(join(project, 'node_modules/relevo/dist/package', path), 'utf8');
 
-test('it has no dependency and no install script, but the licences of what it bundles', () => {
-  expect(
-    readdirSync(join(project, 'node_modules')).filter((name) => !name.startsWith('.')),
-  ).toEqual(['relevo']);
-  expect(readFileSync(join(project, 'package-lock.json'), 'utf8')).not.toContain(
-    'hasInstallScript',
+test.each(['index.mjs', 'index.cjs'])('%s imports grpc-js, and has no copy of it', (name) => {
+  expect(installed(`lib/api/${name}`)).toMatch(/(from |require\()"@grpc\/grpc-js"/);
+  expect(installed(`lib/api/${name}`)).not.toContain('// node_modules/@grpc/');
+});
+
+// After a change that breaks no program, accept it with `npm test -- packages.long --updateSnapshot`.
+test.each(['index', 'testing'])('the types of %s do not change by accident', (name) => {
+  const printer = ts.createPrinter({ removeComments: true, newLine: ts.NewLineKind.LineFeed });
+  const source = ts.createSourceFile(
+    'api.d.ts',
+    installed(`lib/api/${name}.d.mts`),
+    ts.ScriptTarget.Latest,
   );
+  // Comments and the order of the declarations are no part of the API.
+  const declarations = source.statements.map((each) =>
+    printer.printNode(ts.EmitHint.Unspecified, each, source),
+  );
+  expect(declarations.sort().join('\n')).toMatchSnapshot();
+});
+
+test('it has the licences of what its programs bundle', () => {
   expect(installed('LICENCES.txt').match(/(?<=^=== )\S+/gm)).toEqual(
     expect.arrayContaining([
       '@grpc/grpc-js',
@@ -155,6 +170,8 @@ test.each([
     platform: 'node',
     format,
     outfile,
+    // grpc-js is CommonJS, so an ES bundle of it needs `require`.
+    banner: { js: format === 'esm' ? REQUIRE : '' },
   });
   expect(warnings).toEqual([]);
   expect(runAlone(outfile)).toBe('hello\n');

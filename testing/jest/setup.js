@@ -1,7 +1,12 @@
+// Runs before each test file.
+import { expect } from '@jest/globals';
+import fc from 'fast-check';
+import { SEED } from './seed.js';
+
+fc.configureGlobal({ seed: SEED });
+
 // For `toEqual`, a pair that the store returns equals an ordinary object with the same key, value and numbers. It has getters for them
 // (core/kv/data/stored-pair.ts).
-import { expect } from '@jest/globals';
-
 const isStored = (value) => value?.constructor?.name === 'StoredPair';
 const plain = (value) => (isStored(value) ? value.toJSON() : value);
 

@@ -1,0 +1,37 @@
+/** The files that `npm run generate` writes are up to date. */
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { envExample } from '../../runtime/config/index.js';
+import { BUF, ROOT, runNode, textOf } from './tree.js';
+
+const PRETTIER = join(ROOT, 'node_modules/prettier/bin/prettier.cjs');
+
+function generatedCodeIn(root: string): Record<string, string> {
+  const folder = join(root, 'proto/generated');
+  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+  return Object.fromEntries(
+    names
+      .filter((name) => name.endsWith('.ts'))
+      .map((name) => [name, readFileSync(join(folder, name), 'utf8')]),
+  );
+}
+
+test('R6 proto/generated matches the .proto files', () => {
+  const fresh = mkdtempSync(join(tmpdir(), 'relevo-generated-'));
+  try {
+    expect(runNode(ROOT, BUF, 'generate', '--output', fresh)).toMatchObject({ status: 0 });
+    runNode(fresh, PRETTIER, '--config', join(ROOT, '.prettierrc.json'), '--write', '.');
+    expect(generatedCodeIn(ROOT)).toEqual(generatedCodeIn(fresh));
+  } finally {
+    rmSync(fresh, { recursive: true });
+  }
+});
+
+test('R11 .env.example matches the table of settings', () => {
+  expect(textOf('.env.example')).toBe(envExample());
+});
+
+test('docs/requirements.md names the tests of each requirement', () => {
+  expect(runNode(ROOT, 'scripts/requirements.js', '--check')).toEqual({ status: 0, output: '' });
+});

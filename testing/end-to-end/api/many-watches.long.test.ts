@@ -1,5 +1,7 @@
 /** More watches than a connection may have unanswered requests (8,192): they begin, and move, in turns. */
-import { etcdClient } from '../../../tools/bench/clients.js';
+import { decode, encode } from '../../../core/protobuf/index.js';
+import { PutRequest, WatchRequest, WatchResponse } from '../../../proto/generated/messages.js';
+import { ClientConnection } from '../../../runtime/rpc/session/index.js';
 import { followersOf, leaderOf, until, withCluster } from '../temporary.js';
 
 const WATCHES = 9_000;
@@ -51,15 +53,25 @@ test('all watches go on when the only node that serves them dies', async () => {
 
 test("1,000 watches of etcd's API get a value of a megabyte", async () => {
   await withCluster({ nodes: 3 }, async ({ cluster }) => {
-    const client = etcdClient(cluster.endpoints, 1);
-    const key = Buffer.from('large');
-    let events = 0;
+    const connection = new ClientConnection(cluster.endpoints[0] ?? '');
+    const [key, value] = [Buffer.from('large'), Buffer.alloc(1_000_000, 'v')];
+    let [created, events] = [0, 0];
+    const stream = connection.open('/etcdserverpb.Watch/Watch', {
+      received: (message) => {
+        const response = decode(WatchResponse, message);
+        if (response.created) created += 1;
+        events += response.events.length;
+      },
+      ended: () => undefined,
+    });
     try {
-      await client.watch(Array<Buffer>(1_000).fill(key), (more) => (events += more));
-      await client.put(key, Buffer.alloc(1_000_000, 'v'));
+      const request = encode(WatchRequest, { createRequest: { key } });
+      for (let count = 0; count < 1_000; count++) stream.write(request, null);
+      await until('all watches are created', () => created === 1_000);
+      await connection.call('/etcdserverpb.KV/Put', encode(PutRequest, { key, value }));
       await until('each watch has the value', () => events >= 1_000, 60_000);
     } finally {
-      await client.close();
+      connection.destroy('the test is over');
     }
     expect(events).toBe(1_000);
   });

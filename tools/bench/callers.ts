@@ -1,56 +1,53 @@
-/**
- * The process that runs all callers of one system (CallerProcess starts it). Each system has its own process, so that
- * compiled code and garbage of one client library do not affect the other's results. It runs one task after the other.
- */
-import process from 'node:process';
-import { etcdClient, relevoClient } from './clients.js';
-import { runLoop, type LoopOptions, type LoopResult, type Operation } from './loops.js';
-import { keyCount, createOperation, type ClientKind, type Kind } from './operations.js';
+/** The load generator: etcd's Go client in a process of its own (testing/etcd/clients/go/callers). */
+import { spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
 
-export interface Task {
-  readonly client: ClientKind;
-  readonly endpoints: readonly string[];
+export type Load = {
+  /** The kind of operation, by its name in kinds.go. */
+  readonly kind: string;
+  /** The number of keys, watches or leases, depending on the kind. */
+  readonly keys: number;
   readonly valueBytes: number;
-  readonly kind: Kind;
-  /** With null, the task runs the operation once for each key, and measures nothing. */
-  readonly loop: LoopOptions | null;
+} & Pace;
+
+/** Each caller sends a request when it has its last response. With an interval, requests do not wait for responses. */
+type Pace = { readonly callers: number } | { readonly intervalMs: number };
+
+interface LoadResult {
+  /** All operations that succeeded, including those of the ramp. */
+  readonly operations: number;
+  readonly failed: number;
+  /** Operations per second. */
+  readonly rate: number;
+  readonly p99Ms: number;
+  /** The longest time between two successful operations. */
+  readonly pauseMs: number;
+  /** The result of the lists that ran beside the measured operations. */
+  readonly beside?: LoadResult;
 }
 
-export type Done =
-  | { readonly type: 'done'; readonly result: LoopResult | null }
-  | { readonly type: 'failed'; readonly message: string };
+export class Callers {
+  readonly #child;
+  readonly #lines;
+  readonly #task;
 
-const FILLERS = 100;
-/** An open loop gets connections for this many calls at a time. */
-const OPEN_CALLERS = 1_000;
-
-process.on('message', (task: Task) => {
-  work(task).then(
-    (result) => process.send?.({ type: 'done', result } satisfies Done),
-    (error: unknown) => process.send?.({ type: 'failed', message: String(error) } satisfies Done),
-  );
-});
-process.on('disconnect', () => process.exit());
-
-async function work(task: Task): Promise<LoopResult | null> {
-  const { endpoints, valueBytes, kind, loop } = task;
-  const keys = keyCount(valueBytes);
-  const callers = loop === null ? FILLERS : 'callers' in loop ? loop.callers : OPEN_CALLERS;
-  const client =
-    task.client === 'relevo' ? await relevoClient(endpoints) : etcdClient(endpoints, callers);
-  try {
-    const operation = await createOperation(kind, client, valueBytes);
-    return await (loop === null ? forEachKey(keys, operation) : runLoop(loop, operation));
-  } finally {
-    await client.close();
+  constructor(program: string, endpoints: readonly string[], load: Load) {
+    this.#child = spawn(program, { stdio: ['pipe', 'pipe', 'inherit'] });
+    // `run` reports the end of the process.
+    this.#child.stdin.on('error', () => undefined);
+    this.#lines = createInterface(this.#child.stdout)[Symbol.asyncIterator]();
+    this.#task = { ...load, endpoints };
   }
-}
 
-async function forEachKey(keys: number, operation: Operation): Promise<null> {
-  let next = 0;
-  const filler = async (): Promise<void> => {
-    while (next < keys) await operation(next++);
-  };
-  await Promise.all(Array.from({ length: FILLERS }, filler));
-  return null;
+  /** Runs the load, and measures it after `rampMs`. The first call prepares the keys, watches and leases. */
+  async run(rampMs: number, measureMs: number): Promise<LoadResult> {
+    this.#child.stdin.write(`${JSON.stringify({ ...this.#task, rampMs, measureMs })}\n`);
+    const line = await this.#lines.next();
+    if (line.done === true) throw new Error('the load generator has ended; its message is above');
+    return JSON.parse(line.value) as LoadResult;
+  }
+
+  stop(): void {
+    this.#child.kill();
+  }
 }

@@ -5,7 +5,6 @@ import { fileURLToPath } from 'node:url';
 const built = (name: string): string =>
   fileURLToPath(new URL(`../../../../results/etcd-clients/go/bin/${name}`, import.meta.url));
 
-export const GO_CALLERS = built('callers');
 export const GO_CROWD = built('crowd');
 export const GO_HARNESS = built('harness');
 export const GO_LARGE = built('large');

@@ -5,11 +5,8 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"math"
-	mathrand "math/rand/v2"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -40,7 +37,7 @@ var kinds = map[string]func(*store) load{
 	"renew":      (*store).renew,
 	"renewOnce":  (*store).renewOnce,
 	"kubernetes": (*store).kubernetes,
-	"churn":      func(s *store) load { return load{measured: s.churn} },
+	"watches":    func(s *store) load { return load{measured: s.watches} },
 }
 
 type store struct {
@@ -73,16 +70,16 @@ func (s *store) get(ctx context.Context, _, n int) error {
 	return err
 }
 
-// Overwrites and deletes keys at a moderate rate. Each order of magnitude from 1 to ValueBytes is equally likely as a size.
-func (s *store) churn(ctx context.Context, _, n int) (err error) {
-	time.Sleep(5 * time.Millisecond)
-	key, size := s.key(mathrand.IntN(s.Keys)), int(math.Pow(float64(s.ValueBytes), mathrand.Float64()))
-	if n%5 == 0 {
-		_, err = s.Delete(ctx, key)
-	} else {
-		_, err = s.Put(ctx, key, s.value(n)[:size])
+// Opens a watch for each key on a new stream, and then closes the stream.
+func (s *store) watches(ctx context.Context, _, _ int) error {
+	watcher := clientv3.NewWatcher(s.Client)
+	defer watcher.Close()
+	for n := range s.Keys {
+		if first := <-watcher.Watch(ctx, s.key(n), clientv3.WithCreatedNotify()); !first.Created || first.Canceled {
+			return fmt.Errorf("watch %d was not created: %v", n, first.Err())
+		}
 	}
-	return err
+	return nil
 }
 
 func (s *store) fill() {

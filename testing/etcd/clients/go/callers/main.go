@@ -1,5 +1,5 @@
 // Package main puts load on a server with etcd's Go client, for npm run bench. It reads tasks from its input, and prints one
-// result for each, all as lines of JSON. The first task prepares the keys, watches and leases, and the others use them.
+// result for each, all as lines of JSON. The first task prepares the keys, watches and leases before it runs.
 package main
 
 import (
@@ -15,6 +15,7 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
 )
 
 type task struct {
@@ -22,8 +23,10 @@ type task struct {
 	Kind      string
 	// Keys is also the number of watches or leases.
 	Keys, ValueBytes, Callers int
-	// With MeasureMs 0, the task only prepares.
-	WarmUpMs, MeasureMs float64
+	// If it is set, an operation starts at this interval, and there are no callers.
+	IntervalMs float64
+	// The load runs for RampMs before it is measured.
+	RampMs, MeasureMs float64
 }
 
 // An operation gets a number that is different in each call.
@@ -48,7 +51,7 @@ func main() {
 			if !isKnown {
 				log.Fatalf("there is no kind %q", given.Kind)
 			}
-			client := must(clientv3.New(clientv3.Config{Endpoints: given.Endpoints, MaxCallRecvMsgSize: math.MaxInt32}))
+			client := must(clientv3.New(clientv3.Config{Endpoints: given.Endpoints, MaxCallRecvMsgSize: math.MaxInt32, Logger: zap.NewNop()}))
 			prepared = new(prepare(&store{client, given}))
 		}
 		check(output.Encode(run(*prepared, given)))
@@ -56,10 +59,7 @@ func main() {
 }
 
 func run(work load, given task) map[string]any {
-	if given.MeasureMs == 0 {
-		return nil
-	}
-	begin := time.Now().Add(time.Duration(given.WarmUpMs) * time.Millisecond)
+	begin := time.Now().Add(time.Duration(given.RampMs) * time.Millisecond)
 	end := begin.Add(time.Duration(given.MeasureMs) * time.Millisecond)
 	// So each call has a deadline, as in real programs.
 	ctx, cancel := context.WithDeadline(context.Background(), end.Add(2*time.Minute))
@@ -71,6 +71,9 @@ func run(work load, given task) map[string]any {
 	}
 	if work.beside != nil {
 		callers.Go(func() { beside.loop(ctx, work.beside, 0, begin, end) })
+	}
+	if given.IntervalMs > 0 {
+		measured.pace(ctx, work.measured, time.Duration(given.IntervalMs)*time.Millisecond, begin, end)
 	}
 	callers.Wait()
 	result := measured.result(given.MeasureMs)
@@ -86,25 +89,65 @@ type tally struct {
 	sync.Mutex
 	operations, failed int
 	// An operation counts with the share of its time that is within the measurement, because a round may have only a few.
-	inTime    float64
-	latencies []float64
+	inTime      float64
+	latencies   []float64
+	lastSuccess time.Time
+	// The longest time between two successes.
+	pause time.Duration
 }
 
 func (t *tally) loop(ctx context.Context, work operation, caller int, begin, end time.Time) {
 	for start := time.Now(); start.Before(end); start = time.Now() {
-		err := work(ctx, caller, int(lastNumber.Add(1)))
-		took := time.Since(start)
-		within := min(took, end.Sub(start)) - max(0, begin.Sub(start))
-		t.Lock()
-		if err != nil {
-			if t.failed++; t.failed == 1 {
-				log.Print(err)
-			}
-		} else if t.operations++; within > 0 {
-			t.inTime += float64(within) / float64(took)
-			t.latencies = append(t.latencies, took.Seconds()*1000)
+		t.record(work(ctx, caller, int(lastNumber.Add(1))), start, begin, end)
+	}
+}
+
+// Starts operations without waiting for earlier ones, which may hang at a frozen server. It goes on until an operation
+// that started after the end succeeds, so it measures a pause in full. Then it cancels the rest.
+func (t *tally) pace(ctx context.Context, work operation, interval time.Duration, begin, end time.Time) {
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	var calls sync.WaitGroup
+	for ticks := time.Tick(interval); ; {
+		select {
+		case <-ticks:
+		case <-running.Done():
+			calls.Wait()
+			check(ctx.Err())
+			return
 		}
-		t.Unlock()
+		calls.Go(func() {
+			start := time.Now()
+			err := work(running, 0, int(lastNumber.Add(1)))
+			if running.Err() == nil {
+				t.record(err, start, begin, end)
+			}
+			if err == nil && start.After(end) {
+				stop()
+			}
+		})
+	}
+}
+
+// Counts an operation that has just ended.
+func (t *tally) record(err error, start, begin, end time.Time) {
+	t.Lock()
+	defer t.Unlock()
+	if err != nil {
+		if t.failed++; t.failed == 1 {
+			log.Print(err)
+		}
+		return
+	}
+	now := time.Now()
+	if t.operations++; t.operations > 1 && now.After(begin) {
+		t.pause = max(t.pause, now.Sub(t.lastSuccess))
+	}
+	t.lastSuccess = now
+	if took := now.Sub(start); now.After(begin) {
+		within := min(took, end.Sub(start)) - max(0, begin.Sub(start))
+		t.inTime += float64(max(0, within)) / float64(took)
+		t.latencies = append(t.latencies, took.Seconds()*1000)
 	}
 }
 
@@ -118,9 +161,8 @@ func (t *tally) result(measureMs float64) map[string]any {
 		"operations": t.operations,
 		"failed":     t.failed,
 		"rate":       t.inTime * 1000 / measureMs,
-		"p50":        all[len(all)/2],
-		"p99":        all[len(all)*99/100],
-		"p999":       all[len(all)*999/1000],
+		"p99Ms":      all[len(all)*99/100],
+		"pauseMs":    t.pause.Seconds() * 1000,
 	}
 }
 

@@ -1,0 +1,129 @@
+/** The cases of the benchmark. */
+import type { Load } from './callers.js';
+
+export interface Case {
+  readonly name: string;
+  readonly title: string;
+  readonly load: Load;
+  /** Each turn injects this fault, and measures the pause instead of a rate. */
+  readonly fault?: 'kill' | 'freeze' | 'restart';
+  /** The length of a turn, if the usual one is too short. */
+  readonly seconds?: number;
+}
+
+const KIB = 1024;
+const SMALL = { keys: 10_000, valueBytes: 100 };
+const OBJECTS = { keys: 10_000, valueBytes: 2 * KIB };
+const LARGE = { keys: 1_000, valueBytes: 64 * KIB };
+const LEASES = { keys: 100_000, valueBytes: 0 };
+/** A light load with few keys to prepare, because the failure detector waits longer after an overload. */
+const STEADY_PUTS = { kind: 'put', keys: 10, valueBytes: 100, intervalMs: 5 };
+
+export const DEFAULT_CASES = 'kill,put1,get1,put,get';
+
+export const CASES: readonly Case[] = [
+  {
+    name: 'kill',
+    title: 'kill -9 of the leader, at 200 puts a second',
+    load: STEADY_PUTS,
+    fault: 'kill',
+  },
+  {
+    name: 'freeze',
+    title: 'the leader is frozen, at 200 puts a second',
+    load: STEADY_PUTS,
+    fault: 'freeze',
+  },
+  {
+    name: 'put1',
+    title: 'put of 100 bytes, 1 caller',
+    load: { kind: 'put', ...SMALL, callers: 1 },
+  },
+  {
+    name: 'get1',
+    title: 'get of 100 bytes, 1 caller',
+    load: { kind: 'get', ...SMALL, callers: 1 },
+  },
+  {
+    name: 'event',
+    title: 'put, and wait for the event',
+    load: { kind: 'events', ...SMALL, keys: 1, callers: 1 },
+  },
+  {
+    name: 'put',
+    title: 'put of 100 bytes, 100 callers',
+    load: { kind: 'put', ...SMALL, callers: 100 },
+  },
+  {
+    name: 'get',
+    title: 'get of 100 bytes, 100 callers',
+    load: { kind: 'get', ...SMALL, callers: 100 },
+  },
+  {
+    name: 'guarded',
+    title: 'guarded put of 4 KiB with a watch, 50 callers',
+    load: { kind: 'guarded', keys: 1_000, valueBytes: 4 * KIB, callers: 50 },
+  },
+  {
+    name: 'watches',
+    title: 'open 10,000 watches on a new stream',
+    load: { kind: 'watches', ...SMALL, callers: 1 },
+  },
+  {
+    name: 'events',
+    title: 'put, and wait for 5,000 events',
+    load: { kind: 'events', ...SMALL, keys: 5_000, callers: 1 },
+  },
+  {
+    name: 'idle',
+    title: 'one put a second',
+    load: { kind: 'put', ...SMALL, keys: 1, intervalMs: 1_000 },
+    seconds: 10,
+  },
+  {
+    name: 'restart',
+    title: 'restart of all nodes with 250,000 values of 2 KiB',
+    load: { kind: 'get', ...OBJECTS, keys: 250_000, callers: 1 },
+    fault: 'restart',
+  },
+  {
+    name: 'put-large',
+    title: 'put of 64 KiB, 100 callers',
+    load: { kind: 'put', ...LARGE, callers: 100 },
+  },
+  {
+    name: 'get-large',
+    title: 'get of 64 KiB, 100 callers',
+    load: { kind: 'get', ...LARGE, callers: 100 },
+  },
+  {
+    name: 'list',
+    title: 'list 10,000 values of 2 KiB',
+    load: { kind: 'list', ...OBJECTS, callers: 1 },
+  },
+  {
+    name: 'pages',
+    title: 'list 10,000 values of 2 KiB in pages of 500',
+    load: { kind: 'pages', ...OBJECTS, callers: 1 },
+  },
+  {
+    name: 'renew',
+    title: '1,000 keep-alives on a stream, 100,000 leases',
+    load: { kind: 'renew', ...LEASES, callers: 3 },
+  },
+  {
+    name: 'renew-once',
+    title: 'keep-alive on a new stream, 100,000 leases',
+    load: { kind: 'renewOnce', ...LEASES, callers: 100 },
+  },
+  {
+    name: 'kubernetes',
+    title: 'a mix like Kubernetes, beside paged lists',
+    load: { kind: 'kubernetes', ...OBJECTS, callers: 50 },
+  },
+  {
+    name: 'beside-list',
+    title: 'get, beside lists of 500 MiB',
+    load: { kind: 'besideList', ...LARGE, keys: 8_000, callers: 1 },
+  },
+];

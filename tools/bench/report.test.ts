@@ -1,0 +1,19 @@
+import { formatReport } from './report.js';
+
+test('the report compares with the first system and with etcd, and omits what was not measured', () => {
+  const samples = [
+    [100, 200, 400].map((rate) => ({ rate, proxyCpuUs: 30, failed: 0 })),
+    [80, 180, 400].map((rate) => ({ rate, proxyCpuUs: 40, failed: 0 })),
+    [50, 100, 200].map((rate) => ({ rate, failed: 1 })),
+  ];
+
+  expect(formatReport(['old', 'new', 'etcd'], samples).replaceAll(/ +/g, ' ').split('\n')).toEqual([
+    '| | old | new | etcd |',
+    '| --- | --- | --- | --- |',
+    '| requests per second | 200 | 180 | 100 |',
+    '| multiple of old | | 0.90 (0.85 to 0.95) | 0.50 (0.50 to 0.50) |',
+    '| multiple of etcd | 2.00 (2.00 to 2.00) | 1.80 (1.70 to 1.90) | |',
+    '| proxy | 30.0 | 40.0 | |',
+    '| failed requests | 0 | 0 | 3 |',
+  ]);
+});

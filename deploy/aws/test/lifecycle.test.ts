@@ -105,8 +105,8 @@ describe('destroy', () => {
           /^(?:CREATE_COMPLETE|UPDATE_)/,
           states,
         );
-        expect(idsOf(/Volume$/)).toEqual(volumes);
-        expect(unlisted()).toEqual([]);
+        assert.deepEqual(idsOf(/Volume$/), volumes, states);
+        assert.deepEqual(unlisted(), [], states);
         assert.equal(
           said().includes('No data of relevo remains'),
           amazon.account.resources.size === 0,
@@ -130,7 +130,11 @@ describe('destroy', () => {
         seed(data, hosts);
         const states = `data ${data}, hosts ${hosts}`;
         assert.equal(await run('destroy', '--data'), 0, states);
-        expect([...amazon.account.stacks.keys(), ...amazon.account.resources.keys()]).toEqual([]);
+        assert.deepEqual(
+          [...amazon.account.stacks.keys(), ...amazon.account.resources.keys()],
+          [],
+          states,
+        );
         assert.equal(amazon.lines.at(-1), 'No data of relevo remains in this region.', states);
       }
     }

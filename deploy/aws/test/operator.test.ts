@@ -9,8 +9,9 @@ import { BUCKET, VOLUME } from '../fake-aws/account.js';
 import { committedTemplates } from '../lab/template/deployment.js';
 import { PROXY_SETTINGS } from '../operator/dashboard.js';
 import { runOperator } from '../operator/commands.js';
-import { OperatorError, createRealIo } from '../operator/io.js';
+import { OperatorError } from '../operator/io.js';
 import { FakeIo } from './fake-io.js';
+import { PACKAGE } from './host.js';
 
 const SUM = 'ab'.repeat(32);
 const TEMPLATES = committedTemplates();
@@ -343,45 +344,52 @@ describe('deploy', () => {
 });
 
 describe('the real command', () => {
-  const path = process.env['PATH'] ?? '';
-  afterEach(() => {
-    process.env['PATH'] = path;
-  });
-
-  /** Puts a fake `aws` first on the path. It records its arguments, one on each line. */
-  const shim = (rest: string): void => {
+  /**
+   * Returns the result of `call` on the real I/O, with a fake `aws` first on the path. The fake records its arguments, one on each
+   * line, and then runs `script`. This needs its own process: in Jest, `process` is a copy that affects no child and gets no signal.
+   */
+  function resultOf(call: string, script: string): unknown {
     const command = join(folder, 'bin/aws');
     mkdirSync(dirname(command));
     writeFileSync(
       command,
-      `#!/usr/bin/env bash\nprintf '%s\\n' "$@" >"${folder}/words"\n${rest}\n`,
+      `#!/usr/bin/env bash\nprintf '%s\\n' "$@" >"${folder}/words"\n${script}\n`,
     );
     chmodSync(command, 0o755);
-    process.env['PATH'] = `${dirname(command)}:${path}`;
-  };
+    const program = `
+      import { createRealIo, OperatorError } from './operator/io.ts';
+      const result = await createRealIo().${call}.catch((error) => error instanceof OperatorError && { error: error.message });
+      console.log(JSON.stringify(result));`;
+    const output = execFileSync(
+      process.execPath,
+      ['--import=tsx', '--input-type=module', '--eval', program],
+      {
+        cwd: PACKAGE,
+        env: { PATH: `${dirname(command)}:${process.env['PATH']}` },
+        encoding: 'utf8',
+      },
+    );
+    return JSON.parse(output.trim().split('\n').at(-1) ?? '');
+  }
 
-  test('gets its arguments unchanged, and its output is returned', async () => {
-    shim('echo printed');
+  test('gets its arguments unchanged, and its output is returned', () => {
     const words = ['ec2', 'x', '--query', 'Tags[?Key==`a b`]|[0]', '{"commands":["[ $? = 1 ]"]}'];
-    assert.equal(await createRealIo().aws(words), 'printed\n');
+    expect(resultOf(`aws(${JSON.stringify(words)})`, 'echo printed')).toBe('printed\n');
     expect(readFileSync(join(folder, 'words'), 'utf8').trim().split('\n')).toEqual(words);
   });
 
-  test('that fails gives an OperatorError with its error output', async () => {
-    shim('echo AccessDenied >&2; exit 254');
-    await assert.rejects(
-      createRealIo().aws(['sts', 'get-caller-identity']),
-      /aws sts get-caller-identity: AccessDenied/,
-    );
+  test('that fails gives an OperatorError with its error output', () => {
+    expect(resultOf("aws(['sts', 'x'])", 'echo AccessDenied >&2; exit 254')).toEqual({
+      error: 'aws sts x: AccessDenied',
+    });
   });
 
-  test('Ctrl-C in a session does not end this tool', async () => {
-    shim('kill -INT "$PPID"; exit 7');
-    assert.equal(await createRealIo().awsInteractive(['ssm', 'start-session']), 7);
+  test('Ctrl-C in a session does not end this tool', () => {
+    expect(resultOf("awsInteractive(['ssm', 'x'])", 'kill -INT "$PPID"; exit 7')).toBe(7);
   });
 
-  test('without a terminal, a confirmation is denied', async () => {
-    assert.equal(await createRealIo().askYesNo('Really?'), false);
+  test('without a terminal, a confirmation is denied', () => {
+    expect(resultOf("askYesNo('Really?')", '')).toBe(false);
   });
 });
 

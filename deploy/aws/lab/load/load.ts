@@ -32,7 +32,7 @@ interface Pair {
   readonly version: number;
 }
 
-const PROGRAM = readFileSync(new URL('load.mjs', import.meta.url), 'utf8');
+const PROGRAM = readFileSync(new URL('writer.mjs', import.meta.url), 'utf8');
 const BEGUN_MS_MAX = 30_000;
 const STOPPED_MS_MAX = 60_000;
 
@@ -51,8 +51,8 @@ export class Load {
   static async begin(client: Instance): Promise<Load> {
     const name = `load-${randomBytes(3).toString('hex')}`;
     const folder = `/run/${name}`;
-    await client.must(`mkdir ${folder} && cat >${folder}/load.mjs <<'END'\n${PROGRAM}\nEND`);
-    const outcome = client.run(`node ${folder}/load.mjs ${folder} ${name}`, 600_000);
+    await client.must(`mkdir ${folder} && cat >${folder}/writer.mjs <<'END'\n${PROGRAM}\nEND`);
+    const outcome = client.run(`node ${folder}/writer.mjs ${folder} ${name}`, 600_000);
     const load = new Load(client, name, outcome);
     await until('the first write', BEGUN_MS_MAX, async () => {
       return (await load.#pairs()).length > 0 ? true : undefined;

@@ -1,4 +1,4 @@
-// load.mjs FOLDER RUN: writes and reads from the client's host until FOLDER/stop exists. Each key is written once, so
+// writer.mjs FOLDER RUN: writes and reads from the client's host until FOLDER/stop exists. Each key is written once, so
 // its version shows whether the write was lost or applied twice. Prints one line of JSON: the acknowledged writes of
 // each writer, the failures, the wrong reads, and the longest wait in ms, including a client's start.
 import { spawn } from 'node:child_process';

@@ -30,7 +30,11 @@ async function main(words: readonly string[]): Promise<number> {
 }
 
 async function runAll(place: Place, words: readonly string[]): Promise<number> {
-  const chosen = CHECKS.filter(({ name }) => words.every((word) => name.includes(word)));
+  const unknown = words.find((word) => !CHECKS.some(({ name }) => name.includes(word)));
+  if (unknown !== undefined) throw new Error(`no check has "${unknown}" in its name`);
+  const chosen = CHECKS.filter(
+    ({ name }) => words.length === 0 || words.some((word) => name.includes(word)),
+  );
   let failed = 0;
   for (const check of chosen) {
     const began = performance.now();
@@ -51,7 +55,7 @@ async function runAll(place: Place, words: readonly string[]): Promise<number> {
   console.log(
     `${String(chosen.length - failed)} of ${String(chosen.length)} checks of the dashboard passed`,
   );
-  return failed === 0 && chosen.length > 0 ? 0 : 1;
+  return failed === 0 ? 0 : 1;
 }
 
 function tellSizes(): void {

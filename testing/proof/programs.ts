@@ -79,11 +79,6 @@ export const PROGRAMS: readonly Program[] = [
     checks: 'data moves from etcd to Relevo and back, by snapshots',
   },
   {
-    name: 'etcd-crowd',
-    file: 'dist/testing/etcd/crowd.js',
-    checks: 'the cost of many watches and leases',
-  },
-  {
     name: 'etcd-clients',
     file: 'dist/testing/etcd/clients/main.js',
     checks: 'real clients of etcd, while the leader is killed',

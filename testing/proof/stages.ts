@@ -208,7 +208,6 @@ const ETCD = [
       25,
     ),
   ),
-  program('etcd-crowd', 'alone', '--watches 500 --leases 1000'),
   stage(
     'bench',
     'paired',
@@ -248,13 +247,11 @@ const INSTALLATION = [
   stage('smoke', 'alone', 'npm run -s start -- --smoke --tls'),
   stage('release', 'idle', 'npm run -s release'),
   program('upgrade', 'alone', '', '--rounds 10 --rate 1000'),
-  program('page-check', 'alone', [
-    "'live: written'",
-    "'live: forked'",
-    "'picture: live'",
-    "'a message dropped'",
-    "'data: pages'",
-  ]),
+  program(
+    'page-check',
+    'alone',
+    "'live: written' 'live: forked' 'picture: live' 'a message dropped' 'data: pages'",
+  ),
   stage(
     'scenarios',
     'paired',

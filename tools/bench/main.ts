@@ -33,7 +33,9 @@ Systems:
 Settings follow a commit after commas: HEAD,FAST_HTTP2=false
 
 Cases:
-${CASES.map(({ name, title }) => `  ${name.padEnd(14)}${title}`).join('\n')}`;
+${CASES.map(({ name, title }) => `  ${name.padEnd(14)}${title}`).join('\n')}
+
+docs/performance.md explains the method.`;
 
 const command: Command = new Command('npm run bench --')
   .description('Compares systems in short turns. Ratios refer to the first system, and to etcd.')

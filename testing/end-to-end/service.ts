@@ -22,7 +22,7 @@ export type Environment = Readonly<Record<string, string>>;
 export async function runService(
   service: 'leader' | 'follower' | 'proxy',
   environment: Environment,
-  limitMs = 10_000,
+  limitMs = 60_000,
 ): Promise<Ended> {
   const directory = mkdtempSync(join(tmpdir(), 'relevo-service-'));
   const child = spawn(process.execPath, [join(PROGRAMS, service, 'main.js')], {

@@ -54,7 +54,7 @@ needs('etcd-server and etcd-client', isInstalled)('docs/over-etcd.md', () => {
       ['127.0.0.1:8080', `127.0.0.1:${http}`],
       ...etcd.addresses.map((address, at) => [`etcd-${at + 1}:2379`, address] as const),
     ];
-  }, 60_000);
+  });
   afterEach(async () => {
     for (const stop of running.splice(0)) await stop();
     exported = [];
@@ -156,7 +156,7 @@ needs('etcd-server and etcd-client', isInstalled)('docs/over-etcd.md', () => {
     expect(rows[0]).toContain(`etcd-${version ?? ''}`);
     await run(ready);
     expect(await run(metrics)).toMatch(/^relevo_cluster_serves\{.*\} 1$/m);
-  }, 60_000);
+  });
 
   test('passes on locks and maintenance calls', async () => {
     await carryOut(commandsOf('Install it on a host').slice(-1));
@@ -164,7 +164,7 @@ needs('etcd-server and etcd-client', isInstalled)('docs/over-etcd.md', () => {
     expect(await run(`${etcdctl} lock name echo locked`)).toBe('locked\n');
     expect(await run(`${etcdctl} defrag`)).toContain('Finished');
     expect(await run(`${etcdctl} snapshot save ${join(folder, 'snapshot')}`)).toContain('saved');
-  }, 60_000);
+  });
 
   test('starts two proxies, and clients see both', async () => {
     const [addresses = '', proxy = '', list = ''] = commandsOf('Two proxies');
@@ -173,7 +173,7 @@ needs('etcd-server and etcd-client', isInstalled)('docs/over-etcd.md', () => {
     await start(proxy, 1);
     const members = await run(list);
     for (const { port } of ports) expect(members).toContain(`http://127.0.0.1:${port}`);
-  }, 60_000);
+  });
 
   test('connects with TLS, and gives nobody the rights of its certificate', async () => {
     const folderOf = new CertificateDirectory(join(folder, 'tls'), TERMS);
@@ -202,7 +202,7 @@ needs('etcd-server and etcd-client', isInstalled)('docs/over-etcd.md', () => {
       replacements = before;
       await member.stop();
     }
-  }, 60_000);
+  });
 
   test('starts a proxy, and no write fails or happens twice when the leader dies', async () => {
     const commands = commandsOf('Start a proxy');

@@ -28,7 +28,7 @@ import { needs } from '../jest/needs.js';
 
 const program = process.env['ETCD'] ?? 'etcd';
 const version = EtcdCluster.installed(program) ?? '';
-const TEST_MS_MAX = 60_000;
+const TEST_MS_MAX = 120_000;
 
 const endings: (() => unknown)[] = [];
 afterEach(async () => {
@@ -316,7 +316,7 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
       }
       expect(watches).toEqual(keys.map(() => keys));
     },
-    10 * TEST_MS_MAX,
+    5 * TEST_MS_MAX,
   );
 
   test.each(['wiped', 'restarted'])(

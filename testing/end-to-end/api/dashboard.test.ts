@@ -208,7 +208,7 @@ describe('a dashboard that may act', () => {
     } finally {
       control.close();
     }
-  }, 60_000);
+  });
 });
 
 describe('a dashboard of a deployment', () => {
@@ -244,5 +244,5 @@ describe('a dashboard of a deployment', () => {
         text: expect.stringContaining('"vote"') as unknown,
       });
     });
-  }, 60_000);
+  });
 });

@@ -28,4 +28,4 @@ test('without the fast path, each write is applied once while the leader is kill
     await cluster.waitUntilReady();
     expect((await client.get('key'))?.version).toBe(400);
   });
-}, 60_000);
+});

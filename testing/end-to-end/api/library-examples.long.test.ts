@@ -47,25 +47,21 @@ describe('the examples', () => {
   });
 });
 
-test(
-  'the example with TLS and a login',
-  () =>
-    withCluster({ nodes: 1, tls: true }, async ({ cluster, connect }) => {
-      const { auth } = await connect();
-      await auth.addRole('app');
-      await auth.permit('app', 'read-write', { prefix: 'app/' });
-      await auth.addUser('app', 'a password');
-      await auth.grantRole('app', 'app');
-      await auth.enable('secret');
-      const code = (examples.find(isAboutTls)?.[1] ?? '')
-        .replace(/proxy-\d:2379/g, cluster.endpoints.join())
-        .replace(
-          "{ directory: 'certs/clients/app' }",
-          JSON.stringify({ directory: cluster.tlsDirectory }),
-        );
-      await run(code, { process: { env: { APP_PASSWORD: 'a password' } } });
-      const root = await connect(undefined, { user: { name: 'root', password: 'secret' } });
-      expect((await root.get('app/started'))?.text).toBe('yes');
-    }),
-  60_000,
-);
+test('the example with TLS and a login', () =>
+  withCluster({ nodes: 1, tls: true }, async ({ cluster, connect }) => {
+    const { auth } = await connect();
+    await auth.addRole('app');
+    await auth.permit('app', 'read-write', { prefix: 'app/' });
+    await auth.addUser('app', 'a password');
+    await auth.grantRole('app', 'app');
+    await auth.enable('secret');
+    const code = (examples.find(isAboutTls)?.[1] ?? '')
+      .replace(/proxy-\d:2379/g, cluster.endpoints.join())
+      .replace(
+        "{ directory: 'certs/clients/app' }",
+        JSON.stringify({ directory: cluster.tlsDirectory }),
+      );
+    await run(code, { process: { env: { APP_PASSWORD: 'a password' } } });
+    const root = await connect(undefined, { user: { name: 'root', password: 'secret' } });
+    expect((await root.get('app/started'))?.text).toBe('yes');
+  }));

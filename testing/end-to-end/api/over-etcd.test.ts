@@ -288,5 +288,5 @@ describe('clients of the proxy', () => {
       30_000,
     ).finally(() => auth.close());
     expect(isLogged()).toBe(true);
-  }, 60_000);
+  });
 });

@@ -31,7 +31,6 @@ describe('cluster sizes', () => {
         expect(['not-done', 'unknown']).toContain(await refused);
       });
     },
-    60_000,
   );
 
   test('R18 R31 without a majority there is no acknowledgement and no linearizable read, until a node returns', async () => {
@@ -49,7 +48,7 @@ describe('cluster sizes', () => {
       await client.put('again', 'yes');
       expect((await client.get('kept'))?.text).toBe('yes');
     });
-  }, 60_000);
+  });
 
   test('R68 a single node is unavailable while it is off, and has its data after a restart', async () => {
     await withCluster({ nodes: 1 }, async ({ cluster, connect }) => {
@@ -60,7 +59,7 @@ describe('cluster sizes', () => {
       await cluster.start('ada');
       expect((await client.get('kept'))?.text).toBe('yes');
     });
-  }, 60_000);
+  });
 });
 
 async function killOnly(cluster: Cluster): Promise<void> {

@@ -78,7 +78,7 @@ export function sharedEtcd(memberCount: number, flags: readonly string[] = []) {
       flags: () => ['--bcrypt-cost=4', ...flags],
     });
     await addProxy();
-  }, 60_000);
+  });
   afterAll(async () => {
     for (const proxy of proxies) if (proxy.process.state !== 'stopped') await proxy.process.kill();
     await etcd.stop();

@@ -141,7 +141,7 @@ needsEtcd('three members', () => {
   test('rolling visits each member, and does not claim to know about restarts', async () => {
     const { exit, stdout } = await relevo('rolling --run true');
     expect([exit, stdout.match(/healthy after [\d.]+ s$/gm)?.length]).toEqual([0, 3]);
-  }, 60_000);
+  });
 
   test('the death of the leader is invisible, also with two proxies', async () => {
     expect(await relevo('transfer m1')).toMatchObject({ exit: 0, stderr: '' });

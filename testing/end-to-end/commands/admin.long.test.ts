@@ -49,7 +49,7 @@ describe('administration', () => {
         expect(knowsHowFar(view)).toBe(name === leader);
       }
     });
-  }, 60_000);
+  });
 
   test('R50 the leadership is transferred under load, through proxy, follower and leader: no request fails', async () => {
     // Long enough for a transferee whose disk is busy.
@@ -81,7 +81,7 @@ describe('administration', () => {
       const { pairs } = await client.range({ prefix: 'load/once/' });
       expect(pairs.map(({ version }) => version)).toEqual(Array(puts.size).fill(1));
     });
-  }, 60_000);
+  });
 
   test('a failed transfer is reported, with status 1 for an unknown or silent node, and 3 without a leader', async () => {
     // Only the transfers may change the leader, even on a busy machine.
@@ -112,7 +112,7 @@ describe('administration', () => {
       const leaderless = await failureOf(cluster.node(second).address, 0);
       expect(exitCodeForError(leaderless)).toBe(ExitCode.unavailable);
     });
-  }, 60_000);
+  });
 });
 
 async function asking<Answer>(

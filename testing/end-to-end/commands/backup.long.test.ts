@@ -22,7 +22,7 @@ beforeAll(() => {
 afterAll(async () => {
   for (const cluster of clusters) await cluster.stopAll();
   rmSync(directory, { recursive: true, force: true });
-}, 30_000);
+});
 
 async function started(options: Partial<ClusterOptions>): Promise<Cluster> {
   const cluster = await Cluster.create({
@@ -99,7 +99,7 @@ test('a backup taken under load is restored completely into a new cluster, at a 
   await again.lease.revoke(lease);
   expect(await again.get('leased')).toBeNull();
   await again.close();
-}, 60_000);
+});
 
 test('after two of three disks are lost, all that was acknowledged is served again from the third', async () => {
   const old = await started({ dataDirectory: join(directory, 'lost'), clusterName: 'lost' });
@@ -136,7 +136,7 @@ test('after two of three disks are lost, all that was acknowledged is served aga
   const kept = numbers.filter((n) => n !== 7).map((n) => `key-${n} = value ${n}`);
   expect(pairs.map(({ keyText, text }) => `${keyText} = ${text}`)).toEqual(kept.sort());
   await again.close();
-}, 60_000);
+});
 
 test('a survivor goes on as a new cluster of one, and the others join it with empty disks', async () => {
   const cluster = await started({ dataDirectory: join(directory, 'alone'), clusterName: 'alone' });
@@ -169,7 +169,7 @@ test('a survivor goes on as a new cluster of one, and the others join it with em
   const { members } = await relevo('member', 'list', ...proxy);
   expect(members).toMatchObject(cluster.nodes.map(({ id }) => ({ id, learner: false })));
   await again.close();
-}, 90_000);
+});
 
 test('a backup is not restored over a directory', async () => {
   const file = join(directory, 'backup');
@@ -218,4 +218,4 @@ test('a second restore of one backup repeats no lease, session or revision, and 
     await running.startAll();
     await running.waitUntilReady();
   }
-}, 90_000);
+});

@@ -22,12 +22,12 @@ beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'relevo-doctor-'));
   const dataDirectory = join(directory, 'data');
   cluster = await Cluster.start({ dataDirectory, ports: portsOfCluster(), tls: true });
-}, 60_000);
+});
 
 afterAll(async () => {
   await cluster.stopAll();
   rmSync(directory, { recursive: true, force: true });
-}, 30_000);
+});
 
 type Kind = 'node' | 'proxy' | 'client';
 

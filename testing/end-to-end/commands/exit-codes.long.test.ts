@@ -37,7 +37,7 @@ test('exit codes 0, 1, 2, 3, 4 and 130 of relevo', async () => {
     watching.child.kill('SIGINT');
     expect(await watching.answered).toMatchObject({ status: 130 });
   });
-}, 60_000);
+});
 
 test('exit code 4: the printed command repeats the very write, which happens once', async () => {
   await withCluster({}, async ({ cluster, connect }) => {
@@ -63,4 +63,4 @@ test('exit code 4: the printed command repeats the very write, which happens onc
     expect(await relevo(...again)).toMatchObject({ status: 0 });
     expect(await client.get('k')).toMatchObject({ text: 'v', version: 2 });
   });
-}, 60_000);
+});

@@ -193,4 +193,4 @@ test('a user who may read all keys, but not the users, gets no backup', async ()
     expect([status, out, err]).toEqual([ExitCode.usage, '', expect.stringContaining('role root')]);
     expect((await backupBy('root')).out).toContain('{"user":"reader"');
   });
-}, 60_000);
+});

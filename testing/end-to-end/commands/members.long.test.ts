@@ -28,12 +28,12 @@ beforeAll(async () => {
   const keys = Array.from({ length: KEYS }, (_, n) => `key-${n}`);
   await Promise.all(keys.map((key) => client.put(key, 'old')));
   await client.close();
-}, 30_000);
+});
 
 afterAll(async () => {
   await cluster.stopAll();
   rmSync(DIRECTORY, { recursive: true, force: true });
-}, 30_000);
+});
 
 interface Ran {
   readonly exit: number;
@@ -103,7 +103,7 @@ test('a learner, which knows only one other node, serves linearizable reads', as
     expect((await reader.get('key-0'))?.text).toBe(`new ${n}`);
   }
   await Promise.all([writer.close(), reader.close()]);
-}, 30_000);
+});
 
 test('a member that has joined restarts as one, with any list of nodes', async () => {
   expect(await member('promote', dan.name)).toMatchObject({ exit: 0 });
@@ -112,7 +112,7 @@ test('a member that has joined restarts as one, with any list of nodes', async (
   await cluster.start(dan.name);
   await cluster.waitUntilReady();
   expect(await roles()).toEqual(cluster.nodes.map(({ id }) => `${id} voter`));
-}, 30_000);
+});
 
 test('a removed node exits with status 2, says why, and can be added again', async () => {
   expect(await member('remove', dan.name)).toMatchObject({ exit: 0 });
@@ -126,7 +126,7 @@ test('a removed node exits with status 2, says why, and can be added again', asy
   expect(await member('promote', String(dan.id))).toMatchObject({ exit: 0 });
   await cluster.waitUntilReady();
   expect(await roles()).toContain(`${dan.id} voter`);
-}, 30_000);
+});
 
 test('a voter is not removed if writes would stop', async () => {
   await member('remove', dan.name);
@@ -142,7 +142,7 @@ test('a voter is not removed if writes would stop', async () => {
   expect(await cluster.leader()).toBe(leader);
   await cluster.start(one?.name ?? '');
   expect(await roles()).toHaveLength(3);
-}, 30_000);
+});
 
 test('a wiped node is refused; the log names the command that brings it back', async () => {
   cluster.forgetNode(dan.name);
@@ -157,7 +157,7 @@ test('a wiped node is refused; the log names the command that brings it back', a
   expect({ exit, err }).toMatchObject({ exit: 0 });
   await cluster.waitUntilReady();
   expect(await roles()).toEqual(cluster.nodes.map(({ id }) => `${id} voter`));
-}, 30_000);
+});
 
 test('afterwards the data files are equal on all members', async () => {
   const client = await cluster.connect();
@@ -166,7 +166,7 @@ test('afterwards the data files are equal on all members', async () => {
   const keys = Array.from({ length: KEYS }, (_, n) => `key-${n}`);
   const { equal, ...others } = await waitForEqualFiles(cluster.nodes, [...keys, 'last'], 20_000);
   expect({ others, isEqual: equal !== null }).toEqual({ others: {}, isEqual: true });
-}, 30_000);
+});
 
 test('a voter that has missed a replacement follows the new member', async () => {
   await cluster.stopAll();

@@ -39,5 +39,4 @@ posixTest(
       expect(asOf).toBeGreaterThanOrEqual(revision);
     });
   },
-  60_000,
 );

@@ -32,7 +32,7 @@ test('a node whose disk was wiped is not healthy: commands name it, and end with
     expect(out).toMatch(new RegExp(`${wiped}.*disk was wiped or swapped`));
     expect(status).toBe(NONE_TO_SPARE);
   });
-}, 60_000);
+});
 
 test('a killed leader is reported, however long the election takes', async () => {
   const slow = {
@@ -46,4 +46,4 @@ test('a killed leader is reported, however long the election takes', async () =>
     expect(report.takeover).toMatchObject({ leader: 'bob' });
     expect(describeEnd(report)).toMatch(/leader gone .* bob elected .* first write acknowledged/);
   });
-}, 60_000);
+});

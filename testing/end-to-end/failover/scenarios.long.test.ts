@@ -81,7 +81,7 @@ describe('a scenario on real processes', () => {
     const standings = record.spans.map(({ state, role }) => (state === 'up' ? role : state));
     expect(standings.indexOf('leader')).toBeLessThan(standings.lastIndexOf('down'));
     expect(standings.lastIndexOf('down')).toBeLessThan(standings.lastIndexOf('leader'));
-  }, 90_000);
+  });
 
   test('R62 R63 fails if an expectation is wrong, and still ends its processes', async () => {
     const text =
@@ -95,7 +95,7 @@ describe('a scenario on real processes', () => {
       expect.stringMatching(/^expect role L1 learner: failed: .*(follower|leader|candidate)/),
     ]);
     expect(record.passed).toBe(false);
-  }, 90_000);
+  });
 
   test('R62 asks for a hand-over again when the transferee is too slow for the first', async () => {
     const text =
@@ -131,5 +131,5 @@ describe('a scenario on real processes', () => {
       await works;
       await stage.close();
     }
-  }, 90_000);
+  });
 });

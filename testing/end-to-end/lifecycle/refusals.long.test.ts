@@ -144,5 +144,5 @@ describe('refusals', () => {
       await cluster.start('bob');
       expect((await client.get('kept'))?.text).toBe('yes');
     });
-  }, 60_000);
+  });
 });

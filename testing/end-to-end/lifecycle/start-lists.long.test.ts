@@ -30,4 +30,4 @@ test('a node with a wrong list is refused, says what to do, and joins with the r
     expect((await own.get('a'))?.text).toBe('1');
     expect(log()).toContain('formed a cluster without this one');
   });
-}, 60_000);
+});

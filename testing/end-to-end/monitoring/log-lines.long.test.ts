@@ -41,7 +41,7 @@ describe('log lines', () => {
         expect([...events]).toEqual(expect.arrayContaining(expected));
       }
     });
-  }, 60_000);
+  });
 
   test('a refused write appears with its id in the logs of proxy and leader, without key or value', async () => {
     await withCluster({}, async ({ cluster, connect }) => {
@@ -59,7 +59,7 @@ describe('log lines', () => {
         expect(JSON.stringify(linesOf(cluster, name))).not.toMatch(/secret|kkkk/);
       }
     });
-  }, 60_000);
+  });
 
   test('a slow write appears with its id in the proxy’s log', async () => {
     await withCluster({}, async ({ cluster, connect }) => {
@@ -80,7 +80,7 @@ describe('log lines', () => {
       );
       expect(remarksOf(cluster, 'proxy').every(({ level }) => level === 'warn')).toBe(true);
     });
-  }, 60_000);
+  });
 });
 
 function remarksOf(cluster: Cluster, name: string): Line[] {

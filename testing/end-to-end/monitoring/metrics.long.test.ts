@@ -23,7 +23,7 @@ beforeAll(async () => {
   await relevo.put('a', '1');
   await relevo.get('a');
   await relevo.close();
-}, 60_000);
+});
 
 afterAll(async () => {
   await cluster.stopAll();

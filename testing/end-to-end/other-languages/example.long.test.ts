@@ -56,5 +56,5 @@ needs('python3-grpc-tools', hasGrpcTools())('in Python', () => {
       expect(await ended).toBe(0);
       expect(output).toBe('500\n');
     });
-  }, 60_000);
+  });
 });

@@ -56,4 +56,4 @@ test('an action of the dashboard is that of its viewer, and not of the last one 
   const line = async () => /^.*"act":"delete".*$/m.exec(await readFile(AUDIT_LOG, 'utf8'))?.[0];
   await until('the line is written', async () => (await line()) !== undefined);
   expect(await line()).toContain('"user":"ada"');
-}, 60_000);
+});

@@ -85,4 +85,4 @@ test('the name in a certificate identifies a user, on every access path', async 
   // A client that logs in has only the rights of that login.
   const both = await callerFor('root', { name: 'ada', password: 'pw' });
   expect(await tried(MAY_NOT, both)).toEqual(all(MAY_NOT, 'refused'));
-}, 60_000);
+});

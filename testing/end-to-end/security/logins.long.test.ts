@@ -95,7 +95,7 @@ test('a hashed password is the password of a new or changed user', async () => {
   expect(await asRoot('auth/user/changepw', { hashedPassword: btoa('text') })).toContain('bcrypt');
   await asRoot('auth/user/changepw', {});
   expect(await accepted()).toEqual([]);
-}, 60_000);
+});
 
 test('a login ignores an old token, and a wrong password is audited with its address', async () => {
   expect(await told('auth/authenticate', ADA, 'ended.1')).toBe('done');
@@ -111,7 +111,7 @@ test('a login ignores an old token, and a wrong password is audited with its add
   await until('both are audited', async () => (await guesses()).length === 2);
   const line = { from: '127.0.0.1', outcome: 'refused', code: 'login-failed' };
   expect(await guesses()).toMatchObject([line, line]);
-}, 30_000);
+});
 
 test('300 clients log in at once', async () => {
   const answers = await Promise.all(
@@ -119,7 +119,7 @@ test('300 clients log in at once', async () => {
   );
   expect(answers.filter(({ token }) => token === undefined)).toEqual([]);
   expect(new Set(answers.map(({ token }) => token)).size).toBe(300);
-}, 60_000);
+});
 
 test.each<[string, object, string]>([
   ['maintenance/status', {}, 'done'],
@@ -130,16 +130,10 @@ test.each<[string, object, string]>([
   ['maintenance/hash', {}, DENIED],
   ['maintenance/transfer-leadership', { targetID: 1 }, DENIED],
   ['cluster/member/remove', { ID: 1 }, DENIED],
-])(
-  '%s %j needs the rights that it needs in etcd',
-  async (path, body, toAda) => {
-    const answers = [undefined, 'ended.1', await logIn(ADA)].map((token) =>
-      told(path, body, token),
-    );
-    expect(await Promise.all(answers)).toEqual([NOBODY, EXPIRED, toAda]);
-  },
-  30_000,
-);
+])('%s %j needs the rights that it needs in etcd', async (path, body, toAda) => {
+  const answers = [undefined, 'ended.1', await logIn(ADA)].map((token) => told(path, body, token));
+  expect(await Promise.all(answers)).toEqual([NOBODY, EXPIRED, toAda]);
+});
 
 /** Everybody may ask a node for the state of the cluster. A node that joins asks for the members, and has no login. */
 const PUBLIC_PATHS: readonly string[] = [AdminService.cluster.path, AdminService.listMembers.path];
@@ -166,19 +160,15 @@ function codeAtNode(path: string, token: string | undefined): Promise<string> {
   }).finally(() => client.close());
 }
 
-test.each(OPERATOR_PATHS)(
-  '%s at a node needs the role root',
-  async (path) => {
-    const ada = await shared().connect(shared().cluster.nodes[0]?.name, { user: ADA });
-    // After a read, this node knows the login.
-    await ada.get('app/a');
-    expect([await codeAtNode(path, undefined), await codeAtNode(path, ada.token)]).toEqual([
-      'not-authenticated',
-      'permission-denied',
-    ]);
-  },
-  30_000,
-);
+test.each(OPERATOR_PATHS)('%s at a node needs the role root', async (path) => {
+  const ada = await shared().connect(shared().cluster.nodes[0]?.name, { user: ADA });
+  // After a read, this node knows the login.
+  await ada.get('app/a');
+  expect([await codeAtNode(path, undefined), await codeAtNode(path, ada.token)]).toEqual([
+    'not-authenticated',
+    'permission-denied',
+  ]);
+});
 
 test("a write with a request id gets etcd's errors about logins, and is applied once after a new one", async () => {
   const token = await logIn(ADA);
@@ -205,7 +195,7 @@ test("a write with a request id gets etcd's errors about logins, and is applied 
   expect(await post('kv/range', { key: btoa('app/once') }, await logIn(ADA))).toMatchObject({
     kvs: [{ version: '1' }],
   });
-}, 30_000);
+});
 
 test('only a user who may write its keys keeps a lease alive', async () => {
   const root = await shared().connect(undefined, { user: ROOT });
@@ -223,7 +213,7 @@ test('only a user who may write its keys keeps a lease alive', async () => {
     DENIED,
     'done',
   ]);
-}, 30_000);
+});
 
 test('the audit log has every key that a transaction deletes, in full', async () => {
   const keys = [
@@ -234,7 +224,7 @@ test('the audit log has every key that a transaction deletes, in full', async ()
   expect(await told('kv/txn', { success }, await logIn(ADA))).toBe('done');
   await until('it is audited', async () => (await audited('txn')).length > 0);
   expect((await audited('txn'))[0]?.['subject']).toBe(keys.map((key) => `"${key}"`).join(', '));
-}, 30_000);
+});
 
 test('a node shows root neither a password nor its hash, except for a backup', async () => {
   const root = await shared().connect(undefined, { user: ROOT });
@@ -263,7 +253,7 @@ test('a node shows root neither a password nor its hash, except for a backup', a
   }
   shown += await readFile(AUDIT_LOG, 'utf8');
   expect([...beginnings, 'password of'].filter((secret) => shown.includes(secret))).toEqual([]);
-}, 30_000);
+});
 
 test('the reports of a node end when their reader loses the role root', async () => {
   const { auth } = await shared().connect(undefined, { user: ROOT });
@@ -280,7 +270,7 @@ test('the reports of a node end when their reader loses the role root', async ()
   await auth.revokeRole('dan', 'root');
   expect(String(await ended)).toContain('needs the role root');
   observer.close();
-}, 30_000);
+});
 
 test('a watch of our client misses and repeats nothing when its login ends', async () => {
   const [root, ada] = [
@@ -300,7 +290,7 @@ test('a watch of our client misses and repeats nothing when its login ends', asy
   }
   expect(seen).toEqual(['1', '2', '3']);
   expect(ada.token).not.toBe(token);
-}, 30_000);
+});
 
 test('an idle login expires and its client logs in again; one with a watch at a follower does not', async () => {
   const { cluster, connect } = shared();
@@ -327,4 +317,4 @@ test('an idle login expires and its client logs in again; one with a watch at a 
   expect(idle.token).not.toBe(token);
   expect(await told('kv/range', { key: btoa('app/a') }, watching)).toBe('done');
   await watch.return();
-}, 60_000);
+});

@@ -27,12 +27,12 @@ let cluster: Cluster;
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'relevo-rotation-'));
   cluster = await Cluster.start({ dataDirectory: directory, ports: portsOfCluster(), tls: true });
-}, 60_000);
+});
 
 afterAll(async () => {
   await cluster.stopAll();
   rmSync(directory, { recursive: true, force: true });
-}, 30_000);
+});
 
 /** The serial number of the certificate that a process now shows to new connections. */
 function shownBy(port: number): Promise<string> {
@@ -115,7 +115,7 @@ test('all certificates are renewed under load: no request fails, new connections
   expect(await callers.end()).toBeGreaterThan(500);
   await other.close();
   await relevo.close();
-}, 60_000);
+});
 
 /** `relevo certs`, on the cluster's own folder. */
 const rotate = (step: string): Promise<{ stdout: string }> =>

@@ -105,4 +105,4 @@ test('a user who may only read a prefix is refused everything else, everywhere',
   await expect(watch.next()).rejects.toMatchObject({ code: 'permission-denied' });
   await root.proxy.auth.disable();
   expect((await nobody.proxy.get(OTHER))?.text).toBe('1');
-}, 60_000);
+});

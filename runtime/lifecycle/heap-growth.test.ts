@@ -1,0 +1,45 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+
+const MODULE = new URL('../../dist/runtime/lifecycle/heap-growth.js', import.meta.url);
+
+test('a process near the end of its memory collects buffers long before V8 would', async () => {
+  const program = `
+    import { PerformanceObserver, constants } from 'node:perf_hooks';
+    import { collectWhenScarce } from '${MODULE.href}';
+    collectWhenScarce({ runtime: 20e6, clients: 0, data: 0, snapshots: 0, log: 0 });
+    new PerformanceObserver((list) => {
+      const flag = constants.NODE_PERFORMANCE_GC_FLAGS_FORCED;
+      if (list.getEntries().some(({ detail }) => detail.flags & flag)) console.log('forced');
+    }).observe({ entryTypes: ['gc'] });
+    // Timers fire in their order, so a check runs between any two of these.
+    const allocate = (left) => {
+      (globalThis.kept ??= []).push(Buffer.alloc(4e6));
+      if (left > 0) setTimeout(allocate, 330, left - 1);
+    };
+    allocate(3);`;
+  const words = ['--input-type=module', '--eval', program];
+  expect((await promisify(execFile)(process.execPath, words)).stdout).toContain('forced');
+});
+
+/** The full collections of a program that allocates 3 GB of buffers which die young. */
+async function countFullCollections(setUp: string): Promise<number> {
+  const program = `
+    import { setImmediate as turn } from 'node:timers/promises';
+    import { afterFullCollections, limitHeapGrowth } from '${MODULE.href}';
+    ${setUp};
+    const kept = Buffer.alloc(200e6);
+    afterFullCollections(() => console.log(kept.length));
+    for (let n = 0; n < 3_000; n += 1) await turn(new Uint8Array(1e6));`;
+  const words = ['--input-type=module', '--eval', program];
+  const { stdout } = await promisify(execFile)(process.execPath, words);
+  return stdout.split('\n').length - 1;
+}
+
+// Only Node 24 has this problem, so the test could not fail on another release. CI runs this folder on Node 24 too.
+if (process.versions.node.startsWith('24.')) {
+  test('buffers that die young need less than half of the usual full collections', async () => {
+    const usual = await countFullCollections('');
+    expect(await countFullCollections('limitHeapGrowth()')).toBeLessThan(usual / 2);
+  });
+}

@@ -78,7 +78,6 @@ test('with any clocks, times never decrease, and a replica from a snapshot has t
         driver.store.memory,
       ]);
     }),
-    { seed: 1 },
   );
 });
 

@@ -10,7 +10,7 @@ test('any clock gives the text of toISOString, which reads back', () => {
       const text = new Date(timeMs).toISOString();
       expect([parseTime(text), formatTime(timeMs)]).toEqual([timeMs, text]);
     }),
-    { seed: 1, numRuns: 5_000 },
+    { numRuns: 5_000 },
   );
 });
 

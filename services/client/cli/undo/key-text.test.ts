@@ -19,7 +19,7 @@ test('each byte of any key and value survives its line', () => {
       text.addLine(key, value);
       expect(parseKeyText(Buffer.from(text.take()), 'f')).toEqual([{ key, value }]);
     }),
-    { numRuns: sized(2_000), seed: 1 },
+    { numRuns: sized(2_000) },
   );
 });
 

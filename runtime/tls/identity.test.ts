@@ -1,7 +1,7 @@
-import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { jest } from '@jest/globals';
 import {
   cluster,
   DAY_MS,
@@ -19,9 +19,14 @@ import { isLoopback, checkPlaintextHosts } from './plaintext.js';
 let directory = '';
 const own = (...path: string[]): string => join(directory, ...path);
 
-beforeEach(async () => {
+// New certificates take long, so each test gets a copy of the same ones.
+const original = mkdtempSync(join(tmpdir(), 'relevo-identity-'));
+beforeAll(() => cluster(original));
+afterAll(() => rmSync(original, { recursive: true }));
+
+beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'relevo-identity-'));
-  await cluster(directory);
+  cpSync(original, directory, { recursive: true });
 });
 
 afterEach(() => {
@@ -97,9 +102,11 @@ describe('the files of an identity', () => {
 
 describe('an identity', () => {
   const events: string[] = [];
+  const POLL_MS = 10;
   let identity: TlsIdentity;
 
   beforeEach(() => {
+    jest.useFakeTimers({ doNotFake: ['Date'] });
     events.length = 0;
     identity = new TlsIdentity(
       profileIn(own('clients/me'), 'client'),
@@ -108,17 +115,14 @@ describe('an identity', () => {
           events.push(`renewed ${new Date(expiresAt ?? 0).toISOString()}`),
         failed: (message) => events.push(`failed ${message}`),
       },
-      10,
+      POLL_MS,
     );
   });
 
   afterEach(() => {
     identity.close();
+    jest.useRealTimers();
   });
-
-  const until = async (wanted: () => boolean): Promise<void> => {
-    for (let tries = 0; !wanted() && tries < 3_000; tries++) await sleep(10);
-  };
 
   test('loads new files when both are there, and calls its followers', async () => {
     let followed = 0;
@@ -128,20 +132,19 @@ describe('an identity', () => {
     const before = identity.material.expiresAt;
     const issued = await forged(directory, 'client', {}, { days: 5 });
     writeFileSync(own('clients/me/client.key'), issued.key);
-    await sleep(50);
+    jest.advanceTimersByTime(5 * POLL_MS);
     expect(identity.material.expiresAt).toBe(before);
     writeFileSync(own('clients/me/client.pem'), issued.certificate);
-    await until(() => identity.material.expiresAt !== before);
+    jest.advanceTimersByTime(POLL_MS);
     expect(identity.material.options.cert).toBe(issued.certificate);
     expect(followed).toBe(1);
     expect(events.at(-1)).toMatch(/^renewed/);
   });
 
-  test('keeps the old files if the new ones are invalid, and reports that once', async () => {
+  test('keeps the old files if the new ones are invalid, and reports that once', () => {
     const before = identity.material.options.cert;
     writeFileSync(own('clients/me/client.pem'), 'noise');
-    await until(() => events.length > 0);
-    await sleep(100);
+    jest.advanceTimersByTime(10 * POLL_MS);
     expect(identity.material.options.cert).toBe(before);
     expect(events).toEqual([
       expect.stringMatching(/^failed .*client\.pem contains no PEM certificate/),

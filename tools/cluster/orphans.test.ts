@@ -48,7 +48,7 @@ setInterval(() => {}, 1e6);
 
 /** Jest's time limit ends the wait if the condition never holds. */
 async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setImmediate(resolve));
+  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 5));
 }
 
 test('children end when their parent is killed with SIGKILL, a frozen one too', async () => {

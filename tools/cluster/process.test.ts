@@ -43,7 +43,7 @@ async function logShows(text: string): Promise<void> {
 
 /** Jest's time limit ends the wait if the condition never holds. */
 async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setImmediate(resolve));
+  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 5));
 }
 
 /** The state `T` means stopped. */

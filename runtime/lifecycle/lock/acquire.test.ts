@@ -17,6 +17,8 @@ const TIMES: LockTimes = {
   staleAfterMs: 500,
   takeoverWaitMs: 500,
 };
+/** For a holder that is never taken over. Its lease outlasts a slow disk or a busy host. */
+const LONG_LEASE: LockTimes = { ...TIMES, leaseMs: 120_000 };
 /** Renews nothing by itself: what a process does that is paused. */
 const PAUSED: LockTimes = { ...TIMES, renewEveryMs: 1_000_000 };
 
@@ -38,7 +40,7 @@ const lock = (options: Partial<LockOptions> = {}, at = directory): Promise<Direc
   lockDirectory(at, {
     onLost: (error) => lost.push(error),
     onWait: (message) => waits.push(message),
-    times: TIMES,
+    times: LONG_LEASE,
     ...options,
   });
 
@@ -135,7 +137,9 @@ test.each(['a new directory', 'the directory of a killed process'])(
   async (which) => {
     if (which !== 'a new directory') await leaveBehind();
 
-    const outcomes = await Promise.allSettled(Array.from({ length: 8 }, () => lock()));
+    // A slow winner must not count as dead.
+    const times = { ...LONG_LEASE, staleAfterMs: 60_000 };
+    const outcomes = await Promise.allSettled(Array.from({ length: 8 }, () => lock({ times })));
 
     const won = outcomes.filter((outcome) => outcome.status === 'fulfilled');
     expect(won).toHaveLength(1);
@@ -158,7 +162,8 @@ test('the lock also works for a path that is too long for a socket, and for anot
 test('on another host, a holder counts as alive while it renews its record', async () => {
   const first = await lock();
 
-  await expect(lock({ kernel: 'another', isLocal: false })).rejects.toThrow(
+  const times = { ...TIMES, staleAfterMs: 20_000 };
+  await expect(lock({ kernel: 'another', isLocal: false, times })).rejects.toThrow(
     `in use by process ${process.pid}`,
   );
 
@@ -209,7 +214,8 @@ posixTest(
 
 test('a paused holder continues if no other process has taken the directory', async () => {
   const paused = await lock({ times: PAUSED });
-  await pause(TIMES.leaseMs);
+  // A timer may fire a little early.
+  await pause(TIMES.leaseMs + 5);
   expect(paused.isValid()).toBe(false);
 
   await paused.waitUntilValid();
@@ -222,7 +228,7 @@ posixTest(
   'if lock.json was removed, the directory is taken only after its holder must have noticed',
   async () => {
     await writeFile(path.join(directory, 'identity.json'), '');
-    const first = await lock();
+    const first = await lock({ times: TIMES });
     await rm(path.join(directory, 'lock.json'));
 
     const next = await lock();

@@ -49,11 +49,10 @@ describe('a lost stream', () => {
     const { server, address, port } = await listen();
     const { link, first, journal } = linkTo(address);
     await first('connected');
-    const before = performance.now();
     server.forceShutdown();
     const { loss } = await first('lost');
-    // An unanswered PING would take 8 s.
-    expect(performance.now() - before).toBeLessThan(4_000);
+    // The closed connection is the cause, not a timeout.
+    expect(loss.message).not.toMatch(/PING|within/);
     expect(loss).toMatchObject({ redialRefused: true, newIncarnation: false });
     expect(link.connected).toBe(false);
 

@@ -107,11 +107,10 @@ test('a server that dies is noticed at once, on both sides once', async () => {
   const client = dial(address);
   await opened();
   await client.journal.until((all) => all.length === 1);
-  const before = performance.now();
   server.forceShutdown();
   const end = await client.lost();
-  // An unanswered PING would take 8 s.
-  expect(performance.now() - before).toBeLessThan(4_000);
+  // The closed connection is the cause, not a timeout.
+  expect(end.message).not.toMatch(/PING|within/);
   expect(end.rejected).toBe(false);
   const seen = await journal.until((all) => all.some(({ type }) => type === 'closed'));
   expect(seen.map(({ type }) => type)).toEqual(['opened', 'closed']);

@@ -1,4 +1,5 @@
-import { setTimeout as pause } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
+import { jest } from '@jest/globals';
 import { MemoryNode } from '../cli/testing/memory-node.js';
 import { Relevo, RelevoError } from '../index.js';
 import { awaitsReply } from '../../../core/session/frames.js';
@@ -7,6 +8,14 @@ async function connected(): Promise<{ relevo: Relevo; node: MemoryNode }> {
   const node = new MemoryNode();
   return { node, relevo: await Relevo.over(node, ['memory']) };
 }
+
+// The loop reads this clock. It stands still, so that a slow host loses no lease.
+let nowMs = 0;
+beforeEach(() => {
+  nowMs = performance.now();
+  jest.spyOn(performance, 'now').mockImplementation(() => nowMs);
+});
+afterEach(() => jest.restoreAllMocks());
 
 test('a lease is kept alive until its client stops', async () => {
   const { relevo, node } = await connected();
@@ -25,17 +34,15 @@ test('after a slow answer, the next keep-alive does not wait for a whole pause',
   const { relevo } = await connected();
   let sent = 0;
   // Slower than a third of the time to live, which the answer gives as 3 s.
-  relevo.lease.keepAliveOnce = async () => {
+  relevo.lease.keepAliveOnce = () => {
     sent += 1;
-    if (sent === 1) await pause(1_100);
-    return 3;
+    if (sent === 1) nowMs += 1_100;
+    return Promise.resolve(3);
   };
   const kept = relevo.lease.keepAlive(1);
-  // Timers fire in the order of their ends, however slow the machine is.
-  await pause(1_100);
-  await pause(500);
+  await nextTurn();
   kept.stop();
-  expect(sent).toBeGreaterThan(1);
+  expect(sent).toBe(2);
   await relevo.close();
 });
 
@@ -51,15 +58,14 @@ test('its loss is reported', async () => {
 });
 
 test('a lease that nobody can renew is lost when its time has passed', async () => {
+  jest.restoreAllMocks();
   const { relevo, node } = await connected();
   const { lease } = await relevo.lease.grant(1);
-  const kept = relevo.lease.keepAlive(lease);
+  // This hour must count only until the first answer gives the time to live.
+  const kept = relevo.lease.keepAlive(lease, 3_600_000);
   await relevo.lease.keepAliveOnce(lease);
   node.deaf = true;
-  const startedAt = performance.now();
   await expect(kept.ended).resolves.toMatchObject({ code: 'timeout' });
-  // Far below the 30 s that the client waits while it does not know the lease's time.
-  expect(performance.now() - startedAt).toBeLessThan(15_000);
   await relevo.close(100);
 });
 

@@ -18,6 +18,8 @@ test('one waits until as many have come as were named; whoever comes later does 
   let gone = 0;
   const come = (): Promise<unknown> => waitAtStartLine(`3:${folder}`).then(() => (gone += 1));
   const first = [come(), come()];
+  while (readdirSync(folder).length < 2) await pause(5);
+  // Both have arrived. They must stay for several polls.
   await pause(100);
   expect(gone).toBe(0);
   await Promise.all([...first, come()]);

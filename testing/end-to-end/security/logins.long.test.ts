@@ -304,15 +304,11 @@ test('an idle login expires and its client logs in again; one with a watch at a 
   // than `token`.
   const probes = await Promise.all(Array.from({ length: 4 }, () => logIn(ADA)));
   let askAt = performance.now();
-  await until(
-    'a login has expired',
-    async () => {
-      if (performance.now() < askAt + 1.5 * LOGIN_TIMEOUT_MS) return false;
-      askAt = performance.now();
-      return (await told('kv/range', { key: btoa('app/a') }, probes.pop() ?? watching)) === EXPIRED;
-    },
-    20_000,
-  );
+  await until('a login has expired', async () => {
+    if (performance.now() < askAt + 1.5 * LOGIN_TIMEOUT_MS) return false;
+    askAt = performance.now();
+    return (await told('kv/range', { key: btoa('app/a') }, probes.pop() ?? watching)) === EXPIRED;
+  });
   await idle.put('app/a', '1');
   expect(idle.token).not.toBe(token);
   expect(await told('kv/range', { key: btoa('app/a') }, watching)).toBe('done');

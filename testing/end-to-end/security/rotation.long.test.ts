@@ -11,9 +11,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'node:tls';
 import { promisify } from 'node:util';
 import { DAY_MS, issuedIn, read, TERMS } from '../../../runtime/tls/testing/certificates.js';
-import { portsOfCluster } from '../temporary.js';
+import { portsOfCluster, until } from '../temporary.js';
 
-const RENEWED_MS_MAX = 20_000;
 /** Identities of ada, bob, cy and the proxy. A node loads server.pem twice: for clients, and for proxies. */
 const EXPECTED = [4, 4, 4, 2];
 
@@ -60,11 +59,10 @@ const renewed = (): number[] =>
   );
 
 async function untilRenewed(since: readonly number[]): Promise<void> {
-  const end = Date.now() + RENEWED_MS_MAX;
   const wanted = since.map((count, at) => count + (EXPECTED[at] ?? 0));
-  while (renewed().some((count, at) => count < (wanted[at] ?? 0)) && Date.now() < end) {
-    await sleep(100);
-  }
+  await until('all certificates are renewed', () =>
+    renewed().every((count, at) => count >= (wanted[at] ?? 0)),
+  );
   expect(renewed()).toEqual(wanted);
 }
 

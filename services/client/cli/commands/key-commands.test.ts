@@ -1,3 +1,4 @@
+import { withSteppedClock } from '../testing/stepped-clock.js';
 import { TestWorld } from '../testing/test-world.js';
 
 let world: TestWorld;
@@ -204,7 +205,9 @@ describe('exit codes and messages', () => {
   test('nobody there is 3, and says that nothing happened', async () => {
     world.node.down = true;
 
-    const { exit, err } = await world.run('--timeout', '50ms', 'set', 'k', 'v');
+    const { exit, err } = await withSteppedClock(() =>
+      world.run('--timeout', '50ms', 'set', 'k', 'v'),
+    );
 
     expect(exit).toBe(3);
     expect(err).toContain('Nothing was changed');
@@ -213,7 +216,7 @@ describe('exit codes and messages', () => {
   test('a later error in a script does not hide an unknown outcome', async () => {
     world.node.mute = true;
     world.input = Buffer.from('set k v\nnonsense\n');
-    expect((await world.run('--timeout', '50ms')).exit).toBe(4);
+    expect((await withSteppedClock(() => world.run('--timeout', '50ms'))).exit).toBe(4);
   });
 
   test('a watch for no changes ends at once', async () => {
@@ -222,7 +225,9 @@ describe('exit codes and messages', () => {
 
   test('an unknown outcome is 4, and the printed command repeats that very write once', async () => {
     world.node.mute = true;
-    const { exit, err } = await world.run('--timeout', '50ms', 'set', 'k', 'a b');
+    const { exit, err } = await withSteppedClock(() =>
+      world.run('--timeout', '50ms', 'set', 'k', 'a b'),
+    );
     expect(exit).toBe(4);
     const line = err.trim().split('\n').at(-1)?.trim() ?? '';
     const id = world.node.lastRequestId;
@@ -230,7 +235,9 @@ describe('exit codes and messages', () => {
     expect(world.node.requests.filter(({ kind }) => kind === 6)).toEqual([]);
 
     world.node.mute = false;
-    const again = await world.run('--request-id', id, '--timeout', '50ms', 'set', 'k', 'a b');
+    const again = await withSteppedClock(() =>
+      world.run('--request-id', id, '--timeout', '50ms', 'set', 'k', 'a b'),
+    );
 
     expect(again).toMatchObject({ exit: 0, out: 'OK rev 2\n' });
     expect(world.node.revision).toBe(2);

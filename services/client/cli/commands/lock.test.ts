@@ -1,6 +1,7 @@
 import process from 'node:process';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Relevo } from '../../index.js';
+import { withSteppedClock } from '../testing/stepped-clock.js';
 import { TestWorld } from '../testing/test-world.js';
 
 let world: TestWorld;
@@ -29,7 +30,7 @@ test('a program runs with the fencing revision, and its exit code is passed on',
 test('a lock of somebody else is not taken', async () => {
   await other.lock('job');
   expect(await world.run('lock', 'job', '--try')).toMatchObject({ exit: 1, out: '' });
-  const { exit, err } = await world.run('lock', 'job', '--timeout', '50ms');
+  const { exit, err } = await withSteppedClock(() => world.run('lock', 'job', '--timeout', '50ms'));
   expect([exit, err]).toEqual([3, expect.stringContaining('was not won')]);
 });
 

@@ -1,17 +1,19 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
+import { jest } from '@jest/globals';
 import { explainWriteError } from './disk.js';
 import { checkReachability } from './reachability.js';
 
 test('the time to connect does not include a slow start of the doctor', async () => {
-  const SLOW_START_MS = 400;
+  const SLOW_START_MS = 600_000;
+  const clock = jest.spyOn(performance, 'now').mockReturnValue(0);
   const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
   const startSlowly = (): void => {
     unsubscribe('net.client.socket', startSlowly);
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, SLOW_START_MS);
+    clock.mockReturnValue(SLOW_START_MS);
   };
   subscribe('net.client.socket', startSlowly);
   const ports = [{ purpose: 'port', port, otherPort: null, slowRemedy: 'check the network' }];
@@ -23,7 +25,9 @@ test('the time to connect does not include a slow start of the doctor', async ()
     setting: 'NODES',
   });
   server.close();
-  expect(Number(/in ([\d.]+) ms/.exec(found?.seen ?? '')?.[1])).toBeLessThan(SLOW_START_MS);
+  expect(performance.now()).toBe(SLOW_START_MS);
+  clock.mockRestore();
+  expect(Number(/in ([\d.]+) ms/.exec(found?.seen ?? '')?.[1])).toBe(0);
 });
 
 test.each([

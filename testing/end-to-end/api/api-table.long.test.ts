@@ -1,36 +1,22 @@
 /**
- * Calls each row of the table of methods: over gRPC and through the JSON gateway, in front of a node and in front of etcd. A second
- * proxy takes the first one for etcd, so this test needs no other program.
+ * Calls each row of the table of methods: over gRPC and through the JSON gateway, in front of a node and in front of etcd.
  */
-import { tmpdir } from 'node:os';
 import { Client, credentials, Metadata, status, type ServiceError } from '@grpc/grpc-js';
 import { ALL_METHODS, METHODS, type Method, type MethodName } from '../../../core/api/methods.js';
 import { encode } from '../../../core/protobuf/index.js';
-import { loadProxyConfig } from '../../../runtime/config/index.js';
 import { toJson } from '../../../services/proxy/api/gateway/json-responses.js';
-import { startProxy, type RunningProxy } from '../../../services/proxy/process/start.js';
-import { choosePort } from '../../../tools/cluster/ports.js';
+import { ETCD_VERSION, needsEtcd, sharedEtcd } from '../backends/backends.js';
 import { sharedCluster } from '../temporary.js';
 
 const shared = sharedCluster({ nodes: 1 });
 const overNodes = (): string => shared().cluster.endpoints[0] ?? '';
-const overEtcd = (): string => `127.0.0.1:${second.port}`;
-let second: RunningProxy;
-
-beforeAll(async () => {
-  const port = await choosePort(0, 'random', new Set());
-  const httpPort = await choosePort(0, 'random', new Set([port]));
-  const settings = {
-    BACKEND: `etcd://${overNodes()}`,
-    PROXY_PORT: `${port}`,
-    PROXY_HTTP_PORT: `${httpPort}`,
-  };
-  second = await startProxy(loadProxyConfig([], settings, tmpdir()), () => undefined);
-});
-afterAll(() => second.stop());
 
 /** For the methods whose empty request has no response, or another one each time. */
 const REQUESTS: Partial<Record<MethodName, object>> = {
+  Range: { key: 'k' },
+  RangeStream: { key: 'k' },
+  Put: { key: 'k' },
+  DeleteRange: { key: 'k' },
   Watch: { createRequest: { key: 'k' } },
   Compact: { revision: 2 ** 40 },
   CheckRights: { purpose: 'status' },
@@ -140,37 +126,82 @@ function outlineOf(result: Result): object {
 const ANSWERED = { header: ['cluster_id', 'member_id', 'raft_term'] };
 /** As in etcd. */
 const WITHOUT_HEADER = { header: [] };
-const UNIMPLEMENTED = { status: 'UNIMPLEMENTED', outcome: 'refused' };
 
-test.each(ALL_METHODS)('$name gives the same result on every way', async (method) => {
-  const ours = await resultsAt(overNodes(), method);
-  const etcds = await resultsAt(overEtcd(), method);
-  const [expected] = ours.map(outlineOf);
-  const refused = {
-    status: expect.not.stringMatching('UNIMPLEMENTED') as string,
-    outcome: 'refused',
-  };
-  const answered = ['Defragment', 'Snapshot'].includes(method.name) ? WITHOUT_HEADER : ANSWERED;
-  const allowed = [answered, refused];
-  expect([expected]).toEqual([
-    allowed.find((each) => 'header' in each === 'header' in (expected ?? {})),
-  ]);
-  expect(ours.map(outlineOf)).toEqual(ours.map(() => expected));
-  const isOurs = method.path.startsWith('/relevo.v1.');
-  expect(etcds.map(outlineOf)).toEqual(etcds.map(() => (isOurs ? UNIMPLEMENTED : expected)));
-  for (const result of [...ours, ...etcds]) {
+const refused = (code: keyof typeof status): object => ({ status: code, outcome: 'refused' });
+
+/** The results for `requestOf`, when the methods are called in the order of the table. All others are `ANSWERED`. */
+const EXPECTED: Partial<Record<MethodName, object>> = {
+  Defragment: WITHOUT_HEADER,
+  Snapshot: WITHOUT_HEADER,
+  Compact: refused('OUT_OF_RANGE'),
+  LeaseRevoke: refused('NOT_FOUND'),
+  MemberRemove: refused('NOT_FOUND'),
+  MemberUpdate: refused('NOT_FOUND'),
+  MemberPromote: refused('NOT_FOUND'),
+  Authenticate: refused('FAILED_PRECONDITION'),
+  AuthEnable: refused('FAILED_PRECONDITION'),
+  UserChangePassword: refused('FAILED_PRECONDITION'),
+  UserGrantRole: refused('FAILED_PRECONDITION'),
+  UserRevokeRole: refused('FAILED_PRECONDITION'),
+  RoleRevokePermission: refused('FAILED_PRECONDITION'),
+  MoveLeader: refused('FAILED_PRECONDITION'),
+  RoleGrantPermission: refused('INVALID_ARGUMENT'),
+  MemberAdd: refused('INVALID_ARGUMENT'),
+  Downgrade: refused('INVALID_ARGUMENT'),
+  ChangeAlarm: refused('INVALID_ARGUMENT'),
+  HeldRange: refused('INVALID_ARGUMENT'),
+  Unlock: refused('UNKNOWN'),
+  Proclaim: refused('UNKNOWN'),
+  Resign: refused('UNKNOWN'),
+};
+
+const EXPECTED_OF_ETCD_3_4: typeof EXPECTED = {
+  ...EXPECTED,
+  AuthStatus: refused('UNIMPLEMENTED'),
+  Downgrade: refused('UNIMPLEMENTED'),
+  RoleGrantPermission: refused('FAILED_PRECONDITION'),
+  Alarm: WITHOUT_HEADER,
+};
+
+const isExtension = ({ path }: Method): boolean => path.startsWith('/relevo.v1.');
+
+function expectOutline(results: Result[], expected: object = ANSWERED): void {
+  expect(results.map(outlineOf)).toEqual(results.map(() => expected));
+  for (const result of results) {
     if ('code' in result) expect(result.code).toMatch(/^(?!malformed$)[a-z0-9-]+$/);
   }
+}
+
+const withId = (id: string): Headers => ({ 'relevo-request-id': id });
+const all = (results: Result[], wanted: object): void =>
+  expect(results).toMatchObject(results.map(() => wanted));
+
+test.each(ALL_METHODS)('$name gives its result on every way', async (method) => {
+  expectOutline(await resultsAt(overNodes(), method), EXPECTED[method.name]);
+});
+
+needsEtcd('in front of etcd', () => {
+  const overEtcd = sharedEtcd(1).clients.endpoint;
+  const expected = ETCD_VERSION?.startsWith('3.4.') ? EXPECTED_OF_ETCD_3_4 : EXPECTED;
+  const writes = ALL_METHODS.filter((method) => method.route === 'write' && !isExtension(method));
+
+  test.each(ALL_METHODS)('$name gives its result on every way', async (method) => {
+    expectOutline(
+      await resultsAt(overEtcd(), method),
+      isExtension(method) ? refused('UNIMPLEMENTED') : expected[method.name],
+    );
+  });
+
+  test.each([...writes, METHODS.Txn])('a request id on $name is refused', async (method) => {
+    all(await resultsAt(overEtcd(), method, withId('1:1')), {
+      outcome: 'refused',
+      message: expect.stringContaining('relevo-request-id') as string,
+    });
+  });
 });
 
 describe('a request id', () => {
-  const withId = (id: string): Headers => ({ 'relevo-request-id': id });
-  const writes = ALL_METHODS.filter(
-    ({ route, path }) => route === 'write' && !path.startsWith('/relevo.v1.'),
-  );
   const ofProxy = ALL_METHODS.filter(({ route }) => route === 'proxy');
-  const all = (results: Result[], wanted: object): void =>
-    expect(results).toMatchObject(results.map(() => wanted));
 
   test.each(['', '7', '7:0', '0:1', 'a:b', '1:1:1', '9007199254740993:1'])(
     'that is %j is refused',
@@ -189,13 +220,6 @@ describe('a request id', () => {
       status: status.FAILED_PRECONDITION,
       outcome: 'refused',
       code: 'session-expired',
-    });
-  });
-
-  test.each([...writes, METHODS.Txn])('on $name is refused in front of etcd', async (method) => {
-    all(await resultsAt(overEtcd(), method, withId('1:1')), {
-      outcome: 'refused',
-      message: expect.stringContaining('relevo-request-id') as string,
     });
   });
 

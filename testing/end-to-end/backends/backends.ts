@@ -13,7 +13,7 @@ import { sharedCluster } from '../temporary.js';
 
 const COMMAND = join(import.meta.dirname, '../../../services/client/bin/relevo.js');
 const ETCD = process.env['ETCD'] ?? 'etcd';
-const ETCD_VERSION = EtcdCluster.installed(ETCD);
+export const ETCD_VERSION = EtcdCluster.installed(ETCD);
 
 export const ROOT = { name: 'root', password: 'secret' };
 export const ETCD_REPORTS_PROGRESS = hasOrderedProgress(ETCD_VERSION ?? '');

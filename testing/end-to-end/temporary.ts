@@ -12,7 +12,10 @@ import {
   type PortRange,
 } from '../../tools/cluster/index.js';
 
-export type TemporaryOptions = Omit<ClusterOptions, 'dataDirectory' | 'ports'>;
+export interface TemporaryOptions extends Omit<ClusterOptions, 'dataDirectory' | 'ports'> {
+  /** The default is `quick`. The `shipped` timers adapt to the network, and a busy host may change their leader at any time. */
+  readonly timers?: 'quick' | 'shipped';
+}
 
 /** What a test works with. */
 export interface Temporary {
@@ -53,14 +56,15 @@ const CLOSE_MS_MAX = 1_000;
 
 /** Runs `body` with a cluster of which no process runs yet. */
 export async function withIdleCluster(
-  options: TemporaryOptions,
+  { timers = 'quick', ...options }: TemporaryOptions,
   body: (temporary: Temporary) => Promise<void>,
 ): Promise<void> {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'relevo-test-'));
+  const defaults = timers === 'quick' ? QUICK : {};
   const cluster = await Cluster.create({
-    ...QUICK,
+    ...defaults,
     ...options,
-    environment: { ...QUICK.environment, ...options.environment },
+    environment: { ...defaults.environment, ...options.environment },
     dataDirectory,
     ports: portsOfCluster(),
   });
@@ -130,6 +134,22 @@ export function sharedCluster(options: TemporaryOptions): () => Temporary {
     if (shared === null) throw new Error('the cluster did not start');
     return shared;
   };
+}
+
+/** A shared cluster whose tests may stop or pause its processes. Before each test, all run again and are ready. The data stays. */
+export function recoveringCluster(options: TemporaryOptions): () => Temporary {
+  const shared = sharedCluster(options);
+  beforeEach(async () => {
+    const { cluster } = shared();
+    for (const { name, process } of [...cluster.nodes, ...cluster.proxies]) {
+      if (process.state === 'paused') cluster.resume(name);
+      if (process.state === 'stopped') await cluster.start(name);
+    }
+    // The proxy may still have the state of a node's previous process.
+    for (const { name } of cluster.nodes) await untilLive(cluster, name);
+    await cluster.waitUntilReady();
+  });
+  return shared;
 }
 
 /** This is not a clean stop, but it is the fastest one. */

@@ -2,7 +2,7 @@
 import { ControlSocket, type Cluster } from '../../../tools/cluster/index.js';
 import { request } from 'node:http';
 import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1/status.js';
-import { until, withCluster } from '../temporary.js';
+import { sharedCluster, until, withCluster } from '../temporary.js';
 
 interface LiveEvent {
   readonly status: ClusterStatus;
@@ -69,35 +69,6 @@ function events(
 }
 
 const JSON_TYPE = { 'content-type': 'application/json' };
-
-test('a leader that was killed and restarted is not shown with the state of its dead process', async () => {
-  await withCluster({}, async ({ cluster }) => {
-    const leader = await cluster.leader();
-    if (leader === null) throw new Error('a new cluster has a leader');
-    const shownIncarnation = async (): Promise<string | undefined> => {
-      const member = (await state(cluster)).status.members.find(({ name }) => name === leader);
-      return member?.state === 'up' ? member.status?.incarnation : undefined;
-    };
-    let killed: string | undefined;
-    await until(
-      'the leader is shown',
-      async () => (killed = await shownIncarnation()) !== undefined,
-    );
-
-    await cluster.kill(leader);
-    await until('the proxy knows another leader', async () => {
-      const { members } = (await state(cluster)).status;
-      return members.some(
-        ({ status }) => status?.role === 'leader' && status.incarnation !== killed,
-      );
-    });
-    expect(await shownIncarnation()).toBeUndefined();
-
-    await cluster.start(leader);
-    await until('it is shown again', async () => (await shownIncarnation()) !== undefined);
-    expect(await shownIncarnation()).not.toBe(killed);
-  });
-});
 
 describe('a dashboard that may act', () => {
   test('R58 R59 R60 R62 R63 sees every node, acts on keys, links, timers, disks and processes, and gets the reasons', async () => {
@@ -212,37 +183,66 @@ describe('a dashboard that may act', () => {
 });
 
 describe('a dashboard of a deployment', () => {
+  const shared = sharedCluster({});
+
   test('R62 shows the cluster, resumes a broken stream, does not act, and shows nothing to strangers', async () => {
-    await withCluster({}, async ({ cluster }) => {
-      const first = await events(cluster, 3);
-      const [lastId = '', newest] = first.at(-1) ?? [];
-      expect(newest?.status.members).toHaveLength(3);
-      const [next] = await events(cluster, 1, lastId);
-      // It resumes at the first line that the first stream had not sent.
-      expect(next?.[1].from).toBeGreaterThanOrEqual(Number(lastId.split('.')[1]));
-      const [anew] = await events(cluster, 1, 'other.5');
-      expect(anew?.[1].from).toBe(0);
+    const { cluster } = shared();
+    const first = await events(cluster, 3);
+    const [lastId = '', newest] = first.at(-1) ?? [];
+    expect(newest?.status.members).toHaveLength(3);
+    const [next] = await events(cluster, 1, lastId);
+    // It resumes at the first line that the first stream had not sent.
+    expect(next?.[1].from).toBeGreaterThanOrEqual(Number(lastId.split('.')[1]));
+    const [anew] = await events(cluster, 1, 'other.5');
+    expect(anew?.[1].from).toBe(0);
 
-      const refused = async (headers: Readonly<Record<string, string>>, path = '/api/state') =>
-        (await ask(cluster, path, headers)).status;
-      expect(await refused({ host: 'evil.example' })).toBe(421);
-      expect(await refused({ origin: 'http://evil.example' })).toBe(403);
-      expect(await refused({ 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'cors' })).toBe(403);
-      const write = '{"type":"set","key":"x","value":"1"}';
-      const { status, text } = await ask(cluster, '/api/action', JSON_TYPE, write);
-      expect(status).toBe(403);
-      expect(text).toContain('CONTROL=true');
+    const refused = async (headers: Readonly<Record<string, string>>, path = '/api/state') =>
+      (await ask(cluster, path, headers)).status;
+    expect(await refused({ host: 'evil.example' })).toBe(421);
+    expect(await refused({ origin: 'http://evil.example' })).toBe(403);
+    expect(await refused({ 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'cors' })).toBe(403);
+    const write = '{"type":"set","key":"x","value":"1"}';
+    const { status, text } = await ask(cluster, '/api/action', JSON_TYPE, write);
+    expect(status).toBe(403);
+    expect(text).toContain('CONTROL=true');
 
-      const page = await ask(cluster, '/');
-      expect(page.headers['content-security-policy']).toContain("default-src 'none'");
-      expect(await refused({}, '/api/files/6787/../../etc/passwd')).toBe(404);
-      const node = cluster.nodes[0]?.id ?? 0;
-      const outside = await ask(cluster, `/api/files/${String(node)}/log/..%2f..%2fidentity.json`);
-      expect(outside.status).toBe(502);
-      const vote = await ask(cluster, `/api/files/${String(node)}/vote.json`);
-      expect(JSON.parse(vote.text)).toMatchObject({
-        text: expect.stringContaining('"vote"') as unknown,
-      });
+    const page = await ask(cluster, '/');
+    expect(page.headers['content-security-policy']).toContain("default-src 'none'");
+    expect(await refused({}, '/api/files/6787/../../etc/passwd')).toBe(404);
+    const node = cluster.nodes[0]?.id ?? 0;
+    const outside = await ask(cluster, `/api/files/${String(node)}/log/..%2f..%2fidentity.json`);
+    expect(outside.status).toBe(502);
+    const vote = await ask(cluster, `/api/files/${String(node)}/vote.json`);
+    expect(JSON.parse(vote.text)).toMatchObject({
+      text: expect.stringContaining('"vote"') as unknown,
     });
+  });
+
+  test('a leader that was killed and restarted is not shown with the state of its dead process', async () => {
+    const { cluster } = shared();
+    const leader = await cluster.leader();
+    if (leader === null) throw new Error('a new cluster has a leader');
+    const shownIncarnation = async (): Promise<string | undefined> => {
+      const member = (await state(cluster)).status.members.find(({ name }) => name === leader);
+      return member?.state === 'up' ? member.status?.incarnation : undefined;
+    };
+    let killed: string | undefined;
+    await until(
+      'the leader is shown',
+      async () => (killed = await shownIncarnation()) !== undefined,
+    );
+
+    await cluster.kill(leader);
+    await until('the proxy knows another leader', async () => {
+      const { members } = (await state(cluster)).status;
+      return members.some(
+        ({ status }) => status?.role === 'leader' && status.incarnation !== killed,
+      );
+    });
+    expect(await shownIncarnation()).toBeUndefined();
+
+    await cluster.start(leader);
+    await until('it is shown again', async () => (await shownIncarnation()) !== undefined);
+    expect(await shownIncarnation()).not.toBe(killed);
   });
 });

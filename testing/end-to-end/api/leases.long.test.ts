@@ -4,15 +4,16 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { leaderOf, withCluster, withIdleCluster } from '../temporary.js';
+import { leaderOf, recoveringCluster, until, withIdleCluster } from '../temporary.js';
 
 const run = promisify(execFile);
 const COMMAND = join(import.meta.dirname, '../../../services/client/bin/relevo.js');
-const POLL_MS = 20;
 
-test('set --ttl: the key outlives the leader, expires once, and not early', async () => {
-  await withCluster({}, async ({ cluster, connect }) => {
-    await cluster.waitUntilReady();
+describe('with the shipped timers', () => {
+  const shared = recoveringCluster({ timers: 'shipped' });
+
+  test('set --ttl: the key outlives the leader, expires once, and not early', async () => {
+    const { cluster, connect } = shared();
     const client = await connect();
     const startedAt = performance.now();
     const endpoints = cluster.endpoints.join(',');
@@ -20,18 +21,15 @@ test('set --ttl: the key outlives the leader, expires once, and not early', asyn
     const { stdout } = await run(process.execPath, [COMMAND, ...words]);
     const { revision } = JSON.parse(stdout) as { revision: number };
     await cluster.kill(await leaderOf(cluster));
-    while ((await client.get('k')) !== null) await pause(POLL_MS);
+    await until('the key has expired', async () => (await client.get('k')) === null);
     expect(performance.now() - startedAt).toBeGreaterThanOrEqual(2_000);
+    await until('the lease has ended', async () => (await client.lease.list()).length === 0);
     // The expiry is the only change since the key was set.
-    await pause(500);
     expect(await client.getWithMeta('k')).toMatchObject({ pair: null, revision: revision + 1 });
-    expect(await client.lease.list()).toEqual([]);
   });
-});
 
-test('a lease that is kept alive outlives the leader for longer than its time', async () => {
-  await withCluster({}, async ({ cluster, connect }) => {
-    await cluster.waitUntilReady();
+  test('a lease that is kept alive outlives the leader for longer than its time', async () => {
+    const { cluster, connect } = shared();
     const client = await connect();
     const { lease } = await client.lease.grant(2);
     await client.put('k', 'v', { lease });
@@ -41,7 +39,7 @@ test('a lease that is kept alive outlives the leader for longer than its time', 
     expect(await client.get('k')).toMatchObject({ text: 'v', lease });
     kept.stop();
     expect(await kept.ended).toBeNull();
-    while ((await client.get('k')) !== null) await pause(POLL_MS);
+    await until('the key has expired', async () => (await client.get('k')) === null);
   });
 });
 

@@ -3,7 +3,7 @@ import { Load, type Cluster } from '../../../tools/cluster/index.js';
 import { StatusClient, ExitCode, exitCodeForError } from '../../../services/client/cli/index.js';
 import type { ClusterResponse } from '../../../proto/generated/relevo/v1/admin.js';
 import { NodeRole } from '../../../proto/generated/relevo/v1/session.js';
-import { followersOf, leaderOf, until, withCluster } from '../temporary.js';
+import { followersOf, leaderOf, recoveringCluster, until } from '../temporary.js';
 
 const TIMEOUT_MS = 10_000;
 
@@ -19,99 +19,97 @@ function knowsHowFar({ nodes, servedBy }: ClusterResponse): boolean {
 }
 
 describe('administration', () => {
-  test('R10 R49 every node answers with its own view: itself, the leader, and the peers that it reaches', async () => {
-    await withCluster({}, async ({ cluster }) => {
-      let views: ClusterResponse[] = [];
-      await until('all know the names of all, and name the same leader', async () => {
-        views = await Promise.all(
-          cluster.nodes.map(({ address }) => asking(address, (at) => at.read(TIMEOUT_MS))),
-        );
-        const leaders = new Set(views.flatMap((view) => leadersIn(view)));
-        const known = views.every(({ nodes }) =>
-          nodes.every(({ state, connected }) => connected && state?.name !== ''),
-        );
-        const [leader] = [...leaders];
-        const toldApart = views.every((view) => knowsHowFar(view) === (view.servedBy === leader));
-        return known && leaders.size === 1 && toldApart;
-      });
-      for (const [at, { name, id }] of cluster.nodes.entries()) {
-        const view = views[at];
-        if (view === undefined) throw new Error(`${name} gave no view`);
+  // Only the transfers may change the leader, even on a busy machine or with a busy disk.
+  const shared = recoveringCluster({ electionTimeout: '2000-3000ms' });
 
-        expect(view.servedBy).toBe(name);
-        expect(view.nodes.map(({ state }) => state?.name)).toEqual(
-          cluster.nodes.map((node) => node.name),
-        );
-        const own = view.nodes.find(({ state }) => state?.nodeId === id);
-        expect(own?.state?.incarnation).not.toBe('');
-        const [leader] = leadersIn(view);
-        // Only the leader knows the progress of the others.
-        expect(knowsHowFar(view)).toBe(name === leader);
-      }
+  test('R10 R49 every node answers with its own view: itself, the leader, and the peers that it reaches', async () => {
+    const { cluster } = shared();
+    let views: ClusterResponse[] = [];
+    await until('all know the names of all, and name the same leader', async () => {
+      views = await Promise.all(
+        cluster.nodes.map(({ address }) => asking(address, (at) => at.read(TIMEOUT_MS))),
+      );
+      const leaders = new Set(views.flatMap((view) => leadersIn(view)));
+      const known = views.every(({ nodes }) =>
+        nodes.every(({ state, connected }) => connected && state?.name !== ''),
+      );
+      const [leader] = [...leaders];
+      const toldApart = views.every((view) => knowsHowFar(view) === (view.servedBy === leader));
+      return known && leaders.size === 1 && toldApart;
     });
+    for (const [at, { name, id }] of cluster.nodes.entries()) {
+      const view = views[at];
+      if (view === undefined) throw new Error(`${name} gave no view`);
+
+      expect(view.servedBy).toBe(name);
+      expect(view.nodes.map(({ state }) => state?.name)).toEqual(
+        cluster.nodes.map((node) => node.name),
+      );
+      const own = view.nodes.find(({ state }) => state?.nodeId === id);
+      expect(own?.state?.incarnation).not.toBe('');
+      const [leader] = leadersIn(view);
+      // Only the leader knows the progress of the others.
+      expect(knowsHowFar(view)).toBe(name === leader);
+    }
   });
 
   test('R50 the leadership is transferred under load, through proxy, follower and leader: no request fails', async () => {
-    // Long enough for a transferee whose disk is busy.
-    await withCluster({ electionTimeout: '2000-3000ms' }, async ({ cluster, connect }) => {
-      const client = await connect();
-      const load = new Load({ clients: [client], callers: 4, writesPerSecond: 0, prefix: 'load/' });
-      load.start();
-      for (const way of ['proxy', 'follower', 'leader'] as const) {
-        const from = await leaderOf(cluster);
-        const [to = '', other = ''] = await followersOf(cluster);
-        const before = load.record.writesAcknowledged;
-        const at = way === 'proxy' ? proxyOf(cluster) : way === 'leader' ? from : other;
-        const address = way === 'proxy' ? at : cluster.node(at).address;
-        const answer = await asking(address, (status) =>
-          status.transfer(cluster.node(to).id, TIMEOUT_MS),
-        );
+    const { cluster, connect } = shared();
+    const client = await connect();
+    const load = new Load({ clients: [client], callers: 4, writesPerSecond: 0, prefix: 'load/' });
+    load.start();
+    for (const way of ['proxy', 'follower', 'leader'] as const) {
+      const from = await leaderOf(cluster);
+      const [to = '', other = ''] = await followersOf(cluster);
+      const before = load.record.writesAcknowledged;
+      const at = way === 'proxy' ? proxyOf(cluster) : way === 'leader' ? from : other;
+      const address = way === 'proxy' ? at : cluster.node(at).address;
+      const answer = await asking(address, (status) =>
+        status.transfer(cluster.node(to).id, TIMEOUT_MS),
+      );
 
-        expect(answer).toMatchObject({
-          leader: cluster.node(to).id,
-          previous: cluster.node(from).id,
-        });
-        expect(answer.term).toBeGreaterThan(1);
-        await until('the proxy follows', async () => (await cluster.leader()) === to);
-        // Acknowledged by the new leader.
-        await until('the load goes on', () => load.record.writesAcknowledged > before + 20);
-      }
-      const { failures, staleReads, puts } = await load.stop();
-      expect([...failures, ...staleReads]).toEqual([]);
-      const { pairs } = await client.range({ prefix: 'load/once/' });
-      expect(pairs.map(({ version }) => version)).toEqual(Array(puts.size).fill(1));
-    });
+      expect(answer).toMatchObject({
+        leader: cluster.node(to).id,
+        previous: cluster.node(from).id,
+      });
+      expect(answer.term).toBeGreaterThan(1);
+      await until('the proxy follows', async () => (await cluster.leader()) === to);
+      // Acknowledged by the new leader.
+      await until('the load goes on', () => load.record.writesAcknowledged > before + 20);
+    }
+    const { failures, staleReads, puts } = await load.stop();
+    expect([...failures, ...staleReads]).toEqual([]);
+    const { pairs } = await client.range({ prefix: 'load/once/' });
+    expect(pairs.map(({ version }) => version)).toEqual(Array(puts.size).fill(1));
   });
 
   test('a failed transfer is reported, with status 1 for an unknown or silent node, and 3 without a leader', async () => {
-    // Only the transfers may change the leader, even on a busy machine.
-    await withCluster({ electionTimeout: '2000-3000ms' }, async ({ cluster }) => {
-      const leader = await leaderOf(cluster);
-      const proxy = proxyOf(cluster);
-      const own = cluster.node(leader).id;
-      const kept = await asking(proxy, (status) => status.transfer(own, TIMEOUT_MS));
-      expect(kept).toMatchObject({ leader: own, previous: own, tookMs: 0 });
+    const { cluster } = shared();
+    const leader = await leaderOf(cluster);
+    const proxy = proxyOf(cluster);
+    const own = cluster.node(leader).id;
+    const kept = await asking(proxy, (status) => status.transfer(own, TIMEOUT_MS));
+    expect(kept).toMatchObject({ leader: own, previous: own, tookMs: 0 });
 
-      const nobody = await failureOf(proxy, 1);
-      expect(String(nobody)).toMatch(/node 1 is not a voter; the voters are \d+, /);
-      expect(exitCodeForError(nobody)).toBe(ExitCode.negative);
+    const nobody = await failureOf(proxy, 1);
+    expect(String(nobody)).toMatch(/node 1 is not a voter; the voters are \d+, /);
+    expect(exitCodeForError(nobody)).toBe(ExitCode.negative);
 
-      const [first = '', second = ''] = await followersOf(cluster);
-      cluster.pause(first);
-      const frozen = await failureOf(proxy, cluster.node(first).id);
-      expect(await leaderOf(cluster)).toBe(leader);
-      // The message that it got while it was frozen still makes it campaign.
-      cluster.resume(first);
-      expect(String(frozen)).toMatch(
-        new RegExp(`${leader} is still the leader: .* did not take over in time`),
-      );
-      expect(exitCodeForError(frozen)).toBe(ExitCode.negative);
+    const [first = '', second = ''] = await followersOf(cluster);
+    cluster.pause(first);
+    const frozen = await failureOf(proxy, cluster.node(first).id);
+    expect(await leaderOf(cluster)).toBe(leader);
+    // The message that it got while it was frozen still makes it campaign.
+    cluster.resume(first);
+    expect(String(frozen)).toMatch(
+      new RegExp(`${leader} is still the leader: .* did not take over in time`),
+    );
+    expect(exitCodeForError(frozen)).toBe(ExitCode.negative);
 
-      await Promise.all([cluster.kill(first), cluster.kill(leader)]);
-      await until('nobody leads', async () => (await cluster.leader()) === null);
-      const leaderless = await failureOf(cluster.node(second).address, 0);
-      expect(exitCodeForError(leaderless)).toBe(ExitCode.unavailable);
-    });
+    await Promise.all([cluster.kill(first), cluster.kill(leader)]);
+    await until('nobody leads', async () => (await cluster.leader()) === null);
+    const leaderless = await failureOf(cluster.node(second).address, 0);
+    expect(exitCodeForError(leaderless)).toBe(ExitCode.unavailable);
   });
 });
 

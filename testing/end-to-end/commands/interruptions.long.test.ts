@@ -10,12 +10,15 @@ import {
   type WatchResponse,
 } from '../../generated/etcd/rpc.js';
 import { MemberChangeType } from '../../../proto/generated/relevo/v1/admin.js';
-import { leaderOf, withCluster } from '../temporary.js';
+import { leaderOf, recoveringCluster } from '../temporary.js';
 
-const TIMEOUT_MS = 10_000;
+const TIMEOUT_MS = 60_000;
 
-test('calls of operators wait for the next leader', async () => {
-  await withCluster({}, async ({ cluster }) => {
+describe('with the quick timers', () => {
+  const shared = recoveringCluster({});
+
+  test('calls of operators wait for the next leader', async () => {
+    const { cluster } = shared();
     await cluster.kill(await leaderOf(cluster));
     const change = { type: MemberChangeType.MEMBER_CHANGE_TYPE_ADD, id: 9, address: '' };
     const [listed, changed] = await Promise.all([
@@ -25,31 +28,9 @@ test('calls of operators wait for the next leader', async () => {
     expect(listed.members.filter(({ learner }) => !learner)).toHaveLength(3);
     expect(changed.members.filter(({ learner }) => learner)).toMatchObject([{ id: 9 }]);
   });
-});
 
-test("an operator's call to a frozen leader is answered by the next leader", async () => {
-  await withCluster({}, async ({ cluster }) => {
-    const frozen = await leaderOf(cluster);
-    cluster.pause(frozen);
-    try {
-      expect((await cluster.admin.members(TIMEOUT_MS)).members).toHaveLength(3);
-    } finally {
-      cluster.resume(frozen);
-    }
-  });
-});
-
-test('without a majority, an operator learns before the deadline that nothing was done', async () => {
-  await withCluster({}, async ({ cluster }) => {
-    await Promise.all(cluster.nodes.map(({ name }) => cluster.kill(name)));
-    await expect(cluster.admin.transfer(0, 3_000)).rejects.toMatchObject({
-      name: 'StatusUnavailable',
-    });
-  });
-});
-
-test('a proxy that stops ends the stream of an etcd watch, and does not cancel the watch', async () => {
-  await withCluster({ nodes: 1 }, async ({ cluster }) => {
+  test('a proxy that stops ends the stream of an etcd watch, and does not cancel the watch', async () => {
+    const { cluster } = shared();
     const client = new WatchClient(cluster.endpoints[0] ?? '', credentials.createInsecure());
     try {
       const stream = client.watch();
@@ -66,10 +47,33 @@ test('a proxy that stops ends the stream of an etcd watch, and does not cancel t
       client.close();
     }
   });
+
+  // The last test, because it kills all nodes.
+  test('without a majority, an operator learns before the deadline that nothing was done', async () => {
+    const { cluster } = shared();
+    await Promise.all(cluster.nodes.map(({ name }) => cluster.kill(name)));
+    await expect(cluster.admin.transfer(0, 3_000)).rejects.toMatchObject({
+      name: 'StatusUnavailable',
+    });
+  });
 });
 
-test('a write with a request id is applied once: over the death of the leader, and through another proxy', async () => {
-  await withCluster({ proxies: 2 }, async ({ cluster, connect }) => {
+describe('with the shipped timers', () => {
+  const shared = recoveringCluster({ proxies: 2, timers: 'shipped' });
+
+  test("an operator's call to a frozen leader is answered by the next leader", async () => {
+    const { cluster } = shared();
+    const frozen = await leaderOf(cluster);
+    cluster.pause(frozen);
+    try {
+      expect((await cluster.admin.members(TIMEOUT_MS)).members).toHaveLength(3);
+    } finally {
+      cluster.resume(frozen);
+    }
+  });
+
+  test('a write with a request id is applied once: over the death of the leader, and through another proxy', async () => {
+    const { cluster, connect } = shared();
     const [first = '', second = ''] = cluster.endpoints;
     const post = async (path: string, body: object, headers = {}): Promise<unknown> => {
       const request = { method: 'POST', body: JSON.stringify(body), headers };

@@ -109,7 +109,7 @@ function daysIn(logDirectory: string): Set<string> {
 }
 
 test('rule 31: the cluster survives a frozen leader whose monotonic clock jumps by 5 s', async () => {
-  await withCluster({}, async ({ cluster, connect }) => {
+  await withCluster({ timers: 'shipped' }, async ({ cluster, connect }) => {
     const client = await connect();
     const { name: frozen, term: before } = await leaderState(cluster);
     const writes = writeFor(client, 'freeze', FREEZE_MS + 1_000);

@@ -12,7 +12,7 @@ describe('R3 start orders', () => {
   beforeAll(async () => {
     const waiting = [...ORDERS];
     await Promise.all(Array.from({ length: LANES }, () => lane(waiting)));
-  }, 150_000);
+  }, 600_000);
 
   test('there are 24 of them', () => {
     expect(new Set(ORDERS.map(String)).size).toBe(24);

@@ -1,7 +1,7 @@
 /** The log lines of nodes and proxies contain the process's name, the term, and the id of the request. */
 import { readFileSync } from 'node:fs';
 import type { Cluster } from '../../../tools/cluster/index.js';
-import { followersOf, leaderOf, until, withCluster } from '../temporary.js';
+import { followersOf, leaderOf, recoveringCluster, until } from '../temporary.js';
 
 interface Line {
   readonly node: string;
@@ -17,69 +17,72 @@ interface Line {
 const WITHOUT_TERM = new Set(['starts as follower', 'stopping']);
 
 describe('log lines', () => {
-  test('R10 every line of a node has its name and its term, also those of connections and recovery', async () => {
-    await withCluster({}, async ({ cluster, connect }) => {
-      const client = await connect();
-      await client.put('a', '1');
-      const victim = await leaderOf(cluster);
-      // A node that had not connected to it yet loses no connection.
-      await until('every node has reached the others', () =>
-        cluster.nodes.every(({ name }) => peersReached(cluster, name).size === 2),
-      );
-      await cluster.kill(victim);
-      await client.put('a', '2');
-      await cluster.start(victim);
-      await cluster.waitUntilReady();
-      for (const { name } of cluster.nodes) {
-        const lines = linesOf(cluster, name);
-        expect(lines.every(({ node }) => node === name)).toBe(true);
-        const bare = lines.filter(({ term }) => typeof term !== 'number');
-        expect(bare.filter(({ event }) => !WITHOUT_TERM.has(event))).toEqual([]);
-        const events = new Set(lines.map(({ event }) => event));
-        const expected = ['role', 'recovered', 'connected to peer', 'listening'];
-        if (name !== victim) expected.push('lost peer');
-        expect([...events]).toEqual(expect.arrayContaining(expected));
-      }
-    });
-  });
+  const shared = recoveringCluster({});
 
   test('a refused write appears with its id in the logs of proxy and leader, without key or value', async () => {
-    await withCluster({}, async ({ cluster, connect }) => {
-      const client = await connect();
-      await client.put('a', '1');
-      const leader = await leaderOf(cluster);
-      const refused = client.put('k'.repeat(1.5 * 1024 * 1024 - 20), 'secret-value');
-      await expect(refused).rejects.toMatchObject({ code: 'too-large' });
-      for (const name of [leader, 'proxy']) {
-        await until(`${name} has told of it`, () => remarksOf(cluster, name).length > 0);
-        const [line] = remarksOf(cluster, name);
-        expect(line).toMatchObject({ event: 'request refused', code: 'too-large' });
-        expect(line?.request).toMatch(/^\d+:\d+$/);
-        expect(line?.term).toBeGreaterThan(0);
-        expect(JSON.stringify(linesOf(cluster, name))).not.toMatch(/secret|kkkk/);
-      }
-    });
+    const { cluster, connect } = shared();
+    const client = await connect();
+    await client.put('a', '1');
+    const leader = await leaderOf(cluster);
+    const refused = client.put('k'.repeat(1.5 * 1024 * 1024 - 20), 'secret-value');
+    await expect(refused).rejects.toMatchObject({ code: 'too-large' });
+    for (const name of [leader, 'proxy']) {
+      // A slow host also logs slow requests.
+      const refusals = () =>
+        remarksOf(cluster, name).filter(({ event }) => event !== 'request slow');
+      await until(`${name} has logged it`, () => refusals().length > 0);
+      const [line] = refusals();
+      expect(line).toMatchObject({ event: 'request refused', code: 'too-large' });
+      expect(line?.request).toMatch(/^\d+:\d+$/);
+      expect(line?.term).toBeGreaterThan(0);
+      expect(JSON.stringify(linesOf(cluster, name))).not.toMatch(/secret|kkkk/);
+    }
+  });
+
+  test('R10 every line of a node has its name and its term, also those of connections and recovery', async () => {
+    const { cluster, connect } = shared();
+    const client = await connect();
+    await client.put('a', '1');
+    const victim = await leaderOf(cluster);
+    // A node that had not connected to it yet loses no connection.
+    await until('every node has reached the others', () =>
+      cluster.nodes.every(({ name }) => peersReached(cluster, name).size === 2),
+    );
+    await cluster.kill(victim);
+    await client.put('a', '2');
+    await cluster.start(victim);
+    await cluster.waitUntilReady();
+    for (const { name } of cluster.nodes) {
+      const lines = linesOf(cluster, name);
+      expect(lines.every(({ node }) => node === name)).toBe(true);
+      const bare = lines.filter(({ term }) => typeof term !== 'number');
+      expect(bare.filter(({ event }) => !WITHOUT_TERM.has(event))).toEqual([]);
+      const events = new Set(lines.map(({ event }) => event));
+      const expected = ['role', 'recovered', 'connected to peer', 'listening'];
+      if (name !== victim) expected.push('lost peer');
+      expect([...events]).toEqual(expect.arrayContaining(expected));
+    }
   });
 
   test('a slow write appears with its id in the proxy’s log', async () => {
-    await withCluster({}, async ({ cluster, connect }) => {
-      const client = await connect();
-      await client.put('a', '1');
-      const followers = await followersOf(cluster);
-      for (const name of followers) cluster.pause(name);
-      const began = performance.now();
-      const write = client.put('slow', '1');
-      await until('the leader gave up', async () => (await cluster.leader()) === null);
-      await until('it has taken over a second', () => performance.now() - began > 1_100);
-      for (const name of followers) cluster.resume(name);
-      const { requestId } = await write;
-      await until('it is told of', () =>
-        remarksOf(cluster, 'proxy').some(
-          ({ event, request }) => event === 'request slow' && request === requestId,
-        ),
-      );
-      expect(remarksOf(cluster, 'proxy').every(({ level }) => level === 'warn')).toBe(true);
-    });
+    const { cluster, connect } = shared();
+    const client = await connect();
+    await client.put('a', '1');
+    const followers = await followersOf(cluster);
+    for (const name of followers) cluster.pause(name);
+    const began = performance.now();
+    const write = client.put('slow', '1');
+    await until('the leader gave up', async () => (await cluster.leader()) === null);
+    await until('it has taken over a second', () => performance.now() - began > 1_100);
+    for (const name of followers) cluster.resume(name);
+    const { requestId } = await write;
+    await until('it is told of', () =>
+      remarksOf(cluster, 'proxy').some(
+        ({ event, request }) => event === 'request slow' && request === requestId,
+      ),
+    );
+    const slow = remarksOf(cluster, 'proxy').filter(({ event }) => event === 'request slow');
+    expect(slow.every(({ level }) => level === 'warn')).toBe(true);
   });
 });
 

@@ -173,7 +173,7 @@ describe('a write whose answer is lost', () => {
     const send = write('Put', put('forged', 'second'), session);
     await expect(
       send(new WriteTarget(() => Promise.reject(notConnectedError()), ask)),
-    ).rejects.toThrow();
+    ).rejects.toThrow(notConnectedError().message);
     const replayed = { ...PutRequest.decode(NO_BYTES), key, value: kvs[0]?.value ?? NO_BYTES };
     await call('Put', PutRequest.encode(replayed).finish());
     await send(working);

@@ -11,7 +11,7 @@ async function curl(...options: string[]): Promise<string> {
 }
 
 test('a client without .proto files resolves every service, and uses the field names of etcd', async () => {
-  await withCluster({ environment: { REFLECTION: 'true' } }, async ({ cluster }) => {
+  await withCluster({ nodes: 1, environment: { REFLECTION: 'true' } }, async ({ cluster }) => {
     const proxy = `http://${cluster.endpoints[0]}`;
 
     const methods = await curl('--list-methods', proxy);

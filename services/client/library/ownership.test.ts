@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { METHODS } from '../../../core/api/methods.js';
 import { MemoryNode } from '../cli/testing/memory-node.js';
+import { withSteppedClock } from '../cli/testing/stepped-clock.js';
 import { Relevo, type Ownership } from '../index.js';
 
 let node: MemoryNode;
@@ -57,18 +58,19 @@ describe('a lock', () => {
     expect(await relevo.get(key)).toMatchObject({ lease, createRevision: revision });
   });
 
-  test('is not won when the candidate before gives up', async () => {
-    await relevo.lock('job');
-    const impatient = new AbortController();
-    const second = relevo.lock('job', { signal: impatient.signal });
-    await untilCandidates(2);
-    const third = relevo.lock('job', { timeoutMs: 500 });
-    await untilCandidates(3);
-    impatient.abort();
-    await expect(second).rejects.toMatchObject({ code: 'cancelled', outcome: 'not-done' });
-    await expect(third).rejects.toMatchObject({ code: 'timeout', outcome: 'not-done' });
-    expect(await candidates()).toBe(1);
-  });
+  test('is not won when the candidate before gives up', () =>
+    withSteppedClock(async () => {
+      await relevo.lock('job');
+      const impatient = new AbortController();
+      const second = relevo.lock('job', { signal: impatient.signal });
+      await untilCandidates(2);
+      const third = relevo.lock('job', { timeoutMs: 500 });
+      await untilCandidates(3);
+      impatient.abort();
+      await expect(second).rejects.toMatchObject({ code: 'cancelled', outcome: 'not-done' });
+      await expect(third).rejects.toMatchObject({ code: 'timeout', outcome: 'not-done' });
+      expect(await candidates()).toBe(1);
+    }));
 
   test('is not won by a candidate whose key was deleted while it waited', async () => {
     const first = await relevo.lock('job');

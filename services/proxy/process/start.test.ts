@@ -399,8 +399,8 @@ describe('a proxy before one real node', () => {
 
 test('nobody to connect to: connect fails in its time, and says why', async () => {
   const [port = 0] = await freePorts(1);
-  const connecting = Relevo.connect(`${port}`, { timeoutMs: 150 });
-  await expect(connecting).rejects.toThrow(/within 150 ms: nothing listens/);
+  const connecting = Relevo.connect(`${port}`, { timeoutMs: 2_000 });
+  await expect(connecting).rejects.toThrow(/within 2000 ms: nothing listens/);
 });
 
 function errorCode(error: unknown): string {

@@ -32,13 +32,13 @@ beforeAll(async () => {
   for (const { process } of cluster.nodes) becomes(process, OLD);
   await cluster.startAll();
   await cluster.waitUntilReady();
-}, 60_000);
+});
 
 afterAll(async () => {
   running = false;
   await cluster.stopAll();
   rmSync(directory, { recursive: true, force: true });
-}, 30_000);
+});
 
 /** Acts as the hosts' service manager: it restarts the node that the command names. */
 async function serve(broken: string | null, release: Program): Promise<void> {
@@ -109,7 +109,7 @@ test('it stops at the first node whose command fails, and says what to do', asyn
   running = false;
   await service;
   expect(order).toEqual([first]);
-}, 60_000);
+});
 
 test('from one release to the next: followers first, the leader last, and nothing fails meanwhile', async () => {
   order = [];
@@ -155,7 +155,7 @@ test('from one release to the next: followers first, the leader last, and nothin
   const logs = cluster.nodes.map(({ dataDirectory }) => logOf(dataDirectory));
   for (const log of logs) expect(log.split(`"format":{"level":${LEVEL}}`)).toHaveLength(2);
   await relevo.close();
-}, 60_000);
+});
 
 test("a node that cannot read the cluster's format refuses to start, and a rolling change to its release is refused", async () => {
   await cluster.stop('cy');
@@ -180,7 +180,7 @@ test("a node that cannot read the cluster's format refuses to start, and a rolli
     ),
   );
   expect(order).toEqual([]);
-}, 60_000);
+});
 
 test('releases that share no version of the protocol refuse each other, and say so once', async () => {
   await cluster.stop('cy');
@@ -202,4 +202,4 @@ test('releases that share no version of the protocol refuse each other, and say 
   becomes(cluster.process('cy'), NEW);
   await cluster.start('cy');
   await cluster.waitUntilReady();
-}, 60_000);
+});

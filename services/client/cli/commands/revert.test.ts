@@ -3,6 +3,7 @@ import { unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
 import type { RelevoClient } from '../../index.js';
 import { splitWords } from '../prompt/shell-words.js';
 import { TestWorld } from '../testing/test-world.js';
+import { withSteppedClock } from '../testing/stepped-clock.js';
 
 let world: TestWorld;
 let client: RelevoClient;
@@ -179,7 +180,7 @@ test('the printed command continues a revert whose answers were lost', async () 
   await write(pairs);
   await client.delete({ all: true });
   answer('y', () => (world.node.mute = true));
-  const { exit, err } = await run('revert 3 --batch 1 --timeout 1s');
+  const { exit, err } = await withSteppedClock(() => run('revert 3 --batch 1 --timeout 1s'));
   expect([exit, await state()]).toEqual([4, 'a=1 b=1 c=1 d=1']);
   world.node.mute = false;
   expect(await runOffered(err)).toMatchObject({ exit: 0 });

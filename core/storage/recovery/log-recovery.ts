@@ -96,7 +96,7 @@ function* truncateFile(
   const path = segmentPath(first);
   const explanation = bad.isCut
     ? 'These entries conflicted with the log of the leader.'
-    : `No note confirms entry ${bad.expected}: this was never synced, so nothing was acknowledged from it.`;
+    : `No note confirms entry ${bad.expected}, so this looks like a write that a crash interrupted.`;
   const reason = `Cut from ${path} at byte ${offset} when the node started. ${bad.path}, line ${bad.line}: ${bad.why}. ${explanation}`;
   yield* copyToQuarantine(path, bytes.subarray(offset), reason, rules);
   if (offset === 0) {

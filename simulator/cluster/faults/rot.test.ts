@@ -1,3 +1,4 @@
+import { term } from '../../../core/raft/index.js';
 import { StorageHarness, commands } from '../index.js';
 import { Random } from '../random.js';
 import { drawDamage } from './rot.js';
@@ -31,6 +32,32 @@ test('after any damage, a start either refuses or recovers all durable data', ()
     }
   }
   expect(refused).toBeGreaterThan(200);
+});
+
+test('a flipped bit in the log costs only entries that no note confirms, from its own line on', () => {
+  const made = new StorageHarness(1);
+  made.start();
+  made.storage.saveVote({ term: term(1), votedFor: null });
+  made.storage.append(commands(1, 2));
+  made.settle();
+  made.storage.append(commands(3, 2));
+  // Entries 3 and 4 are synced, but the node dies before it writes their note.
+  while (made.deliver());
+  made.kill();
+  const path = 'log/00000000000000000001.jsonl';
+  const text = made.text(path);
+  const undamaged = made.disk.snapshot();
+  const outcomes = Array.from(made.file(path), (byte, at) => {
+    made.disk.restore(undamaged);
+    made.disk.spoil(path, at, Uint8Array.of(byte ^ 1));
+    const found = made.recover();
+    return 'code' in found ? found.code : found.entries.length;
+  });
+  const expected = outcomes.map((_, at) => {
+    if (at < text.indexOf('{"note":{"synced":2,')) return 'damaged';
+    return at < text.indexOf('{"index":4,') ? 2 : 3;
+  });
+  expect(outcomes).toEqual(expected);
 });
 
 function withRecovery(seed: number) {

@@ -1,7 +1,7 @@
 /**
- * Damage to old data by a bad disk: a flipped bit, or a sector from another place. Damages only data that the files can
- * verify. Damage after the last confirmed entry looks like a tail that was never synced (core/storage/FORMAT.md, "What
- * cannot be detected").
+ * Damage to old data by a bad disk: a flipped bit, or a sector from another place. It spares the last note of the log and
+ * what follows it. Damage after the last confirmed entry looks like a torn tail, so it may cost the later entries
+ * (core/storage/FORMAT.md, "What cannot be detected").
  */
 import { fromBytes } from '../../../core/kv/index.js';
 import type { Random } from '../random.js';
@@ -13,8 +13,7 @@ export interface Damage {
 }
 
 const SECTOR_BYTES = 512;
-const LINE_FEED = 10;
-const NOTE = new TextEncoder().encode('{"note":');
+const NOTE = /^\{"note":\{"synced":(\d+),"committed":\d+\},"crc":"[0-9a-f]{8}"\}\n/gm;
 
 /** Returns null if there is nothing to damage. */
 export function drawDamage(
@@ -22,8 +21,7 @@ export function drawDamage(
   files: readonly (readonly [string, Uint8Array])[],
 ): Damage | null {
   const places = files.flatMap(([path, bytes]) => {
-    const vouched = vouchedFor(path, files);
-    const length = vouched ?? bytes.length;
+    const length = damageableBytes(path, files) ?? bytes.length;
     return length > 0 ? [{ path, bytes: bytes.subarray(0, length) }] : [];
   });
   if (places.length === 0) return null;
@@ -47,37 +45,37 @@ function misdirected(
   return { path, at, data: other.slice(from, from + length) };
 }
 
-/** How many bytes of the file are verified by later data; null: all. */
-function vouchedFor(
+/** How many bytes of the file may be damaged; null: all. */
+function damageableBytes(
   path: string,
   files: readonly (readonly [string, Uint8Array])[],
 ): number | null {
   if (path.startsWith('data/') || path === 'vote.json' || path === 'identity.json') return null;
-  if (!path.startsWith('log/') || !path.endsWith('.jsonl')) return 0;
-  const segments = files.filter(([name]) => name.startsWith('log/') && name.endsWith('.jsonl'));
-  const behind = segments.filter(([name]) => name > path);
-  if (behind.some(([, bytes]) => lastNote(bytes) > 0)) return null;
-  const own = segments.find(([name]) => name === path);
-  return own === undefined ? 0 : confirmedBytes(own[1]);
+  if (!isSegment(path)) return 0;
+  const newest = lastNote(files);
+  if (newest === null || path > newest.path) return 0;
+  return path === newest.path ? newest.at : null;
 }
 
-/** Where the entry ends that the last note confirms; 0 if it is not in this segment. */
-function confirmedBytes(bytes: Uint8Array): number {
-  const note = lastNote(bytes);
-  if (note < 0) return 0;
-  const text = fromBytes(bytes);
-  const synced = /"synced":(\d+)/.exec(text.slice(note))?.[1] ?? '';
-  const before = text.lastIndexOf(`\n{"index":${synced},`, note);
-  return before < 0 ? 0 : text.indexOf('\n', before + 1) + 1;
+export const isSegment = (path: string): boolean =>
+  path.startsWith('log/') && path.endsWith('.jsonl');
+
+interface Note {
+  readonly path: string;
+  /** Its position in the file, in bytes. */
+  readonly at: number;
+  /** The last entry that it confirms. */
+  readonly synced: number;
 }
 
-/** The position of the last note in the file; -1 if there is none. */
-function lastNote(bytes: Uint8Array): number {
-  let end = bytes.lastIndexOf(LINE_FEED);
-  while (end > 0) {
-    const start = bytes.lastIndexOf(LINE_FEED, end - 1) + 1;
-    if (NOTE.every((code, i) => bytes[start + i] === code)) return start;
-    end = start - 1;
+/** The last complete note of the log. */
+export function lastNote(files: readonly (readonly [string, Uint8Array])[]): Note | null {
+  const newestFirst = files
+    .filter(([path]) => isSegment(path))
+    .sort(([a], [b]) => (a < b ? 1 : -1));
+  for (const [path, bytes] of newestFirst) {
+    const note = [...fromBytes(bytes).matchAll(NOTE)].at(-1);
+    if (note !== undefined) return { path, at: note.index, synced: Number(note[1]) };
   }
-  return -1;
+  return null;
 }

@@ -19,7 +19,7 @@ import { simulatedPasswords } from '../etcd-api/users.js';
 import { PropertyBroken } from '../invariants/index.js';
 import { Process } from '../process.js';
 import type { WireMessage, Signal, Environment } from '../process.js';
-import { drawDamage } from '../faults/rot.js';
+import { drawDamage, isSegment, lastNote } from '../faults/rot.js';
 import { ClientMemory } from '../../../core/memory/client-memory.js';
 
 /** When each world begins, in ms since 1970. */
@@ -52,6 +52,9 @@ export class SimulatedNode extends Process implements PeersOwner {
   private isNew: boolean;
   /** The disk no longer contains everything that the node wrote. */
   spoiled = false;
+  /** While its log is damaged: the last entry that a note confirms. Recovery may remove the entries after it. */
+  private confirmedAtDamage: number | null = null;
+  private durableAtDeath = 0;
   /** If an older copy has replaced the disk: the last index before that; 0 when the node has those entries again. */
   lost = 0;
   readonly peers: NodePeers;
@@ -154,6 +157,7 @@ export class SimulatedNode extends Process implements PeersOwner {
     const damage = drawDamage(this.random, this.disk.files());
     if (damage === null) return false;
     const { path, at, data } = damage;
+    this.confirmedAtDamage = isSegment(path) ? (lastNote(this.disk.files())?.synced ?? null) : null;
     this.disk.spoil(path, at, data);
     this.say(`its ${path} rots: ${String(data.length)} bytes at ${String(at)}`);
     this.spoiled = true;
@@ -210,7 +214,9 @@ export class SimulatedNode extends Process implements PeersOwner {
       this.program.formatMax,
       {
         begun: (recovered) => {
-          this.begin(recovered);
+          if (this.hasLostUnconfirmed(recovered))
+            this.retire('damage has cost it entries that no note confirmed');
+          else this.begin(recovered);
         },
         refused: (refusal) => {
           this.notStarted(refusal);
@@ -226,6 +232,7 @@ export class SimulatedNode extends Process implements PeersOwner {
 
   protected die(): void {
     this.watch.stopped(this);
+    if (this.replica !== null) this.durableAtDeath = this.replica.raft.durableIndex;
     this.replica = null;
     this.leaving = false;
     this.starting = null;
@@ -289,9 +296,23 @@ export class SimulatedNode extends Process implements PeersOwner {
     if (!this.spoiled) {
       throw new PropertyBroken('recovery', `${this.name} refuses to start: ${refusal.message}`);
     }
-    this.say(`refuses to start: ${refusal.message}`);
+    this.retire(`refuses to start: ${refusal.message}`);
+  }
+
+  /**
+   * Whether damage has cost durable entries, but only those that docs/status.md allows. Raft is not safe with such a
+   * node, so the simulator replaces it. After any other loss the node starts, and `DurableStays` fails.
+   */
+  private hasLostUnconfirmed({ entries, base }: RecoveredReplica): boolean {
+    if (!this.spoiled || this.confirmedAtDamage === null) return false;
+    const { index } = entries.at(-1) ?? base;
+    return this.confirmedAtDamage <= index && index < this.durableAtDeath;
+  }
+
+  private retire(why: string): void {
+    this.say(why);
     this.inService = false;
-    this.watch.refused(this, refusal.message);
+    this.watch.refused(this, why);
     this.crash('exits');
   }
 

@@ -110,7 +110,7 @@ export class Network<WireMessage> {
   constructor(
     private readonly eventQueue: Pick<EventQueue<NetworkEvent>, 'add'>,
     private readonly random: Random,
-    private conditions: NetworkConditions,
+    private readonly conditions: NetworkConditions,
     private readonly processes: Processes<WireMessage>,
   ) {}
 
@@ -266,11 +266,6 @@ export class Network<WireMessage> {
   clog(from: number, to: number, factor: number): void {
     if (factor === 1) this.clogs.delete(linkOf(from, to));
     else this.clogs.set(linkOf(from, to), factor);
-  }
-
-  /** From now on, messages take only the usual delay. */
-  endSpikes(): void {
-    this.conditions = { ...this.conditions, spikeChance: 0 };
   }
 
   delay(from: number, to: number): number {

@@ -8,7 +8,7 @@ import { verify } from './oracle/index.js';
 import type { Wire } from './codecs.js';
 import type { Status } from './oracle/index.js';
 import { PropertyBroken } from './invariants/index.js';
-import type { WorldRules } from './state-machines.js';
+import { ROUTER_DEFAULTS, type WorldRules } from './state-machines.js';
 import { drawPlan } from './plan.js';
 import type { Plan, PlanOverrides } from './plan.js';
 import type { ProgramMaker, ReplicaMaker } from './process.js';
@@ -170,8 +170,6 @@ function live(world: World): void {
   const settled = runUntil(world, () => isSettled(world));
   world.examine();
   if (!settled) throw new NotConverged(standing(world));
-  // Spikes above a fixed timeout move a watch from node to node, so it has no short deadline while they go on.
-  world.network.endSpikes();
   mustDeliver(world, DELIVERED_WITHIN_MS);
   mustEndWatches(world);
   mustFreeMemory(world);
@@ -246,10 +244,29 @@ function mustDeliver(world: World, withinMs: number): void {
   ];
   let looks = 0;
   if (behind().length === 0) return;
-  world.run(world.now + withinMs, () => ++looks % 16 === 0 && behind().length === 0);
-  if (behind().length === 0) return;
-  const text = `${String(withinMs)} ms after all nodes had applied the last write, ${behind().join(', ')} still waited for it`;
+  const begun = world.now;
+  const deadline = (): number => deliveryDeadline(world, begun, withinMs);
+  while (world.now < deadline()) {
+    world.run(deadline(), () => ++looks % 16 === 0 && behind().length === 0);
+    if (behind().length === 0) return;
+  }
+  const text = `${(world.now - begun).toFixed(0)} ms after all nodes had applied the last write, ${behind().join(', ')} still waited for it`;
   throw new PropertyBroken('live watch', text);
+}
+
+/**
+ * A known limit (docs/status.md): delays above the proxy's timeout for reads move a watch from node to node. Only on
+ * such a network, the time counts from the last move, up to `AFTER_FAULTS_MS` in all.
+ */
+function deliveryDeadline(
+  { plan, requestsMovedAt }: World,
+  begun: number,
+  withinMs: number,
+): number {
+  const { spikeChance, spikeMs } = plan.conditions;
+  const isErratic = spikeChance > 0 && spikeMs > ROUTER_DEFAULTS.readStallMs;
+  const from = isErratic ? Math.max(begun, requestsMovedAt ?? begun) : begun;
+  return Math.min(from + withinMs, begun + AFTER_FAULTS_MS);
 }
 
 /** How long it may take until no node has a watch whose client has ended it. */

@@ -48,7 +48,7 @@ const SEEDS: readonly (readonly [number, string])[] = [
   [5610222, 'a retried grant reported the minimum time to live of the new leader'],
   [5620235, 'the simulated network delayed a handshake for 37 s, far beyond the faults'],
   [5620392, 'damage to a note costs the unconfirmed entry after it, which is a known limit'],
-  [5630247, 'a watch had a deadline while spikes of the delay exceeded the fixed timeouts'],
+  [5630247, 'spikes of the delay move a watch from node to node, which is a known limit'],
 ];
 
 test.each(SEEDS)('seed %i: %s', (seed) => {

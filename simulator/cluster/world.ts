@@ -66,6 +66,7 @@ export class World extends Simulation<WorldEvent> {
   readonly workload: Workload;
   private readonly observer: NodeObserver;
   private readonly examineEveryMs: number;
+  private movedAt: number | null = null;
 
   constructor(plan: Plan, trace: Trace, wire: Wire | null, options: WorldOptions = {}) {
     const random = new Random(plan.seed);
@@ -138,6 +139,11 @@ export class World extends Simulation<WorldEvent> {
 
   isKnown(node: SimulatedNode): boolean {
     return this.reference.knowsMember(node.id);
+  }
+
+  /** When a proxy last took requests back from a node. */
+  get requestsMovedAt(): number | null {
+    return this.movedAt;
   }
 
   get isCalm(): boolean {
@@ -294,6 +300,7 @@ export class World extends Simulation<WorldEvent> {
 
   /** Stopped watchers go on now, so that their credit arrives while their watches wait at the next node. */
   requestsMove(): void {
+    this.movedAt = this.now;
     for (const watcher of this.watchers) watcher.readNow();
   }
 

@@ -205,7 +205,7 @@ export class SnapshotCursor {
       // The section `keys` already has the current version.
       if (position === last && !isTombstone(version)) break;
       if (isFull(slice)) return false;
-      addLine(slice, encodeOldVersion(version, this.#subRevision(item, version)));
+      addLine(slice, encodeOldVersion(version, this.#subRevision(item, version, position)));
       this.#resumeRevision = version.modRevision;
     }
     return true;
@@ -221,7 +221,11 @@ export class SnapshotCursor {
   }
 
   /** Returns the order of a change within its revision. Only watches need it, so it is 0 for compacted changes. */
-  #subRevision(item: Item, { modRevision }: Pair): number {
-    return modRevision < this.#head.compacted ? 0 : item.subAt(item.findVersion(modRevision));
+  #subRevision(
+    item: Item,
+    { modRevision }: Pair,
+    position = item.findVersion(modRevision),
+  ): number {
+    return modRevision < this.#head.compacted ? 0 : item.subAt(position);
   }
 }

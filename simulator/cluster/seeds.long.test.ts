@@ -49,6 +49,7 @@ const SEEDS: readonly (readonly [number, string])[] = [
   [5620235, 'the simulated network delayed a handshake for 37 s, far beyond the faults'],
   [5620392, 'damage to a note costs the unconfirmed entry after it, which is a known limit'],
   [5630247, 'spikes of the delay move a watch from node to node, which is a known limit'],
+  [66002548, 'a checker limited the writes to the log of a single node by the size of a message'],
 ];
 
 test.each(SEEDS)('seed %i: %s', (seed) => {

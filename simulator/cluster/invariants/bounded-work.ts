@@ -39,6 +39,8 @@ const SHORTEST_ENTRY = 64;
 const SORTED_AT_ONCE = 32;
 /** The maximum number of batches in flight to one follower. */
 const BATCHES_MAX = 32;
+/** A leader writes the requests of one event to its own log together, however small the batches for followers are. */
+const REQUESTS_MAX = 1_024;
 /** For writing a snapshot: the maximum number of lines, and of keys that are skipped for each line. */
 const LINES_MAX = 500;
 const PASSED_PER_LINE = 8;
@@ -64,11 +66,12 @@ export class BoundedWork implements Property {
     const pair = LARGEST_PAIR_UNITS + 2 * unitsOf(all.largeValueBytes);
     const clients = CLIENT_SLICES * sliceUnits + KEYS_OF_ANSWER + pair;
     const batch = 2 * Math.ceil(batchBytesMax / SHORTEST_ENTRY) + pair;
+    const written = Math.max(BATCHES_MAX * batch, 2 * REQUESTS_MAX);
     const lines = Math.min(LINES_MAX, sliceUnits);
     this.max = {
       restored: sliceUnits + SORTED_AT_ONCE,
       received: clients + 2 * Math.ceil(chunkBytes / SHORTEST_LINE),
-      replicated: (all.nodes + all.spares) * BATCHES_MAX * batch,
+      replicated: written + (all.nodes + all.spares - 1) * BATCHES_MAX * batch,
       // One slice of entries, whose last entry may start another slice, and one slice for compaction.
       applied: 3 * sliceUnits + pair,
       answered: clients + RANGES_UNITS,

@@ -83,7 +83,7 @@ export function* repairLog(
       yield* truncateFile(file, fileNumber === bad.file ? bad.offset : 0, bad, rules);
   }
   remarks.push(
-    `cut ${bad.path} from line ${bad.line} on (${bad.why})${bad.isCut ? '' : ': it was never synced'}; it is kept in ${QUARANTINE}/`,
+    `cut ${bad.path} from line ${bad.line} on (${bad.why})${bad.isCut ? '' : ': no note confirms it'}; it is kept in ${QUARANTINE}/`,
   );
 }
 

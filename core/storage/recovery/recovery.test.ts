@@ -150,7 +150,7 @@ test('rule 41: an unsynced tail of which a later page survived without an earlie
   if (isRefusal(found)) throw new Error(found.message);
   expect(found.entries.length).toBeGreaterThanOrEqual(3);
   expect(found.entries.length).toBeLessThan(10);
-  expect(found.remarks).toEqual([expect.stringContaining('it was never synced')]);
+  expect(found.remarks).toEqual([expect.stringContaining('no note confirms it')]);
 });
 
 test('what is cut is kept in quarantine with the reason', () => {

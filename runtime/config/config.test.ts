@@ -352,6 +352,7 @@ test('an error shows a value without control characters', () => {
   }
 });
 
+const ENV_EXAMPLE = envExample();
 const TABLES: Readonly<Record<string, SettingTable>> = {
   node: NODE_SETTINGS,
   proxy: PROXY_SETTINGS,
@@ -366,7 +367,7 @@ describe.each(Object.entries(TABLES))('R11 the table of the %s', (_kind, table) 
       expect(each.description.length).toBeGreaterThan(20);
       expect(each.description).toMatch(/[.]$/);
       if (each.default !== null) expect(each.parser.parse(each.default)).not.toBeNull();
-      expect(envExample()).toContain(`\n#${name}=${each.default ?? ''}\n`);
+      expect(ENV_EXAMPLE).toContain(`\n#${name}=${each.default ?? ''}\n`);
     },
   );
 

@@ -67,15 +67,17 @@ needs('etcd-server and etcd-client', isInstalled)('docs/over-etcd.md', () => {
   function shell(line: string, at = 0) {
     const here = replacements.reduce((text, [from, to]) => text.replaceAll(from, to), line);
     const { port, http } = ports[at] ?? { port: 0, http: 0 };
+    const isInstallation = line.startsWith('npm install');
     return spawn('bash', ['-c', [...exported, here].join('\n')], {
       cwd: REPOSITORY,
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe'],
       env: {
+        // An installation needs the registry, the cache and the certificates of this machine.
+        ...(isInstallation ? process.env : { HOME: folder }),
         PATH: `${join(folder, 'global', 'bin')}:${process.env['PATH'] ?? ''}`,
-        HOME: folder,
         npm_config_prefix: join(folder, 'global'),
-        npm_config_offline: 'true',
+        npm_config_prefer_offline: 'true',
         PROXY_PORT: String(port),
         PROXY_HTTP_PORT: String(http),
       },
@@ -146,7 +148,7 @@ needs('etcd-server and etcd-client', isInstalled)('docs/over-etcd.md', () => {
   test('installs the proxy on a host', async () => {
     await carryOut(commandsOf('Install it on a host'));
     expect(await run('etcdctl --endpoints 127.0.0.1:2379 endpoint health')).toContain('is healthy');
-  }, 120_000);
+  }, 600_000);
 
   test('shows the state', async () => {
     await carryOut(commandsOf('Install it on a host').slice(-1));

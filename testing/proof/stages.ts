@@ -221,7 +221,7 @@ const ETCD = [
     stage(
       'kubernetes-checks',
       'idle',
-      'go -C testing/etcd/kubernetes/go/client test -vet=off tally.go tally_test.go',
+      'go -C testing/etcd/kubernetes/go/client test -vet=off -gcflags=all=-dwarf=false tally.go tally_test.go',
     ),
   ),
   program('etcd-move', 'paired'),
@@ -239,7 +239,7 @@ const ETCD = [
 
 const AWS = 'npm -s --prefix deploy/aws';
 const INSTALLATION = [
-  stage('aws-packages', 'first', `${AWS} ci`),
+  stage('aws-packages', 'first', 'node deploy/aws/scripts/install.js'),
   program('lab', 'paired', '--page --ci', ['', '--page']),
   tests('aws-tests', 'paired', 'deploy/aws --maxWorkers=1'),
   stage('aws-verify', 'idle', `${AWS} run typecheck && ${AWS} run lint`),

@@ -2,9 +2,8 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import process from 'node:process';
-import { installIfLockChanged, PACKAGE } from './install.js';
+import { PACKAGE } from './install.js';
 
-installIfLockChanged();
 const words = ['--import', 'tsx', join(PACKAGE, 'lab/main.ts'), ...process.argv.slice(2)];
 const lab = spawn(process.execPath, words, { cwd: PACKAGE, stdio: 'inherit' });
 // The terminal also sends signals to the lab, which then cleans up. This process waits for that.

@@ -34,7 +34,7 @@ afterEach(() => {
 
 const install = (words: string) => host.install(...words.split(' '));
 
-function succeeds(words: string): string {
+function expectSuccess(words: string): string {
   const { status, output } = install(words);
   assert.equal(status, 0, output);
   return output;
@@ -55,7 +55,7 @@ function certificates(address: string): string {
 
 describe('one command', () => {
   test('R5 installs a node, which finds its id and name from its own address', () => {
-    assert.match(succeeds(`follower ${LIST} --plaintext`), /bob is healthy/);
+    assert.match(expectSuccess(`follower ${LIST} --plaintext`), /bob is healthy/);
     const {
       NODES: nodes,
       NODE_ID,
@@ -74,27 +74,27 @@ describe('one command', () => {
 
   test('a node that joins takes its id from the list, and never forms a cluster', () => {
     const list = '2=172.31.0.22:6787,4=172.31.0.12:6787';
-    succeeds(`follower ${list} --join --plaintext`);
-    succeeds(`follower ${list} --plaintext`);
+    expectSuccess(`follower ${list} --join --plaintext`);
+    expectSuccess(`follower ${list} --plaintext`);
     const { NODE_ID, NODE_NAME, CLUSTER_STATE } = host.dotEnv('relevo-node');
     expect([NODE_ID, NODE_NAME, CLUSTER_STATE]).toEqual(['4', 'dee', 'existing']);
   });
 
   test('a node that has lost its data starts only with --join, and forms no cluster', () => {
-    succeeds(`follower ${LIST} --plaintext`);
+    expectSuccess(`follower ${LIST} --plaintext`);
     assert.equal(host.run('formed.sh').status, 0);
     mkdirSync(host.path('data/data'), { recursive: true });
     writeFileSync(host.path('data/data/identity.json'), '{}');
     // While the data is there, the option does not allow a later loss.
-    succeeds(`follower ${LIST} --join --plaintext`);
+    expectSuccess(`follower ${LIST} --join --plaintext`);
     rmSync(host.path('data'), { recursive: true });
     assert.equal(install(`follower ${LIST} --plaintext`).status, 5);
-    succeeds(`follower ${LIST} --join --plaintext`);
+    expectSuccess(`follower ${LIST} --join --plaintext`);
     assert.equal(host.dotEnv('relevo-node')['CLUSTER_STATE'], 'existing');
   });
 
   test('a proxy gets a token that other users cannot read, and that is not printed', () => {
-    const output = succeeds(`proxy ${LIST} --plaintext`);
+    const output = expectSuccess(`proxy ${LIST} --plaintext`);
     const { DASHBOARD_TOKEN: token = '' } = host.dotEnv('relevo-proxy');
     assert.match(token, /^[0-9a-f]{48}$/);
     assert.ok(!output.includes(token));
@@ -102,7 +102,7 @@ describe('one command', () => {
   });
 
   test('a client gets the addresses of the proxies', () => {
-    succeeds('client 172.31.0.14,proxy.example:2380 --plaintext');
+    expectSuccess('client 172.31.0.14,proxy.example:2380 --plaintext');
     assert.match(
       host.read('etc/client.env'),
       /^RELEVO_ENDPOINTS=172.31.0.14:2379,proxy.example:2380$/m,
@@ -110,23 +110,23 @@ describe('one command', () => {
   });
 
   test('a client whose proxy does not answer is warned', () => {
-    assert.doesNotMatch(succeeds('client 172.31.0.14 --plaintext'), /WARNING/);
+    assert.doesNotMatch(expectSuccess('client 172.31.0.14 --plaintext'), /WARNING/);
     host.replies.push({ when: /^timeout /, status: 124 });
     assert.match(
-      succeeds('client 172.31.0.14 --plaintext'),
+      expectSuccess('client 172.31.0.14 --plaintext'),
       /no proxy answers at 172.31.0.14:2379/,
     );
   });
 
   test('certificates are copied, and only the service can read them', () => {
-    succeeds(`follower ${LIST} --certificates=${certificates('172.31.0.12')}`);
+    expectSuccess(`follower ${LIST} --certificates=${certificates('172.31.0.12')}`);
     assert.equal(host.dotEnv('relevo-node')['TLS_DIR'], host.path('etc/tls'));
     assert.equal(statSync(host.path('etc/tls/peer.key')).mode & 0o777, 0o640);
   });
 
   test('certificates of another host or role do not replace those that work', () => {
     const own = certificates('172.31.0.12');
-    succeeds(`follower ${LIST} --certificates ${own}`);
+    expectSuccess(`follower ${LIST} --certificates ${own}`);
     const before = host.read('etc/tls/server.pem');
     const other = install(`follower ${LIST} --certificates ${certificates('172.31.0.11')}`);
     assert.match(other.output, /they are not for 172.31.0.12/);
@@ -140,19 +140,19 @@ describe('one command', () => {
       { when: /^curl .*readyz/, status: 22 },
       { when: /^journalctl/, out: 'WARN  bob refused by peer peer=3 message="its disk was wiped"' },
     );
-    const output = succeeds(`follower ${LIST} --plaintext`);
+    const output = expectSuccess(`follower ${LIST} --plaintext`);
     assert.match(output, /refuses bob: its disk was wiped\n/);
     assert.doesNotMatch(output, /waits for a majority/);
   });
 
   test('a node whose list has only its own address is warned', () => {
-    assert.match(succeeds('leader 172.31.0.12 --plaintext'), /forms a cluster alone/);
-    assert.doesNotMatch(succeeds('leader 172.31.0.12,172.31.0.13 --plaintext'), /WARNING/);
+    assert.match(expectSuccess('leader 172.31.0.12 --plaintext'), /forms a cluster alone/);
+    assert.doesNotMatch(expectSuccess('leader 172.31.0.12,172.31.0.13 --plaintext'), /WARNING/);
   });
 
   test('the first node does not wait for the others', () => {
     host.replies.push({ when: /^curl .*readyz/, status: 22 });
-    assert.match(succeeds(`leader ${LIST} --plaintext`), /waits for a majority of the nodes/);
+    assert.match(expectSuccess(`leader ${LIST} --plaintext`), /waits for a majority of the nodes/);
   });
 
   test('a service that does not start fails it, with the end of the log', () => {
@@ -200,23 +200,23 @@ describe('wrong arguments change nothing', () => {
 
 describe('a second run', () => {
   test('keeps the token and the user’s own settings, and restarts nothing', () => {
-    succeeds(`proxy ${LIST} --plaintext`);
+    expectSuccess(`proxy ${LIST} --plaintext`);
     appendFileSync(host.path('etc/relevo-proxy/.env'), 'LOG_LEVEL=debug\n');
     const before = host.read('etc/relevo-proxy/.env');
-    succeeds(`proxy ${LIST} --plaintext`);
+    expectSuccess(`proxy ${LIST} --plaintext`);
     assert.equal(host.read('etc/relevo-proxy/.env'), before);
     assert.equal(stops(), 0);
   });
 
   test('with a corrected list restarts the service', () => {
-    succeeds('follower 172.31.0.99,172.31.0.12,172.31.0.13 --plaintext');
-    succeeds(`follower ${LIST} --plaintext`);
+    expectSuccess('follower 172.31.0.99,172.31.0.12,172.31.0.13 --plaintext');
+    expectSuccess(`follower ${LIST} --plaintext`);
     assert.equal(host.dotEnv('relevo-node')['NODES'], NODES);
     assert.equal(stops(), 1);
   });
 
   test('never gives the data of one node to another id, nor changes the role or the artefact', () => {
-    succeeds(`follower ${LIST} --plaintext`);
+    expectSuccess(`follower ${LIST} --plaintext`);
     const before = host.read('etc/instance.conf');
     assert.match(
       install('follower 172.31.0.12,172.31.0.11 --plaintext').output,
@@ -234,17 +234,17 @@ describe('a second run', () => {
 
 describe('after an interruption', () => {
   test('the next run restarts a service whose settings were already written', () => {
-    succeeds('follower 172.31.0.99,172.31.0.12,172.31.0.13 --plaintext');
+    expectSuccess('follower 172.31.0.99,172.31.0.12,172.31.0.13 --plaintext');
     host.replies.push({ when: /^systemctl daemon-reload/, status: 1 });
     assert.equal(install(`follower ${LIST} --plaintext`).status, 1);
     host.replies.pop();
-    succeeds(`follower ${LIST} --plaintext`);
-    succeeds(`follower ${LIST} --plaintext`);
+    expectSuccess(`follower ${LIST} --plaintext`);
+    expectSuccess(`follower ${LIST} --plaintext`);
     assert.equal(stops(), 1);
   });
 
   test('no file is empty: each is on the disk before it gets its name, and all before the start', () => {
-    succeeds(`follower ${LIST} --plaintext`);
+    expectSuccess(`follower ${LIST} --plaintext`);
     assert.match(
       host.calls().join('\n'),
       /^sync -f \S+unpacking-[^]*^sync \S+instance.conf.new$[^]*^sync \S+\.env.new$[^]*^systemctl enable[^]*^sync -f [^]*^systemctl start/m,
@@ -254,7 +254,7 @@ describe('after an interruption', () => {
   test('an empty marker does not make the data that of another node', () => {
     mkdirSync(host.path('data'));
     writeFileSync(host.path('data/VOLUME'), '');
-    succeeds(`follower ${LIST} --plaintext`);
+    expectSuccess(`follower ${LIST} --plaintext`);
     assert.equal(host.read('data/VOLUME'), 'cluster=relevo node=2 name=bob\n');
   });
 });
@@ -262,12 +262,12 @@ describe('after an interruption', () => {
 test('root does not write through a link that the service left in place of the marker', () => {
   mkdirSync(host.path('data'));
   host.link('data/VOLUME', host.path('elsewhere'));
-  succeeds(`follower ${LIST} --plaintext`);
+  expectSuccess(`follower ${LIST} --plaintext`);
   assert.ok(!existsSync(host.path('elsewhere')));
 });
 
 test('the command relevo gives passwords and values to root, but not to sudo, which logs them', () => {
-  succeeds('client 172.31.0.14 --plaintext');
+  expectSuccess('client 172.31.0.14 --plaintext');
   appendFileSync(host.path('etc/client.env'), `TLS_DIR=${host.path('unreadable')}\n`);
   writeFileSync(
     host.path('opt/current/lib/bin/client.mjs'),
@@ -281,7 +281,7 @@ test('the command relevo gives passwords and values to root, but not to sudo, wh
 });
 
 test('the command relevo is killed first when memory runs out', () => {
-  succeeds('client 172.31.0.14 --plaintext');
+  expectSuccess('client 172.31.0.14 --plaintext');
   writeFileSync(
     host.path('opt/current/lib/bin/client.mjs'),
     "console.log(Number((await import('node:fs')).readFileSync('/proc/self/oom_score_adj')))",
@@ -290,12 +290,12 @@ test('the command relevo is killed first when memory runs out', () => {
 });
 
 test('the service becomes the owner of its files again', () => {
-  succeeds(`follower ${LIST} --plaintext`);
+  expectSuccess(`follower ${LIST} --plaintext`);
   assert.ok(host.calls().includes(`chown -fhR relevo:relevo ${host.path('data')}`));
 });
 
 test('a full disk does not leave an empty command, which would always succeed', () => {
-  succeeds('client 172.31.0.14 --plaintext');
+  expectSuccess('client 172.31.0.14 --plaintext');
   const before = host.read('commands/relevo');
   const release = '"$(readlink -f "$RELEVO_HOME/current")"';
   assert.notEqual(
@@ -306,29 +306,29 @@ test('a full disk does not leave an empty command, which would always succeed', 
 });
 
 describe('the artefact', () => {
-  const needsChecksum = (why: RegExp): void => {
+  const expectNeedsChecksum = (why: RegExp): void => {
     const { status, output } = install('client 172.31.0.14 --plaintext');
     assert.equal(status, 2);
     assert.match(output, why);
     expect(readdirSync(host.path('opt/releases'))).toEqual(['first']);
-    succeeds(`client 172.31.0.14 --plaintext --sha256 ${artefact.sum}`);
+    expectSuccess(`client 172.31.0.14 --plaintext --sha256 ${artefact.sum}`);
   };
 
   for (const name of ['relevo-0.1.0.tgz', 'relevo-0.1.0.tgz.sha256', '.']) {
     test(`needs its checksum if every user can change ${name}`, () => {
       chmodSync(host.path(name), 0o777);
-      needsChecksum(/every user can change/);
+      expectNeedsChecksum(/every user can change/);
     });
 
-    void rootTest(`needs its checksum if another user owns ${name}`, () => {
+    rootTest(`needs its checksum if another user owns ${name}`, () => {
       chownSync(host.path(name), 4_321, 4_321);
-      needsChecksum(/belongs to another user/);
+      expectNeedsChecksum(/belongs to another user/);
     });
   }
 
   test('of the user is accepted in a folder like /tmp', () => {
     chmodSync(host.root, 0o1777);
-    succeeds('client 172.31.0.14 --plaintext');
+    expectSuccess('client 172.31.0.14 --plaintext');
   });
 
   test('that was damaged on its way is refused', () => {
@@ -367,7 +367,7 @@ describe('Node.js', () => {
 
   test('that is too old is replaced by the download for this processor', () => {
     offer((right) => right);
-    succeeds('client 172.31.0.14 --plaintext');
+    expectSuccess('client 172.31.0.14 --plaintext');
     assert.equal(execFileSync(host.path('opt/node')).toString(), 'v24.1.0\n');
   });
 
@@ -379,12 +379,12 @@ describe('Node.js', () => {
 });
 
 test('remove keeps the data, until --delete-data', () => {
-  succeeds(`follower ${LIST} --plaintext`);
-  assert.match(succeeds('remove'), /Its data is still in/);
+  expectSuccess(`follower ${LIST} --plaintext`);
+  assert.match(expectSuccess('remove'), /Its data is still in/);
   expect(
     ['opt', 'etc', 'commands/relevo', 'data'].map((path) => existsSync(host.path(path))),
   ).toEqual([false, false, false, true]);
   expect(readdirSync(host.path('units'))).toEqual([]);
-  succeeds('remove --delete-data');
+  expectSuccess('remove --delete-data');
   expect(['opt', 'data'].map((path) => existsSync(host.path(path)))).toEqual([false, false]);
 });

@@ -23,7 +23,7 @@ const { context } = JSON.parse(readFileSync(join(PACKAGE, 'cdk.json'), 'utf8')) 
 
 /** An environment without AWS credentials and without a region. */
 const bare = (more: Readonly<Record<string, string>>) => ({
-  PATH: process.env['PATH'],
+  PATH: `${join(PACKAGE, 'node_modules/.bin')}:${process.env['PATH']}`,
   HOME: out,
   ...more,
 });

@@ -60,7 +60,11 @@ for (const each of CASES) {
       const resources = kept.flatMap((type) => ofType(data, type));
       assert.equal(resources.length, 3 * nodes + 1);
       for (const [id, { DeletionPolicy, UpdateReplacePolicy }] of resources) {
-        expect([DeletionPolicy, UpdateReplacePolicy]).toEqual(['RetainExceptOnCreate', 'Retain']);
+        expect([id, DeletionPolicy, UpdateReplacePolicy]).toEqual([
+          id,
+          'RetainExceptOnCreate',
+          'Retain',
+        ]);
       }
     });
 

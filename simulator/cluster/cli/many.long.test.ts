@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 
-const PROGRAM = 'dist/simulator/cluster/testing/faulty-seeds.js';
+const PROGRAM = 'dist/simulator/cluster/cli/testing/faulty-seeds.js';
 
 /** Sends SIGTERM after each line that matches `signalAfter`. */
 async function simulate(args: string, signalAfter?: RegExp) {

@@ -2,8 +2,11 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
+/** The built form of this file is one folder deeper, in dist/. */
+const ROOT = import.meta.url.endsWith('.ts') ? '../../..' : '../../../..';
+
 const built = (name: string): string =>
-  fileURLToPath(new URL(`../../../../results/etcd-clients/go/bin/${name}`, import.meta.url));
+  fileURLToPath(new URL(`${ROOT}/results/etcd-clients/go/bin/${name}`, import.meta.url));
 
 export const GO_CROWD = built('crowd');
 export const GO_HARNESS = built('harness');

@@ -1,8 +1,8 @@
 /** `npm run simulate` with a worker whose seeds go wrong: 2 fails, 3 throws, 4 exits, and 6 never ends. */
 import { writeSync } from 'node:fs';
 import { parentPort } from 'node:worker_threads';
-import type { Task } from '../cli/worker.js';
-import type { RunResult } from '../run.js';
+import type { Task } from '../worker.js';
+import type { RunResult } from '../../run.js';
 
 const STDOUT = 1;
 
@@ -39,8 +39,8 @@ function perform({ seed }: Task): RunResult {
 
 if (parentPort === null) {
   // Only the main thread needs to load the simulator.
-  const { runMany } = await import('../cli/many.js');
-  const { readOptions } = await import('../cli/options.js');
+  const { runMany } = await import('../many.js');
+  const { readOptions } = await import('../options.js');
   process.exitCode = await runMany(readOptions(process.argv.slice(2)), new URL(import.meta.url));
 } else {
   parentPort.on('message', (task: Task) => parentPort?.postMessage(perform(task)));

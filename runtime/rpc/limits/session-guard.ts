@@ -29,13 +29,15 @@ interface OpenStream {
   readonly callBytes: number;
   /** The size of the write buffer at the last check. Node lowers it only when a whole write completes. */
   unsentBytes: number;
-  /** The time (ms) of the last check that found the write buffer empty or changed. It is 0 before the first check. */
+  /** The time (ms) of the last check that found the write buffer empty or changed, or the connection saturated. It is 0 before the first check. */
   lastProgressAt: number;
 }
 
 /** How often the streams are checked within `stallTimeoutMs`. */
 const CHECKS_PER_TIMEOUT = 3;
 const CHECK_INTERVAL_MS_MAX = 1_000;
+/** A client that has read this much since the last check is busy, and not stalled. */
+const BUSY_BYTES_MIN = 256 * 1024;
 /** The number of streams that Node may refuse between two checks. An honest client stays within the announced limits. */
 const REFUSED_STREAMS_MAX = 500;
 /** An open call needs about twice as much memory in grpc-js as in our own HTTP/2 server. */
@@ -64,6 +66,8 @@ export class SessionGuard {
   #accountedStreamCount = 0;
   #callBytes = 0;
   #unsentBytes = 0;
+  /** The bytes that were written to the socket up to the last check. */
+  #writtenBytes = 0;
   #isClosing = false;
   #hasSentGoAway = false;
 
@@ -149,11 +153,16 @@ export class SessionGuard {
 
   /** Resets stalled streams if memory is short. Node's stream timeout misses them, because it counts PINGs as progress. */
   #checkStalledStreams(now: number): void {
+    // While the client reads all that the connection's window allows, a stream may wait long for its turn.
+    const isSaturated =
+      this.#session.state.remoteWindowSize === 0 &&
+      this.#socket.bytesWritten - this.#writtenBytes >= BUSY_BYTES_MIN;
+    this.#writtenBytes = this.#socket.bytesWritten;
     this.#unsentBytes = 0;
     for (const [stream, state] of this.#streams) {
       const bytes = stream.writableLength;
       this.#unsentBytes += Math.min(bytes, UNSENT_BYTES_COUNTED_MAX);
-      if (bytes === 0 || bytes !== state.unsentBytes) {
+      if (bytes === 0 || bytes !== state.unsentBytes || isSaturated) {
         state.unsentBytes = bytes;
         state.lastProgressAt = now;
       } else if (

@@ -110,7 +110,7 @@ export class Network<WireMessage> {
   constructor(
     private readonly eventQueue: Pick<EventQueue<NetworkEvent>, 'add'>,
     private readonly random: Random,
-    private readonly conditions: NetworkConditions,
+    private conditions: NetworkConditions,
     private readonly processes: Processes<WireMessage>,
   ) {}
 
@@ -266,6 +266,10 @@ export class Network<WireMessage> {
   clog(from: number, to: number, factor: number): void {
     if (factor === 1) this.clogs.delete(linkOf(from, to));
     else this.clogs.set(linkOf(from, to), factor);
+  }
+
+  endSpikes(): void {
+    this.conditions = { ...this.conditions, spikeChance: 0 };
   }
 
   delay(from: number, to: number): number {

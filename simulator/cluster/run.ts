@@ -6,6 +6,7 @@ import type { RangeResult } from '../../core/kv/index.js';
 import { rangeOf, statusOf } from './clients/actions.js';
 import { verify } from './oracle/index.js';
 import type { Wire } from './codecs.js';
+import { Contender } from './etcd-api/index.js';
 import type { Status } from './oracle/index.js';
 import { PropertyBroken } from './invariants/index.js';
 import { ROUTER_DEFAULTS, type WorldRules } from './state-machines.js';
@@ -155,7 +156,13 @@ function live(world: World): void {
     client.calling = false;
   for (const watcher of watchers) watcher.readNow();
   let looks = 0;
-  const done = runUntil(world, () => ++looks % 16 === 0 && isSettled(world));
+  const isDone = (): boolean => ++looks % 16 === 0 && isSettled(world);
+  let done = runUntil(world, isDone);
+  if (!done && spikesMayStarveContender(world)) {
+    world.trace.say(world.now, 'world', 'the spikes of the delay end');
+    world.network.endSpikes();
+    done = runUntil(world, isDone);
+  }
   world.examine();
   if (!done) throw new NotConverged(standing(world));
   mustDeliver(world, AFTER_FAULTS_MS);
@@ -173,6 +180,18 @@ function live(world: World): void {
   mustDeliver(world, DELIVERED_WITHIN_MS);
   mustEndWatches(world);
   mustFreeMemory(world);
+}
+
+/**
+ * A contender wins only if several requests in a row meet their timeout. That is luck while the spikes of one round trip
+ * can exceed the timeout. They are no excuse if the operator or another kind of client is not done.
+ */
+function spikesMayStarveContender(world: World): boolean {
+  const { plan, operator, clients, leaseHolders, etcdClients } = world;
+  const { spikeChance, spikeMs } = plan.conditions;
+  if (spikeChance === 0 || 2 * spikeMs <= plan.callTimeoutMs || !operator.idle) return false;
+  const waiting = [...clients, ...leaseHolders, ...etcdClients].filter(({ busy }) => busy);
+  return waiting.length > 0 && waiting.every((client) => client instanceof Contender);
 }
 
 /** Runs a healed cluster until `isDone`. Returns false if that takes too long. */

@@ -50,6 +50,7 @@ const SEEDS: readonly (readonly [number, string])[] = [
   [5620392, 'damage to a note costs the unconfirmed entry after it, which is a known limit'],
   [5630247, 'spikes of the delay move a watch from node to node, which is a known limit'],
   [66002548, 'a checker limited the writes to the log of a single node by the size of a message'],
+  [65000430, 'a client had to win an election while spikes of the delay timed its reads out'],
 ];
 
 test.each(SEEDS)('seed %i: %s', (seed) => {

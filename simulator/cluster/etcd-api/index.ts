@@ -15,6 +15,7 @@ import { StreamWatcher } from './stream-watcher.js';
 
 export { Candidates } from './candidates.js';
 export type { ApiClient } from './client.js';
+export { Contender } from './contender.js';
 export { StreamWatcher } from './stream-watcher.js';
 
 interface ApiWorld extends Environment {

@@ -16,9 +16,7 @@ import {
   writeUint32,
   type FrameBuffer,
 } from './frames.js';
-
-/** Reading counts as progress from this fraction of the queued bytes on, so that a trickle cannot hold much memory for long. */
-const PROGRESS_FRACTION = 1 / 8;
+import { PROGRESS_FRACTION } from '../limits/session-limits.js';
 
 export interface CallStatus {
   readonly code: number;

@@ -11,6 +11,7 @@ import { findSlot, type Slot } from './connection-limit.js';
 import {
   ControlFrameLimiter,
   HALF_CLOSED_TIMEOUT_MS,
+  PROGRESS_FRACTION,
   TOO_MANY_PINGS,
   type SessionLimits,
   type ServerContext,
@@ -29,15 +30,13 @@ interface OpenStream {
   readonly callBytes: number;
   /** The size of the write buffer at the last check. Node lowers it only when a whole write completes. */
   unsentBytes: number;
-  /** The time (ms) of the last check that found the write buffer empty or changed, or the connection saturated. It is 0 before the first check. */
+  /** The time (ms) of the last check that found the write buffer empty or changed, or the connection busy. It is 0 before the first check. */
   lastProgressAt: number;
 }
 
 /** How often the streams are checked within `stallTimeoutMs`. */
 const CHECKS_PER_TIMEOUT = 3;
 const CHECK_INTERVAL_MS_MAX = 1_000;
-/** A client that has read this much since the last check is busy, and not stalled. */
-const BUSY_BYTES_MIN = 256 * 1024;
 /** The number of streams that Node may refuse between two checks. An honest client stays within the announced limits. */
 const REFUSED_STREAMS_MAX = 500;
 /** An open call needs about twice as much memory in grpc-js as in our own HTTP/2 server. */
@@ -66,7 +65,7 @@ export class SessionGuard {
   #accountedStreamCount = 0;
   #callBytes = 0;
   #unsentBytes = 0;
-  /** The bytes that were written to the socket up to the last check. */
+  /** The bytes that had been written to the socket when the connection was last found busy. */
   #writtenBytes = 0;
   #isClosing = false;
   #hasSentGoAway = false;
@@ -153,16 +152,12 @@ export class SessionGuard {
 
   /** Resets stalled streams if memory is short. Node's stream timeout misses them, because it counts PINGs as progress. */
   #checkStalledStreams(now: number): void {
-    // While the client reads all that the connection's window allows, a stream may wait long for its turn.
-    const isSaturated =
-      this.#session.state.remoteWindowSize === 0 &&
-      this.#socket.bytesWritten - this.#writtenBytes >= BUSY_BYTES_MIN;
-    this.#writtenBytes = this.#socket.bytesWritten;
+    const isBusy = this.#checkBusy();
     this.#unsentBytes = 0;
     for (const [stream, state] of this.#streams) {
       const bytes = stream.writableLength;
       this.#unsentBytes += Math.min(bytes, UNSENT_BYTES_COUNTED_MAX);
-      if (bytes === 0 || bytes !== state.unsentBytes || isSaturated) {
+      if (bytes === 0 || bytes !== state.unsentBytes || isBusy) {
         state.unsentBytes = bytes;
         state.lastProgressAt = now;
       } else if (
@@ -173,6 +168,20 @@ export class SessionGuard {
       }
     }
     this.#reportMemory();
+  }
+
+  /**
+   * While the client reads all that the connection's window allows, a stream may wait long for its turn. Node does not tell which
+   * stream got the bytes. So the client must read a share of all waiting bytes, as it must for each stream in our own HTTP/2.
+   */
+  #checkBusy(): boolean {
+    if (this.#session.state.remoteWindowSize !== 0) return false;
+    let waitingBytes = 0;
+    for (const stream of this.#streams.keys()) waitingBytes += stream.writableLength;
+    const { bytesWritten } = this.#socket;
+    if (bytesWritten - this.#writtenBytes <= waitingBytes * PROGRESS_FRACTION) return false;
+    this.#writtenBytes = bytesWritten;
+    return true;
   }
 
   #onStreamClosed(stream: ServerHttp2Stream): void {

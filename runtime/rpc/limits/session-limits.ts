@@ -28,6 +28,8 @@ export interface ServerContext {
 
 /** How long a client may keep its half of a stream open after the response is complete. */
 export const HALF_CLOSED_TIMEOUT_MS = 1_000;
+/** Reading counts as progress from this fraction of the queued bytes on, so that a trickle cannot hold much memory for long. */
+export const PROGRESS_FRACTION = 1 / 8;
 const FRAME_BURST = 500;
 const FRAMES_PER_SECOND = 50;
 /** The sent bytes that allow one extra PING. This exceeds the 17 bytes of a PING's ack, so acks alone cannot sustain a flood. */

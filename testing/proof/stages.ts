@@ -238,11 +238,13 @@ const ETCD = [
 ];
 
 const AWS = 'npm -s --prefix deploy/aws';
+/** The stage `aws-packages` installs it. */
+const CDK = 'deploy/aws/node_modules/.bin/cdk';
 const INSTALLATION = [
   stage('aws-packages', 'first', 'node deploy/aws/scripts/install.js'),
   program('lab', 'paired', '--page --ci', ['', '--page']),
-  tests('aws-tests', 'paired', 'deploy/aws --maxWorkers=1'),
-  stage('aws-verify', 'idle', `${AWS} run typecheck && ${AWS} run lint`),
+  needing(CDK, tests('aws-tests', 'paired', 'deploy/aws --maxWorkers=1')),
+  needing(CDK, stage('aws-verify', 'idle', `${AWS} run typecheck && ${AWS} run lint`)),
   needing('unzip', stage('zip', 'alone', `${ON_OLDEST_NODE} bash testing/proof/from-zip.sh`)),
   stage('smoke', 'alone', 'npm run -s start -- --smoke --tls'),
   stage('release', 'idle', 'npm run -s release'),

@@ -9,6 +9,9 @@ export const PACKAGE = fileURLToPath(new URL('..', import.meta.url));
 const lock = readFileSync(join(PACKAGE, 'package-lock.json'), 'utf8');
 const stamp = join(PACKAGE, 'node_modules/.relevo-lock');
 if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== lock) {
-  execSync('npm ci --no-audit --no-fund --loglevel=error', { cwd: PACKAGE, stdio: 'inherit' });
+  execSync('npm ci --include=dev --no-audit --no-fund --loglevel=error', {
+    cwd: PACKAGE,
+    stdio: 'inherit',
+  });
   writeFileSync(stamp, lock);
 }

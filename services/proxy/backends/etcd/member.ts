@@ -292,7 +292,7 @@ export class EtcdMember {
   }
 
   async #answer(request: Request): Promise<void> {
-    const { id, kind, payload, session, timeoutMs } = request;
+    const { id, kind, session, timeoutMs } = request;
     const method = methodWithNumber(request.method)?.name;
     let reply = emptyReply(id, Outcome.ok);
     reply.linearizable = kind !== RequestKind.staleRead;

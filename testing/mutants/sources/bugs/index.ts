@@ -3,8 +3,4 @@ import { AVAILABILITY } from './availability.js';
 import { ETCD_API } from './etcd-api.js';
 import { OVER_ETCD } from './over-etcd.js';
 
-export const SOURCE_BUGS: readonly SourceBug[] = [
-  ...AVAILABILITY,
-  ...OVER_ETCD,
-  ...ETCD_API,
-];
+export const SOURCE_BUGS: readonly SourceBug[] = [...AVAILABILITY, ...OVER_ETCD, ...ETCD_API];

@@ -22,7 +22,7 @@ test('CI runs every test file of the repository', () => {
   );
   const inCi = [
     'examples/failover.test.mjs',
-    ...['test', 'long-tests', 'computing-tests', 'aws-tests'].flatMap(filesOf),
+    ...['test', 'long-tests', 'long-node-20', 'computing-tests', 'aws-tests'].flatMap(filesOf),
     'deploy/monitoring/prometheus/alerts_test.yml',
     'testing/etcd/kubernetes/go/client/tally_test.go',
   ];

@@ -17,6 +17,9 @@ const API_SERVER = 'results/kubernetes/kube-apiserver';
 /** The long tests in these folders only compute. */
 const COMPUTING = '(^|/)(simulator|testing/(mutants|power-cuts))/';
 
+/** This test reads a trace that only the V8 of Node 20 prints. */
+const ONLY_NODE_20 = 'heap-growth.long';
+
 const PROOF = 'npm run -s proof --';
 const SIMULATE = 'npm run -s simulate --';
 
@@ -65,7 +68,11 @@ const needing = (tool: string, which: Stage): Stage => ({ ...which, needs: [tool
 const TESTS = [
   tests('test', 'first', ''),
   // Two runs of Jest that start clusters would use the same ports.
-  tests('long-tests', 'alone', `.long.test.ts --testPathIgnorePatterns='${COMPUTING}'`),
+  tests(
+    'long-tests',
+    'alone',
+    `.long.test.ts --testPathIgnorePatterns '${COMPUTING}' ${ONLY_NODE_20}`,
+  ),
   tests('computing-tests', 'idle', `'${COMPUTING}.*.long.test.ts' --maxWorkers=1`),
   // Pure code needs no second release of Node.
   tests(
@@ -74,6 +81,7 @@ const TESTS = [
     `--roots runtime services tools --testPathIgnorePatterns /core/ long.test`,
     ON_NODE_20,
   ),
+  tests('long-node-20', 'alone', ONLY_NODE_20, ON_NODE_20),
   stage('verify', 'idle', 'npm run -s verify'),
 ];
 

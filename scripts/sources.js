@@ -53,7 +53,9 @@ export const TEST_CLIENT = {
   stampFile: 'testing/generated/.stamp',
   stamp() {
     const protos = filesIn('proto').filter((name) => name.endsWith('.proto'));
-    return hashOf([...protos, 'testing/buf.gen.yaml', 'package-lock.json']);
+    // The output counts too, because git deletes it when it leaves a commit that still has it.
+    const output = filesIn('testing/generated').filter((name) => name.endsWith('.ts'));
+    return hashOf([...protos, ...output, 'testing/buf.gen.yaml', 'package-lock.json']);
   },
 };
 

@@ -3,13 +3,18 @@
  * the same codes in Spanish and French (dashboard/src/texts/events.ts).
  *
  * In a template, `{name}` is a number or a text that is never translated, and `{Name}` is another phrase. A node appears as
- * `#` and its id. A sentence without a subject is about the node that reports it.
+ * `#` and its id. A sentence without a subject is about the node or proxy that reports it.
  */
 export const ENGLISH = {
   // Building blocks.
   verbatim: '{text}',
   list: '{First}; {Second}',
   'of-node': '#{node} {Fact}',
+  'of-proxy': 'proxy: {Fact}',
+  'one-entry': 'entry {first}',
+  'several-entries': 'entries {first} to {last}',
+  'one-request': '{count} request',
+  'several-requests': '{count} requests',
   position: 'term {term}, index {index}',
   leader: 'leader',
   follower: 'follower',
@@ -52,7 +57,7 @@ export const ENGLISH = {
   'log-incomplete': 'its disk lost entries up to {index}, which it had confirmed',
   'no-data': 'it has no data yet, but others do',
   'not-a-voter': 'it has no vote',
-  'election-won': 'leads in term {term} by the votes of {voters}',
+  'election-won': 'leads in term {term} by the votes of {voters} ({count} of {total})',
   'role-ended': 'stops being {Role}: {Reason}',
   'newer-term': 'sees term {term} of #{node}: mine is {ownTerm}',
 
@@ -62,14 +67,15 @@ export const ENGLISH = {
   'log-ends': 'my log ends at {index}',
   'term-differs': 'my entry there is of term {term}',
   'log-truncated':
-    'cuts its log from entry {index} of term {term} on: the leader has one of term {leaderTerm} there',
+    'cuts its log from entry {index} of term {term} on, which was never committed: the leader has one of term {leaderTerm} there',
   probing:
     'searches for the last entry that #{node} shares: it refused the entries after {refusedIndex}, and {Hint}; now from entry {nextIndex} on',
   'has-no-entry': 'has none',
   'has-entry': 'has ({Position})',
   'commit-delayed':
     'does not commit entry {index}, which a quorum has: it is of term {term}, and only entries of term {ownTerm} count',
-  'first-commit': 'commits entry {index} and all before it',
+  'first-commit':
+    'commits entry {index}, which is of its own term, and with it all earlier entries',
   'reads-delayed': 'delays reads until it has committed an entry of its term',
   'reads-cancelled': 'cancels its reads: {leader} has not answered for an election timeout',
   'invalid-message': 'ignores a {type} of #{node}: {flaw}',
@@ -100,18 +106,100 @@ export const ENGLISH = {
   'snapshot-saved': 'snapshot of index {index} saved, {bytes} bytes',
   'snapshot-installed': 'snapshot of index {index} installed, {bytes} bytes',
   'snapshot-damaged': 'the snapshot of index {index} did not verify: {detail}',
-  'snapshot-failed': 'gives up the snapshot of index {index}: {detail}',
+  'snapshot-failed':
+    'snapshot failed at entry {index}: {detail} · this is a bug, but no data is lost; see docs/runbooks/unreadable-entry.md',
   recovered: 'recovered its log up to {last}, applied {applied}',
   'recovered-with-repairs': 'recovered its log up to {last}, applied {applied}; {detail}',
-  'write-unknown': 'write {id} is unknown: {code}',
-  'write-refused': 'write {id} is refused: {code}',
-  'more-writes': 'and {count} more writes',
+  'write-unknown': 'does not know the outcome of the write {request}: {code}',
+  'write-refused': 'refuses the write {request}: {code}',
   'request-error': 'a request has ended with an unexpected error',
-  'command-refused': 'refuses a command: {detail}',
-  'stops-writing': 'stops writing: {detail}',
+  'command-refused':
+    'command refused: {detail} · this is a bug, but no data is lost; see docs/runbooks/unreadable-entry.md',
+  'no-disk-space':
+    'disk full: {detail} · free some space, and the node takes part again by itself; until then it answers only stale reads',
+  'disk-failed': 'disk failed: {detail}',
+  'unreadable-entry': 'unreadable entry: {detail}',
+  'state-differs': 'state differs: {detail}',
   'state-agrees': 'its data no longer differs from that of other nodes',
   'entries-lost':
-    'its disk lost the entries {first} to {last}, which were safely on it: an older copy of the directory was restored, or the drive confirmed what it never wrote',
+    'its disk lost the entries {first} to {last}, which were safely on it: an older copy of the directory was restored, or the drive confirmed what it never wrote · the leader sends them again; check the drive, and never start a node from a copy of its directory',
+
+  // The way of an entry, and of a read. `{key}` is empty unless users are known to be off.
+  'entry-sent':
+    'entry {index} (term {term}): {operation} {key} · appended, not committed · sent to {nodes}',
+  'entry-unsent':
+    'entry {index} (term {term}): {operation} {key} · appended, not committed · to be sent when a follower is ready',
+  'entry-appended': 'entry {index} (term {term}): {operation} {key} · appended, not committed',
+  'entry-appended-late':
+    'entry {index} (term {term}): {operation} {key} · appended, already committed',
+  'entry-acknowledged': 'entry {index} acknowledged by #{node}',
+  'entry-committed': 'entry {index} committed: on disk at {nodes} ({count} of {total})',
+  'entry-applied': 'entry {index} committed and applied',
+  'entry-duplicate':
+    'entry {index} is committed, but changes nothing: it is a retry of an earlier write',
+  'entry-without-effect': 'entry {index} is committed, but changes nothing: {code}',
+  'read-answered':
+    'answers {operation} {key} as of entry {index}, confirmed as current (ReadIndex)',
+  'stale-read-answered':
+    'answers a stale {operation} as of entry {index}, without asking the leader',
+
+  // Catching up.
+  'follower-behind':
+    'brings #{node} up to date with {Entries}: its log matched only up to entry {index}',
+  'follower-caught-up': 'sees that #{node} has caught up, at entry {index}',
+  'catching-up': 'lacks the entries from {first} on, and gets them from #{leader}',
+  'caught-up': 'has caught up: it got {Entries}',
+
+  // The proxy: health.
+  'node-healthy': '#{node} is healthy',
+  'node-lost': '#{node} is lost: {detail}',
+  'node-silent': '#{node} is silent: its connection is open, but nothing arrives',
+  'node-stalled': '#{node} runs, but leaves requests unanswered',
+  'node-stopping': '#{node} is stopping',
+  'node-behind': '#{node} is catching up',
+  'node-without-leader': '#{node} knows no leader',
+  'node-without-contact': '#{node} waits for an answer from its leader',
+  'node-problem': '#{node} has a problem: {detail}',
+  'reaches-no-node': 'reaches no node · clients may try another proxy',
+  'sees-no-leader':
+    'has seen no leader for longer than an election takes · clients may try another proxy',
+  'serves-again': 'is in contact with the cluster',
+
+  // The proxy: routes and the queue.
+  'leader-known': '#{leader} leads in term {term}, and gets the writes',
+  'leader-unknown': 'has no leader to send writes to · requests will wait',
+  'leader-unreachable': 'cannot reach the leader, #{leader} · tries to send writes through #{node}',
+  readers: 'reads go to {nodes}',
+  'no-readers': 'has no node for reads',
+  holding: 'holds {Requests} until there is a leader',
+  released: 'releases {Requests} after {ms} ms',
+  'taken-back': 'takes {Requests} back from #{node}: {Reason}',
+  'retry-lost': 'its connection is closed',
+  'retry-silent': 'it is silent',
+  'retry-unhealthy': 'it is not healthy',
+  'retry-unanswered': 'it has not answered in time',
+  'retry-deposed': 'another node gets the writes now',
+
+  // The proxy: the result of a request.
+  'request-served': '{operation} {key} → #{node} ({Role}) · {ms} ms',
+  'request-slow': '{operation} {key} → #{node} ({Role}) · {ms} ms, which is slow',
+  'request-held':
+    '{operation} {key} → #{node} ({Role}) · {ms} ms, of which it waited {waitedMs} ms in the queue',
+  'request-retried':
+    '{operation} {key} → #{node} ({Role}) · {ms} ms, of which it waited {waitedMs} ms for attempt {attempts}',
+  'request-refused': '{operation} is refused: {code}',
+  'request-not-done': '{operation} has failed after {ms} ms, and changed nothing: {code}',
+  'request-unknown': '{operation} has an unknown outcome after {ms} ms: {code}',
+
+  // Summaries of the events that had no lines of their own.
+  'entry-summary':
+    'summary of {seconds} s · entries appended: {count} · committed up to entry {index}',
+  'answered-summary': 'summary of {seconds} s · reads answered: {count}',
+  'write-summary': 'summary of {seconds} s · writes: {count} ({counts})',
+  'read-summary': 'summary of {seconds} s · reads: {count} ({counts})',
+  'slow-summary': 'summary of {seconds} s · requests that took over a second: {count} ({counts})',
+  'refused-summary': 'summary of {seconds} s · refused requests: {count} ({counts})',
+  'failed-summary': 'summary of {seconds} s · failed requests: {count} ({counts})',
 
   // Processes.
   'process-up': 'runs',

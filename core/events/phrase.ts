@@ -1,6 +1,6 @@
 /**
- * A phrase describes an event, or a part of one such as its reason, as a code with parameters. Raft, the nodes and the
- * playground report phrases instead of sentences, so that logs can print them in English and the dashboard in the
+ * A phrase describes an event, or a part of one such as its reason, as a code with parameters. Raft, the nodes, the
+ * proxy and the playground report phrases instead of sentences, so that logs can print them in English and the dashboard in the
  * user's language. english.ts has a template for each code, such as `does not campaign: {Reason}`.
  *
  * A capitalised placeholder such as `{Reason}` takes a nested phrase, which is translated too. A lower-case one such as
@@ -61,10 +61,12 @@ export function formatPhrase(
   templateFor: (code: Code) => string,
 ): string {
   if (!isCode(code)) return code;
-  return templateFor(code).replace(/\{(\w+)\}/g, (placeholder, name: string) => {
+  return templateFor(code).replace(/( ?)\{(\w+)\}/g, (placeholder, space: string, name: string) => {
     const parameter = parameters.find((each) => each.name === name);
     if (parameter === undefined) return placeholder;
-    return parameter.phrase ? formatPhrase(parameter.phrase, templateFor) : parameter.value;
+    const text = parameter.phrase ? formatPhrase(parameter.phrase, templateFor) : parameter.value;
+    // An empty text, such as a hidden key, leaves no gap.
+    return text === '' ? '' : space + text;
   });
 }
 
@@ -91,10 +93,33 @@ export function describeViolation(property: string, detail: string): Phrase {
   return phrase('violation', { Property: describeProperty(property), detail });
 }
 
-/** Builds the event fields of a line in the dashboard's event feed (status.proto, FeedLine). */
-export function feedEvent(
-  kind: string,
-  event: Phrase,
-): { kind: string; phrase: Phrase; text: string } {
+/** An event as the log, the dashboard and the lessons get it. `FeedLine` in status.proto explains the fields. */
+export interface ClusterEvent {
+  readonly kind: string;
+  readonly phrase: Phrase;
+  readonly text: string;
+}
+
+export function feedEvent(kind: string, event: Phrase): ClusterEvent {
   return { kind, phrase: event, text: toEnglish(event) };
+}
+
+/** Whether an event is about requests or entries. Such events have passed a limiter, and give way to all others. */
+export function isTraffic({ kind }: { readonly kind?: string }): boolean {
+  return kind === 'request' || kind === 'entry' || kind === 'routine';
+}
+
+/** Writes each node as `#` and its id. Pure code knows no names, so the program that shows the text calls `named`. */
+export const formatNodes = (nodes: readonly number[]): string =>
+  nodes.map((node) => `#${node}`).join(', ');
+
+export interface Names {
+  get(node: number): string | undefined;
+}
+
+/** Replaces `#6789` by the name of node 6789, if it is known. Text in quotes, such as a key, stays as it is. */
+export function named(text: string, names: Names): string {
+  return text.replace(/"(?:[^"\\]|\\.)*"|#(\d+)/g, (found, id?: string) =>
+    id === undefined ? found : (names.get(Number(id)) ?? found),
+  );
 }

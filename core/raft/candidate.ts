@@ -18,8 +18,7 @@ import { isInstalling } from './snapshot-transfer.js';
 import { becomeFollower } from './step-down.js';
 import { stopWatching, describeSuspicion } from './suspicion.js';
 import { term, type Message, type MessageOf, type NodeId } from './types.js';
-import { formatNodes } from './decision-text.js';
-import { phrase, type Phrase } from '../events/phrase.js';
+import { formatNodes, phrase, type Phrase } from '../events/phrase.js';
 
 /** How often a failed election that a hint started is repeated. After that, the normal election timer applies. */
 const HINT_RETRIES_MAX = 5;
@@ -175,7 +174,12 @@ function winIfQuorum(raft: RunningState): void {
   } else {
     explain(
       raft,
-      phrase('election-won', { term: raft.term, voters: formatNodes(election.granted) }),
+      phrase('election-won', {
+        term: raft.term,
+        voters: formatNodes(election.granted),
+        count: election.granted.length,
+        total: raft.log.membership.voters.length,
+      }),
     );
     becomeLeader(raft);
   }

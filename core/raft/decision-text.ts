@@ -1,11 +1,6 @@
 /** Builds the parts of the texts that explain Raft's decisions in the logs and on the dashboard. */
-import type { LogPosition, NodeId } from './types.js';
+import type { LogPosition } from './types.js';
 import { phrase, type Phrase } from '../events/phrase.js';
-
-/** Writes a node as `#` and its id. Raft knows no names, so the program that prints the text inserts the name. */
-export const formatNode = (node: NodeId): string => `#${node}`;
-
-export const formatNodes = (nodes: readonly NodeId[]): string => nodes.map(formatNode).join(', ');
 
 export const describePosition = ({ term, index }: LogPosition): Phrase =>
   phrase('position', { term, index });

@@ -30,8 +30,7 @@ import {
   endTransfer,
 } from './leadership-transfer.js';
 import type { LogIndex, Message, MessageOf, NodeId } from './types.js';
-import { formatNode } from './decision-text.js';
-import { phrase, type Phrase } from '../events/phrase.js';
+import { formatNodes, phrase, type Phrase } from '../events/phrase.js';
 
 /**
  * Becomes leader of the current term. It appends an empty entry, because older entries can only be committed together
@@ -68,7 +67,9 @@ export function tickLeader(raft: RunningState, leadership: Leadership): void {
   if (transfer !== null && raft.now >= transfer.due) {
     explain(
       raft,
-      phrase('transfer-failed', { detail: `${formatNode(transfer.to)} did not take over in time` }),
+      phrase('transfer-failed', {
+        detail: `${formatNodes([transfer.to])} did not take over in time`,
+      }),
     );
     endTransfer(raft, leadership, false);
     if (transfer.stepDown) {
@@ -150,7 +151,7 @@ export function onFollowerLost(raft: RunningState, leadership: Leadership, node:
   if (peer === null) return;
   peer.gone = true;
   if (leadership.transfer?.to === node) {
-    explain(raft, phrase('transfer-failed', { detail: `${formatNode(node)} is gone` }));
+    explain(raft, phrase('transfer-failed', { detail: `${formatNodes([node])} is gone` }));
     endTransfer(raft, leadership, false);
   }
   if (peer.state !== 'replicate') return;

@@ -12,8 +12,7 @@ import { findProgress, type Leadership, type Progress, type Transfer } from './l
 import { isVoter } from './membership.js';
 import { send } from './outbox.js';
 import type { NodeId } from './types.js';
-import { formatNode } from './decision-text.js';
-import { phrase } from '../events/phrase.js';
+import { formatNodes, phrase } from '../events/phrase.js';
 
 /**
  * Starts a transfer. If `to` is null, the most advanced voter is the transferee. With `stepDown`, the leader steps down
@@ -35,7 +34,7 @@ export function beginTransfer(raft: RunningState, to: NodeId | null, stepDown: b
   const transferee = to === null ? bestTransferee(raft) : findProgress(leadership, to);
   if (transferee === null || !isVoter(raft.log.membership, transferee.node)) {
     const reason =
-      to === null ? 'no other voter answers' : `${formatNode(to)} is not another voter`;
+      to === null ? 'no other voter answers' : `${formatNodes([to])} is not another voter`;
     explain(raft, phrase('transfer-failed', { detail: reason }));
     raft.effects.push({ type: 'transfer-ended', done: false });
     return;

@@ -5,8 +5,8 @@
  * ones, so the two can't elect different leaders. A node joins as a learner, so that commits do not wait while it
  * copies the log.
  */
+import { formatNodes } from '../events/phrase.js';
 import type { Membership, MembershipChange, NodeId } from './types.js';
-import { formatNode } from './decision-text.js';
 
 /** The header of a snapshot names all members, and its reader has a limit. */
 const MEMBERS_MAX = 256;
@@ -32,7 +32,7 @@ const without = (nodes: readonly NodeId[], node: NodeId): NodeId[] =>
 /** Returns the membership after the change, or the reason why the change is not possible. */
 export function applyChange(before: Membership, change: MembershipChange): Membership | string {
   const { node } = change;
-  const name = formatNode(node);
+  const name = formatNodes([node]);
   switch (change.type) {
     case 'add-learner':
       if (isMember(before, node)) return `${name} is a member already`;

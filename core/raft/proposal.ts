@@ -2,6 +2,7 @@
  * How a leader appends new entries to its log: commands, snapshot markers and membership changes. This is the first
  * step of every write. `replication.ts` then sends the entries and commits them.
  */
+import { formatNodes } from '../events/phrase.js';
 import { append, type RunningState } from './running-state.js';
 import { findProgress, newProgress, type Leadership } from './leader-state.js';
 import { entryBytes } from './log.js';
@@ -9,7 +10,6 @@ import { applyChange } from './membership.js';
 import { replicateToAll } from './replication.js';
 import type { Entry, EntryBody, MembershipChange } from './types.js';
 import { logIndex } from './types.js';
-import { formatNode } from './decision-text.js';
 
 /** A learner with more missing entries than this would delay commits if it became a voter (dissertation, 4.2.1). */
 const PROMOTION_LAG_MAX = 1000;
@@ -110,9 +110,9 @@ export function changeBlockedReason(
   }
   const learner = change.type === 'promote' ? findProgress(leadership, change.node) : null;
   // A voter without a log would not vote. A quorum that needs its vote could not elect a leader.
-  if (learner?.matchIndex === 0) return `${formatNode(learner.node)} has no entries yet`;
+  if (learner?.matchIndex === 0) return `${formatNodes([learner.node])} has no entries yet`;
   if (learner !== null && learner.matchIndex + PROMOTION_LAG_MAX < log.lastIndex) {
-    return `${formatNode(learner.node)} has ${learner.matchIndex} of ${log.lastIndex} entries`;
+    return `${formatNodes([learner.node])} has ${learner.matchIndex} of ${log.lastIndex} entries`;
   }
   return null;
 }

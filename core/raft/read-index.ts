@@ -14,8 +14,7 @@ import { isVoter } from './membership.js';
 import { send } from './outbox.js';
 import { speedUpHeartbeats } from './suspicion.js';
 import type { LogIndex, NodeId, MessageOf } from './types.js';
-import { formatNode } from './decision-text.js';
-import { phrase } from '../events/phrase.js';
+import { formatNodes, phrase } from '../events/phrase.js';
 
 /** Handles a read on the leader itself (`from` is null), or the ReadIndex request of a follower. */
 export function onLeaderRead(raft: RunningState, read: PendingRead): void {
@@ -178,7 +177,7 @@ export function retryReadIndex(raft: RunningState): void {
   if (raft.now < readIndexRetryDue(raft)) return;
   const timeoutMs = raft.config.electionTimeoutMsMax * timeoutFactor(raft);
   if (raft.now - raft.readIndexRequests.silentSince >= timeoutMs) {
-    const leader = raft.leader === null ? 'the leader' : formatNode(raft.leader);
+    const leader = raft.leader === null ? 'the leader' : formatNodes([raft.leader]);
     explain(raft, phrase('reads-cancelled', { leader }));
     failFollowerReads(raft, 'leader-changed');
   } else {

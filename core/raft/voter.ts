@@ -12,8 +12,8 @@ import { setVote, send } from './outbox.js';
 import { becomeFollower } from './step-down.js';
 import { confirmSuspicion, isWatching } from './suspicion.js';
 import { term as toTerm, type LogPosition, type MessageOf, type NodeId } from './types.js';
-import { describeLogs, formatNode } from './decision-text.js';
-import { phrase, type Phrase } from '../events/phrase.js';
+import { describeLogs } from './decision-text.js';
+import { formatNodes, phrase, type Phrase } from '../events/phrase.js';
 
 /** For this many heartbeat intervals after the leader's last message, a node refuses other candidates. */
 const STICKY_HEARTBEATS = 10;
@@ -59,7 +59,7 @@ function checkVote(
   if (request.term < raft.term) return explainOlderTerm(raft, request.term);
   if (raft.muted) return WAITS_FOR_DATA;
   if (!rules.mayVote(vote, from)) {
-    const other = vote.votedFor === null ? 'nobody' : formatNode(vote.votedFor);
+    const other = vote.votedFor === null ? 'nobody' : formatNodes([vote.votedFor]);
     return phrase('already-voted', { candidate: other, term: vote.term });
   }
   if (leader !== null && leader !== from) {

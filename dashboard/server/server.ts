@@ -14,7 +14,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { status as grpcStatus } from '@grpc/grpc-js';
-import { phrase } from '../../core/events/phrase.js';
+import { isTraffic, phrase, type ClusterEvent } from '../../core/events/phrase.js';
 import type { ProxyConfig } from '../../runtime/config/index.js';
 import { allowedPath, readBeginning } from '../../runtime/rpc/admin/data-files.js';
 import { failResponse, send, type KeepOpen, type Log } from '../../runtime/telemetry/index.js';
@@ -291,6 +291,13 @@ export class DashboardServer {
     sendJson(response, JSON.stringify(answer));
   }
 
+  /** Adds an event of this proxy to the feed. */
+  addProxyEvent(event: ClusterEvent): void {
+    // Requests that nobody watches would only push the last election out of the feed.
+    if (isTraffic(event) && !this.#watch.isWatching) return;
+    this.#watch.addEvent(NO_NODE, event.kind, phrase('of-proxy', { Fact: event.phrase }));
+  }
+
   #createClient({ headers }: IncomingMessage): ClusterClient {
     const token = this.#login.authorisedToken(headers.authorization);
     return new ClusterClient(this.#options, this.#options.transport, token);
@@ -302,10 +309,13 @@ export class DashboardServer {
     const { ok, reason: detail = '' } = answer;
     const node = 'node' in action ? action.node : undefined;
     const ms = Math.round(performance.now() - startedAt);
+    const target = 'from' in action ? action.from : node;
+    const peer = target === undefined ? undefined : this.#options.nameOf(target);
     // The log must not contain keys or values.
-    this.#options.log('info', 'dashboard action', {
+    this.#options.log('info', 'dashboard-action', {
+      message: `dashboard: ${action.type}${peer === undefined ? '' : ` ${peer}`} ${ok ? 'is done' : 'has failed'}`,
       type: action.type,
-      node: 'from' in action ? action.from : node,
+      peer,
       ok,
       ms,
     });

@@ -8,7 +8,7 @@ import type { MemoryBudget } from '../../core/memory/budget.js';
 import { escapeLines } from '../../core/text/safe-text.js';
 import { asksForHelp, ConfigError } from '../config/index.js';
 import { requestErrors } from '../rpc/request-errors.js';
-import { Logger, type LoggerOptions } from '../telemetry/logger.js';
+import { Logger, type Log, type LoggerOptions } from '../telemetry/logger.js';
 import { TlsProblem } from '../tls/index.js';
 import { optimiseEarlier } from './compiler.js';
 import { EXIT, StartRefused } from './exit.js';
@@ -37,7 +37,7 @@ export interface RunningService {
 }
 
 export interface ServiceTools {
-  readonly logger: Logger;
+  readonly log: Log;
   /** Logs the error and exits. For a `StartRefused`, the exit status says that a restart would not help. */
   readonly fatal: (error: unknown) => void;
 }
@@ -92,18 +92,23 @@ async function tryStart<Config extends ServiceConfig>(
 ): Promise<boolean> {
   const { name, logLevel: level, logFormat: format } = config;
   const logger = new Logger({ name, level, format });
-  for (const why of config.warnings) logger.warn('check a setting', { why });
+  const { log } = logger;
+  process.on('exit', () => logger.flush());
+  for (const why of config.warnings)
+    log('warn', 'check-a-setting', { message: `check a setting: ${why}` });
   const fatal = (error: unknown): void => {
     const isSetupError = error instanceof StartRefused;
-    if (isSetupError) logger.error('stopped', { message: error.message });
-    else logger.error('unexpected error', { error });
+    if (isSetupError) log('error', 'cannot-continue', { message: `stopped: ${error.message}` });
+    else log('error', 'unexpected-error', { message: 'unexpected error', error });
     // Lets the log write its last line before the process exits.
     setImmediate(() => process.exit(isSetupError ? EXIT.wrongSettings : EXIT.broken));
   };
   process.on('uncaughtException', fatal);
-  requestErrors.logTo((report) => logger.error('request failed', { ...report }));
+  requestErrors.logTo((report) =>
+    log('error', 'request-failed', { message: `request failed in ${report.during}`, ...report }),
+  );
   try {
-    const service = await start(config, { logger, fatal });
+    const service = await start(config, { log, fatal });
     optimiseEarlier();
     const systemd = new SystemdNotifier(process.env);
     systemd.ready(`${service.label}: started`);
@@ -111,7 +116,7 @@ async function tryStart<Config extends ServiceConfig>(
       () => service.notReady(),
       (reason) => systemd.status(`${service.label}: ${reason ?? 'healthy'}`),
     );
-    stopOnSignal(logger, () => {
+    stopOnSignal(log, () => {
       stopWatching();
       systemd.stopping();
       return service.stop();
@@ -124,7 +129,13 @@ async function tryStart<Config extends ServiceConfig>(
     }
     const isSetupError = error instanceof StartRefused || error instanceof TlsProblem;
     // A wrong setup is not a bug, so a stack trace would only hide its message.
-    logger.error('cannot start', isSetupError ? { message: error.message } : { error });
+    log(
+      'error',
+      'cannot-start',
+      isSetupError
+        ? { message: `cannot start: ${error.message}` }
+        : { message: 'cannot start', error },
+    );
     console.error(escapeLines(error instanceof Error ? error.message : String(error)));
     process.exit(isSetupError ? EXIT.wrongSettings : EXIT.failed);
   }
@@ -137,16 +148,16 @@ function programName(): string {
 }
 
 /** The first signal, or the exit of the launcher, stops the process cleanly. A second signal ends it at once. */
-function stopOnSignal(logger: Logger, stop: () => Promise<void>): void {
+function stopOnSignal(log: Log, stop: () => Promise<void>): void {
   let isStopping = false;
   const requestStop = (why: string): void => {
     if (isStopping) process.exit(EXIT.failed);
     isStopping = true;
-    logger.info('stopping', { why });
+    log('info', 'stopping', { message: `is stopping (${why})`, why });
     stop().then(
       () => process.exit(EXIT.ok),
       (error: unknown) => {
-        logger.error('clean stop failed', { error });
+        log('error', 'clean-stop-failed', { message: 'clean stop failed', error });
         process.exit(EXIT.failed);
       },
     );

@@ -12,10 +12,17 @@ export function loadIdentity(profile: Profile | null, log: Log): TlsIdentity | n
   return new TlsIdentity(profile, {
     renewed: ({ expiresAt }) => {
       const expires = expiresAt === null ? null : new Date(expiresAt).toISOString();
-      log('info', 'certificate renewed', { certificate, expires });
+      log('info', 'certificate-renewed', {
+        message: `certificate renewed: ${certificate}${expires === null ? '' : `, valid until ${expires}`}`,
+        certificate,
+        expires,
+      });
     },
     failed: (message) => {
-      log('warn', 'certificate not renewed', { certificate, message });
+      log('warn', 'certificate-not-renewed', {
+        message: `certificate not renewed: ${certificate}: ${message}`,
+        certificate,
+      });
     },
   });
 }

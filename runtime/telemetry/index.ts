@@ -11,6 +11,7 @@ export {
 } from './http-port.js';
 export { countHttpCall, failResponse, guardedHttp, HTTP_OPTIONS } from './http-boundary.js';
 export { escapeControl } from '../../core/text/safe-text.js';
+export { logEvent } from './event-log.js';
 export { type Log, Logger, type LoggerOptions } from './logger.js';
 export { LostLines } from './lost-lines.js';
 export { type BucketReading, Metrics, type MetricValue } from './metrics.js';

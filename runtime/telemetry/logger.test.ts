@@ -1,7 +1,7 @@
 import { Writable } from 'node:stream';
 import { jest } from '@jest/globals';
 import fc from 'fast-check';
-import { Logger, type LoggerOptions } from './index.js';
+import { Logger, type Log, type LoggerOptions } from './index.js';
 
 class Screen extends Writable {
   readonly isTTY: boolean;
@@ -38,25 +38,29 @@ function start(change: Partial<LoggerOptions> = {}, screen = new Screen()) {
 
 const parsed = (line: string | undefined) => JSON.parse(line ?? '') as Record<string, unknown>;
 
-test('a line is one JSON object: time, level, node, event, term, request, then the rest', () => {
+test('a line is one JSON object: time, level, node, event, then the fields', () => {
   const { logger, screen } = start();
-  logger.info('role changed', { role: 'leader', request: '17:4', term: 3, nothing: undefined });
+  logger.log('info', 'role', { message: 'is leader', term: 3, nothing: undefined });
   expect(screen.text).toBe(
-    '{"time":"2026-03-01T12:00:00.123Z","level":"info","node":"ada","event":"role changed",' +
-      '"term":3,"request":"17:4","role":"leader"}\n',
+    '{"time":"2026-03-01T12:00:00.123Z","level":"info","node":"ada","event":"role","message":"is leader","term":3}\n',
   );
 });
 
 test('levels below the least are not written', () => {
   const { logger, screen } = start({ level: 'warn' });
-  for (const level of ['debug', 'info', 'warn', 'error'] as const) logger.log(level, level);
+  for (const level of ['debug', 'info', 'warn', 'error'] as const)
+    logger.log(level, level, { message: level });
   expect(screen.lines.map((line) => parsed(line)['event'])).toEqual(['warn', 'error']);
 });
 
 test('errors are written with what they hold, wherever they stand', () => {
   const { logger, screen } = start();
   const cause = Object.assign(new Error('no space'), { code: 'ENOSPC' });
-  logger.error('disk failed', { error: new Error('write failed', { cause }), all: [cause] });
+  logger.log('error', 'event', {
+    message: 'disk failed',
+    error: new Error('write failed', { cause }),
+    all: [cause],
+  });
   const line = parsed(screen.lines[0]);
   expect(line['error']).toMatchObject({
     name: 'Error',
@@ -71,7 +75,8 @@ test('bytes are counted, not shown; what has no end is cut', () => {
   const { logger, screen } = start();
   const endless: Record<string, unknown> = {};
   endless['self'] = endless;
-  logger.info('odd', {
+  logger.log('info', 'event', {
+    message: 'odd',
     bytes: new Uint8Array([115, 101, 99, 114, 101, 116]),
     big: 2n ** 60n,
     endless,
@@ -98,7 +103,7 @@ test('bytes are counted, not shown; what has no end is cut', () => {
 
 test('a field can not pass for what the line says of itself', () => {
   const { logger, screen } = start();
-  logger.info('joined', { node: 'mallory', level: 'debug', message: 'hello', line: 1 });
+  logger.log('info', 'joined', { node: 'mallory', level: 'debug', message: 'hello', line: 1 });
   expect(parsed(screen.lines[0])).toMatchObject({
     node: 'ada',
     level: 'info',
@@ -118,7 +123,7 @@ test.each(['json', 'pretty'] as const)(
     fc.assert(
       fc.property(text, text, fc.anything(), (event, key, value) => {
         const { logger, screen } = start({ format });
-        logger.info(event, { [key]: value, text: `\u001b[31m${key}\r\nforged` });
+        logger.log('info', event, { [`a${key}`]: value, message: `\u001b[31m${key}\r\nforged` });
         expect(screen.lines).toHaveLength(1);
         expect(screen.text).not.toMatch(control);
         if (format === 'json') expect(parsed(screen.lines[0])['event']).toBe(event);
@@ -130,26 +135,30 @@ test.each(['json', 'pretty'] as const)(
 describe('for people', () => {
   test('auto is JSON, except on a terminal', () => {
     const terminal = new Screen(true);
-    start({ format: 'auto' }, terminal).logger.info('role changed', { term: 3, why: 'a b' });
+    start({ format: 'auto' }, terminal).logger.log('info', 'event', {
+      message: 'role changed',
+      term: 3,
+      why: 'a b',
+    });
     const plainText = terminal.text.replaceAll(/\u001b\[\d+m/g, '');
-    expect(plainText).toBe('12:00:00.123 INFO  ada role changed term=3 why="a b"\n');
+    expect(plainText).toBe('12:00:00.123 ada: role changed\n');
     const { logger, screen } = start({ format: 'auto' });
-    logger.info('role changed');
+    logger.log('info', 'event', { message: 'role changed' });
     expect(screen.text).toMatch(/^\{/);
   });
 
   test('an error has its stack on lines of its own', () => {
     const { logger, screen } = start({ format: 'pretty' });
-    logger.error('disk failed', { error: new Error('no \u001bspace') });
+    logger.log('error', 'event', { message: 'disk failed', error: new Error('no \u001bspace') });
     expect(screen.lines.length).toBeGreaterThan(1);
-    expect(screen.lines[0]).toMatch(/ERROR ada disk failed Error: no \\u001bspace$/);
+    expect(screen.lines[0]).toMatch(/ada: ERROR disk failed: Error: no \\u001bspace$/);
     expect(screen.lines[1]).toMatch(/^ +at /);
   });
 });
 
 test('a reader that is gone does not stop the process', () => {
   const { logger, screen } = start();
-  logger.info('stopping');
+  logger.log('info', 'event', { message: 'stopping' });
   screen.emit('error', new Error('EPIPE'));
   expect(screen.lines).toHaveLength(1);
 });
@@ -160,27 +169,57 @@ describe('limits', () => {
 
   test('a field that would make the line too long becomes its length', () => {
     const { logger, screen } = start();
-    logger.info('odd', { wide: Array<string>(100).fill('\u009b'.repeat(100)), term: 3 });
+    logger.log('info', 'event', {
+      message: 'odd',
+      wide: Array<string>(100).fill('\u009b'.repeat(100)),
+      term: 3,
+    });
     expect(parsed(screen.lines[0])).toMatchObject({ wide: '(60301 characters)', term: 3 });
   });
 
-  test('a flood of one event hides no other, and its loss is reported', () => {
+  const flood = (logger: Logger, fields: (count: number) => Parameters<Log>[2]): void => {
+    for (let count = 0; count < 1_000; count++) logger.log('warn', 'flood', fields(count));
+    logger.log('warn', 'role', { message: 'is leader' });
+    jest.advanceTimersByTime(10_000);
+  };
+
+  test('a repeated warning is counted, and hides no other event', () => {
     const { logger, screen } = start();
-    for (let count = 0; count < 5_000; count++) logger.warn('refused');
-    logger.warn('role');
-    jest.runOnlyPendingTimers();
-    const { lines } = screen;
-    expect(lines.length).toBeLessThan(3_000);
-    expect(lines.slice(-2).map(parsed)).toMatchObject([
+    flood(logger, () => ({ message: 'the same' }));
+    const lines = screen.lines.map(parsed);
+    expect(lines.length).toBeLessThan(20);
+    expect(lines.slice(-2)).toMatchObject([
       { event: 'role' },
-      { event: 'log lines lost', lost: 5_002 - lines.length, why: 'too many lines "refused"' },
+      { level: 'warn', event: 'repeated', of: 'flood', count: 1_002 - lines.length },
     ]);
   });
 
-  test('unread output takes little memory, and the loss is reported when the reader returns', () => {
+  test('an event with ever new sentences is counted too', () => {
+    const { logger, screen } = start();
+    flood(logger, (count) => ({ message: `number ${count}` }));
+    const lines = screen.lines.map(parsed);
+    expect(lines.length).toBeLessThan(300);
+    expect(lines.slice(-2)).toMatchObject([
+      { event: 'role' },
+      { event: 'omitted', of: 'flood', count: 1_002 - lines.length },
+    ]);
+  });
+
+  test('unread requests take little memory, leave room for an election, and their loss is reported', () => {
     const { logger, screen } = start();
     screen.cork();
-    for (let count = 0; count < 1_000; count++) logger.info('long', { text: 'x'.repeat(4_000) });
+    flood(logger, () => ({ message: 'x'.repeat(4_000), kind: 'request' }));
+    expect(screen.writableLength).toBeLessThan(600_000);
+    screen.uncork();
+    const lines = screen.lines.map(parsed);
+    expect(lines.slice(-2)).toMatchObject([{ event: 'role' }, { lost: 1_002 - lines.length }]);
+  });
+
+  test('other unread output is limited too, and its loss is reported when the reader returns', () => {
+    const { logger, screen } = start();
+    screen.cork();
+    for (let count = 0; count < 1_000; count++)
+      logger.log('info', `event-${count}`, { message: 'x'.repeat(4_000) });
     jest.runOnlyPendingTimers();
     expect(screen.writableLength).toBeLessThan(1_100_000);
     screen.uncork();

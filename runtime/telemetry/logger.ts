@@ -1,24 +1,21 @@
 /**
- * The log of a node or a proxy, written with winston: JSON lines for machines, or coloured lines on a terminal. It has one line
- * for each change of state. Requests, keys and values are never logged.
+ * The log of a node or a proxy, written with winston: JSON lines for machines, or coloured sentences on a terminal.
  *
- * The length of a line, the rate of each event, and the output that nobody has read are all limited. Lost lines are reported.
+ * The length of a line, the rate of each event, and the output that nobody has read are all limited. The log says how many
+ * lines it has left out.
  */
-import { performance } from 'node:perf_hooks';
 import type { Writable } from 'node:stream';
 import picocolors from 'picocolors';
 import winston from 'winston';
-import { escapeControl } from '../../core/text/safe-text.js';
-import { TokenBucket } from '../rpc/limits/token-bucket.js';
-import { toJson, type JsonValue } from './json-value.js';
-import { LostLines } from './lost-lines.js';
+import { EventLimiter, type EventLimits, type Summary } from '../../core/events/limiter.js';
+import { isTraffic } from '../../core/events/phrase.js';
+import { formatJson, formatSentence, type LogFields, type LogRecord } from './log-line.js';
+import { lostLineCounts, LostLines } from './lost-lines.js';
+import { openStandardOutput, type Output } from './standard-output.js';
 
 export type LogLevel = 'error' | 'warn' | 'info' | 'debug';
 
-/** The data of an event. Common fields are `term`, `request` (the id `session:sequence`) and `error`. */
-export type LogFields = Readonly<Record<string, unknown>>;
-
-/** Writes one line to the log: the name of an event, and its data. The data never contains stored keys or values. */
+/** Writes one line to the log. `event` is a stable code for programs, such as `certificate-renewed`. */
 export type Log = (level: LogLevel, event: string, fields: LogFields) => void;
 
 export interface LoggerOptions {
@@ -28,19 +25,27 @@ export interface LoggerOptions {
   /** `auto` means `pretty` on a terminal, and otherwise `json`. */
   readonly format: 'json' | 'pretty' | 'auto';
   /** Where the lines go. The default is the standard output. */
-  readonly stream?: Writable & { readonly isTTY?: boolean };
+  readonly stream?: Output;
   /** Returns the time of a line. The default is the wall clock. */
   readonly now?: () => Date;
 }
 
 const LEVELS: Readonly<Record<LogLevel, number>> = { error: 0, warn: 1, info: 2, debug: 3 };
 
-/** Each event has its own limit, so that a flood of one event cannot hide another. */
-const EVENT_BURST_LINES = 2_000;
-const EVENT_LINES_PER_SECOND = 5;
-/** The characters of all fields of a line, as JSON. */
-const FIELDS_LENGTH_MAX = 16 * 1024;
-/** Node keeps in memory what the reader of a pipe has not taken. */
+const SAME_SENTENCE: EventLimits = {
+  shortTerm: { burst: 10, everyMs: 5_000 },
+  longTerm: { burst: 200, everyMs: 300_000 },
+  pauseMs: 5_000,
+};
+const SAME_EVENT: EventLimits = {
+  shortTerm: { burst: 200, everyMs: 500 },
+  longTerm: { burst: 2_000, everyMs: 10_000 },
+  pauseMs: 1_000,
+};
+const TICK_MS = 1_000;
+/** Sentences are compared, and quoted in a summary, up to this length. */
+const COMPARED_CHARS = 500;
+/** Node keeps in memory what the reader of the output has not taken. */
 const UNREAD_BYTES_MAX = 1024 * 1024;
 
 /** winston declares this class only as an interface. */
@@ -49,22 +54,29 @@ const StreamTransport: new (options: {
   readonly eol: string;
 }) => winston.transport = winston.transports.Stream;
 
+/** The topic of a limiter is this list as JSON. */
+type Topic = [level: LogLevel, event: string, message?: string];
+
 export class Logger {
   readonly #name: string;
   readonly #threshold: number;
   readonly #now: () => Date;
   readonly #winston: winston.Logger;
   readonly #stream: Writable;
-  /** The names of events are fixed words, so this map stays small. */
-  readonly #rates = new Map<string, TokenBucket>();
-  readonly #lostLines = new LostLines('process', (fields) =>
-    this.#write('error', 'log lines lost', fields),
-  );
+  readonly #sentences = new EventLimiter(SAME_SENTENCE, (summary) => this.#writeRepeats(summary));
+  readonly #events = new EventLimiter(SAME_EVENT, (summary) => this.#writeOmitted(summary));
+  #timer: NodeJS.Timeout | null = null;
+  readonly #lostLines = new LostLines('process', ({ lost, why }) => {
+    if (!this.#hasRoom(UNREAD_BYTES_MAX)) return false;
+    this.#write('error', 'log-lines-lost', { message: `log lines lost: ${lost}; ${why}`, lost });
+    return true;
+  });
 
   constructor(options: LoggerOptions) {
-    const stream = options.stream ?? process.stdout;
-    const isPretty =
-      options.format === 'pretty' || (options.format === 'auto' && stream.isTTY === true);
+    const { format, stream = openStandardOutput() } = options;
+    const isTerminal = stream.isTTY === true;
+    const isPretty = format === 'pretty' || (format === 'auto' && isTerminal);
+    const colors = picocolors.createColors(isTerminal && picocolors.isColorSupported);
     this.#stream = stream;
     this.#name = options.name;
     this.#threshold = LEVELS[options.level];
@@ -75,114 +87,70 @@ export class Logger {
     this.#winston = winston.createLogger({
       levels: { ...LEVELS },
       level: options.level,
-      format: winston.format.printf(
-        isPretty ? createPrettyFormat(stream.isTTY === true) : formatJson,
+      format: winston.format.printf(({ record }) =>
+        isPretty ? formatSentence(record as LogRecord, colors) : formatJson(record as LogRecord),
       ),
       transports: [new StreamTransport({ stream, eol: '\n' })],
     });
   }
 
-  /** Writes a line if `level` is enabled. `event` says what happened in a few fixed words, so that users can search for it. */
-  log(level: LogLevel, event: string, fields: LogFields = {}): void {
+  /** Writes a line if `level` is enabled, or counts it if it is too frequent. */
+  readonly log: Log = (level, event, fields) => {
     if (LEVELS[level] > this.#threshold) return;
-    const now = performance.now();
-    const rate =
-      this.#rates.get(event) ?? new TokenBucket(EVENT_BURST_LINES, EVENT_LINES_PER_SECOND, now);
-    this.#rates.set(event, rate);
-    if (!rate.tryTake(now)) this.#lostLines.add(`too many lines "${event}"`);
-    else if (!this.#write(level, event, fields)) this.#lostLines.add('the output was not read');
+    const isAdmitted =
+      isTraffic(fields) ||
+      (this.#admit(this.#sentences, level, event, fields.message.slice(0, COMPARED_CHARS)) &&
+        this.#admit(this.#events, level, event));
+    if (isAdmitted) this.#write(level, event, fields);
+  };
+
+  /** Writes the counts that are not reported yet. */
+  flush(): void {
+    for (const limiter of [this.#sentences, this.#events]) limiter.flush(performance.now());
   }
 
-  error(event: string, fields?: LogFields): void {
-    this.log('error', event, fields);
+  #admit(limiter: EventLimiter<string>, ...topic: Topic): boolean {
+    if (limiter.admit(JSON.stringify(topic), performance.now())) return true;
+    this.#tickLater();
+    return false;
   }
 
-  warn(event: string, fields?: LogFields): void {
-    this.log('warn', event, fields);
+  #tickLater(): void {
+    this.#timer ??= setTimeout(() => {
+      this.#timer = null;
+      for (const limiter of [this.#sentences, this.#events]) {
+        limiter.tick(performance.now());
+        if (limiter.deadline < Infinity) this.#tickLater();
+      }
+    }, TICK_MS).unref();
   }
 
-  info(event: string, fields?: LogFields): void {
-    this.log('info', event, fields);
+  #writeRepeats({ topic, count, seconds }: Summary<string>): void {
+    const [level, of, sentence] = JSON.parse(topic) as Topic;
+    const message = `repeated in the last ${seconds} s, ${count} × "${sentence}"`;
+    if (this.#admit(this.#events, level, 'repeated'))
+      this.#write(level, 'repeated', { message, of, count, seconds });
   }
 
-  /** Returns false if the line is dropped, because too much output is unread. */
-  #write(level: LogLevel, event: string, fields: LogFields): boolean {
-    if (this.#stream.writableLength > UNREAD_BYTES_MAX) return false;
+  #writeOmitted({ topic, count, seconds }: Summary<string>): void {
+    const [level, of] = JSON.parse(topic) as Topic;
+    const message = `left out in the last ${seconds} s: ${count} × the event ${of}`;
+    lostLineCounts.process += count;
+    this.#write(level, 'omitted', { message, of, count, seconds });
+  }
+
+  #write(level: LogLevel, event: string, fields: LogFields): void {
+    // Requests leave half of the buffer to events such as an election.
+    if (!this.#hasRoom(isTraffic(fields) ? UNREAD_BYTES_MAX / 2 : UNREAD_BYTES_MAX)) {
+      this.#lostLines.add('the output was not read');
+      return;
+    }
     const time = this.#now().toISOString();
-    // The fields are in an object of their own, so that they can't overwrite `time` or `name`.
-    this.#winston.log({ level, message: event, line: { time, name: this.#name, fields } });
-    return true;
+    const record: LogRecord = { time, level, node: this.#name, event, fields };
+    this.#winston.log({ level, message: event, record });
   }
-}
 
-interface LogRecord {
-  readonly time: string;
-  readonly name: string;
-  readonly fields: LogFields;
-}
-
-function formatJson(info: winston.Logform.TransformableInfo): string {
-  const { time, name, fields } = info['line'] as LogRecord;
-  const standardFields = { time, level: info.level, node: name, event: String(info.message) };
-  const { term, request, ...others } = convertFields(fields);
-  // A field whose name is already in `standardFields` gets the suffix `_`, so that it does not overwrite the standard field.
-  const renamed = Object.entries(others).map(
-    ([key, value]) => [key in standardFields ? `${key}_` : key, value] as const,
-  );
-  const ordered = { ...standardFields, term, request, ...Object.fromEntries(renamed) };
-  // JSON escapes only the control characters below U+0020, but terminals interpret further ones.
-  return escapeControl(JSON.stringify(ordered));
-}
-
-function createPrettyFormat(
-  isTerminal: boolean,
-): (info: winston.Logform.TransformableInfo) => string {
-  const colors = picocolors.createColors(isTerminal && picocolors.isColorSupported);
-  const colorByLevel: Readonly<Record<string, (text: string) => string>> = {
-    error: colors.red,
-    warn: colors.yellow,
-    info: colors.green,
-    debug: colors.gray,
-  };
-  return (info) => {
-    const { time, name, fields } = info['line'] as LogRecord;
-    const { error, ...others } = convertFields(fields);
-    const level = (colorByLevel[info.level] ?? String)(info.level.toUpperCase().padEnd(5));
-    const fieldTexts = Object.entries(others).map(
-      ([key, value]) => `${colors.dim(`${escapeControl(key)}=`)}${formatValue(value)}`,
-    );
-    const failure = error === undefined ? [] : [colors.red(formatError(error))];
-    const event = escapeControl(String(info.message));
-    const timeOfDay = time.slice(time.indexOf('T') + 1, -'Z'.length);
-    return [colors.dim(timeOfDay), level, colors.bold(name), event, ...fieldTexts, ...failure].join(
-      ' ',
-    );
-  };
-}
-
-function convertFields(fields: LogFields): Record<string, JsonValue> {
-  const defined = Object.entries(fields).filter(([, value]) => value !== undefined);
-  let lengthLeft = FIELDS_LENGTH_MAX;
-  const fit = (value: JsonValue): JsonValue => {
-    const { length } = escapeControl(JSON.stringify(value));
-    if (length > lengthLeft) return `(${length} characters)`;
-    lengthLeft -= length;
-    return value;
-  };
-  return Object.fromEntries(defined.map(([key, value]) => [key, fit(toJson(value))]));
-}
-
-function formatValue(value: JsonValue): string {
-  const isPlainWord = typeof value === 'string' && !/[\s"=]/.test(value);
-  return escapeControl(isPlainWord ? value : JSON.stringify(value));
-}
-
-/** Returns the error's stack, which is the only value that takes several lines. */
-function formatError(error: JsonValue): string {
-  const stack =
-    typeof error === 'object' && error !== null && !Array.isArray(error)
-      ? error['stack']
-      : undefined;
-  const text = typeof stack === 'string' ? stack : formatValue(error);
-  return text.split('\n').map(escapeControl).join('\n  ');
+  #hasRoom(unreadBytesMax: number): boolean {
+    return this.#stream.writableLength <= unreadBytesMax;
+  }
 }

@@ -2,6 +2,7 @@
  * A process of the simulated world. It handles one event after another, has its own clock, and can crash, be paused,
  * and restart.
  */
+import type { ClusterEvent } from '../../core/events/phrase.js';
 import type { Wire } from './codecs.js';
 import type {
   PeerMessage,
@@ -119,6 +120,7 @@ export interface Environment {
   count(what: string): void;
   /** A proxy has taken requests back from a node, and sends them to another. */
   requestsMove?(): void;
+  proxyReported?(event: ClusterEvent): void;
   /** Checks the locks and elections of the proxies. */
   readonly candidates?: Candidates;
 }

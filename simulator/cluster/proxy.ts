@@ -4,7 +4,7 @@ import { ApiServer } from './etcd-api/server.js';
 import { checkRouting, QUEUE_REQUESTS_AT_ONCE } from './invariants/bounded-routing.js';
 import { checkUnanswered, requestsMaxOf } from './invariants/unanswered.js';
 import { Router, ROUTER_DEFAULTS } from './state-machines.js';
-import type { RouterReport } from './state-machines.js';
+import { describeRouterReport, type RouterReport } from './state-machines.js';
 import type { Side, Stream } from './network.js';
 import type { SimulatedNode } from './node/node.js';
 import { Process } from './process.js';
@@ -258,37 +258,15 @@ export class SimulatedProxy extends Process {
   }
 
   private report(report: RouterReport): void {
-    switch (report.type) {
-      case 'leader':
-        this.say(`sends writes to ${String(report.node)}, term ${String(report.term)}`);
-        return;
-      case 'through-follower': {
-        const { node, leader, term } = report;
-        this.world.count('writes through a follower');
-        this.say(`sends writes to ${node}, which passes them on to ${leader}, term ${term}`);
-        return;
-      }
-      case 'no-leader':
-        this.say(`has no leader after ${String(report.previous)}`);
-        return;
-      case 'cut-off':
-        this.cutOffUntil = report.reason === null ? this.world.now : Infinity;
-        this.say(report.reason === null ? 'is no longer cut off' : `is cut off: ${report.reason}`);
-        return;
-      case 'readers':
-        this.say(`reads from ${report.nodes.join(' ')}`);
-        return;
-      case 'taken-back':
-        this.world.count(`taken back: ${report.reason}`);
-        this.world.requestsMove?.();
-        this.say(
-          `takes ${String(report.requests)} back from ${String(report.node)}: ${report.reason}`,
-        );
-        return;
-      case 'request':
-      case 'more-requests':
-        // Nothing to do: the oracle checks every answer.
-        return;
+    const event = describeRouterReport(report);
+    this.say(event.text);
+    this.world.proxyReported?.(event);
+    if (report.type === 'through-follower') this.world.count('writes through a follower');
+    if (report.type === 'cut-off')
+      this.cutOffUntil = report.reason === null ? this.world.now : Infinity;
+    if (report.type === 'taken-back') {
+      this.world.count(`taken back: ${report.reason}`);
+      this.world.requestsMove?.();
     }
   }
 }

@@ -3,7 +3,9 @@ import { ClientSession } from '../../services/client/core/session.js';
 import type { ReplicaRules } from '../../services/node/core/replica.js';
 import { Router } from '../../services/proxy/core/router.js';
 
-export { named, Replica, describeReport } from '../../services/node/core/replica.js';
+export { named } from '../../core/events/phrase.js';
+export { describeRouterReport } from '../../services/proxy/core/events/report-text.js';
+export { Replica, describeReport } from '../../services/node/core/replica.js';
 export { Storage } from '../../core/storage/index.js';
 export { ClientSession, Router };
 export type {

@@ -78,8 +78,6 @@ export class PlaygroundWatch implements NodeWatch {
   }
 
   reported(node: SimulatedNode, report: Report): void {
-    // The feed already has the result of each call, without session numbers.
-    if (report.type === 'request') return;
     const { feed, now } = this.world;
     const line = { atMs: now, node: node.id, ...describeReport(report) };
     // A restored link delivers many old heartbeats at once, and each gets the same answer.

@@ -3,7 +3,13 @@
  * parts of the random simulator, but nothing fails by itself. A violated invariant is reported in the feed and the run
  * continues, so that a lesson can show the consequences.
  */
-import { describeProperty, feedEvent, phrase, type Phrase } from '../../core/events/phrase.js';
+import {
+  describeProperty,
+  feedEvent,
+  phrase,
+  type ClusterEvent,
+  type Phrase,
+} from '../../core/events/phrase.js';
 import { nodeId, type Membership, type NodeId } from '../../core/raft/index.js';
 import type { FeedLine, SimulatedConditions } from '../../proto/generated/relevo/v1/status.js';
 import { Operator } from '../cluster/faults/operator.js';
@@ -168,6 +174,10 @@ export class PlaygroundWorld extends Simulation<WorldEvent> {
       this.reportViolation(violation, this.name(process.number).node);
       process.crash(`stopped because of an error: ${error.message}`);
     }
+  }
+
+  proxyReported({ kind, phrase: Fact }: ClusterEvent): void {
+    this.report(0, kind, phrase('of-proxy', { Fact }));
   }
 
   /** Adds an event to the feed. `node` is 0 if the event belongs to no node. */

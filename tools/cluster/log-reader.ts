@@ -84,11 +84,10 @@ function parseLogLine(text: string): LogLine | null {
   }
 }
 
-/** Returns the message of a line or of its error, or null if it has none. */
-export function findMessage({ message, error }: LogLine['fields']): string | null {
-  if (typeof message === 'string') return message;
-  const inner = typeof error === 'object' && error !== null ? (error as { message?: unknown }) : {};
-  return typeof inner.message === 'string' ? inner.message : null;
+/** Returns the sentence of a line, and the message of its error without the stack. */
+function describeLine({ event, fields: { message = event, error } }: LogLine): string {
+  const cause = (Object(error) as Partial<Error>).message;
+  return String(message) + (cause === undefined ? '' : `: ${cause}`);
 }
 
 const TAIL_BYTES_MAX = 8_192;
@@ -101,10 +100,7 @@ export function explainExit(file: string): string {
   const lines = tailOfLog(file).split('\n');
   const parsed = lines.map(parseLogLine);
   const error = parsed.findLast((line) => line?.fields['level'] === 'error');
-  if (error !== undefined && error !== null) {
-    const message = findMessage(error.fields);
-    return message === null ? error.event : `${error.event}: ${message}`;
-  }
+  if (error !== undefined && error !== null) return describeLine(error);
   const plainText = lines.filter((_, at) => parsed[at] === null);
   return (plainText.length > 0 ? plainText : lines).join('\n');
 }

@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Cluster, ClusterNode } from './cluster.js';
 import { ClusterError } from './error.js';
-import { explainExit, LogReader, findMessage } from './log-reader.js';
+import { explainExit, LogReader } from './log-reader.js';
 import type { ClusterProcess } from './process.js';
 import { findReadinessProblem } from './readiness.js';
 import { poll } from './until.js';
@@ -123,8 +123,7 @@ function detectFailure(cluster: Cluster, node: ClusterNode, log: LogReader): Rej
     return { type: 'ended', message: explainExit(node.process.settings.logFile) };
   }
   for (const { event, fields } of log.lines().toReversed()) {
-    const message = findMessage(fields);
-    if (event === 'refused by peer' && message !== null) return { type: 'refused', message };
+    if (event === 'refused-by-peer') return { type: 'refused', message: String(fields['detail']) };
   }
   if (cluster.proxies.every(({ process }) => process.state !== 'running'))
     return { type: 'no-proxy' };

@@ -20,6 +20,11 @@ export const EVENT_TEXTS = checkTranslations({
   verbatim: ['{text}', '{text}'],
   list: ['{First}; {Second}', '{First} ; {Second}'],
   'of-node': ['#{node} {Fact}', '#{node} {Fact}'],
+  'of-proxy': ['proxy: {Fact}', 'proxy : {Fact}'],
+  'one-entry': ['la entrada {first}', 'l’entrée {first}'],
+  'several-entries': ['las entradas {first} a {last}', 'les entrées {first} à {last}'],
+  'one-request': ['{count} petición', '{count} requête'],
+  'several-requests': ['{count} peticiones', '{count} requêtes'],
   position: ['mandato {term}, índice {index}', 'mandat {term}, index {index}'],
   leader: ['líder', 'leader'],
   follower: ['seguidor', 'suiveur'],
@@ -113,8 +118,8 @@ export const EVENT_TEXTS = checkTranslations({
   ],
   'not-a-voter': ['no tiene voto', 'il n’a pas le droit de vote'],
   'election-won': [
-    'es el líder del mandato {term} con los votos de {voters}',
-    'est le leader du mandat {term} avec les votes de {voters}',
+    'lidera en el mandato {term} con los votos de {voters} ({count} de {total})',
+    'dirige au mandat {term} avec les votes de {voters} ({count} sur {total})',
   ],
   'role-ended': ['deja de ser {Role}: {Reason}', 'cesse d’être {Role} : {Reason}'],
   'newer-term': [
@@ -134,8 +139,8 @@ export const EVENT_TEXTS = checkTranslations({
   'log-ends': ['mi registro termina en {index}', 'mon journal finit à {index}'],
   'term-differs': ['mi entrada allí es del mandato {term}', 'mon entrée y est du mandat {term}'],
   'log-truncated': [
-    'corta su registro desde la entrada {index} del mandato {term}: el líder tiene allí una del mandato {leaderTerm}',
-    'coupe son journal dès l’entrée {index} du mandat {term} : le leader y en a une du mandat {leaderTerm}',
+    'corta su registro desde la entrada {index} del mandato {term}, que nunca se confirmó: el líder tiene ahí una del mandato {leaderTerm}',
+    'coupe son journal à partir de l’entrée {index} du mandat {term}, jamais validée : le leader en a une du mandat {leaderTerm} à cet endroit',
   ],
   probing: [
     'busca la última entrada que comparte con #{node}: rechazó las posteriores a la {refusedIndex}, y {Hint}; ahora desde la {nextIndex}',
@@ -148,8 +153,8 @@ export const EVENT_TEXTS = checkTranslations({
     'ne valide pas l’entrée {index}, qu’une majorité possède : elle est du mandat {term}, et seules comptent celles du mandat {ownTerm}',
   ],
   'first-commit': [
-    'confirma la entrada {index} y todas las anteriores',
-    'valide l’entrée {index} et toutes les précédentes',
+    'confirma la entrada {index}, de su propio mandato, y con ella todas las anteriores',
+    'valide l’entrée {index}, de son propre mandat, et avec elle toutes les précédentes',
   ],
   'reads-delayed': [
     'retrasa las lecturas hasta confirmar una entrada de su mandato',
@@ -233,20 +238,28 @@ export const EVENT_TEXTS = checkTranslations({
     'a retrouvé son journal jusqu’à {last}, appliqué jusqu’à {applied}, et rangé ses fichiers',
   ],
   'write-unknown': [
-    'no sabe si la escritura {id} se hará',
-    'ne sait pas si l’écriture {id} sera faite',
+    'no conoce el resultado de la escritura {request}: {code}',
+    'ne connaît pas le résultat de l’écriture {request} : {code}',
   ],
-  'write-refused': ['no hace la escritura {id}', 'ne fait pas l’écriture {id}'],
-  'more-writes': ['y {count} escrituras más', 'et {count} autres écritures'],
+  'write-refused': [
+    'rechaza la escritura {request}: {code}',
+    'refuse l’écriture {request} : {code}',
+  ],
   'request-error': [
     'una petición ha terminado con un error inesperado',
     'une requête a fini par une erreur inattendue',
   ],
   'command-refused': ['rechaza una orden: {detail}', 'refuse une commande : {detail}'],
-  'stops-writing': [
-    'deja de escribir, por un fallo de su disco',
-    'cesse d’écrire, à cause d’une panne de son disque',
+  'no-disk-space': [
+    'deja de escribir, porque su disco está lleno: {detail}',
+    'cesse d’écrire, car son disque est plein : {detail}',
   ],
+  'disk-failed': [
+    'deja de escribir, porque su disco ha fallado: {detail}',
+    'cesse d’écrire, car son disque est en panne : {detail}',
+  ],
+  'unreadable-entry': ['entrada ilegible: {detail}', 'entrée illisible : {detail}'],
+  'state-differs': ['su estado difiere: {detail}', 'son état diffère : {detail}'],
   'state-agrees': [
     'sus datos ya no difieren de los de otros nodos',
     'ses données ne diffèrent plus de celles des autres nœuds',
@@ -254,6 +267,186 @@ export const EVENT_TEXTS = checkTranslations({
   'entries-lost': [
     'su disco perdió las entradas {first} a {last}, que ya tenía guardadas',
     'son disque a perdu les entrées {first} à {last}, qu’il avait enregistrées',
+  ],
+
+  // The way of an entry, and of a read. `{key}` is empty unless users are known to be off.
+  'entry-sent': [
+    'entrada {index} (mandato {term}): {operation} {key} · añadida, sin confirmar · enviada a {nodes}',
+    'entrée {index} (mandat {term}) : {operation} {key} · ajoutée, non validée · envoyée à {nodes}',
+  ],
+  'entry-unsent': [
+    'entrada {index} (mandato {term}): {operation} {key} · añadida, sin confirmar · se enviará cuando un seguidor esté listo',
+    'entrée {index} (mandat {term}) : {operation} {key} · ajoutée, non validée · sera envoyée quand un suiveur sera prêt',
+  ],
+  'entry-appended': [
+    'entrada {index} (mandato {term}): {operation} {key} · añadida, sin confirmar',
+    'entrée {index} (mandat {term}) : {operation} {key} · ajoutée, non validée',
+  ],
+  'entry-appended-late': [
+    'entrada {index} (mandato {term}): {operation} {key} · añadida, ya confirmada',
+    'entrée {index} (mandat {term}) : {operation} {key} · ajoutée, déjà validée',
+  ],
+  'entry-acknowledged': [
+    'entrada {index} recibida por #{node}',
+    'entrée {index} acquittée par #{node}',
+  ],
+  'entry-committed': [
+    'entrada {index} confirmada: en el disco de {nodes} ({count} de {total})',
+    'entrée {index} validée : sur le disque de {nodes} ({count} sur {total})',
+  ],
+  'entry-applied': ['entrada {index} confirmada y aplicada', 'entrée {index} validée et appliquée'],
+  'entry-duplicate': [
+    'la entrada {index} está confirmada, pero no cambia nada: repite una escritura anterior',
+    'l’entrée {index} est validée, mais ne change rien : elle répète une écriture antérieure',
+  ],
+  'entry-without-effect': [
+    'la entrada {index} está confirmada, pero no cambia nada: {code}',
+    'l’entrée {index} est validée, mais ne change rien : {code}',
+  ],
+  'read-answered': [
+    'responde {operation} {key} según la entrada {index}, comprobada como actual (ReadIndex)',
+    'répond à {operation} {key} selon l’entrée {index}, confirmée comme actuelle (ReadIndex)',
+  ],
+  'stale-read-answered': [
+    'responde {operation} según la entrada {index}, sin preguntar al líder',
+    'répond à {operation} selon l’entrée {index}, sans demander au leader',
+  ],
+
+  // Catching up.
+  'follower-behind': [
+    'pone al día a #{node} con {Entries}: su registro solo coincidía hasta la entrada {index}',
+    'met #{node} à jour avec {Entries} : son journal ne concordait que jusqu’à l’entrée {index}',
+  ],
+  'follower-caught-up': [
+    've que #{node} se ha puesto al día, en la entrada {index}',
+    'voit que #{node} a rattrapé son retard, à l’entrée {index}',
+  ],
+  'catching-up': [
+    'no tiene las entradas desde la {first}, y las recibe de #{leader}',
+    'n’a pas les entrées à partir de {first}, et les reçoit de #{leader}',
+  ],
+  'caught-up': [
+    'se ha puesto al día: ha recibido {Entries}',
+    'a rattrapé son retard : il a reçu {Entries}',
+  ],
+
+  // The proxy: health.
+  'node-healthy': ['#{node} está sano', '#{node} est en bonne santé'],
+  'node-lost': ['se ha perdido la conexión con #{node}', 'la connexion avec #{node} est perdue'],
+  'node-silent': [
+    '#{node} calla: su conexión está abierta, pero no llega nada',
+    '#{node} est muet : sa connexion est ouverte, mais rien n’arrive',
+  ],
+  'node-stalled': [
+    '#{node} funciona, pero deja peticiones sin responder',
+    '#{node} fonctionne, mais laisse des requêtes sans réponse',
+  ],
+  'node-stopping': ['#{node} se está deteniendo', '#{node} s’arrête'],
+  'node-behind': ['#{node} se está poniendo al día', '#{node} rattrape son retard'],
+  'node-without-leader': ['#{node} no conoce ningún líder', '#{node} ne connaît aucun leader'],
+  'node-without-contact': [
+    '#{node} espera una respuesta de su líder',
+    '#{node} attend une réponse de son leader',
+  ],
+  'node-problem': ['#{node} tiene un problema: {detail}', '#{node} a un problème : {detail}'],
+  'reaches-no-node': [
+    'no alcanza ningún nodo · los clientes pueden probar otro proxy',
+    'ne joint aucun nœud · les clients peuvent essayer un autre proxy',
+  ],
+  'sees-no-leader': [
+    'lleva sin líder más de lo que dura una elección · los clientes pueden probar otro proxy',
+    'est sans leader depuis plus longtemps qu’une élection · les clients peuvent essayer un autre proxy',
+  ],
+  'serves-again': ['está en contacto con el clúster', 'est en contact avec le cluster'],
+
+  // The proxy: routes and the queue.
+  'leader-known': [
+    '#{leader} lidera en el mandato {term}, y recibe las escrituras',
+    '#{leader} dirige au mandat {term}, et reçoit les écritures',
+  ],
+  'leader-unknown': [
+    'no tiene líder para las escrituras · las peticiones esperarán',
+    'n’a pas de leader pour les écritures · les requêtes attendront',
+  ],
+  'leader-unreachable': [
+    'no alcanza al líder, #{leader} · intenta enviar las escrituras a través de #{node}',
+    'ne joint pas le leader, #{leader} · tente d’envoyer les écritures par #{node}',
+  ],
+  readers: ['las lecturas van a {nodes}', 'les lectures vont à {nodes}'],
+  'no-readers': ['no tiene ningún nodo para las lecturas', 'n’a aucun nœud pour les lectures'],
+  holding: [
+    'retiene {Requests} hasta que haya un líder',
+    'retient {Requests} jusqu’à ce qu’il y ait un leader',
+  ],
+  released: ['libera {Requests} tras {ms} ms', 'libère {Requests} après {ms} ms'],
+  'taken-back': [
+    'retira {Requests} de #{node}: {Reason}',
+    'reprend {Requests} à #{node} : {Reason}',
+  ],
+  'retry-lost': ['su conexión está cerrada', 'sa connexion est fermée'],
+  'retry-silent': ['calla', 'il est muet'],
+  'retry-unhealthy': ['no está sano', 'il n’est pas en bonne santé'],
+  'retry-unanswered': ['no ha respondido a tiempo', 'il n’a pas répondu à temps'],
+  'retry-deposed': [
+    'ahora otro nodo recibe las escrituras',
+    'un autre nœud reçoit maintenant les écritures',
+  ],
+
+  // The proxy: the result of a request.
+  'request-served': [
+    '{operation} {key} → #{node} ({Role}) · {ms} ms',
+    '{operation} {key} → #{node} ({Role}) · {ms} ms',
+  ],
+  'request-slow': [
+    '{operation} {key} → #{node} ({Role}) · {ms} ms, lenta',
+    '{operation} {key} → #{node} ({Role}) · {ms} ms, lente',
+  ],
+  'request-held': [
+    '{operation} {key} → #{node} ({Role}) · {ms} ms, de ellos {waitedMs} ms en la cola',
+    '{operation} {key} → #{node} ({Role}) · {ms} ms, dont {waitedMs} ms dans la file',
+  ],
+  'request-retried': [
+    '{operation} {key} → #{node} ({Role}) · {ms} ms, de ellos {waitedMs} ms hasta el intento {attempts}',
+    '{operation} {key} → #{node} ({Role}) · {ms} ms, dont {waitedMs} ms avant la tentative {attempts}',
+  ],
+  'request-refused': ['{operation} rechazada: {code}', '{operation} refusée : {code}'],
+  'request-not-done': [
+    '{operation} ha fallado tras {ms} ms, sin cambiar nada: {code}',
+    '{operation} a échoué après {ms} ms, sans rien changer : {code}',
+  ],
+  'request-unknown': [
+    '{operation} tiene un resultado desconocido tras {ms} ms: {code}',
+    '{operation} a un résultat inconnu après {ms} ms : {code}',
+  ],
+
+  // Summaries of the events that had no lines of their own.
+  'entry-summary': [
+    'resumen de {seconds} s · entradas añadidas: {count} · confirmadas hasta la {index}',
+    'résumé de {seconds} s · entrées ajoutées : {count} · validées jusqu’à {index}',
+  ],
+  'answered-summary': [
+    'resumen de {seconds} s · lecturas respondidas: {count}',
+    'résumé de {seconds} s · lectures servies : {count}',
+  ],
+  'write-summary': [
+    'resumen de {seconds} s · escrituras: {count} ({counts})',
+    'résumé de {seconds} s · écritures : {count} ({counts})',
+  ],
+  'read-summary': [
+    'resumen de {seconds} s · lecturas: {count} ({counts})',
+    'résumé de {seconds} s · lectures : {count} ({counts})',
+  ],
+  'slow-summary': [
+    'resumen de {seconds} s · peticiones de más de un segundo: {count} ({counts})',
+    'résumé de {seconds} s · requêtes de plus d’une seconde : {count} ({counts})',
+  ],
+  'refused-summary': [
+    'resumen de {seconds} s · peticiones rechazadas: {count} ({counts})',
+    'résumé de {seconds} s · requêtes refusées : {count} ({counts})',
+  ],
+  'failed-summary': [
+    'resumen de {seconds} s · peticiones fallidas: {count} ({counts})',
+    'résumé de {seconds} s · requêtes échouées : {count} ({counts})',
   ],
 
   // Processes.

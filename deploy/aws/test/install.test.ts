@@ -138,10 +138,10 @@ describe('one command', () => {
   test('a node that the others refuse says why', () => {
     host.replies.push(
       { when: /^curl .*readyz/, status: 22 },
-      { when: /^journalctl/, out: 'WARN  bob refused by peer peer=3 message="its disk was wiped"' },
+      { when: /^journalctl/, out: '12:00:00.123 bob: WARN is refused by cy: its disk was wiped' },
     );
     const output = expectSuccess(`follower ${LIST} --plaintext`);
-    assert.match(output, /refuses bob: its disk was wiped\n/);
+    assert.match(output, /bob is refused by cy: its disk was wiped\n/);
     assert.doesNotMatch(output, /waits for a majority/);
   });
 

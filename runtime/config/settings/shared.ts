@@ -100,8 +100,8 @@ export const SERVICE_SETTINGS = {
   logLevel: setting('LOG_LEVEL', {
     default: 'info',
     description:
-      'The lowest level that is logged. info logs each change of role, leader, connection or snapshot, ' +
-      'but no individual requests.',
+      'The lowest level that is logged. info shows elections, changes of health, and the way of each request; ' +
+      'frequent requests are summarised. debug adds connections, sessions and routine snapshots.',
     parser: parsers.choice(['error', 'warn', 'info', 'debug']),
   }),
   logFormat: setting('LOG_FORMAT', {

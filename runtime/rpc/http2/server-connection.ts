@@ -6,7 +6,7 @@
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import type { Metadata } from '@grpc/grpc-js';
-import { TokenBucket } from '../limits/token-bucket.js';
+import { TokenBucket } from '../../../core/collections/token-bucket.js';
 import { findSlot, type Slot } from '../limits/connection-limit.js';
 import {
   ControlFrameLimiter,

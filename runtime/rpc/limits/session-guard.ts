@@ -6,7 +6,7 @@
 import { constants, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
-import { TokenBucket } from './token-bucket.js';
+import { TokenBucket } from '../../../core/collections/token-bucket.js';
 import { findSlot, type Slot } from './connection-limit.js';
 import {
   ControlFrameLimiter,

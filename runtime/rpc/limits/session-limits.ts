@@ -5,7 +5,7 @@
  */
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
-import { TokenBucket } from './token-bucket.js';
+import { TokenBucket } from '../../../core/collections/token-bucket.js';
 import type { ClientMemory } from '../../../core/memory/client-memory.js';
 
 export interface SessionLimits {

@@ -4,7 +4,7 @@
  */
 export { PEER_PORT_LIMITS } from '../server/port-options.js';
 export { GrpcServer } from '../server/grpc-server.js';
-export { RejectionLog } from '../server/rejection-log.js';
+export { logRejections, RejectionLog } from '../server/rejection-log.js';
 export { HostNames } from '../transport/host-names.js';
 export { PeerLink, type PeerLinkEvents, type PeerLinkOptions, type PeerLoss } from './link.js';
 export { createPeerServer, servePeers, type PeerServerHandler } from './server.js';

@@ -2,6 +2,7 @@
  * Limits how often a port logs rejected connections, so that an attacker or a misconfigured peer cannot fill the log.
  * Even a flood makes only one line a second, and fewer while the reason stays the same.
  */
+import type { Log } from '../../telemetry/logger.js';
 
 export interface RejectionReport {
   /** The reason for the last rejection. */
@@ -77,5 +78,18 @@ export class RejectionLog {
     }
     this.#timer = setTimeout(this.#tick, TICK_MS);
     this.#timer.unref();
+  };
+}
+
+/** Returns a listener that logs each report as a warning, which begins with the words of `event`. */
+export function logRejections(
+  log: Log,
+  event: string,
+  port?: number,
+): (report: RejectionReport) => void {
+  const what = event.replaceAll('-', ' ') + (port === undefined ? '' : ` at port ${port}`);
+  return ({ address, why, count }) => {
+    const message = `${what} (${count === 1 ? '' : `${count}, the last `}from ${address}): ${why}`;
+    log('warn', event, { message, port, address, count });
   };
 }

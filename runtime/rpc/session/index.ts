@@ -21,7 +21,7 @@ export {
 export { HostNames } from '../transport/host-names.js';
 export type { ClientTlsOptions } from '../transport/client-tls.js';
 export { openClient } from '../transport/open-client.js';
-export { type RejectionReport } from '../server/rejection-log.js';
+export { logRejections } from '../server/rejection-log.js';
 export { ClientStreams } from './client-streams.js';
 export { type DialedSession, dialSession, type SessionEvents } from './dial.js';
 export { serveSession, type SessionConnection } from './server.js';

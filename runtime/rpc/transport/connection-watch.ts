@@ -75,7 +75,10 @@ export class ConnectionWatch {
       if (missing.has(key)) continue;
       this.#outages.delete(key);
       if (outage.hasWarned)
-        this.#log('info', 'connection problem is over', { peer: connection.name });
+        this.#log('info', 'connection-problem-is-over', {
+          message: `connection problem is over: ${connection.name}`,
+          peer: connection.name,
+        });
     }
     for (const [key, connection] of missing) {
       const tracked = this.#outages.get(key);
@@ -105,8 +108,16 @@ export class ConnectionWatch {
     const level =
       cause === null ? outage.recordOpenPort(current.failure, now) : outage.recordProbe(cause, now);
     if (level === null) return;
-    const event = level === 'warn' ? 'no connection' : 'waits for a node';
-    this.#log(level, event, { peer: name, message: outage.cause?.text });
+    const text = outage.cause?.text ?? '';
+    // The advice after the first sentence can wait for the warning, because the node is probably just starting.
+    const [fact] = text.split('. ');
+    if (level === 'info')
+      this.#log(level, 'waits-for-a-node', { message: `waits for ${name}: ${fact}`, peer: name });
+    else
+      this.#log(level, 'no-connection', {
+        message: `has no connection with ${name}: ${text}`,
+        peer: name,
+      });
   }
 }
 

@@ -218,7 +218,7 @@ export class PasswordChecks {
 
   #refuseLogin(origin: Origin, user: string, address: string | undefined, refused: Refused): void {
     this.#audit(user, address, refused);
-    this.#dependencies.replies.logRefusal(origin, refused.code);
+    this.#dependencies.replies.events.onFailedWrite('refused', origin, refused.code);
     this.#dependencies.replies.refused(origin, refused);
   }
 

@@ -1,5 +1,5 @@
 import { Outcome, RequestKind, type Request } from '../../../core/session/frames.js';
-import { loggedRequestId } from '../../../core/diagnostics/request-log.js';
+import { loggedRequestId } from '../../../core/diagnostics/request-id.js';
 import { encodeRequest } from '../../client/core/encoded-request.js';
 import { LoneLeader } from '../../node/core/testing/leader.js';
 

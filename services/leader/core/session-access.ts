@@ -18,7 +18,7 @@ import {
   type WriteOperation,
 } from '../../../core/kv/index.js';
 import type { Request } from '../../../core/session/frames.js';
-import { SECRET_SESSIONS_FROM } from '../../../core/diagnostics/request-log.js';
+import { SECRET_SESSIONS_FROM } from '../../../core/diagnostics/request-id.js';
 import { crc32 } from '../../../core/storage/index.js';
 import type { Ports } from '../../node/core/ports.js';
 

@@ -83,7 +83,7 @@ export class Sessions {
       proposals.add(createOpenCommand(owner, context.store, ports), origin);
       return;
     }
-    replies.logRefusal(origin, 'too-many-sessions');
+    replies.events.onFailedWrite('refused', origin, 'too-many-sessions');
     const message = `${limitMessage}; close some, or wait until idle ones end.`;
     replies.notDone(origin, 'too-many-sessions', message);
   }

@@ -162,7 +162,7 @@ export class Writes {
         if (result.kind === 'revoke') duties?.leases.remove(command.operation.lease);
       }
       const refusal = result.kind === 'refused' ? result : null;
-      if (refusal !== null) this.#replies.logRefusal(proposal, refusal.code);
+      if (refusal !== null) this.#replies.events.onFailedWrite('refused', proposal, refusal.code);
       if (command.kind === 'write') auditWrite(this.#ports, command, address, refusal, isRepeat);
       this.#replies.applied(proposal, command, result);
     } catch (error) {
@@ -228,7 +228,7 @@ export class Writes {
     const parsed = validateRequest(request, this.#limits);
     if (parsed.kind === 'refused' || !(parsed.kind === 'new-password' || isWrite(parsed))) {
       const refusal = wrongKindRefusal(parsed);
-      this.#replies.logRefusal(origin, refusal.code);
+      this.#replies.events.onFailedWrite('refused', origin, refusal.code);
       this.#replies.refused(origin, refusal);
       return;
     }

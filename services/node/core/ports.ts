@@ -5,7 +5,6 @@
  */
 import type { Member } from '../../../core/kv/index.js';
 import type { MembershipChange, Message, NodeId, VoteAnswer } from '../../../core/raft/index.js';
-import type { MoreRequests } from '../../../core/diagnostics/request-log.js';
 import type { NodeState, Reply, Request } from '../../../core/session/frames.js';
 import type { Disk, DiskCompletion, SnapshotHash } from '../../../core/storage/index.js';
 import type { Phrase } from '../../../core/events/phrase.js';
@@ -90,7 +89,7 @@ export interface AuditRecord {
   readonly isRepeat?: true;
 }
 
-/** An event for logs, metrics and the dashboard. Single requests are not reported unless they fail. */
+/** An event for logs, metrics and the dashboard. */
 export type Report =
   | {
       readonly type: 'role';
@@ -116,16 +115,8 @@ export type Report =
       readonly applied: number;
       readonly remarks: readonly string[];
     }
-  /** A write that was refused, or whose outcome this node does not know. These reports are rate-limited. */
-  | {
-      readonly type: 'request';
-      readonly outcome: 'refused' | 'unknown';
-      /** Both are 0 for a request without a session. */
-      readonly session: number;
-      readonly sequence: number;
-      readonly code: string;
-    }
-  | MoreRequests
+  /** A request, a client's log entry, one of the cluster's own entries, or a summary of many (core/events/limiter.ts). */
+  | { readonly type: 'request' | 'entry' | 'routine'; readonly phrase: Phrase }
   /** An unexpected error has ended one request. This is a bug. */
   | { readonly type: 'request-error'; readonly error: unknown }
   | { readonly type: 'disk-full' | 'failed' | 'unreadable-entry'; readonly message: string }

@@ -15,6 +15,8 @@ import type { Members } from './members.js';
 import type { Ports } from './ports.js';
 import type { ReplicaCounters } from './replica-counters.js';
 import type { RequestHandler } from './requests/request-handler.js';
+import type { CatchUpEvents } from './status/catch-up-events.js';
+import type { EntryEvents } from './status/entry-events.js';
 import { phrase } from '../../../core/events/phrase.js';
 
 export interface DriverDependencies {
@@ -28,6 +30,8 @@ export interface DriverDependencies {
   readonly members: Pick<Members, 'onAppended' | 'onTruncated'>;
   readonly health: Pick<NodeHealth, 'contact' | 'completeness' | 'checkSoon' | 'onTransferEnded'>;
   readonly leadership: Leadership;
+  readonly entryEvents: EntryEvents;
+  readonly catchUpEvents: CatchUpEvents;
 }
 
 export class RaftDriver {
@@ -73,23 +77,41 @@ export class RaftDriver {
   }
 
   #executeAll(effects: readonly Effect[], now: number): void {
-    const { work, leadership } = this.#dependencies;
+    const { work, leadership, entryEvents } = this.#dependencies;
     work.beginRaftStep();
     for (const effect of effects) this.#execute(effect, now);
     leadership.measureCommit(now);
+    for (const effect of effects) this.#observe(effect, now);
+    entryEvents.afterStep();
+  }
+
+  /** Runs after all effects of a step, so that no line in the log delays a message. */
+  #observe(effect: Effect, now: number): void {
+    const { raft, health, entryEvents, catchUpEvents } = this.#dependencies;
+    if (effect.type === 'append-log') {
+      const first = effect.entries[0]?.index ?? Infinity;
+      if (first <= raft.commitIndex && !health.contact.isConfirmed) catchUpEvents.onMissing(first);
+      entryEvents.onAppended(effect.entries, health.completeness.isOpenToAll, now);
+    } else if (effect.type === 'truncate-log') entryEvents.onTruncated(effect.from);
+    else if (effect.type === 'store-snapshot') catchUpEvents.onMissing(raft.commitIndex + 1);
+    else if (effect.type === 'send-snapshot') catchUpEvents.onSnapshotSent(effect.to);
+    else if (effect.type === 'role-changed') catchUpEvents.onRoleChanged();
+  }
+
+  #send({ to, message }: EffectOf<'send'>): void {
+    const { ports, work, entryEvents } = this.#dependencies;
+    const flagged = this.#withAwaitsCommitFlag(message);
+    const isSent = ports.network.send(to, { type: 'raft', message: flagged });
+    if (message.type !== 'append-request') return;
+    work.countReplicated(message.entries);
+    if (isSent) entryEvents.onSent(to, message.previous.index + message.entries.length);
   }
 
   #execute(effect: Effect, now: number): void {
     const { raft, ports, storage, requests, members, health, work } = this.#dependencies;
     switch (effect.type) {
       case 'send':
-        if (effect.message.type === 'append-request') {
-          work.countReplicated(effect.message.entries);
-        }
-        ports.network.send(effect.to, {
-          type: 'raft',
-          message: this.#withAwaitsCommitFlag(effect.message),
-        });
+        this.#send(effect);
         return;
       case 'append-log':
         work.countReplicated(effect.entries);

@@ -66,9 +66,11 @@ import { ReplicaCounters, type ReplicaLoad } from './replica-counters.js';
 import { Backlog } from './requests/backlog.js';
 import type { RequestContext } from './requests/request-context.js';
 import { RequestHandler } from './requests/request-handler.js';
+import { CatchUpEvents } from './status/catch-up-events.js';
+import { EntryEvents } from './status/entry-events.js';
 import { buildState, buildStatus, type StatusView } from './status/status.js';
 
-export { named, describeReport, type ReportDescription } from './status/report-text.js';
+export { describeReport, type ReportDescription } from './status/report-text.js';
 export type { ReplicaConfig, ReplicaRules } from './replica-config.js';
 export { NODE_RULES, type NodeRules } from './rules.js';
 export type { RecoveredReplica } from './recovery.js';
@@ -99,6 +101,8 @@ export class Replica {
   readonly #stateCheck: StateCheck;
   readonly #leadership: Leadership;
   readonly #driver: RaftDriver;
+  readonly #entryEvents: EntryEvents;
+  readonly #catchUpEvents: CatchUpEvents;
   readonly #snapshots: Snapshots;
   readonly #checkDivergence: () => void;
   readonly #memberRecords: MemberRecords;
@@ -110,6 +114,7 @@ export class Replica {
   #commitAtStop = 0;
   #now = 0;
   #hasMoreWork = false;
+  #hasPublishedAuthOff = false;
 
   constructor(config: ReplicaConfig, recovered: RecoveredReplica, ports: Ports) {
     const { counters } = this;
@@ -119,7 +124,9 @@ export class Replica {
     const raft = restoreRaft(config, recovered);
     const stepRaft = (event: RaftEvent): void => this.#step(event);
     const catchUp = new CatchUp({ config, ports, raft, storage });
-    const base = { config, ports, counters, raft, storage, stepRaft, catchUp };
+    const entryEvents = new EntryEvents(config.nodeId, raft, ports);
+    const catchUpEvents = new CatchUpEvents(raft, ports);
+    const base = { config, ports, counters, raft, storage, stepRaft, catchUp, entryEvents };
     const work = new EventWork(state.counter);
     const requests = new RequestHandler(config, ports, counters);
     const { reads, writes } = requests;
@@ -148,7 +155,9 @@ export class Replica {
     this.#health = health;
     this.#stateCheck = stateCheck;
     this.#leadership = leadership;
-    this.#driver = new RaftDriver({ ...modules, leadership });
+    this.#driver = new RaftDriver({ ...modules, leadership, catchUpEvents });
+    this.#entryEvents = entryEvents;
+    this.#catchUpEvents = catchUpEvents;
     this.#snapshots = snapshots;
     this.#memberRecords = records;
     this.#snapshotInstall = new SnapshotInstall({ ...modules, reads }, incoming);
@@ -313,6 +322,14 @@ export class Replica {
     return this.#members.addressesOf(this.store, node);
   }
 
+  /** Returns the name of a member, or undefined if this node has not learned it yet. */
+  nameOf(node: number): string | undefined {
+    if (node === this.#config.nodeId) return this.#config.name;
+    return (
+      (this.#members.greeted.get(node as NodeId) ?? this.store.memberOf(node))?.name || undefined
+    );
+  }
+
   describeMembers(membership: Membership): MemberDescription[] {
     return this.#members.describe(this.store, membership);
   }
@@ -449,6 +466,7 @@ export class Replica {
     const { peer, storeId, name, address, capacity, hasHistory, formatMax } = event;
     this.#members.onGreeting(peer, { storeId, name, address, capacity }, formatMax);
     this.#memberRecords.onGreeting();
+    this.#catchUpEvents.onGreeting(peer);
     this.#stateCheck.resendTo(peer);
     if (hasHistory && !this.raft.hasHistory) this.#step({ type: 'peer-has-history' });
   }
@@ -457,6 +475,7 @@ export class Replica {
     switch (message.type) {
       case 'raft':
         if (this.#health.contact.onMessage(from, this.#now)) this.#health.checkSoon(this.#now);
+        this.#catchUpEvents.beforeMessage(from, message.message);
         this.#step({ type: 'message', from, message: message.message });
         return;
       case 'forward-request': {
@@ -483,6 +502,8 @@ export class Replica {
   #stop(): void {
     if (this.#health.isStopping) return;
     this.#health.beginStop(this.#now);
+    this.#entryEvents.flush(this.#now);
+    this.#requests.replies.events.flush(this.#now);
     this.#commitAtStop = this.raft.commitIndex;
     this.storage.noteCommit(this.raft.commitIndex);
     this.#requests.reads.endWatches(
@@ -643,12 +664,23 @@ export class Replica {
       this.#snapshots.releaseKeptLog(this.#now);
     }
     this.#work.countReplies(this.#requests.replies.units);
+    // Proxies log keys while users are off. So they must learn of the change before the next reply.
+    const { appliedIndex, auth } = this.store;
+    if (auth.enabled && this.#hasPublishedAuthOff) this.#publish();
     this.#requests.endEvent(this.#now);
+    this.#catchUpEvents.tick(this.#health.contact.isConfirmed, appliedIndex, this.#now);
     const isDue = this.#now >= this.#health.checkAt;
+    if (isDue) this.#entryEvents.tick(appliedIndex, this.#now);
     if (isDue) this.#health.check(this.storage.oldestRequest, this.#now);
     const hasBecomeComplete =
       this.completeness.reason !== null && this.#health.checkCompleteness(this.caughtUp, this.#now);
-    if (isDue || hasBecomeComplete) this.#ports.network.publish(this.state());
+    if (isDue || hasBecomeComplete) this.#publish();
+  }
+
+  #publish(): void {
+    const state = this.state();
+    this.#hasPublishedAuthOff = state.authEnabled === false;
+    this.#ports.network.publish(state);
   }
 
   /** Sends one ReadIndex request for all reads that arrived, and a follower's probe of its leader if one is due. */

@@ -10,7 +10,7 @@ import {
   clientPortOptions,
   GrpcServer,
   SESSION_LIMITS,
-  type RejectionReport,
+  logRejections,
 } from '../../../runtime/rpc/session/index.js';
 import { requestShape } from '../../../runtime/rpc/limits/shapes.js';
 import { HTTP_CONNECTIONS, type Log } from '../../../runtime/telemetry/index.js';
@@ -42,9 +42,9 @@ export function createGrpcServers(
   log: Log,
 ): GrpcServers {
   const limits = connectionLimits(config);
-  if (limits.warning !== null) log('warn', 'few open files', { message: limits.warning });
-  const connectionRejected = (port: number) => (report: RejectionReport) =>
-    log('warn', 'connections rejected', { port, ...report });
+  if (limits.warning !== null)
+    log('warn', 'few-open-files', { message: `few open files: ${limits.warning}` });
+  const connectionRejected = (port: number) => logRejections(log, 'connections-rejected', port);
   const clients = new GrpcServer(clientPortOptions(config.requestBytesMax), {
     limits: { ...SESSION_LIMITS, ...limits.clients },
     identity: identities.server ?? identities.cluster,
@@ -61,9 +61,4 @@ export function createGrpcServers(
     connectionRejected: connectionRejected(config.peerPort),
   });
   return { clients, peers };
-}
-
-/** Returns a listener that logs the rejected streams or messages of a server as warnings with this name. */
-export function logRejections(log: Log, event: string): (report: RejectionReport) => void {
-  return ({ address, why, count }) => log('warn', event, { address, message: why, count });
 }

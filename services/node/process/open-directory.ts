@@ -42,7 +42,8 @@ export async function prepareDirectory(
     throw new StartRefused(`DATA_DIR: ${ownerProblem}`);
   }
   const rootWarning = rootUserWarning(config.dataDirectory);
-  if (rootWarning !== null) log('warn', 'runs as root', { message: rootWarning });
+  if (rootWarning !== null)
+    log('warn', 'runs-as-root', { message: `runs as root: ${rootWarning}` });
 }
 
 /**
@@ -65,7 +66,7 @@ export async function recoverDirectory(
   let result = await recover();
   if (hasNoData(result) && (await haveOthersFormedCluster(config, clientTls, result.identity))) {
     const message = 'the nodes in NODES formed a cluster without this one, which joins it now';
-    log('warn', 'leaves its own cluster', { message });
+    log('warn', 'leaves-its-own-cluster', { message: `leaves its own cluster: ${message}` });
     await disk.runStart(Storage.forget(result.identity));
     result = await recover();
   }

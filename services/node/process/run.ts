@@ -27,7 +27,6 @@ import {
   Metrics,
   startHttpPort,
   type SetServing,
-  type Log,
 } from '../../../runtime/telemetry/index.js';
 import { nodeProfiles } from '../../../runtime/tls/index.js';
 import { AuditLog } from './files/audit-log.js';
@@ -74,7 +73,7 @@ interface ServingNode extends RunningService {
 async function serveWithRestarts(
   { dataDirectory }: NodeConfig,
   { faultInjector }: Environment,
-  { logger, fatal }: ServiceTools,
+  { log, fatal }: ServiceTools,
   start: () => Promise<ServingNode>,
 ): Promise<RunningService> {
   let serving = await start();
@@ -84,7 +83,7 @@ async function serveWithRestarts(
     if (!serving.isDiskFull() || performance.now() - restartedAt < RESTART_INTERVAL_MS_MIN) return;
     const hasInjectedDiskFault = (faultInjector?.diskFaults().length ?? 0) > 0;
     if (hasInjectedDiskFault || !(await hasRoom(dataDirectory))) return;
-    logger.warn('starts again', { message: 'its disk was full, and has room again' });
+    log('warn', 'starts-again', { message: 'starts again: its disk was full, and has room again' });
     await serving.stop();
     serving = await start();
     restartedAt = performance.now();
@@ -106,11 +105,10 @@ async function serveWithRestarts(
 async function serve(
   config: NodeConfig,
   options: Pick<StartOptions, 'asksToLead' | 'asksAgain' | 'environment'>,
-  { logger, fatal }: ServiceTools,
+  { log, fatal }: ServiceTools,
 ): Promise<ServingNode> {
   const metrics = new Metrics({ node: config.name });
   let setServing: SetServing = () => undefined;
-  const log: Log = (level, event, data) => logger.log(level, event, data);
   const { auditLog } = config;
   const audit = auditLog === null ? null : await AuditLog.open(auditLog, config.name, log);
   const identities = loadIdentities(nodeProfiles(config), log);

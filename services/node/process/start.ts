@@ -15,7 +15,7 @@ import {
   type DirectoryLock,
   type EventDurations,
 } from '../../../runtime/lifecycle/index.js';
-import { ClientStreams } from '../../../runtime/rpc/session/index.js';
+import { ClientStreams, logRejections } from '../../../runtime/rpc/session/index.js';
 import { PROGRAM, type Program } from '../../../core/session/versions.js';
 import { AdminService } from '../../../proto/generated/relevo/v1/admin.js';
 import { ObserverService } from '../../../proto/generated/relevo/v1/observe.js';
@@ -25,12 +25,7 @@ import { detachLog } from './files/detach-log.js';
 import { refuseSingleNodeData } from './peers/find-cluster.js';
 import { spareBytesNow } from './files/free-space.js';
 import { FileChecks } from './files/file-checks.js';
-import {
-  createGrpcServers,
-  logRejections,
-  type GrpcServers,
-  type Identities,
-} from './grpc-servers.js';
+import { createGrpcServers, type GrpcServers, type Identities } from './grpc-servers.js';
 import { KeysFile } from './files/keys-file.js';
 import { LeadershipTransfers } from '../../leader/leadership-transfers.js';
 import { Observation } from './admin/observation.js';
@@ -40,16 +35,15 @@ import { PasswordThreads } from '../../leader/password-threads.js';
 import { Peers } from './peers/peers.js';
 import type { AuditRecord, Network, Ports, ReplicaEvent } from '../core/ports.js';
 import { Replica } from '../core/replica.js';
-import type { Names } from '../core/status/report-text.js';
+import { describeReport } from '../core/status/report-text.js';
 import { prepareDirectory, explainRefusal, recoverDirectory } from './open-directory.js';
 import { openAddressCache } from './peers/address-cache.js';
-import { LogDeduplicator } from './telemetry/log-deduplicator.js';
 import { toReplicaConfig } from './replica-settings.js';
-import { logReport } from './telemetry/report-log.js';
 import { PRODUCTION, type FaultInjector, type NodeDisk, type Environment } from './environment.js';
 import { digest } from './digest.js';
-import type { Log } from '../../../runtime/telemetry/index.js';
-import { feedEvent, phrase, toEnglish } from '../../../core/events/phrase.js';
+import { requestErrors } from '../../../runtime/rpc/request-errors.js';
+import { logEvent, type Log } from '../../../runtime/telemetry/index.js';
+import { feedEvent, phrase, type ClusterEvent, type Names } from '../../../core/events/phrase.js';
 import process from 'node:process';
 import { ClientMemory } from '../../../core/memory/client-memory.js';
 
@@ -95,6 +89,8 @@ const NO_TLS: Identities = {
 /** How long pending requests may take to finish at a stop, in ms. */
 const STOP_MS_MAX = 3_500;
 const STOP_POLL_MS = 5;
+const LEADER_STOPPED_TEXT =
+  'has stopped · a leader that is asked to stop hands over first · to cause a crash instead, use kill -9 with the pid that a node logs at its start';
 
 /** Resolves when the node listens on both ports. Rejects if it cannot use its data directory or a port. */
 export async function startNode(config: NodeConfig, options: StartOptions): Promise<RunningNode> {
@@ -103,9 +99,16 @@ export async function startNode(config: NodeConfig, options: StartOptions): Prom
   const lock = await lockDirectory(config.dataDirectory, {
     onLost: options.fatal,
     fencePreviousOwner: detachLog,
-    onWait: (message) => log('warn', 'waits for its data directory', { message }),
+    onWait: (message) =>
+      log('warn', 'waits-for-its-data-directory', {
+        message: `waits for its data directory: ${message}`,
+      }),
   });
-  log('info', 'starts as follower', { id: config.nodeId, dataDirectory: config.dataDirectory });
+  log('info', 'starts-as-follower', {
+    message: `starts as follower, with its files in ${config.dataDirectory}`,
+    id: config.nodeId,
+    dataDirectory: config.dataDirectory,
+  });
   try {
     return await startLocked(config, options, lock);
   } catch (error) {
@@ -130,7 +133,7 @@ async function startLocked(
     settings.dataDirectory,
     (completions) => handle({ type: 'disk', completions }),
     lock,
-    (event, data) => options.log('warn', event, data),
+    (event, { message, next }) => options.log('warn', event, { message: `${message} · ${next}` }),
   );
   const { program = PROGRAM, faultInjector = null, rules = {} } = environment;
   const recovered = await recoverDirectory(settings, disk, program, identities.client, options.log);
@@ -145,7 +148,8 @@ async function startLocked(
   let transfers: LeadershipTransfers | null = null;
   let term = (): number => vote.term;
   let names: Names = { get: () => undefined };
-  const log: Log = (level, event, data) => options.log(level, event, { term: term(), ...data });
+  const log: Log = (level, event, data) =>
+    options.log(level, event, { ...data, currentTerm: term() });
   const clientMemory = new ClientMemory(config.memory.clients);
   const servers = createGrpcServers(config, identities, clientMemory, log);
   const clients = serveClients(servers.clients, config, program, log, handle);
@@ -153,7 +157,10 @@ async function startLocked(
   const observation = new Observation(config.nodeId, () => {
     return { replica, disk, peers, faultInjector };
   });
-  const deduplicator = new LogDeduplicator();
+  const show = (event: ClusterEvent): void => {
+    logEvent(log, event, names);
+    observation.addLine(event);
+  };
   const passwords = new PasswordThreads((result) => handle({ type: 'password', result }));
 
   const ports: Ports = {
@@ -167,8 +174,9 @@ async function startLocked(
     ...(options.audit !== undefined && { audit: options.audit }),
     network: createNetwork(() => peers, clients, observation),
     report: (report) => {
-      logReport(report, log, names, (text) => deduplicator.filter(text, performance.now()));
-      observation.report(report);
+      // Unexpected errors go to one collector for the whole process, which logs them.
+      if (report.type === 'request-error') requestErrors.add('node', 'request', report.error);
+      else show(describeReport(report));
       transfers?.report(report);
       if (report.type === 'membership') peers.connect();
       if (report.type === 'disk-full') keysFile.diskFull();
@@ -184,7 +192,7 @@ async function startLocked(
   );
   refuseSingleNodeData(config, replica, recovered.entries);
   term = () => replica.raft.term;
-  names = { get: (node) => replica.store.memberOf(node)?.name };
+  names = { get: (node) => replica.nameOf(node) ?? `node ${node}` };
 
   const keysFile = new KeysFile(config.dataDirectory, clientAddress(config), replica, lock, log);
   transfers = new LeadershipTransfers(replica, handle);
@@ -201,19 +209,20 @@ async function startLocked(
   servers.clients.addService(AdminService, adminService({ ...admin, identity: identities.client }));
   const observer = observerService({ ...config, operators, observation, faultInjector });
   servers.clients.addService(ObserverService, observer);
-  if (faultInjector !== null) reportFaults(faultInjector, observation, handle, log);
+  if (faultInjector !== null) reportFaults(faultInjector, handle, show);
   options.extend?.(servers.clients);
 
   await listen(config, servers);
   log('info', 'listening', {
+    message: `is listening at ${endpointText(config.host, config.port)} · pid ${process.pid}`,
     clients: endpointText(config.host, config.port),
     peers: endpointText(config.host, config.peerPort),
     incarnation,
     processId: process.pid,
   });
   if (options.asksToLead && identity.askedToLead) {
-    const message = `a node that returns does not take the leadership back; the client's command "transfer ${config.name}" makes it the leader`;
-    log('info', 'rejoins as follower', { message });
+    const message = `rejoins as follower · the client's command "transfer ${config.name}" makes it the leader`;
+    log('info', 'rejoins-as-follower', { message });
   }
   const files = { directory: config.dataDirectory, owner: identity, lease: lock, disk, keysFile };
   const fileChecks = new FileChecks({ ...files, fatal: options.fatal });
@@ -230,15 +239,18 @@ async function startLocked(
   peers.connect();
 
   const stop = async (): Promise<void> => {
+    const hasLed = replica.raft.role === 'leader';
     handle({ type: 'stop' });
     const deadline = performance.now() + STOP_MS_MAX;
     while (!replica.stopped() && performance.now() < deadline) await sleep(STOP_POLL_MS);
-    log('info', 'stopped', { finished: replica.stopped(), last: replica.raft.lastIndex });
+    const finished = replica.stopped();
     for (const part of [observation, clients, transfers, passwords, eventLoop, peers]) part.close();
     servers.clients.forceShutdown();
     servers.peers.forceShutdown();
     for (const part of [keysFile, fileChecks, disk]) await part.close();
     await lock.release();
+    const message = hasLed ? LEADER_STOPPED_TEXT : 'has stopped';
+    log('info', 'stopped', { message, finished, last: replica.raft.lastIndex });
   };
   const { durations } = eventLoop;
   return { replica, disk, keysFile, clientMemory, clients, peers, durations, handle, stop };
@@ -270,17 +282,13 @@ function createNetwork(
 
 function reportFaults(
   faultInjector: FaultInjector,
-  observation: Observation,
   handle: (event: ReplicaEvent) => void,
-  log: Log,
+  show: (event: ClusterEvent) => void,
 ): void {
   faultInjector.attach(handle, () => {
-    const faults = faultInjector.active();
-    log('warn', 'faults', { faults: faults.map(toEnglish) });
-    const [first = phrase('healed'), ...others] = faults;
+    const [first = phrase('healed'), ...others] = faultInjector.active();
     const combined = others.reduce((First, Second) => phrase('list', { First, Second }), first);
-    observation.addLine(feedEvent('fault', combined));
-    observation.reportNow();
+    show(feedEvent('fault', combined));
   });
 }
 
@@ -303,7 +311,7 @@ function serveClients(
   return new ClientStreams(server, {
     proxies: hasClusterTls(config) ? 'proxy' : 'plaintext-proxy',
     versions,
-    refused: logRejections(log, 'client refused'),
+    refused: logRejections(log, 'client-refused'),
     welcome: () => ({
       clusterId: config.clusterId,
       name: config.name,

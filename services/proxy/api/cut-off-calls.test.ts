@@ -29,7 +29,7 @@ class Calls {
   }
 
   lose(): void {
-    this.guard.follow({ type: 'no-leader', previous: 1 });
+    this.guard.follow({ type: 'no-leader' });
   }
 
   async cut(reason: CutOffReason): Promise<void> {

@@ -157,6 +157,7 @@ export class TrackedNode implements RouterNodeView {
 export class Health {
   readonly #config: RouterConfig;
   readonly #report: Report;
+  readonly #reportedHealth = new WeakMap<TrackedNode, string>();
   #nodes: readonly TrackedNode[] = [];
   #checkAt = -Infinity;
   #cutOffReason: CutOffReason | null = null;
@@ -204,7 +205,18 @@ export class Health {
     for (const node of this.#nodes) {
       node.isAlive = node.connected && node.timeout.isAlive(now);
       if (node.isAlive) this.#checkAt = Math.min(this.#checkAt, node.timeout.checkAt);
+      this.reportChange(node);
     }
+  }
+
+  /** Reports the health of a node if it has changed. */
+  reportChange(node: TrackedNode, detail = node.state?.problemText ?? ''): void {
+    const { health } = node;
+    // In both cases the node's next state is on its way, and will tell more.
+    if (health === 'suspected' || (node.isAlive && node.state === null)) return;
+    if (health === (this.#reportedHealth.get(node) ?? 'disconnected')) return;
+    this.#reportedHealth.set(node, health);
+    this.#report({ type: 'health', node: node.id, health, detail });
   }
 
   /** Updates `isCutOff` and reports a change. `writer` and `readers` are the nodes that get writes and reads. */

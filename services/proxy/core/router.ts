@@ -8,6 +8,7 @@
  */
 import type { Reply } from '../../../core/session/frames.js';
 import { ElectionQueue } from './election-queue.js';
+import { RequestEvents } from './events/request-events.js';
 import { Health, type TrackedNode } from './health.js';
 import { FailoverMeter } from './metrics/failover-meter.js';
 import { HoldMeter } from './metrics/hold-meter.js';
@@ -40,7 +41,8 @@ export class Router {
   readonly #dispatcher: Dispatcher;
   readonly #retries: Retries;
   readonly #failovers: FailoverMeter;
-  readonly #holds = new HoldMeter();
+  readonly #holds: HoldMeter;
+  readonly #requestEvents: RequestEvents;
   /** The last event left work in the queue, so the next tick is due at once. */
   #isDraining = false;
 
@@ -54,7 +56,9 @@ export class Router {
     this.#config = config;
     this.#ports = ports;
     this.#duties = duties;
-    this.#clients = new ClientCalls(config, ports, this.work);
+    this.#holds = new HoldMeter(report);
+    this.#requestEvents = new RequestEvents(health, report);
+    this.#clients = new ClientCalls(config, ports, this.work, this.#requestEvents);
     this.#dispatcher = new Dispatcher(config, rules, duties, this.#clients, this.work, report);
     this.#retries = new Retries(rules, duties, this.#dispatcher, this.#updateRoutes);
     this.#failovers = new FailoverMeter(
@@ -84,21 +88,24 @@ export class Router {
         break;
       case 'nodes':
         for (const node of health.nodes) {
-          if (!event.nodes.includes(node.id)) this.#disconnect(node, now);
+          if (!event.nodes.includes(node.id))
+            this.#disconnect(node, now, 'it is no longer a member');
         }
         health.setNodes(event.nodes);
         this.#reroute(now);
         break;
       case 'stop':
         this.#clients.isStopping = true;
+        this.#requestEvents.flush(now);
         break;
       default:
         this.#handleNodeEvent(event, now);
     }
     this.#isDraining = this.#dispatcher.processWaiting(now);
-    this.#clients.flush(now);
+    this.#clients.flush();
     this.#flushNodes();
-    this.#holds.record(writes.writer === null ? queue.length : 0, now);
+    this.#holds.record(queue.length, writes.writer !== null, now);
+    this.#requestEvents.tick(now);
   }
 
   /** Returns when the next `tick` is due at the latest, which is -Infinity for "at once" and Infinity for "never". */
@@ -142,7 +149,7 @@ export class Router {
         this.#reroute(now);
         return;
       case 'node-lost':
-        this.#disconnect(node, now);
+        this.#disconnect(node, now, event.reason);
         this.#reroute(now);
         return;
       case 'node-state':
@@ -177,10 +184,11 @@ export class Router {
     if (hasRecovered || isSuspected !== node.isSuspected) this.#reroute(now);
   }
 
-  #disconnect(node: TrackedNode, now: number): void {
+  #disconnect(node: TrackedNode, now: number, reason = 'the connection is closed'): void {
     if (!node.connected) return;
     this.#failovers.recordDisconnect(node.id, now);
     const connection = node.disconnect();
+    this.#duties.health.reportChange(node, reason);
     if (this.#config.limitsLostAttempts) recordLostAttempts(node, connection);
     this.#dispatcher.takeBack(node, 'lost', now, () => true);
   }

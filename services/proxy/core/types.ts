@@ -2,12 +2,11 @@
  * The interface of the router to the code that runs it: the proxy's process or the simulator. That code supplies a
  * configuration, events, and *ports*: callbacks for the router's output. It reads the router's state from a view.
  */
-import type { NodeState, Outcome, Reply, Request, Welcome } from '../../../core/session/frames.js';
+import type { NodeState, Reply, Request, Welcome } from '../../../core/session/frames.js';
 import type { ClientMemory } from '../../../core/memory/client-memory.js';
-import type { MoreRequests } from '../../../core/diagnostics/request-log.js';
+import type { Phrase } from '../../../core/events/phrase.js';
 import type { MeasuredFailover } from './metrics/failover-meter.js';
-import type { Hold } from './metrics/hold-meter.js';
-import type { RequestType } from './requests/request-type.js';
+import type { Hold, HoldReport } from './metrics/hold-meter.js';
 import type { RequestMetrics } from './metrics/request-metrics.js';
 
 export interface RouterConfig {
@@ -87,7 +86,7 @@ export type RouterEvent =
   /** The nodes that the proxy dials from now on, ascending. */
   | { readonly type: 'nodes'; readonly nodes: readonly number[] }
   | { readonly type: 'node-connected'; readonly node: number; readonly welcome: Welcome }
-  | { readonly type: 'node-lost'; readonly node: number }
+  | { readonly type: 'node-lost'; readonly node: number; readonly reason?: string }
   | { readonly type: 'node-state'; readonly node: number; readonly state: NodeState }
   | { readonly type: 'node-replies'; readonly node: number; readonly replies: readonly Reply[] }
   /** A long message of the node is arriving slowly. Its other answers wait behind that message. */
@@ -123,7 +122,7 @@ export type RetryReason = 'lost' | 'silent' | 'unhealthy' | 'unanswered' | 'depo
 /** Why the clients of this proxy should try another one (health.ts). */
 export type CutOffReason = 'no-node' | 'no-leader';
 
-/** What the router reports for the log. A request that succeeds quickly causes no report. */
+/** What the router reports for the log and the dashboard. events/report-text.ts has the words. */
 export type RouterReport =
   | { readonly type: 'leader'; readonly node: number; readonly term: number }
   /** The proxy can't reach the leader. `node`, a follower, forwards writes to it. */
@@ -133,7 +132,7 @@ export type RouterReport =
       readonly leader: number;
       readonly term: number;
     }
-  | { readonly type: 'no-leader'; readonly previous: number }
+  | { readonly type: 'no-leader' }
   /** The reason is null when the proxy is no longer cut off. */
   | { readonly type: 'cut-off'; readonly reason: CutOffReason | null }
   /** The nodes that get linearizable reads, in turn. */
@@ -145,22 +144,16 @@ export type RouterReport =
       readonly requests: number;
       readonly reason: RetryReason;
     }
-  | RequestReport
-  | MoreRequests;
-
-/** A request that failed or was slow. */
-export interface RequestReport {
-  readonly type: 'request';
-  readonly requestType: RequestType;
-  /** Session and sequence are 0 if the request has no session. */
-  readonly session: number;
-  readonly sequence: number;
-  readonly outcome: Outcome;
-  readonly code: string;
-  /** The node that gave the reply, or 0 if the router did. */
-  readonly node: number;
-  readonly ms: number;
-}
+  /** `health` is as in `RouterNodeView`. `detail` is the node's problem, or why its connection ended. It may be empty. */
+  | {
+      readonly type: 'health';
+      readonly node: number;
+      readonly health: string;
+      readonly detail: string;
+    }
+  | HoldReport
+  /** The result of a request, or a summary of many (events/request-events.ts). */
+  | { readonly type: 'request'; readonly phrase: Phrase };
 
 export interface RouterNodeView {
   readonly id: number;

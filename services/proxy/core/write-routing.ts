@@ -53,6 +53,7 @@ export class WriteRouting {
   #leader: TrackedNode | null = null;
   #writer: TrackedNode | null = null;
   #writerSince = 0;
+  #reportedTerm = 0;
   #checkAt = Infinity;
   /** The former writers whose replies the proxy no longer waits for. It is cleared when the writer changes. */
   readonly #abandonedWriters = new Set<TrackedNode>();
@@ -150,18 +151,21 @@ export class WriteRouting {
   }
 
   #setWriter(writer: TrackedNode | null, now: number): void {
-    const previous = this.#writer;
-    if (writer === previous) return;
+    this.#reportRoute(writer);
+    if (writer === this.#writer) return;
     this.#writer = writer;
     this.#writerSince = now;
     this.#abandonedWriters.clear();
-    if (writer === null) {
-      this.#report({ type: 'no-leader', previous: previous?.id ?? 0 });
-      return;
-    }
-    this.#adjustBackoff(writer, now);
-    const { term = 0, leader = 0 } = writer.state ?? {};
-    if (writer === this.#leader) this.#report({ type: 'leader', node: writer.id, term });
+    if (writer !== null) this.#adjustBackoff(writer, now);
+  }
+
+  /** The route also changes if the writer stays: a follower that forwards writes may become the leader. */
+  #reportRoute(writer: TrackedNode | null): void {
+    const { term = 0, leader = 0 } = writer?.state ?? {};
+    if (writer === this.#writer && term === this.#reportedTerm) return;
+    this.#reportedTerm = term;
+    if (writer === null) this.#report({ type: 'no-leader' });
+    else if (writer === this.#leader) this.#report({ type: 'leader', node: writer.id, term });
     else this.#report({ type: 'through-follower', node: writer.id, leader, term });
   }
 

@@ -29,8 +29,7 @@ export function runProxy(argv: readonly string[], rules?: RouterRules): Promise<
     argv,
     proxyUsage,
     () => [loadProxyConfig(argv, process.env, directory)],
-    async (config, { logger }) => {
-      const log: Log = (level, event, data) => logger.log(level, event, data);
+    async (config, { log }) => {
       const proxy = await startProxy(config, log, undefined, rules);
       recordAddress(config, join(directory, DATA_ROOT), log);
       return {
@@ -58,7 +57,8 @@ function recordAddress(
     const running = { processId: process.pid, clusterId, endpoints, tlsDirectory: null };
     process.on('exit', registerProxies(dataRoot, running));
   } catch (error) {
-    log('info', 'proxy address not recorded; commands in this directory need --endpoints', {
+    log('info', 'address-not-recorded', {
+      message: 'proxy address not recorded; commands in this directory need --endpoints',
       error,
     });
   }

@@ -272,7 +272,7 @@ describe('a proxy before one real node', () => {
     const value = 'x'.repeat(900_000);
     const keys = Array.from({ length: 6 }, (_, at) => `big/${at}`);
     for (const key of keys) await relevo.put(key, value);
-    const lost = (): number => logged.filter(({ event }) => event === 'node lost').length;
+    const lost = (): number => logged.filter(({ event }) => event === 'node-lost').length;
     const before = lost();
 
     const ranges = [{ kind: 'range', prefix: 'big/' }] as const;
@@ -354,10 +354,10 @@ describe('a proxy before one real node', () => {
   test('a refused write is logged by its id, and never by its key or value', async () => {
     const key = `secret-key-${'k'.repeat(1.5 * 1024 * 1024 - 30)}`;
     await expect(relevo.put(key, 'secret-value')).rejects.toMatchObject({ outcome: 'refused' });
-    const lines = logged.filter(({ event }) => event === 'request refused');
-    expect(lines.at(-1)?.data).toMatchObject({ kind: 'write', code: 'too-large', peer: 'ada' });
+    const lines = logged.filter(({ event }) => event === 'request-refused');
+    expect(lines.at(-1)?.data).toMatchObject({ operation: 'put', code: 'too-large' });
     expect(lines.at(-1)?.data['request']).toMatch(/^\d+:\d+$/);
-    expect(lines.at(-1)?.data['term']).toBeGreaterThan(0);
+    expect(lines.at(-1)?.data['currentTerm']).toBeGreaterThan(0);
     expect(JSON.stringify(logged)).not.toContain('secret');
   });
 

@@ -7,7 +7,12 @@ import type { Socket } from 'node:net';
 import type { Server } from '@grpc/grpc-js';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Calls } from '../../client/index.js';
-import { listenError, proxyEndpoint, type ProxyConfig } from '../../../runtime/config/index.js';
+import {
+  endpointText,
+  listenError,
+  proxyEndpoint,
+  type ProxyConfig,
+} from '../../../runtime/config/index.js';
 import {
   addClientMemoryMetric,
   addMemoryMetrics,
@@ -27,6 +32,7 @@ import {
   ClientStreams,
   ConnectionLimit,
   GrpcServer,
+  logRejections,
   PROXY_KEEPALIVE,
   SESSION_LIMITS,
 } from '../../../runtime/rpc/session/index.js';
@@ -38,6 +44,7 @@ import {
   addHealth,
   addReflection,
   HTTP_CONNECTIONS,
+  logEvent,
   Metrics,
   startHttpPort,
   type HttpPort,
@@ -69,12 +76,13 @@ import { ArchiveReports } from './archive-reports.js';
 import { LocalTransport } from './local-transport.js';
 import { addProxyMetrics } from './proxy-metrics.js';
 import { DashboardServer } from '../../../dashboard/server/server.js';
-import { ReportLog } from './report-log.js';
+import { describeRouterReport } from '../core/events/report-text.js';
 import { Router, type RouterRules } from '../core/router.js';
 import {
   ROUTER_DEFAULTS,
   type RouterEvent,
   type RouterPorts,
+  type RouterReport,
   type RouterView,
 } from '../core/types.js';
 import { ClientMemory } from '../../../core/memory/client-memory.js';
@@ -143,6 +151,8 @@ export class RunningProxy {
   readonly #setServing: (isServing: boolean) => void;
   #httpServer: HttpPort | null = null;
   readonly #dashboard: DashboardServer;
+  /** The term of the last known leader, with which a line can be matched with those of the nodes. */
+  #term: number | undefined;
   #isStopping = false;
   #stopWatchingReadiness: () => void = () => undefined;
 
@@ -150,8 +160,7 @@ export class RunningProxy {
     this.#config = config;
     this.#clientMemory = new ClientMemory(config.memory.clients);
     this.#unread = new UnreadResponses(this.#clientMemory);
-    const reportLog = new ReportLog(log, this.#nodeName);
-    this.#log = reportLog.line;
+    this.#log = (level, event, fields) => log(level, event, { ...fields, currentTerm: this.#term });
     this.#tlsIdentities = loadIdentities(proxyProfiles(config, config.backend === null), this.#log);
     this.#connectionLimits = budgetDescriptors({
       clients: config,
@@ -160,7 +169,8 @@ export class RunningProxy {
       memoryBytes: config.memory.clients,
     });
     const { warning } = this.#connectionLimits;
-    if (warning !== null) this.#log('warn', 'few open files', { message: warning });
+    if (warning !== null)
+      this.#log('warn', 'few-open-files', { message: `few open files: ${warning}` });
     this.#server = this.#createServer();
     this.#eventLoop = new EventLoop<RouterEvent>(crashProcess);
     const handle = this.#eventLoop.handle.bind(this.#eventLoop);
@@ -173,7 +183,7 @@ export class RunningProxy {
       () => ({ ...this.#welcome(), ...LOCAL_WELCOME }),
       handle,
     );
-    this.#router = this.#createRouter(decorate, reportLog, rules);
+    this.#router = this.#createRouter(decorate, rules);
     this.#eventLoop.run(this.#router);
 
     // The address is only a label. Infinity allows any number of calls, because the pool limits their memory.
@@ -244,6 +254,7 @@ export class RunningProxy {
       (reason) => this.#setServing(reason === null),
     );
     this.#log('info', 'listening', {
+      message: `is listening at ${endpointText(host, this.port)} · dashboard at port ${this.httpPort} · pid ${process.pid}`,
       host,
       port: this.port,
       httpPort: this.httpPort,
@@ -294,7 +305,7 @@ export class RunningProxy {
     await this.#httpServer?.close();
     this.#tlsIdentities.server?.close();
     this.#tlsIdentities.client?.close();
-    this.#log('info', 'stopped', {});
+    this.#log('info', 'stopped', { message: 'has stopped' });
   }
 
   #createServer(): GrpcServer {
@@ -308,12 +319,11 @@ export class RunningProxy {
       memory: this.#clientMemory,
       shapeOf: requestShape,
       explain: (refusal) => explainRefusal(refusal, requestBytesMax),
-      connectionRejected: (report) =>
-        this.#log('warn', 'connections rejected', { port, ...report }),
+      connectionRejected: logRejections(this.#log, 'connections-rejected', port),
     });
   }
 
-  #createRouter(decorate: PortsDecorator, reportLog: ReportLog, rules?: RouterRules): Router {
+  #createRouter(decorate: PortsDecorator, rules?: RouterRules): Router {
     const ports: RouterPorts = {
       toNode: (node, requests) => this.#backend.send(node, requests),
       toClient: (connection, replies) => {
@@ -324,13 +334,21 @@ export class RunningProxy {
         else if (filter !== undefined) filter.fromRouter(replies);
         else this.#clients.reply(connection, replies);
       },
-      report: (report) => {
-        reportLog.report(report);
-        this.#cutOff.follow(report);
-      },
+      report: (report) => this.#onReport(report),
     };
     const config = { ...ROUTER_DEFAULTS, ...this.#config, ...this.#backend.routerConfig };
     return new Router(config, { ...decorate(ports), memory: this.#clientMemory }, rules);
+  }
+
+  #onReport(report: RouterReport): void {
+    this.#cutOff.follow(report);
+    if ('term' in report) this.#term = report.term;
+    // It is normal for a proxy to start before its nodes. The back end warns about real connection problems.
+    if (report.type === 'cut-off' && report.reason !== 'no-leader' && this.#term === undefined)
+      return;
+    const event = describeRouterReport(report);
+    logEvent(this.#log, event, { get: this.#nodeName });
+    this.#dashboard.addProxyEvent(event);
   }
 
   /** Serves the session streams of Relevo's own clients. */
@@ -341,8 +359,7 @@ export class RunningProxy {
         ...this.#welcome(),
         ...(this.#config.backend !== null && { hasLocalSessions: true }),
       }),
-      refused: ({ address, why, count }) =>
-        this.#log('warn', 'client refused', { address, message: why, count }),
+      refused: logRejections(this.#log, 'client-refused'),
       opened: (connection, address) => this.#openStream(connection, address),
       requests: (connection, requests) => this.#receiveRequests(connection, requests),
       closed: (connection) => {

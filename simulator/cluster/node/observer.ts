@@ -133,7 +133,8 @@ export class NodeObserver implements NodeWatch {
       case 'membership':
       case 'recovered':
       case 'request':
-      case 'more-requests':
+      case 'entry':
+      case 'routine':
     }
   }
 

@@ -191,7 +191,7 @@ function readLog(playground: Playground, id: number): LogView {
   return { firstIndex: status?.firstIndex ?? 1, terms: status?.log.map(({ term }) => term) ?? [] };
 }
 
-/** Excludes the results of calls, because the statements contain them. */
+/** Excludes routine entries, and the results of calls, because the statements contain them. */
 function isReported({ kind, node }: FeedLine): boolean {
-  return kind !== 'answer' && kind !== 'call' && (node !== 0 || kind !== 'action');
+  return !['answer', 'call', 'routine'].includes(kind) && (node !== 0 || kind !== 'action');
 }

@@ -276,7 +276,7 @@ describe('clients of the proxy', () => {
     await (await shared().connect()).auth.enable('pw');
     const auth = new AuthClient(`127.0.0.1:${proxy.port}`, credentials.createInsecure());
     const guess = { name: 'root', password: 'guess' };
-    const isLogged = (): boolean => logged.includes('wrong password');
+    const isLogged = (): boolean => logged.includes('wrong-password');
     await until(
       'a guess is logged',
       async () => {

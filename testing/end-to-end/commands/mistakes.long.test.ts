@@ -112,7 +112,7 @@ needs('root on Linux, with ip and nft', canRun)('the usual mistakes on five host
   test(
     'nodes that have not started yet cause no warning',
     async () => {
-      await expectLogged('proxy', /waits for a node.*nothing listens at 172.31.0.13:6787/);
+      await expectLogged('proxy', /waits-for-a-node.*nothing listens at 172.31.0.13:6787/);
       expect(logOf('proxy')).not.toContain('"warn"');
     },
     TEST_MS,
@@ -133,7 +133,7 @@ needs('root on Linux, with ip and nft', canRun)('the usual mistakes on five host
     'it is dropped on one node: set works, and the logs and doctor name the port until it is open',
     async () => {
       for (const host of ['ada', 'cy'] as const) allowPeers(host);
-      await expectLogged('proxy', /"leader"/);
+      await expectLogged('proxy', /"leader-known"/);
       expect(await relevo('client', 'set', 'k', 'v')).toMatchObject({ status: 0 });
       expect(await causesInStatus()).toContain(
         'ada and cy cannot connect to bob: 172.31.0.12:16787',
@@ -141,7 +141,7 @@ needs('root on Linux, with ip and nft', canRun)('the usual mistakes on five host
       await expectLogged('bob', /ada does not reach 172.31.0.12:16787/);
       allowPeers('bob');
       await expectLogged('ada', /(?:connection problem is over[^]*){2}/);
-      expect(logOf('ada').match(/"no connection".*172.31.0.12:16787 does not/g)).toHaveLength(1);
+      expect(logOf('ada').match(/"no-connection".*172.31.0.12:16787 does not/g)).toHaveLength(1);
     },
     TEST_MS,
   );

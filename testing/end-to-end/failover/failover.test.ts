@@ -69,7 +69,7 @@ describe('a takeover', () => {
         expect(takeover?.electedMs).toBeLessThanOrEqual(takeover?.firstWriteMs ?? 0);
         const log = cluster.node(takeover?.leader ?? '').process.settings.logFile;
         const won = new RegExp(
-          `"time":"([^"]+)".*"event":"role","term":${takeover?.term ?? 0},"role":"leader"`,
+          `"time":"([^"]+)".*"event":"role".*"role":"leader","term":${takeover?.term ?? 0},`,
         ).exec(readFileSync(log, 'utf8'));
         const wonMs = Date.parse(won?.[1] ?? '') - begunMs;
         // The signal comes after the beginning, and both clocks are cut to milliseconds.

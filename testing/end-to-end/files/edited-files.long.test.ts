@@ -33,7 +33,7 @@ for (const nodes of [1, 3]) {
         const { pairs } = await readReplica(await connect('ada'), 'ada', 'key/');
         expect([...pairs.keys()].sort()).toEqual(edits.map(([how]) => `key/${how}`).sort());
         for (const { process } of cluster.nodes)
-          expect(textOf(process.settings.logFile)).toContain('file repaired');
+          expect(textOf(process.settings.logFile)).toContain('file-repaired');
       });
     },
   );

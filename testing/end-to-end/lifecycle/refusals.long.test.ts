@@ -130,7 +130,7 @@ describe('refusals beside a running cluster', () => {
     await cluster.start('cy');
     const log = join(cluster.logDirectory, 'cy.log');
     await until('cy is told what is wrong, and what to do', () =>
-      /refused by peer.*6789.*disk was wiped.*directory back.*relevo member replace 6789/.test(
+      /refused-by-peer.*6789.*disk was wiped.*directory back.*relevo member replace 6789/.test(
         readFileSync(log, 'utf8'),
       ),
     );

@@ -6,18 +6,18 @@ import { followersOf, leaderOf, recoveringCluster, until } from '../temporary.js
 interface Line {
   readonly node: string;
   readonly event: string;
-  readonly term?: number;
+  readonly currentTerm?: number;
   readonly request?: string;
-  readonly peer?: number;
-  readonly level: string;
+  readonly peer?: string;
+  readonly ms?: number;
   readonly code?: string;
 }
 
 /** Lines from before the directory was read, or about the process itself. */
-const WITHOUT_TERM = new Set(['starts as follower', 'stopping']);
+const WITHOUT_TERM = new Set(['starts-as-follower', 'stopping']);
 
 describe('log lines', () => {
-  const shared = recoveringCluster({});
+  const shared = recoveringCluster({ environment: { LOG_LEVEL: 'debug' } });
 
   test('a refused write appears with its id in the logs of proxy and leader, without key or value', async () => {
     const { cluster, connect } = shared();
@@ -27,14 +27,12 @@ describe('log lines', () => {
     const refused = client.put('k'.repeat(1.5 * 1024 * 1024 - 20), 'secret-value');
     await expect(refused).rejects.toMatchObject({ code: 'too-large' });
     for (const name of [leader, 'proxy']) {
-      // A slow host also logs slow requests.
-      const refusals = () =>
-        remarksOf(cluster, name).filter(({ event }) => event !== 'request slow');
+      const refusals = () => linesOf(cluster, name).filter(({ code }) => code === 'too-large');
       await until(`${name} has logged it`, () => refusals().length > 0);
       const [line] = refusals();
-      expect(line).toMatchObject({ event: 'request refused', code: 'too-large' });
+      expect(line).toMatchObject({ event: name === 'proxy' ? 'request-refused' : 'write-refused' });
       expect(line?.request).toMatch(/^\d+:\d+$/);
-      expect(line?.term).toBeGreaterThan(0);
+      expect(line?.currentTerm).toBeGreaterThan(0);
       expect(JSON.stringify(linesOf(cluster, name))).not.toMatch(/secret|kkkk/);
     }
   });
@@ -55,11 +53,11 @@ describe('log lines', () => {
     for (const { name } of cluster.nodes) {
       const lines = linesOf(cluster, name);
       expect(lines.every(({ node }) => node === name)).toBe(true);
-      const bare = lines.filter(({ term }) => typeof term !== 'number');
+      const bare = lines.filter(({ currentTerm }) => typeof currentTerm !== 'number');
       expect(bare.filter(({ event }) => !WITHOUT_TERM.has(event))).toEqual([]);
       const events = new Set(lines.map(({ event }) => event));
-      const expected = ['role', 'recovered', 'connected to peer', 'listening'];
-      if (name !== victim) expected.push('lost peer');
+      const expected = ['role-with-leader', 'recovered', 'connected-to-peer', 'listening'];
+      if (name !== victim) expected.push('lost-peer');
       expect([...events]).toEqual(expect.arrayContaining(expected));
     }
   });
@@ -76,23 +74,42 @@ describe('log lines', () => {
     await until('it has taken over a second', () => performance.now() - began > 1_100);
     for (const name of followers) cluster.resume(name);
     const { requestId } = await write;
-    await until('it is told of', () =>
-      remarksOf(cluster, 'proxy').some(
-        ({ event, request }) => event === 'request slow' && request === requestId,
-      ),
-    );
-    const slow = remarksOf(cluster, 'proxy').filter(({ event }) => event === 'request slow');
-    expect(slow.every(({ level }) => level === 'warn')).toBe(true);
+    const find = () => linesOf(cluster, 'proxy').find(({ request }) => request === requestId);
+    await until('it is logged', () => find() !== undefined);
+    expect(find()?.event).toMatch(/^request-(slow|held|retried)$/);
+    expect(find()?.ms).toBeGreaterThan(500);
   });
 });
 
-function remarksOf(cluster: Cluster, name: string): Line[] {
-  return linesOf(cluster, name).filter(({ event }) => event.startsWith('request '));
-}
+describe('with users', () => {
+  const shared = recoveringCluster({ environment: { LOG_LEVEL: 'debug' } });
 
-/** Their ids. */
-function peersReached(cluster: Cluster, name: string): Set<number | undefined> {
-  const reached = linesOf(cluster, name).filter(({ event }) => event === 'connected to peer');
+  test('no key appears from the first request on, also on a node that missed the change', async () => {
+    const { cluster, connect } = shared();
+    const client = await connect();
+    await client.put('public', 'secret');
+    const [absent = ''] = await followersOf(cluster);
+    await cluster.kill(absent);
+    await client.auth.enable('secret');
+    await expect(client.get('secret')).rejects.toMatchObject({ outcome: 'refused' });
+    const root = await connect(undefined, { user: { name: 'root', password: 'secret' } });
+    await root.put('secret', 'secret');
+    await root.get('secret');
+    await root.delete('secret');
+    await cluster.start(absent);
+    for (const { name } of [...cluster.nodes, ...cluster.proxies]) {
+      const text = (): string => JSON.stringify(linesOf(cluster, name));
+      await until(`${name} has logged the last write`, () =>
+        text().includes('"operation":"delete"'),
+      );
+      expect(text()).not.toContain('secret');
+    }
+    expect(JSON.stringify(linesOf(cluster, 'proxy'))).toContain('put public');
+  });
+});
+
+function peersReached(cluster: Cluster, name: string): Set<string | undefined> {
+  const reached = linesOf(cluster, name).filter(({ event }) => event === 'connected-to-peer');
   return new Set(reached.map(({ peer }) => peer));
 }
 

@@ -188,11 +188,11 @@ test('releases that share no version of the protocol refuse each other, and say 
   await cluster.start('cy');
   const spoken =
     /release 5.0.0\) speaks versions 5 to 6 .*release 4.0.0\) versions 1 to 2: upgrade by way/;
-  await until('both peers have refused cy', () => told('cy', /refused by peer/).length === 2);
+  await until('both peers have refused cy', () => told('cy', /refused-by-peer/).length === 2);
   // Each has tried again twice by then.
   await sleep(5_000);
   const proxy = cluster.proxies[0]?.name ?? '';
-  const refused = told('cy', /refused by peer/);
+  const refused = told('cy', /refused-by-peer/);
   expect(refused).toHaveLength(2);
   for (const line of refused) expect(line).toMatch(spoken);
   for (const name of ['ada', 'bob']) expect(told(name, /versions 5 to 6/)).toHaveLength(2);

@@ -207,7 +207,7 @@ export class Inspector {
   async #linkProblem(): Promise<string | null> {
     const countLosses = (): number => {
       const lines = this.#logs.flatMap((log) => log.lines());
-      const losses = [...this.#linkLosses, ...lines.filter(({ event }) => event === 'node lost')];
+      const losses = [...this.#linkLosses, ...lines.filter(({ event }) => event === 'node-lost')];
       this.#linkLosses = losses.filter(({ timeMs }) => timeMs > Date.now() - LINKS_WINDOW_MS);
       return this.#linkLosses.length;
     };

@@ -11,7 +11,8 @@ import {
   type Invocation,
 } from '../../../services/client/cli/index.js';
 import type { Cluster } from '../cluster.js';
-import { findMessage, LogReader, type LogLine } from '../log-reader.js';
+import { formatSentence } from '../../../runtime/telemetry/log-line.js';
+import { LogReader, type LogLine } from '../log-reader.js';
 import { poll } from '../until.js';
 import { shortPath } from '../banner.js';
 import { print } from './output.js';
@@ -141,12 +142,6 @@ export function logsCommand(
 }
 
 function formatLogLine(name: string, { timeMs, event, fields }: LogLine): string {
-  const time = `${new Date(timeMs).toTimeString().slice(0, 8)}.${String(timeMs % 1_000).padStart(3, '0')}`;
-  const { level: _level, node: _node, text, ...others } = fields;
-  const details = Object.entries(others).map(
-    ([key, value]) => `${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`,
-  );
-  const report =
-    typeof text === 'string' ? text : `${event}: ${findMessage(fields) ?? details.join(' ')}`;
-  return `${time} ${name.padEnd(5)} ${report}`;
+  const time = new Date(timeMs).toISOString();
+  return formatSentence({ time, level: String(fields['level']), node: name, event, fields });
 }

@@ -1,9 +1,9 @@
 /**
- * Collects the events of real nodes from their log files, and turns them into sentences. A scenario prints them after
+ * Collects the events of real nodes and proxies from their log files. A scenario prints them after
  * each step, and searches them for its condition `reported`.
  */
 import type { NodeEvent } from '../../../simulator/scenarios/index.js';
-import { LogReader, type ClusterNode, type LogLine } from '../../cluster/index.js';
+import { LogReader, type Cluster, type LogLine } from '../../cluster/index.js';
 
 export class NodeEvents {
   readonly #logs: readonly { readonly id: number; readonly log: LogReader }[];
@@ -12,8 +12,10 @@ export class NodeEvents {
   beganMs = 0;
 
   /** Create it before the nodes start, because it skips what is in their logs already. */
-  constructor(nodes: readonly ClusterNode[]) {
-    this.#logs = nodes.map(({ id, process }) => {
+  constructor({ nodes, proxies }: Cluster) {
+    // As in the simulator, the events of a proxy have the node 0.
+    const processes = [...nodes, ...proxies.map(({ process }) => ({ id: 0, process }))];
+    this.#logs = processes.map(({ id, process }) => {
       return { id, log: new LogReader(process.settings.logFile) };
     });
   }
@@ -27,31 +29,10 @@ export class NodeEvents {
     return this.#events.slice(from);
   }
 
-  #toEvents(node: number, line: LogLine): readonly NodeEvent[] {
-    const text = describeLine(line);
-    return text === null ? [] : [{ atMs: Math.max(0, line.timeMs - this.beganMs), node, text }];
+  #toEvents(node: number, { event, timeMs, fields }: LogLine): readonly NodeEvent[] {
+    // The lines with a kind are those that a simulated cluster has too.
+    if (fields['kind'] === undefined && event !== 'refused-by-peer') return [];
+    const text = (node === 0 ? 'proxy: ' : '') + String(fields['message']);
+    return [{ atMs: Math.max(0, timeMs - this.beganMs), node, text }];
   }
-}
-
-function describeLine({ event, fields }: LogLine): string | null {
-  switch (event) {
-    case 'role':
-      return `is ${formatField(fields['role'])} in term ${formatField(fields['term'])}, leader ${formatField(fields['leader'])}`;
-    case 'decision':
-      return formatField(fields['text']);
-    case 'snapshot':
-      return `snapshot of index ${formatField(fields['index'])} ${formatField(fields['how'])}`;
-    case 'recovered':
-      return `recovered the log up to ${formatField(fields['last'])}, applied up to ${formatField(fields['applied'])}`;
-    case 'refused by peer':
-    case 'disk failed':
-    case 'disk full':
-      return `${event}: ${formatField(fields['message'])}`;
-    default:
-      return null;
-  }
-}
-
-function formatField(value: unknown): string {
-  return typeof value === 'string' || typeof value === 'number' ? String(value) : 'none';
 }

@@ -123,7 +123,7 @@ export class ProcessStage {
         START_LINE: `${world.names.length}:${this.#startLine}`,
       },
     });
-    const nodeEvents = new NodeEvents(cluster.nodes);
+    const nodeEvents = new NodeEvents(cluster);
     await cluster.startAll();
     await awaitStartLine(this.#startLine, world.names.length);
     nodeEvents.beganMs = Date.now();

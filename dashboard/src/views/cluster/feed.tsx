@@ -4,6 +4,7 @@
  */
 import { computed, signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { isTraffic } from '../../../../core/events/phrase.js';
 import type { FeedLine } from '../../../../proto/generated/relevo/v1/status.js';
 import { named } from '../../../../simulator/playground/index.js';
 import { NO_NODE } from '../../sources/source.js';
@@ -23,9 +24,9 @@ const isOneOf =
 const isHousekeeping = isOneOf('snapshot', 'recovered');
 
 const FILTERS = {
-  important: (line: FeedLine) => !isHousekeeping(line),
+  important: (line: FeedLine) => !isHousekeeping(line) && !isTraffic(line),
   elections: isElectionLine,
-  requests: isOneOf('call', 'answer', 'request'),
+  requests: isOneOf('call', 'answer', 'request', 'entry'),
   faults: isOneOf('action', 'fault', 'process', 'failed', 'broken'),
   everything: () => true,
 } as const;

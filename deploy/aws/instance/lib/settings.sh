@@ -158,9 +158,9 @@ wait_for_service() {
   until answers "$port" /readyz; do
     if ((SECONDS >= end)); then
       is_cloud && fail 6 "$NAME is running, but not ready yet; see sudo journalctl -u $unit"
-      refusal=$(log_of "$unit" | sed -n 's/.* refused by peer .*message="\(.*\)"$/\1/p' | tail -n 1)
+      refusal=$(log_of "$unit" | sed -n 's/^[^ ]* [^ ]* WARN is refused by //p' | tail -n 1)
       if [[ -n $refusal ]]; then
-        say "WARNING: another node refuses $NAME: $refusal"
+        say "WARNING: $NAME is refused by $refusal"
         say "$NAME is running, but is not in the cluster; see sudo journalctl -u $unit"
         return
       fi

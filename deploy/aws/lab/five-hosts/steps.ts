@@ -146,6 +146,12 @@ const orderly: PageStep = {
     const [lost, summary] = await terminateLeader(world, 'orderly');
     assert.equal(lost, 'ada');
     await sameKeys(world, ['bob', 'cy'], 'greeting = hello');
+    const journals = await typed(world, world.page.take('journals'));
+    assert.match(
+      journals,
+      /put greeting → [^]*ada is (?:lost|stopping)[^]*(?:bob|cy) leads in term/,
+    );
+    assert.match(journals, /bob: entry (\d+) .*put greeting[^]*bob: entry \1 committed/);
     const files = await typed(world, world.page.take('files'));
     assert.match(files, /^greeting = hello$/m);
     const [one, other] = files.match(/^[0-9a-f]{64}/gm) ?? [];

@@ -137,7 +137,8 @@ export interface FeedLine {
   atMs: number;
   node: number;
   /**
-   * role, decision, membership, snapshot, recovered, request or failed. Feeds of a cluster also have action
+   * role, decision, membership, snapshot, recovered, request, entry (of a client), routine (the cluster's own
+   * entries) or failed. Feeds of a cluster also have routing (of the proxy), action
    * (of a user), call and answer (requests of clients), fault, process (starts and stops) and
    * broken (a violated property).
    */

@@ -28,6 +28,7 @@ import type { Writes } from '../../../leader/core/writes.js';
 import { checkFormatLevel, type Failure } from '../health/problems.js';
 import type { ReplicaCounters } from '../replica-counters.js';
 import { NODE_RULES } from '../rules.js';
+import type { EntryEvents } from '../status/entry-events.js';
 import type { Snapshots } from './snapshots.js';
 import { StateMemory } from './state-memory.js';
 
@@ -43,6 +44,7 @@ export interface ApplyDependencies {
   readonly raft: Pick<Raft, 'commitIndex' | 'lastIndex' | 'entriesBetween' | 'releaseEntry'>;
   readonly storage: Pick<Storage, 'sourceOf' | 'evictLog'>;
   readonly snapshots: Snapshots;
+  readonly entryEvents: Pick<EntryEvents, 'onApplied'>;
   readonly writes: Pick<Writes, 'proposals' | 'onApplied'>;
 }
 
@@ -113,7 +115,7 @@ export class Applier {
   }
 
   #applyWithinBudget(entries: readonly Entry[], duties: LeaderDuties | null): Failure | null {
-    const { config, raft, storage, writes } = this.#dependencies;
+    const { config, raft, storage, writes, entryEvents } = this.#dependencies;
     const store = this.#store;
     let workBudget = unitsPerSlice(config);
     for (const entry of entries) {
@@ -128,6 +130,7 @@ export class Applier {
       }
       // A large entry takes several events. The applied index reaches it only when it is complete.
       if (store.appliedIndex === entry.index) {
+        entryEvents.onApplied(entry.index, result, store.isDuplicate);
         if (proposal !== undefined)
           writes.onApplied(entry.index, result, duties, store.isDuplicate);
         // Frees the entry's text. If a follower still needs the entry, Raft reads it from the storage.

@@ -70,6 +70,11 @@ export class Completeness {
     return this.#isComplete && (auth.enabled || appliedIndex >= this.#authEnableIndex);
   }
 
+  /** Whether users are known to be off. Only then may an event name a key. */
+  get isOpenToAll(): boolean {
+    return this.knowsRights && !this.#applier.store.auth.enabled;
+  }
+
   /** Call it for all entries that are appended to the log. They may replace earlier ones. */
   onAppended(entries: readonly Entry[]): void {
     for (const { index, body } of entries) {

@@ -416,14 +416,14 @@ export class ReadHandler {
     else if (isWatch(read)) this.#beginWatch(read, store, now);
     else if (isQuery(operation)) this.#answerQuery(read, operation, context, now);
     else if (operation.kind === 'txn') {
-      if (store.isLong(operation)) this.#queueLongRead({ ...read, operation });
-      else this.#reply(read, operation, store.read(operation));
+      if (store.isLong(operation)) this.#queueLongRead({ ...read, operation }, store);
+      else this.#reply(read, operation, store.read(operation), store);
     }
   }
 
   #beginSnapshot(read: LongRead, store: Store): void {
     this.#audit(read, null, store);
-    this.#queueLongRead(read);
+    this.#queueLongRead(read, store);
   }
 
   #answerRange(read: LongRead & { readonly operation: Range }, store: Store): void {
@@ -432,11 +432,12 @@ export class ReadHandler {
       store.isLong(read.operation, this.#config.partKeys) ||
       this.#replies.units > EVENT_UNITS_MAX
     ) {
-      this.#queueLongRead(read);
+      this.#queueLongRead(read, store);
     } else {
       const result = store.read(read.operation);
-      if (result.kind === 'range' && this.#needsRangeQueue(read, result)) this.#queueLongRead(read);
-      else this.#reply(read, read.operation, result);
+      if (result.kind === 'range' && this.#needsRangeQueue(read, result))
+        this.#queueLongRead(read, store);
+      else this.#reply(read, read.operation, result, store);
     }
   }
 
@@ -448,18 +449,24 @@ export class ReadHandler {
     return this.#ports.network.unread(connection) > this.#replies.unreadBytesMax;
   }
 
-  #queueLongRead(read: LongRead): void {
-    this.#countServed(read);
+  #queueLongRead(read: LongRead, store: Store): void {
+    this.#countServed(read, store);
     if (this.#replies.open.isCancelled(read)) this.#replies.cancelled(read);
     else this.#longRanges.add(read);
   }
 
-  #reply(read: WaitingRead, operation: Operation, result: OperationResult | Refused): void {
-    this.#countServed(read);
+  #reply(
+    read: WaitingRead,
+    operation: Operation,
+    result: OperationResult | Refused,
+    store: Store,
+  ): void {
+    this.#countServed(read, store);
     this.#replies.read(read, operation, result);
   }
 
-  #countServed({ linearizable }: WaitingRead): void {
+  #countServed({ operation, linearizable }: WaitingRead, store: Store): void {
+    this.#replies.events.onRead(operation, linearizable, store);
     if (linearizable) this.#counters.readsServed++;
     else this.#counters.staleReadsServed++;
   }

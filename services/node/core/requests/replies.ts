@@ -7,7 +7,6 @@
  * `unknown`.
  */
 import { isAnswerMissing } from '../../../../core/api/errors.js';
-import { RequestLog } from '../../../../core/diagnostics/request-log.js';
 import {
   BYTES_OF_UNIT,
   encodeResponse,
@@ -43,8 +42,9 @@ import {
   WatchDetails,
   WatchResponse,
 } from '../../../../proto/generated/messages.js';
-import { type ConnectionId, type Ports, isFromPeer, type Report } from '../ports.js';
+import { type ConnectionId, type Ports, isFromPeer } from '../ports.js';
 import { encodePosition, positionOfWatch } from '../reads/positions.js';
+import { RequestEvents } from '../status/request-events.js';
 import type { WatchMessage } from '../watches/watch-feed.js';
 import { OpenRequests, type Requester } from './open-requests.js';
 
@@ -84,9 +84,9 @@ export class Replies {
   readonly open: OpenRequests;
   /** A connection with more unread bytes gets no further large answer, and no message of a watch. */
   readonly unreadBytesMax: number;
+  readonly events: RequestEvents;
   readonly #nodeId: number;
   readonly #ports: Pick<Ports, 'report' | 'network'>;
-  readonly #failedWriteLog: RequestLog<Extract<Report, { readonly type: 'request' }>>;
   #byConnection = new Map<ConnectionId, Reply[]>();
   #units = 0;
 
@@ -96,7 +96,7 @@ export class Replies {
     this.unreadBytesMax = Math.min(UNREAD_BYTES_MAX, clientMemory.bytesMax * UNREAD_FRACTION);
     this.#nodeId = nodeId;
     this.#ports = ports;
-    this.#failedWriteLog = new RequestLog((report) => ports.report(report));
+    this.events = new RequestEvents(ports);
   }
 
   get isEmpty(): boolean {
@@ -216,21 +216,10 @@ export class Replies {
 
   /** Answers a write that may or may not take effect, and logs it. `reason` is the start of the message. */
   unknown(to: Origin, reason: string): void {
-    const { session, sequence } = to;
     const code = 'leader-changed';
     const message = `${reason} It may or may not have happened; sent again with the same session and sequence it happens once at most.`;
-    this.#failedWriteLog.add({ type: 'request', outcome: 'unknown', session, sequence, code });
+    this.events.onFailedWrite('unknown', to, code);
     this.#fail(to, Outcome.unknown, code, message);
-  }
-
-  /** Reports a refused write to the log of the process. It adds no reply. */
-  logRefusal({ session, sequence }: Origin, code: string): void {
-    this.#failedWriteLog.add({ type: 'request', outcome: 'refused', session, sequence, code });
-  }
-
-  /** Advances the rate limit of the log of failed writes. */
-  tick(now: number): void {
-    if (now >= this.#failedWriteLog.windowEnd) this.#failedWriteLog.nextWindow(now);
   }
 
   /** Ends a request because of an unexpected error. No proxy or client sends it again, so it can't harm the next node. */

@@ -159,7 +159,6 @@ export class RequestHandler {
 
   /** Retries reads, and rejects the reads and forwarded requests that have timed out. */
   tick(now: number): void {
-    this.replies.tick(now);
     if (this.reads.waiting > 0) this.reads.tick(now);
     if (now < this.#timeoutCheckAt) return;
     this.#timeoutCheckAt = Infinity;
@@ -176,6 +175,7 @@ export class RequestHandler {
 
   /** Sends the replies of this event, and plans the next check for timeouts. */
   endEvent(now: number): void {
+    this.replies.events.tick(now);
     if (this.reads.waiting + this.forwarding.size === 0) this.#timeoutCheckAt = Infinity;
     else if (this.#timeoutCheckAt === Infinity)
       this.#timeoutCheckAt = now + TIMEOUT_CHECK_INTERVAL_MS;

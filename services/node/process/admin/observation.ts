@@ -12,9 +12,10 @@ import type {
   CountersStatus,
   Sendings,
 } from '../../../../proto/generated/relevo/v1/status.js';
-import type { PeerMessage, Report } from '../../core/ports.js';
+import type { PeerMessage } from '../../core/ports.js';
 import type { Replica } from '../../core/replica.js';
-import { describeReport, type ReportDescription } from '../../core/status/report-text.js';
+import { isTraffic } from '../../../../core/events/phrase.js';
+import type { ReportDescription } from '../../core/status/report-text.js';
 import type { Peers } from '../peers/peers.js';
 import { checkRoot } from './operators.js';
 import type { FaultInjector, NodeDisk } from '../environment.js';
@@ -27,7 +28,7 @@ const IDLE_REPORT_EVERY_MS = 1_000;
 const LOG_ENTRIES_DEFAULT = 60;
 const LOG_ENTRIES_MAX = 500;
 /** The number of past decisions that a new subscriber gets. */
-const LINES_KEPT = 200;
+const LINES_KEPT = 500;
 /** The maximum number of streams. A proxy needs one. */
 export const SUBSCRIBERS_MAX = 16;
 
@@ -74,13 +75,10 @@ export class Observation {
     return this.#subscribers.size;
   }
 
-  /** Adds an event of the replica to the feed. (A `Report` is such an event; subscribers get a `NodeReport`.) */
-  report(report: Report): void {
-    this.addLine(describeReport(report));
-    if (report.type === 'role') this.reportNow();
-  }
-
   addLine(description: ReportDescription): void {
+    // Requests that nobody watches would only push the last election out of the feed.
+    if (isTraffic(description) && this.#subscribers.size === 0) return;
+    if (description.kind === 'role' || description.kind === 'fault') this.#reportNow();
     this.#feedLines.push({ atMs: performance.now(), node: this.#nodeId, ...description });
     this.#lineCount += 1;
     if (this.#feedLines.length > LINES_KEPT) this.#feedLines.shift();
@@ -127,7 +125,7 @@ export class Observation {
     this.#reportTo(subscriber);
   }
 
-  reportNow(): void {
+  #reportNow(): void {
     if (this.#subscribers.size > 0) setImmediate(() => this.#reportToAll());
   }
 

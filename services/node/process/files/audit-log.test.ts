@@ -57,7 +57,7 @@ test('a file that cannot be written is an error at the start, and later a line i
   await rm(directory, { recursive: true });
   log.add(RECORD);
   await log.close();
-  expect(said).toEqual(['audit log not written', 'audit lines lost']);
+  expect(said).toEqual(['audit-log-not-written', 'audit-lines-lost']);
 });
 
 test.each([undefined, 'permission-denied'])(

@@ -8,7 +8,7 @@ import { appendFile, lstat, open, rename } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 import { FILE_MODE } from '../../../../runtime/config/index.js';
-import { TokenBucket } from '../../../../runtime/rpc/limits/token-bucket.js';
+import { TokenBucket } from '../../../../core/collections/token-bucket.js';
 import { escapeControl, LostLines, type Log } from '../../../../runtime/telemetry/index.js';
 import { ownerProblem, StartRefused } from '../../../../runtime/lifecycle/index.js';
 import type { AuditRecord } from '../../core/ports.js';
@@ -34,7 +34,10 @@ export class AuditLog {
   readonly #nodeName: string;
   readonly #log: Log;
   readonly #lostLines = new LostLines('audit', (fields) => {
-    this.#log('warn', 'audit lines lost', fields);
+    this.#log('warn', 'audit-lines-lost', {
+      message: `audit lines lost: ${fields.lost}; ${fields.why}`,
+      ...fields,
+    });
     return true;
   });
   readonly #refusals = new TokenBucket(REFUSAL_BURST, REFUSALS_PER_SECOND, performance.now());
@@ -120,11 +123,20 @@ export class AuditLog {
         await this.#rotateIfFull();
         await append(this.#path, text);
         this.#bufferedChars -= text.length;
-        if (hasFailed) this.#log('info', 'audit log written again', { file: this.#path });
+        if (hasFailed)
+          this.#log('info', 'audit-log-written-again', {
+            message: `audit log written again: ${this.#path}`,
+            file: this.#path,
+          });
         hasFailed = false;
       } catch (error) {
         this.#lines = [...lines, ...this.#lines];
-        if (!hasFailed) this.#log('error', 'audit log not written', { file: this.#path, error });
+        if (!hasFailed)
+          this.#log('error', 'audit-log-not-written', {
+            message: `audit log not written: ${this.#path}`,
+            file: this.#path,
+            error,
+          });
         hasFailed = true;
         if (this.#isClosed) return;
         await pause(RETRY_MS);
@@ -142,7 +154,8 @@ export class AuditLog {
     while (gap <= OLD_FILES_MAX && existsSync(pathOf(gap))) gap++;
     for (let age = Math.min(gap, OLD_FILES_MAX); age > 0; age--)
       await rename(pathOf(age - 1), pathOf(age));
-    this.#log('info', 'audit log rotated', {
+    this.#log('info', 'audit-log-rotated', {
+      message: `audit log rotated: ${this.#path}${gap > OLD_FILES_MAX ? '; the oldest file is removed' : ''}`,
       file: this.#path,
       removedOldest: gap > OLD_FILES_MAX,
     });

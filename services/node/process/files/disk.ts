@@ -136,7 +136,7 @@ export class FileDisk implements Disk {
         const next =
           'make room on this disk, and do not stop the node before it has repaired the file';
         if (isLast || failure.code !== 'full') this.#repairFailure ??= failure;
-        else this.#warn('file not repaired', { message: failure.message, next });
+        else this.#warn('file-not-repaired', { message: failure.message, next });
       });
     }
     if (this.#repairFailure !== null) throw new Error(this.#repairFailure.message);
@@ -177,7 +177,7 @@ export class FileDisk implements Disk {
         // Every operation opens its file first, so nothing was changed yet, and it can be tried again.
         if (!isOutOfDescriptors(error)) return failure;
         const next = 'the node tries again until a file descriptor is free';
-        if (attempt === 1) this.#warn('no file descriptor', { message: failure.message, next });
+        if (attempt === 1) this.#warn('no-file-descriptor', { message: failure.message, next });
         await pause(NO_DESCRIPTOR_PAUSE_MS);
       }
     }
@@ -343,7 +343,7 @@ export class FileDisk implements Disk {
     await this.#repairStep({ op: 'sync-directory', path: path.dirname(name) });
     const message = `${name} was ${change} by another program, and the node has restored it`;
     const next = 'read these files with cat, less or vim -R, and do not change them';
-    this.#warn('file repaired', {
+    this.#warn('file-repaired', {
       message: quarantined === null ? message : `${message}. The other file is ${quarantined}`,
       next,
     });

@@ -119,12 +119,12 @@ test('if the next snapshot would not fit beside it, it is removed, and that is r
   await file.close();
 
   expect(readdirSync(directory)).toEqual([]);
-  expect(logged).toEqual([expect.stringMatching(/^keys.txt is not written: .*nearly full/)]);
+  expect(logged).toEqual([expect.stringMatching(/^keys-file-not-written: .*nearly full/)]);
 });
 
 test('an error of the file system is reported, and not thrown', async () => {
   begin(new Store(), join(directory, 'gone'));
   await until(() => file.failures === 1);
 
-  expect(logged).toEqual([expect.stringMatching(/^keys.txt is not written: .*ENOENT/)]);
+  expect(logged).toEqual([expect.stringMatching(/^keys-file-not-written: .*ENOENT/)]);
 });

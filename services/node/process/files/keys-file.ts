@@ -84,7 +84,10 @@ export class KeysFile {
     if (this.#lastStats === undefined || isUnchanged(statOrUndefined(this.#path), this.#lastStats))
       return;
     const next = 'the node writes it again and never reads it; change keys with relevo set';
-    this.#log('warn', 'keys.txt was touched by another program', { path: this.#path, next });
+    this.#log('warn', 'keys-file-touched', {
+      message: `keys.txt was touched by another program · ${next}`,
+      path: this.#path,
+    });
     this.#lastStats = undefined;
     this.#schedule.invalidate();
   }
@@ -144,7 +147,11 @@ export class KeysFile {
     } finally {
       listing.close();
     }
-    if (this.#isFailing) this.#log('info', 'keys.txt is written again', { path: this.#path });
+    if (this.#isFailing)
+      this.#log('info', 'keys-file-written-again', {
+        message: 'keys.txt is written again',
+        path: this.#path,
+      });
     this.#isFailing = false;
   }
 
@@ -187,7 +194,10 @@ export class KeysFile {
     if (!this.#isFailing) {
       const message = error instanceof Error ? error.message : String(error);
       const next = 'the node works without this file, and tries again';
-      this.#log('warn', 'keys.txt is not written', { path: this.#path, message, next });
+      this.#log('warn', 'keys-file-not-written', {
+        message: `keys.txt is not written: ${message} · ${next}`,
+        path: this.#path,
+      });
     }
     this.#isFailing = true;
     if (!this.#lease.isValid()) return;

@@ -21,11 +21,18 @@ export async function openAddressCache(directory: string, log: Log): Promise<Hos
         .then(() => writeFile(`${path}.tmp`, `${JSON.stringify(addresses)}\n`, { mode: FILE_MODE }))
         .then(() => rename(`${path}.tmp`, path))
         .catch((error: unknown) =>
-          log('warn', 'addresses not kept', { path, message: String(error) }),
+          log('warn', 'addresses-not-kept', {
+            message: `addresses not kept in ${path}: ${String(error)}`,
+            path,
+          }),
         );
     },
     stale: (host, addresses, why) =>
-      log('warn', 'name does not resolve', { host, message: why, dialsInstead: addresses }),
+      log('warn', 'name-does-not-resolve', {
+        message: `${host}: ${why} · dials ${addresses.join(', ')} instead`,
+        host,
+        dialsInstead: addresses,
+      }),
   });
 }
 

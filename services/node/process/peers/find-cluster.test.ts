@@ -74,5 +74,5 @@ test('with CLUSTER_STATE=existing, a node waits until another one answers, and s
     void answering('shop-0000000a', 7, port);
   });
   expect(await found).toEqual({ clusterId: 'shop-0000000a', voters: [1, 2, 5] });
-  expect(lines).toEqual(['warn looks for its cluster']);
+  expect(lines).toEqual(['warn looks-for-its-cluster']);
 });

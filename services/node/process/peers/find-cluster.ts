@@ -42,7 +42,8 @@ export async function findCluster(
       return { clusterId: config.clusterId, voters: config.nodes.map(({ id }) => nodeId(id)) };
     }
     const message = `CLUSTER_STATE is existing, and no node in NODES has answered: ${config.nodeList}`;
-    if (attempt === 0) log('warn', 'looks for its cluster', { message });
+    if (attempt === 0)
+      log('warn', 'looks-for-its-cluster', { message: `looks for its cluster: ${message}` });
     await sleep(RETRY_MS);
   }
 }

@@ -37,6 +37,7 @@ import {
   type PeerLinkEvents,
   type PeerServerHandler,
   servePeers,
+  logRejections,
   RejectionLog,
   type PeerGreeting,
 } from '../../../../runtime/rpc/peer/index.js';
@@ -52,7 +53,6 @@ import type { Replica } from '../../core/replica.js';
 import { replicationLimits } from '../../core/replica-config.js';
 import { PeerTraffic } from '../../core/status/peer-traffic.js';
 import { fromWire, toWire } from './peer-codec.js';
-import { logRejections } from '../grpc-servers.js';
 
 export interface PeersConfig extends Pick<
   NodeConfig,
@@ -108,8 +108,8 @@ export class Peers {
     this.#ownAddress = own === undefined ? '' : formatNodeAddress(own);
     const { identity, names, event, log } = dependencies;
     this.#connectionWatch = new ConnectionWatch(() => this.#findMissingConnections(), names, log);
-    this.#malformedMessageLog = new RejectionLog(logRejections(log, 'malformed peer message'));
-    const refusals = new RejectionLog(logRejections(log, 'peer refused'));
+    this.#malformedMessageLog = new RejectionLog(logRejections(log, 'malformed-peer-message'));
+    const refusals = new RejectionLog(logRejections(log, 'peer-refused'));
     const handler: PeerServerHandler = {
       greeting: () => this.#createGreeting(NO_ADDRESSEE),
       refusal: (greeting) => replica.checkDirectory(nodeId(greeting.nodeId), greeting),
@@ -127,7 +127,10 @@ export class Peers {
       closed: (from) => {
         this.#incomingPeers.delete(from);
         this.trafficOf(from).cancelTiming();
-        log('info', 'peer stream closed', { peer: from });
+        log('debug', 'peer-stream-closed', {
+          message: `the stream from ${this.#nameOf(from)} is closed`,
+          peer: this.#nameOf(from),
+        });
         event({ type: 'peer-broken', peer: nodeId(from) });
         // `connect` also closes the outgoing link if this peer is not a member.
         if (this.#links.has(from) && !this.#isClosed) this.connect();
@@ -221,11 +224,10 @@ export class Peers {
 
   /** Lists the peers with a missing stream in either direction, so that the cause can be diagnosed and logged. */
   #findMissingConnections(): MissingConnection[] {
-    const { raft, store } = this.#replica;
+    const { raft } = this.#replica;
     return [...this.#links].flatMap(([node, { connected, failure }]): MissingConnection[] => {
       if (connected && this.#incomingPeers.has(node)) return [];
-      const name =
-        store.memberOf(node)?.name || this.#greetings.get(nodeId(node))?.name || `node ${node}`;
+      const name = this.#nameOf(node);
       if (!connected) {
         const destinations = this.#addressesOf(node).map(({ host, port, peerPort }) => {
           return { kind: 'node', host, port: peerPort, otherPort: port } as const;
@@ -242,6 +244,12 @@ export class Peers {
     });
   }
 
+  /** A node that this one has never met has no known name. */
+  #nameOf(node: number): string {
+    const name = this.#replica.nameOf(node) ?? this.#greetings.get(nodeId(node))?.name;
+    return name || `the node at ${this.#replica.addressesOf(nodeId(node)).join(' or ')}`;
+  }
+
   #openLink(peer: number): PeerLink {
     const { event, log, identity, names } = this.#dependencies;
     const events: PeerLinkEvents = {
@@ -250,23 +258,44 @@ export class Peers {
         const of = describeRelease(greeting);
         event({ type: 'peer-admission', peer: nodeId(peer), refusal: null });
         const { name, address, nodeList: theirs } = greeting;
-        log('info', 'connected to peer', { peer, name, address, of, protocol });
+        log('debug', 'connected-to-peer', {
+          message: `is connected to ${name} at ${address}: ${of}`,
+          peer: name,
+          address,
+          protocol,
+        });
         const ours = this.#config.nodeList;
         const isConflict = listsConflict(parseNodeList(theirs) ?? [], this.#config.nodes);
         if (theirs !== ours) {
-          log(isConflict ? 'warn' : 'info', 'NODES of a peer differs', { peer, theirs, ours });
+          log(isConflict ? 'warn' : 'debug', 'nodes-differs', {
+            message: `NODES differs: ${ours} here, but ${theirs} on ${name}`,
+            peer: name,
+            theirs,
+            ours,
+          });
         }
         this.#receiveGreeting(greeting);
       },
       lost: ({ redialRefused, newIncarnation, message }) => {
         this.trafficOf(peer).cancelTiming();
-        log('info', 'lost peer', { peer, redialRefused, newIncarnation, message });
-        event({ type: 'peer-broken', peer: nodeId(peer) });
         // The peer's process has ended if its port refuses connections, or a new process (incarnation) answers.
-        if (redialRefused || newIncarnation) event({ type: 'peer-lost', peer: nodeId(peer) });
+        const hasEnded = redialRefused || newIncarnation;
+        const name = this.#nameOf(peer);
+        log('info', 'lost-peer', {
+          message: `has lost the connection to ${name}: ${hasEnded ? 'its process has ended' : message}`,
+          peer: name,
+          hasEnded,
+        });
+        event({ type: 'peer-broken', peer: nodeId(peer) });
+        if (hasEnded) event({ type: 'peer-lost', peer: nodeId(peer) });
       },
       refused: (message, isNotMember) => {
-        log('warn', 'refused by peer', { peer, message });
+        const name = this.#nameOf(peer);
+        log('warn', 'refused-by-peer', {
+          message: `is refused by ${name}: ${message}`,
+          peer: name,
+          detail: message,
+        });
         // A node with an empty log was not removed: it is waiting to be added.
         if (isNotMember && this.#replica.raft.lastIndex > 0) {
           this.#dependencies.removed(new StartRefused(`this node was removed. ${message}`));
@@ -310,7 +339,10 @@ export class Peers {
     this.#greetings.set(peer, greeting);
     const refusal = this.#replica.checkDirectory(peer, greeting);
     if (refusal !== null) {
-      this.#dependencies.log('warn', 'peer has another data directory', { peer, message: refusal });
+      this.#dependencies.log('warn', 'peer-has-another-data-directory', {
+        message: `refuses ${greeting.name}: ${refusal}`,
+        peer: greeting.name,
+      });
       return;
     }
     this.#dependencies.event({ ...greeting, type: 'peer-greeted', peer });

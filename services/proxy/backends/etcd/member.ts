@@ -415,7 +415,11 @@ export class EtcdMember {
       if (this.#seenBeforeDial === before) this.#seenBeforeDial = null;
     } catch (error) {
       // The next poll repeats the check.
-      this.#log('debug', 'revision not checked', { member: this.address, error });
+      this.#log('debug', 'revision-not-checked', {
+        message: `revision not checked at ${this.address}`,
+        member: this.address,
+        error,
+      });
     }
   }
 
@@ -423,13 +427,17 @@ export class EtcdMember {
     const message = extractCause(errorText(error)) + suggestRemedy(error);
     if (message === this.#lastPollError) return;
     this.#lastPollError = message;
-    this.#log('warn', 'member does not answer', { member: this.address, message });
+    this.#log('warn', 'member-does-not-answer', {
+      message: `the member at ${this.address} does not answer: ${message}`,
+      member: this.address,
+    });
   }
 
   #onConnected(client: Client, { header, version }: StatusResponse): void {
     this.#isConnected = true;
     this.#backoffDoublings = 0;
-    this.#log('info', 'member connected', {
+    this.#log('debug', 'member-connected', {
+      message: `is connected to etcd ${version} at ${this.address}`,
       member: this.address,
       id: String(header?.memberId),
       version,
@@ -459,7 +467,6 @@ export class EtcdMember {
     this.status = null;
     if (this.#isConnected) {
       this.#isConnected = false;
-      this.#log('warn', 'member lost', { member: this.address });
       this.#cluster.emit({ type: 'node-lost', node: this.id });
     }
     if (this.#isClosed) return;
@@ -493,7 +500,6 @@ export class EtcdMember {
       release: `etcd-${version}`,
       dataBytes: status.dbSizeInUse,
       dataLimitBytes: status.dbSizeQuota,
-      authEnabled: false,
       electionTimeoutMs: this.#electionWatch.electionTimeoutMs,
       ...(corruption !== undefined && { stateDifference: corruption }),
     };

@@ -55,7 +55,12 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   #lastNodeId = 0;
   readonly #byNodeId = new Map<number, EtcdMember>();
   readonly logins: LoginThrottle = new LoginThrottle({
-    wrongPassword: ({ user, address }) => this.#log('warn', 'wrong password', { user, address }),
+    wrongPassword: ({ user, address }) =>
+      this.#log('warn', 'wrong-password', {
+        message: `wrong password for the user ${JSON.stringify(user)}, from ${address}`,
+        user,
+        address,
+      }),
     wakeAt: (time) => this.#setLoginTimer(time),
   });
   #loginTimer: NodeJS.Timeout | undefined;
@@ -88,7 +93,11 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     this.user = new OwnUser(config.user);
     this.hostNames = new HostNames({
       stale: (host, addresses, message) => {
-        log('warn', 'name does not resolve', { host, message, dialsInstead: addresses });
+        log('warn', 'name-does-not-resolve', {
+          message: `${host}: ${message} · dials ${addresses.join(', ')} instead`,
+          host,
+          dialsInstead: addresses,
+        });
       },
     });
     for (const address of config.addresses) this.#addMember(address);
@@ -260,7 +269,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   /** A cluster that was wiped or restored may have lower revisions and terms. */
   #onReplaced(): void {
     const message = 'etcd was wiped or restored; watches from before end with an error';
-    this.#log('warn', 'cluster replaced', { message });
+    this.#log('warn', 'cluster-replaced', { message: `cluster replaced: ${message}` });
     this.#leaderTerm = this.#highestTerm = 0;
     for (const node of this.#byNodeId.values()) node.watches.failAll();
   }
@@ -285,7 +294,11 @@ export class EtcdMembers implements BackendStatus, MemberContext {
       const response = await source.asProxy(CALL_TIMEOUT_MS)('MemberList', NO_BYTES);
       this.#listedMembers = decode(MemberListResponse, response).members;
     } catch (error) {
-      this.#log('debug', 'list of members not read', { member: source.address, error });
+      this.#log('debug', 'list-of-members-not-read', {
+        message: `list of members not read at ${source.address}`,
+        member: source.address,
+        error,
+      });
       return;
     }
     const connections = [...this.#byNodeId].map(

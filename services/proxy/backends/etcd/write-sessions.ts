@@ -92,7 +92,7 @@ export class WriteSessions {
       const message =
         `etcd refuses the records of this proxy: ${String(error)}. So a write that is in flight when a member fails ` +
         'gets an error. docs/over-etcd.md shows the rights that BACKEND_USER needs';
-      this.#log('warn', 'writes are sent once', { message });
+      this.#log('warn', 'writes-are-sent-once', { message: `writes are sent once: ${message}` });
     }
     const writes = new ExactlyOnceSession(firstRecordRevision, ports);
     this.#sessions.set(lease, {

@@ -23,7 +23,9 @@ const BACKOFF_MS_MAX = 250;
 const REJECTED_DELAY_MS = 2_000;
 
 /** The events of the stream, from the time when the expected node has answered. */
-type NodeEvents = Required<SessionEvents> & { readonly lost: () => void };
+type NodeEvents = Omit<Required<SessionEvents>, 'lost'> & {
+  readonly lost: (reason: string) => void;
+};
 
 export interface DialOptions {
   readonly config: Pick<ProxyConfig, 'name' | 'nodeList' | 'fastHttp2'>;
@@ -115,7 +117,12 @@ export class NodeDialer {
     this.#failure = null;
     this.#rejectionReason = '';
     this.isUp = true;
-    this.#log('info', 'node connected', { peer: welcome.name, id, address: this.#address });
+    this.#log('debug', 'node-connected', {
+      message: `is connected to ${welcome.name} at ${this.#address}`,
+      peer: welcome.name,
+      id,
+      address: this.#address,
+    });
     this.#events.connected(welcome);
   }
 
@@ -135,12 +142,15 @@ export class NodeDialer {
     this.#unexpectedNodeId = null;
     if (this.isUp) {
       this.isUp = false;
-      this.#log('warn', 'node lost', { id: this.#nodeId, address: this.#address, message });
-      this.#events.lost();
+      this.#events.lost(message.replace(`${this.#address}: `, '').replace(this.#address, 'it'));
     } else if (rejected && message !== this.#rejectionReason) {
       // `ConnectionWatch` logs the other failures, when it knows their cause.
       this.#rejectionReason = message;
-      this.#log('warn', 'node unreachable', { id: this.#nodeId, address: this.#address, message });
+      this.#log('warn', 'node-unreachable', {
+        message: `cannot use the node at ${this.#address}: ${message}`,
+        id: this.#nodeId,
+        address: this.#address,
+      });
     }
     const count = (this.#failure?.count ?? 0) + 1;
     this.failuresTotal += 1;

@@ -72,12 +72,20 @@ export class Nodes implements Backend, BackendStatus {
       isOutnumbered: () => this.#isOutnumbered(),
       reportReplaced: (origin) => {
         const message = 'the nodes were wiped or restored; watches from before end with an error';
-        log('warn', 'cluster replaced', { cluster: this.clusterId, origin, message });
+        log('warn', 'cluster-replaced', {
+          message: `cluster replaced: ${message}`,
+          cluster: this.clusterId,
+          origin,
+        });
       },
     });
     this.#hostNames = new HostNames({
       stale: (host, addresses, message) => {
-        log('warn', 'name does not resolve', { host, message, dialsInstead: addresses });
+        log('warn', 'name-does-not-resolve', {
+          message: `${host}: ${message} · dials ${addresses.join(', ')} instead`,
+          host,
+          dialsInstead: addresses,
+        });
       },
     });
     this.#connectionWatch = new ConnectionWatch(
@@ -195,7 +203,9 @@ export class Nodes implements Backend, BackendStatus {
       });
       return {
         node,
-        name: this.reportedName(node) || `node ${node}`,
+        name:
+          this.reportedName(node) ||
+          `the node at ${destinations.map(({ host, port }) => endpointText(host, port)).join(' or ')}`,
         destinations,
         failure,
         rejection,
@@ -216,10 +226,10 @@ export class Nodes implements Backend, BackendStatus {
     this.#notifyRouter({ type: 'node-connected', node, welcome });
   }
 
-  #onLost(node: number): void {
+  #onLost(node: number, reason: string): void {
     this.#states.delete(node);
     this.#clusterIdentity.disconnect(node);
-    this.#notifyRouter({ type: 'node-lost', node });
+    this.#notifyRouter({ type: 'node-lost', node, reason });
   }
 
   #onState(node: number, state: NodeState): void {
@@ -237,7 +247,11 @@ export class Nodes implements Backend, BackendStatus {
     if (listsConflict(list, this.#config.nodes) && !this.#loggedConflicts.has(members)) {
       this.#loggedConflicts.add(members);
       const message = 'the proxy follows the members; correct its NODES before its next start';
-      this.#log('warn', 'NODES differs', { ours: this.#config.nodeList, members, message });
+      this.#log('warn', 'nodes-differs', {
+        message: `NODES differs: ${this.#config.nodeList} here, but the members are ${members} · ${message}`,
+        ours: this.#config.nodeList,
+        members,
+      });
     }
     this.#members = list;
     this.connect();
@@ -257,7 +271,7 @@ export class Nodes implements Backend, BackendStatus {
       },
       {
         connected: (welcome) => this.#onConnected(id, welcome),
-        lost: () => this.#onLost(id),
+        lost: (reason) => this.#onLost(id, reason),
         state: (state) => this.#onState(id, state),
         receiving: () => notifyRouter({ type: 'node-receiving', node: id }),
         replies: (replies) => notifyRouter({ type: 'node-replies', node: id, replies }),

@@ -11,24 +11,43 @@ export interface Hold {
   readonly endedAt: number;
 }
 
+export type HoldReport =
+  /** The first requests wait for a leader. */
+  | { readonly type: 'holding'; readonly requests: number }
+  /** A leader is known again, `ms` after `holding`. */
+  | { readonly type: 'released'; readonly requests: number; readonly ms: number };
+
 export class HoldMeter {
+  readonly #report: (report: HoldReport) => void;
+  #waiting = 0;
   #requests = 0;
   #startedAt = 0;
   #last: Hold | null = null;
+
+  constructor(report: (report: HoldReport) => void) {
+    this.#report = report;
+  }
 
   /** The last hold that has ended, or null if none has. */
   get last(): Hold | null {
     return this.#last;
   }
 
-  /** Records how many requests wait for a leader after an event. */
-  record(waiting: number, now: number): void {
-    if (waiting > 0) {
-      if (this.#requests === 0) this.#startedAt = now;
-      this.#requests = Math.max(this.#requests, waiting);
-    } else if (this.#requests > 0) {
-      this.#last = { requests: this.#requests, startedAt: this.#startedAt, endedAt: now };
+  /** Records the length of the queue after an event. */
+  record(queued: number, hasLeader: boolean, now: number): void {
+    const waiting = hasLeader ? 0 : queued;
+    if (waiting > 0 && this.#waiting === 0) {
+      this.#startedAt = now;
       this.#requests = 0;
+      this.#report({ type: 'holding', requests: waiting });
+    } else if (waiting === 0 && this.#waiting > 0) {
+      const startedAt = this.#startedAt;
+      this.#last = { requests: this.#requests, startedAt, endedAt: now };
+      // Otherwise the requests have timed out, or followers have taken them. Their own events say so.
+      if (hasLeader)
+        this.#report({ type: 'released', requests: this.#waiting, ms: now - startedAt });
     }
+    this.#waiting = waiting;
+    this.#requests = Math.max(this.#requests, waiting);
   }
 }

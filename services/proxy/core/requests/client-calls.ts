@@ -17,12 +17,10 @@ import * as replies from './error-replies.js';
 import { FairShare } from './fair-share.js';
 import { ClientLink, hasCredit, copyWithId, type PendingRequest } from './pending-request.js';
 import type { RequestType } from './request-type.js';
-import { RequestLog } from '../../../../core/diagnostics/request-log.js';
+import type { RequestEvents } from '../events/request-events.js';
 import { countOutcome, countSettled, emptyMetrics } from '../metrics/request-metrics.js';
-import type { RequestReport, RouterConfig, RouterPorts, RouterWork } from '../types.js';
+import type { RouterConfig, RouterPorts, RouterWork } from '../types.js';
 
-/** Requests that take longer are logged, even if they succeed. */
-const SLOW_REQUEST_MS = 1_000;
 /** The estimated memory of a request without its payload. */
 const REQUEST_OVERHEAD_BYTES = 1024;
 /** The API keeps the keys of a watch decoded and encoded, and the router has a copy. */
@@ -43,18 +41,18 @@ export class ClientCalls {
   readonly #sessions = new OpenSessions();
   readonly #config: RouterConfig;
   readonly #ports: RouterPorts;
-  readonly #log: RequestLog<RequestReport>;
+  readonly #events: RequestEvents;
   readonly #work: RouterWork;
   #batchByConnection = new Map<number, Reply[]>();
   /** The connection of the last reply, and its batch. Most replies of an event go to the same connection. */
   #lastConnection: number | null = null;
   #lastBatch: Reply[] = [];
 
-  constructor(config: RouterConfig, ports: RouterPorts, work: RouterWork) {
+  constructor(config: RouterConfig, ports: RouterPorts, work: RouterWork, events: RequestEvents) {
     this.#memory = ports.memory ?? new ClientMemory(Infinity);
     this.#config = config;
     this.#ports = ports;
-    this.#log = new RequestLog((report) => ports.report(report));
+    this.#events = events;
     this.#work = work;
   }
 
@@ -159,17 +157,18 @@ export class ClientCalls {
   }
 
   /** Answers a new request with an error, without accepting it. */
-  reject(client: ClientLink, request: Request, type: RequestType, reply: Reply): void {
+  reject(client: ClientLink, request: Request, type: RequestType, reply: Reply, now: number): void {
     if (reply.code === 'overloaded') this.overloaded += 1;
     countOutcome(this.metrics[type], reply.outcome);
-    this.#logIfFailedOrSlow(request, type, reply, 0);
+    this.#events.onFailed(request, reply, 0, now);
     // If the request was to open a session, this frees its place in the limit.
     if (!client.calls.has(request.id)) this.#sessions.trackReply(client.sessions, reply);
     this.reply(client.connection, reply);
   }
 
   /** Forwards one message of a watch or a long range, and lowers its credit: how many more the client accepts. */
-  forwardMessage(pending: PendingRequest, message: Reply): void {
+  forwardMessage(pending: PendingRequest, message: Reply, now: number): void {
+    if (pending.isWatch && message.number === 0) this.#events.onServed(pending, message, now);
     pending.credit -= 1;
     const { client, request } = pending;
     this.reply(client.connection, copyWithId(message, request.id));
@@ -182,28 +181,20 @@ export class ClientCalls {
     this.#release(pending, now);
     const ms = now - pending.arrivedAt;
     if (request.kind === RequestKind.openSession) this.#sessions.trackReply(client.sessions, reply);
-    if (pending.isWatch) this.#recordWatchEnd(request, reply);
+    if (pending.isWatch) this.#recordWatchEnd(request, reply, ms, now);
     else {
       countSettled(this.metrics[type], reply.outcome, ms);
-      this.#logIfFailedOrSlow(request, type, reply, ms);
+      if (reply.outcome === Outcome.ok) this.#events.onServed(pending, reply, now);
+      else this.#events.onFailed(request, reply, ms, now);
     }
     this.reply(client.connection, reply);
   }
 
   /** Counts the end of a watch without a latency. A cancellation is the normal end, so it counts as success. */
-  #recordWatchEnd(request: Request, reply: Reply): void {
-    const isCancelled = reply.code === 'cancelled';
-    countOutcome(this.metrics.watch, isCancelled ? Outcome.ok : reply.outcome);
-    if (!isCancelled) this.#logIfFailedOrSlow(request, 'watch', reply, 0);
-  }
-
-  /** Logs the request if it failed or was slow. A refused read is an error of the client, not of the cluster. */
-  #logIfFailedOrSlow(request: Request, requestType: RequestType, reply: Reply, ms: number): void {
-    const { outcome, code, servedBy: node } = reply;
-    if (outcome === Outcome.ok && ms <= SLOW_REQUEST_MS) return;
-    if (outcome === Outcome.refused && requestType !== 'write') return;
-    const { session, sequence } = request;
-    this.#log.add({ type: 'request', requestType, session, sequence, outcome, code, node, ms });
+  #recordWatchEnd(request: Request, reply: Reply, ms: number, now: number): void {
+    const outcome = reply.code === 'cancelled' ? Outcome.ok : reply.outcome;
+    countOutcome(this.metrics.watch, outcome);
+    if (outcome !== Outcome.ok) this.#events.onFailed(request, reply, ms, now);
   }
 
   reply(connection: number, reply: Reply): void {
@@ -219,8 +210,7 @@ export class ClientCalls {
   }
 
   /** Sends the batches. The router calls this at the end of each event. */
-  flush(now: number): void {
-    if (now >= this.#log.windowEnd) this.#log.nextWindow(now);
+  flush(): void {
     if (this.#batchByConnection.size === 0) return;
     const batches = this.#batchByConnection;
     // With `clear()`, V8's old table would refer to the new one and delay garbage collection (see id-map.ts).

@@ -147,7 +147,7 @@ export class Dispatcher {
   #acceptOrReject(client: ClientLink, request: Request, type: RequestType, now: number): void {
     const refusal = this.#clients.checkLimits(client, request, now);
     if (refusal !== null) {
-      this.#clients.reject(client, request, type, refusal);
+      this.#clients.reject(client, request, type, refusal, now);
       return;
     }
     const pending = this.#createPending(client, request, type, now);
@@ -155,12 +155,18 @@ export class Dispatcher {
     const node = this.#duties.queue.has(type) ? 'all-wait' : this.#pickNode(pending, now);
     const mustWait = typeof node === 'string';
     if (mustWait && !this.#rules.mayQueue(request.kind, request.session)) {
-      this.#clients.reject(client, request, type, replies.timedOut(pending, false, this.#config));
+      this.#clients.reject(
+        client,
+        request,
+        type,
+        replies.timedOut(pending, false, this.#config),
+        now,
+      );
       return;
     }
     const shortage = this.#clients.reserve(pending, mustWait);
     if (shortage !== null) {
-      this.#clients.reject(client, request, type, shortage);
+      this.#clients.reject(client, request, type, shortage, now);
       return;
     }
     if (wouldPinBuffer(pending, mustWait)) pending.detach();
@@ -268,7 +274,7 @@ export class Dispatcher {
       return;
     }
     requests.calls.received(pending, reply);
-    this.#clients.forwardMessage(pending, reply);
+    this.#clients.forwardMessage(pending, reply, now);
     const shortage = pending.isWatch ? this.#clients.reservePosition(pending) : null;
     if (shortage === null) return;
     requests.withdraw(pending);

@@ -1,4 +1,4 @@
-/** A token bucket: it allows `capacity` events at once, and then a fixed rate. Servers limit PINGs and stream resets with it. */
+/** A token bucket: it allows `capacity` events at once, and then a fixed rate. */
 export class TokenBucket {
   readonly #capacity: number;
   readonly #perSecond: number;
@@ -13,10 +13,14 @@ export class TokenBucket {
     this.#updatedAt = now;
   }
 
+  tokensAt(now: number): number {
+    const earned = ((now - this.#updatedAt) * this.#perSecond) / 1_000;
+    return Math.min(this.#capacity, this.#tokens + earned);
+  }
+
   /** Takes one token. Returns false if none is left. */
   tryTake(now: number): boolean {
-    const earned = ((now - this.#updatedAt) * this.#perSecond) / 1_000;
-    this.#tokens = Math.min(this.#capacity, this.#tokens + earned);
+    this.#tokens = this.tokensAt(now);
     this.#updatedAt = now;
     if (this.#tokens < 1) return false;
     this.#tokens -= 1;

@@ -1,6 +1,7 @@
 /**
  * Judges a student's rule by the behaviour of simulated clusters that use it. The simulator's invariants check safety
  * after every event, and the steps of each check demand progress. A failure becomes a lesson that the dashboard plays.
+ * The checks show the typical mistakes at work. The trials in inputs/ find the others.
  */
 import type { Playground } from '../playground/index.js';
 import {
@@ -9,7 +10,7 @@ import {
   splitLesson,
   type StepRecord,
 } from '../scenarios/index.js';
-import { EXERCISES, type Answer, type Ask, type ExerciseName } from './catalogue.js';
+import { EXERCISES, type Ask, type ExerciseName } from './catalogue.js';
 import { capitalize, FAILOVERS, type Check, type Step } from './checks/check.js';
 import { COMMIT, MATCHING_LOGS, NEWER_LOG, OLD_LEADER } from './checks/logs.js';
 import { MAJORITY, ONE_VOTE, SAFE_READS } from './checks/quorums.js';
@@ -44,7 +45,6 @@ const EXPLANATIONS: readonly (readonly [RegExp, string])[] = [
     '$1 committed $2, but $3 was already committed',
   ],
 ];
-const LAST_CALLS = 3;
 
 export interface CounterExample {
   readonly title: string;
@@ -52,10 +52,6 @@ export interface CounterExample {
   readonly story: readonly string[];
   readonly expected: string;
   readonly observed: string;
-  /** The last calls of the student's function that had different arguments, oldest first. */
-  readonly lastCalls: readonly { readonly args: unknown[]; readonly answer: Answer }[];
-  /** The id and the name of each node that appears in `lastCalls`. */
-  readonly names: readonly (readonly [number, string])[];
   /** A lesson in one file, with the recorded answers as its rule. */
   readonly lesson: string;
 }
@@ -98,19 +94,11 @@ function runCheck(name: ExerciseName, check: Check, ask: Ask): CounterExample | 
     steps.push({ ...step, run: problem?.run ?? step.run });
     if (problem === null) return;
     const observed = `${capitalize(problem.text)}.`;
-    const lastCalls = [...recording.answers].slice(-LAST_CALLS);
     failure = {
       title: check.title,
       story: steps.map(({ story }) => story),
       expected: step.expected,
       observed,
-      lastCalls: lastCalls.map(([args, answers]) => ({
-        args: JSON.parse(args) as unknown[],
-        answer: answers.at(-1) ?? null,
-      })),
-      names: [...stage.playground.names()].filter(([id]) =>
-        lastCalls.some(([args]) => args.split(/\D+/).includes(String(id))),
-      ),
       lesson: writeLesson({ ...check, steps }, recording.encode(name), observed),
     };
   };

@@ -19,20 +19,19 @@ type Tables = Record<string, Record<string, (...args: unknown[]) => unknown>>;
 class NotRecorded extends Error {}
 
 export class Recording {
-  /** The answers by the JSON of the arguments, the latest call last. A function with state may give different ones. */
-  readonly answers = new Map<string, Answer[]>();
+  /** The answers by the JSON of the arguments. A function with state may give different ones. */
+  readonly #answers = new Map<string, Answer[]>();
 
   add(args: readonly unknown[], answer: Answer): void {
     const key = JSON.stringify(args);
-    const answers = this.answers.get(key) ?? [];
+    const answers = this.#answers.get(key) ?? [];
     answers.push(answer);
-    this.answers.delete(key);
-    this.answers.set(key, answers);
+    this.#answers.set(key, answers);
   }
 
   /** Returns a name for `Start.rulesOff`. The replay repeats the last answer, so equal answers at the end are left out. */
   encode(name: ExerciseName): string {
-    const rows = [...this.answers].map(([key, answers]) => {
+    const rows = [...this.#answers].map(([key, answers]) => {
       const lastChange = answers.findLastIndex((answer) => answer !== answers.at(-1));
       return [key, answers.slice(0, lastChange + 2)];
     });

@@ -3,12 +3,12 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import process from 'node:process';
 import type { ExerciseName } from '../../simulator/exercises/catalogue.js';
-import type { CounterExample } from '../../simulator/exercises/judge.js';
+import type { Grade } from './grade.js';
 
 const HEAP_MIB_MAX = 256;
 const SECONDS_MAX = 60;
 
-export type Judgement = { readonly failure: CounterExample | null } | { readonly error: string };
+export type Judgement = Grade | { readonly error: string };
 
 /** What the student's code prints goes to the standard error of this process. */
 export async function checkFile(name: ExerciseName, file: string): Promise<Judgement> {

@@ -33,28 +33,28 @@ test('a right rule passes, and what it prints stays out of the JSON', () => {
   expect(stderr).toContain('hello\\x1b[2J');
 });
 
-test('a wrong rule fails with a story and a page', () => {
+test('a wrong rule fails with an input, a story and a page', () => {
   const { status, result, message, link } = check(rule('return true'));
   expect([status, result]).toEqual([1, 'failed']);
+  expect(message).toContain('mayVote(1, 2) returned true.\nThis node has voted for node 1');
   expect(message).toContain(
     'Observed: Cy stopped, because it broke the safety property "one vote a term"',
   );
   expect(readFileSync(new URL(link), 'utf8')).toContain("'#lesson=1.");
 });
 
+test('a rule that is wrong in none of the simulated clusters fails with its input, and has no page', () => {
+  const { message, ...rest } = check(rule('return vote === null || vote === 10'));
+  expect(rest).toMatchObject({ status: 1, result: 'failed', link: null });
+  expect(message).toContain('mayVote(10, 1) returned true.');
+});
+
 test.each([
   [rule('return >'), /^Syntax error in line 2/],
   ['function mayVote() {}', /must contain "export function mayVote"/],
   ['import "node:fs"', /cannot import node:fs/],
-  [rule('return vote.id'), /^mayVote\(null, \d+\) threw TypeError/],
-  [rule('return 1'), /returned 1, but it must return true or false/],
   ['export async function mayVote() { throw 1 }', /returned a promise/],
   [rule('throw Error("\\x1b[2J\\rPASSED")'), /Error: \\x1b\[2J\\rPASSED/],
-  [rule('return Math.random() < 0.5'), /cannot use random numbers or the clock/],
-  [rule('return Date.now() % 2 === 0'), /cannot use random numbers or the clock/],
-  [`let calls = 0; ${rule('return !vote && calls++ < 1')}`, /returned both true and false/],
-  [rule('for (;;);'), /endless loop/],
-  [rule('process.exit(0)'), /not call process.exit/],
   [rule('console.log.constructor("process.exit(0)")()'), /ended without a result/],
   // A slow host reaches the limit of time before that of memory.
   [rule('for (const all = []; ; ) all.push(Array(1e6).fill(0.5))'), /endless loop/],

@@ -29,6 +29,10 @@ const PRELUDE = new Script(`
   }
 `);
 
+/** Node can limit only the time of a script, so this one calls a function of ours. */
+const WORK = new Script('work()');
+const WORK_CONTEXT = createContext();
+
 /** The student's code could not give an answer. The message is written for the student. */
 export class ExerciseError extends Error {
   override readonly name = 'ExerciseError';
@@ -58,39 +62,55 @@ export function compileExercise(file: string): string {
   }
 }
 
+interface StudentRule {
+  /** The argument for `EXERCISES[name].rules`. */
+  readonly ask: Ask;
+  /** All calls of `ask` in `work` share one time limit. That is much faster, because Node starts a thread for each limit. */
+  readonly withTimeLimit: <Result>(work: () => Result) => Result;
+}
+
 /**
- * Runs the result of `compileExercise`, and returns the argument for `EXERCISES[name].rules`. Both this function and
- * the returned one throw an ExerciseError for an exception, an endless loop, or a result of the wrong type.
+ * Runs the result of `compileExercise`. This function and the returned ones throw an ExerciseError for an exception, an
+ * endless loop, or a result of the wrong type. Each call gets a copy of its arguments.
  */
-export function loadExercise(name: ExerciseName, code: string): Ask {
+export function loadExercise(name: ExerciseName, code: string): StudentRule {
   const { functionName } = EXERCISES[name];
   const globals = { console: createConsole(), argumentsAsJson: '' };
   const context = createContext(globals, { microtaskMode: 'afterEvaluate' });
-  const run = (script: Script | string, subject: () => string): unknown => {
+  let subject = (): string => 'Your file';
+  let hasTimeLimit = false;
+  const withTimeLimit = <Result>(work: () => Result): Result => {
+    if (hasTimeLimit) return work();
+    hasTimeLimit = true;
     try {
-      return (typeof script === 'string' ? new Script(script) : script).runInContext(context, {
-        timeout: CALL_MS_MAX,
-      });
+      WORK_CONTEXT['work'] = work;
+      return WORK.runInContext(WORK_CONTEXT, { timeout: CALL_MS_MAX }) as Result;
     } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;
       throw new ExerciseError(
-        (error as NodeJS.ErrnoException | null)?.code === 'ERR_SCRIPT_EXECUTION_TIMEOUT'
-          ? `${subject()} did not finish within ${CALL_MS_MAX / 1000} seconds. Look for an endless loop.`
-          : `${subject()} threw ${describe(error)}`,
+        `${subject()} did not finish within ${CALL_MS_MAX / 1000} seconds. Look for an endless loop.`,
       );
+    } finally {
+      hasTimeLimit = false;
     }
   };
+  const run = (script: Script | string): unknown =>
+    withTimeLimit((): unknown => {
+      try {
+        return (typeof script === 'string' ? new Script(script) : script).runInContext(context);
+      } catch (error) {
+        throw new ExerciseError(`${subject()} threw ${describe(error)}`);
+      }
+    });
   PRELUDE.runInContext(context);
-  if (
-    run(`'use strict'; ${code}; typeof module.exports.${functionName}`, () => 'Your file') !==
-    'function'
-  ) {
+  if (run(`'use strict'; ${code}; typeof module.exports.${functionName}`) !== 'function') {
     throw new ExerciseError(`Your file must contain "export function ${functionName}".`);
   }
   const call = new Script(`module.exports.${functionName}(...JSON.parse(argumentsAsJson))`);
-  return (allowed, ...args) => {
+  const ask: Ask = (allowed, ...args) => {
     globals.argumentsAsJson = JSON.stringify(args);
-    const subject = (): string => describeCall(name, args);
-    const result = run(call, subject);
+    subject = () => describeCall(name, args);
+    const result = run(call);
     const answer = allowed.find((each) => each === result);
     if (answer !== undefined) return answer;
     const hint = result === undefined ? ' Is a "return" missing?' : '';
@@ -98,6 +118,7 @@ export function loadExercise(name: ExerciseName, code: string): Ask {
       `${subject()} returned ${describe(result)}, but it must return ${allowed.map(String).join(' or ')}.${hint}`,
     );
   };
+  return { ask, withTimeLimit };
 }
 
 /** Writes a call of the student's function as code, such as `isMajority(2, 4)`. */

@@ -9,6 +9,8 @@ import {
   EXERCISES,
   type ExerciseName,
 } from '../../simulator/exercises/catalogue.js';
+import type { Mistake } from '../../simulator/exercises/inputs/index.js';
+import type { CounterExample } from '../../simulator/exercises/judge.js';
 import { checkFile } from './check.js';
 import { describeCall, exerciseFile } from './loader.js';
 import { writePage } from './page.js';
@@ -28,26 +30,23 @@ async function check(name: ExerciseName, file: string, out: string): Promise<Res
   const judgement = await checkFile(name, file);
   if ('error' in judgement)
     return { result: 'error', message: printable(judgement.error, '\n\t'), link: null };
-  if (judgement.failure === null) {
+  const { mistake, counterExample } = judgement;
+  const parts = [
+    ...(mistake === null ? [] : [describeMistake(name, mistake)]),
+    ...(counterExample === null ? [] : [describeRun(counterExample)]),
+  ];
+  if (parts.length === 0) {
     return {
       result: 'passed',
-      message: 'With your rule, the cluster was safe and made progress in every check.',
+      message:
+        'Your rule was safe and made progress, for every input and in every cluster of the check.',
       link: null,
     };
   }
-  const { title, story, expected, observed, lastCalls, names, lesson } = judgement.failure;
-  const ids = names.map(([id, node]) => `${id} is ${node}`).join(', ');
-  const message = [
-    `${title}:`,
-    ...story.map((text, index) => `${index + 1}. ${text}`),
-    `\nExpected: ${expected}\nObserved: ${observed}\n\nThe last different calls of your function:`,
-    ...lastCalls.map(
-      ({ args, answer }) => `${describeCall(name, args)} returned ${String(answer)}`,
-    ),
-    ...(ids === '' ? [] : [`Node ids: ${ids}.`]),
-  ].join('\n');
+  const message = parts.join('\n\n');
+  if (counterExample === null) return { result: 'failed', message, link: null };
   try {
-    return { result: 'failed', message, link: writePage(out, name, lesson) };
+    return { result: 'failed', message, link: writePage(out, name, counterExample.lesson) };
   } catch (error) {
     console.error(
       `Cannot write the picture; choose another directory with --out. ${printable(String(error))}`,
@@ -56,12 +55,24 @@ async function check(name: ExerciseName, file: string, out: string): Promise<Res
   }
 }
 
+function describeMistake(name: ExerciseName, { args, answer, explanation }: Mistake): string {
+  return `${describeCall(name, args)} returned ${String(answer)}.\n${explanation}`;
+}
+
+function describeRun({ title, story, expected, observed }: CounterExample): string {
+  return [
+    `A simulated cluster fails with your rule. ${title}:`,
+    ...story.map((text, index) => `${index + 1}. ${text}`),
+    `\nExpected: ${expected}\nObserved: ${observed}`,
+  ].join('\n');
+}
+
 const list = EXERCISE_NAMES.map((name) => `  ${name.padEnd(16)}${EXERCISES[name].title}`);
 
 await program
   .name('npm run exercise --')
   .description(
-    'Runs the code in your file as a rule of simulated clusters, and checks how they behave. See exercises/README.md.',
+    'Runs the code in your file on many inputs, and as a rule of simulated clusters. See exercises/README.md.',
   )
   .addArgument(new Argument('<name>', 'the exercise').choices(EXERCISE_NAMES))
   .argument('[file]', 'your solution (default: exercises/NAME.ts)')

@@ -80,7 +80,6 @@ const olderTerm = (length: string, entries: number): Check =>
 
 export const NEWER_LOG = [
   olderTerm('a longer', 12),
-  olderTerm('an equally long', 3),
   olderTerm('a shorter', 0),
   check(
     'A candidate has the same last term, and a shorter log',
@@ -106,13 +105,6 @@ const adaReaches = (follower: string): Step => ({
 
 export const OLD_LEADER = [
   check('The leader of the previous term returns', adaIsCutOff(0), BOB_COMMITS, adaReaches('cy')),
-  check(
-    'A leader returns after two terms',
-    adaIsCutOff(0),
-    BOB_COMMITS,
-    CY_TAKES_OVER,
-    adaReaches('bob'),
-  ),
   check(
     'A node has missed two elections',
     adaIsCutOff(0),

@@ -39,7 +39,7 @@ function smallestMajority(size: number): Check {
     settings: cluster(size, '500ms'),
     steps: [
       {
-        story: `${spare.length === 0 ? 'No node is down' : `These nodes are down: ${spare.join(', ')}`}. Ada campaigns. A client writes and reads.`,
+        story: `These nodes are down: ${spare.join(', ')}. Ada campaigns. A client writes and reads.`,
         expected: 'Ada must become the leader and stay it, and the requests must succeed.',
         run: `${each(spare, (node) => `kill ${node}`)}; until leader is ada; set x 1 via ada; ${work}`,
       },
@@ -89,8 +89,8 @@ function readAtOldLeader(size: number): Check {
   };
 }
 
-const SMALLEST_MAJORITIES = [3, 1, 2, 4, 5, 6, 7].map(smallestMajority);
+const SMALLEST_MAJORITIES = [3, 4].map(smallestMajority);
 
-export const MAJORITY = [...[4, 3, 2, 5, 6, 7].map(splitElection), ...SMALLEST_MAJORITIES];
-export const ONE_VOTE = [twoCandidates('ada', 'bob', 'cy'), twoCandidates('cy', 'ada', 'bob')];
-export const SAFE_READS = [...[3, 4, 5, 6, 7].map(readAtOldLeader), ...SMALLEST_MAJORITIES];
+export const MAJORITY = [...[4, 3].map(splitElection), ...SMALLEST_MAJORITIES];
+export const ONE_VOTE = [twoCandidates('ada', 'bob', 'cy')];
+export const SAFE_READS = [...[3, 5].map(readAtOldLeader), ...SMALLEST_MAJORITIES];

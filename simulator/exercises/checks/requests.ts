@@ -17,7 +17,7 @@ function readInTurn(story: string, run: string, readers: readonly string[]): Ste
   const count = 2 * readers.length + 1;
   return {
     story: `${story} A client reads ${count} times.`,
-    expected: `The reads must go ${readers.length > 1 ? 'in turn ' : ''}to ${readers.join(', ')}.`,
+    expected: `The reads must go in turn to ${readers.join(', ')}.`,
     run: `${run}; wait 300ms; ${repeat(count, () => 'get x expect value 1')}`,
     verify: (playground, calls) => {
       if (playground.routerView()?.resends !== 0)
@@ -46,38 +46,6 @@ export const ROUND_ROBIN: readonly Check[] = [
         `resume cy; start bob; wait 2s; ${transfer('dan')}`,
         ['ada', 'bob', 'cy', 'eve'],
       ),
-    ],
-  },
-  {
-    title: 'Only one follower is healthy',
-    settings: cluster(3),
-    steps: [ADA_LEADS, readInTurn('Bob hangs.', 'pause bob; wait 1s', ['cy'])],
-  },
-  {
-    title: 'There is no follower',
-    settings: cluster(1),
-    steps: [ADA_LEADS, readInTurn('Ada is the only node.', '', ['ada'])],
-  },
-  {
-    title: 'No follower is healthy',
-    // With rare heartbeats, the proxy notices the silent followers before the leader does.
-    settings: `${cluster(3)}; heartbeat 2s`,
-    steps: [
-      ADA_LEADS,
-      {
-        ...readInTurn('', '', ['bob']),
-        expected: 'The read must go to bob, the only healthy node.',
-        story:
-          'Bob becomes the leader. Ada and cy hang while a client sends a read, and then return.',
-        run: `${transfer('bob')}; pause ada; pause cy; wait 1s; get x as first; wait 50ms; resume ada; resume cy; until call first done`,
-      },
-      {
-        story: 'All nodes hang, and the client sends a read.',
-        expected: 'The read must wait in the proxy until a node is healthy.',
-        run: 'pause ada; pause bob; pause cy; wait 1s; get x as second; wait 100ms',
-        verify: (playground) =>
-          playground.routerView()?.queued === 1 ? null : 'the read went to a node that hangs',
-      },
     ],
   },
 ];

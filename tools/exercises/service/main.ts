@@ -35,7 +35,7 @@ function loadRules(word: string): Wrong {
     refuse(`There is no exercise "${name}". Choose from: ${EXERCISE_NAMES.join(', ')}, all.`);
   const file = word === name ? exerciseFile(name) : resolve(directory, word);
   try {
-    return EXERCISES[name].rules(loadExercise(name, compileExercise(file)));
+    return EXERCISES[name].rules(loadExercise(name, compileExercise(file)).ask);
   } catch (error) {
     if (error instanceof ExerciseError) refuse(`${name}: ${error.message}`);
     throw error;

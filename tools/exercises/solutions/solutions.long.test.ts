@@ -1,6 +1,5 @@
 /** This is not part of `npm test`, which must still pass after a student has changed the starting files. */
 import { EXERCISE_NAMES, EXERCISES } from '../../../simulator/exercises/catalogue.js';
-import { judge } from '../../../simulator/exercises/judge.js';
 import { exerciseRules } from '../../../simulator/exercises/recording.js';
 import { rulesOf } from '../../../simulator/mutants/rules.js';
 import {
@@ -9,25 +8,19 @@ import {
   PlaygroundStage,
   splitLesson,
 } from '../../../simulator/scenarios/index.js';
+import { grade } from '../grade.js';
 import { compileExercise, exerciseFile, loadExercise } from '../loader.js';
 import { SOLUTIONS, toCode } from './solutions.js';
 
 describe.each(EXERCISE_NAMES)('the exercise %s', (name) => {
-  const { right, wrong } = SOLUTIONS[name];
-  const alwaysNo = name === 'round-robin' ? 'null' : 'false';
-  const failureOf = (code: string) => judge(name, () => loadExercise(name, code));
-
-  test.each(right)('%s passes', (expression) => {
-    expect(failureOf(toCode(name, expression))).toBeNull();
-  });
-
-  test.each([...wrong, alwaysNo])('%s fails', (expression) => {
-    expect(failureOf(toCode(name, expression))).not.toBeNull();
+  test.each(SOLUTIONS[name].right)('%s passes', (body) => {
+    expect(grade(name, toCode(name, body))).toEqual({ mistake: null, counterExample: null });
   });
 
   test('the starting file fails, and its lesson shows the same run without the code', () => {
     const code = compileExercise(exerciseFile(name));
-    const failure = failureOf(code);
+    const { mistake, counterExample: failure } = grade(name, code);
+    expect(mistake).not.toBeNull();
     expect(failure).not.toBeNull();
     expect(failure?.observed).not.toContain('Violated property');
     const { scenario, texts } = splitLesson(failure?.lesson ?? '');
@@ -40,7 +33,7 @@ describe.each(EXERCISE_NAMES)('the exercise %s', (name) => {
       return stage.playground.feed();
     };
     expect(play(rulesOf)).toEqual(
-      play(() => exerciseRules(EXERCISES[name].rules(loadExercise(name, code)))),
+      play(() => exerciseRules(EXERCISES[name].rules(loadExercise(name, code).ask))),
     );
   });
 });

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EXERCISE_NAMES, type ExerciseName } from '../../../simulator/exercises/catalogue.js';
 import { withCluster } from '../../../testing/end-to-end/temporary.js';
-import { sized } from '../../../testing/jest/size.js';
+import { IS_FULL_SIZE, sized } from '../../../testing/jest/size.js';
 import { textOf } from '../../../testing/repository/tree.js';
 import { poll, until } from '../../cluster/index.js';
 import { parseStartOptions } from '../../cluster/options.js';
@@ -64,10 +64,11 @@ describe.each(SHOWN.slice(0, sized(3)))('%s', (name) => {
     return READS[text] ?? new RegExp(text.slice(1, -1).replaceAll(' … ', '.*'), 's');
   };
 
-  test.each([
-    ['Starting file', 'Right rule'],
-    ['Right rule', 'Starting file'],
-  ])(
+  // A starting file's failure shows that the processes use the student's rule. A right rule acts like Relevo's own, so CI runs only one.
+  const runs: [string, string][] = [['Starting file', 'Right rule']];
+  if (IS_FULL_SIZE || name === 'round-robin') runs.push(['Right rule', 'Starting file']);
+
+  test.each(runs)(
     '%s',
     async (label, other) => {
       const options = parseStartOptions(

@@ -25,7 +25,7 @@ export {
   README,
   UNFINISHED,
 } from './paths.js';
-export { encodeCommitted } from './metadata-files.js';
+export { encodeCommitted, readIdentity } from './metadata-files.js';
 export { prepareQuarantine } from './recovery/quarantine.js';
 export { describeOtherFormat } from './other-format.js';
 export { WriteBudget } from './write-budget.js';

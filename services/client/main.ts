@@ -1,5 +1,4 @@
-/** The entry point of the program `relevo` on a host of the cluster. `tools/command/main.ts` adds `start` to it. */
-import { COMMANDS } from './cli/commands/index.js';
+/** The entry point of the program `relevo` on a host of the cluster. `tools/command/main.ts` adds the launcher to it. */
 import { runProgram } from './cli/program.js';
 
-await runProgram(COMMANDS);
+await runProgram();

@@ -2,7 +2,7 @@
  * Formats what `npm start` prints at its start: the addresses and directories of the processes, and some first commands
  * to try.
  */
-import { relative } from 'node:path';
+import { shortPath } from '../../services/client/cli/index.js';
 import type { Cluster } from './cluster.js';
 import type { Control } from './control.js';
 import { PROXY_HTTP_PORT, PROXY_PORT } from './layout.js';
@@ -76,12 +76,6 @@ export function bannerLines(
     `logs: ${shortPath(cluster.logDirectory)}; data: ${shortPath(cluster.dataDirectory)} (text files; each node's keys are in its keys.txt)`,
     'try: set 1 1 | get 1 | cluster | kill leader | files ada | help',
   ];
-}
-
-/** Returns a path below the working directory as a relative one, and any other unchanged. */
-export function shortPath(path: string): string {
-  const short = relative(process.cwd(), path) || '.';
-  return short.startsWith('..') ? path : short;
 }
 
 function formatRow(

@@ -14,6 +14,7 @@ import {
   invocationDirectory,
 } from '../../runtime/config/index.js';
 import {
+  COMMANDS,
   ExitCode,
   Prompt,
   settingsForEndpoints,
@@ -26,7 +27,7 @@ import type { Control } from './control.js';
 import { ClusterError, explainFileError } from './error.js';
 import { checkExercises, exerciseWarning } from './exercise.js';
 import { parseStartOptions, type StartOptions } from './options.js';
-import { promptCommands } from './prompt/commands.js';
+import { createLauncher } from './prompt/launcher.js';
 import { smoke } from './smoke/smoke.js';
 import { smokeLines } from './smoke/smoke-report.js';
 import { wrapLines } from './wrap.js';
@@ -144,7 +145,8 @@ async function runPrompt(cluster: Cluster, shutdown: Shutdown): Promise<void> {
     ...(cluster.exercises && { label: 'EXERCISE' }),
     cli,
     settings: settingsForEndpoints(cluster.endpoints, cli, cluster.tlsDirectory),
-    commands: promptCommands(cluster),
+    commands: COMMANDS,
+    launcher: createLauncher(cluster),
     historyFile: join(cluster.dataDirectory, '.prompt-history'),
     input: process.stdin,
     output: process.stdout,

@@ -1,6 +1,7 @@
 /** The interface of a command. The files in `commands/` implement it, and `run-command.ts` registers them. */
 import { existsSync } from 'node:fs';
 import type { Command as Parser } from 'commander';
+import type { ServiceState } from './cluster/services.js';
 import type { Invocation } from './invocation.js';
 import { UsageError, type ExitCode } from './exit-code.js';
 
@@ -14,14 +15,10 @@ export interface Command<Args = unknown[], Options = object> {
   /** The arguments in commander's notation, for example `<key> [value]`. */
   readonly usage: string;
   readonly summary: string;
-  /** A line that works as it stands in a new cluster, and what it does. Shown by `help` at the prompt. */
-  readonly example?: readonly [line: string, does: string];
-  /** What completion offers for the first argument, if anything. */
-  readonly completes?: 'key' | 'node';
+  /** What completion offers for the first argument: keys, nodes, or the nodes and proxies in these states. */
+  readonly completes?: 'key' | 'node' | readonly ServiceState[];
   /** Makes the command fail before its timeout if the cluster has no majority. It suits short commands. */
   readonly failsFast?: true;
-  /** The names of the nodes, if the program that owns the prompt knows them better than the proxy. */
-  nodes?(): readonly string[];
   /** Adds the options and the help text of this command to its parser. */
   options?(parser: Parser): void;
   run(invocation: Invocation, args: Args, options: Options): Promise<ExitCode>;
@@ -37,15 +34,6 @@ In a shell, put the value in single quotes: relevo set k '{"a": 1}'.`;
 export function refuseExisting(file: string, force: boolean): void {
   if (!existsSync(file) || force) return;
   throw new UsageError(`${file} already exists; choose another name, or replace it with --force`);
-}
-
-/** Returns one aligned line for each command that has an example. */
-export function formatExamples(commands: readonly Command[]): string {
-  const examples = commands.flatMap(({ example }) => (example === undefined ? [] : [example]));
-  const width = Math.max(...examples.map(([line]) => line.length));
-  return examples
-    .map(([line, description]) => `  ${line.padEnd(width)}   ${description}\n`)
-    .join('');
 }
 
 export function findCommand(commands: readonly Command[], name = ''): Command | undefined {

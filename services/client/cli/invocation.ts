@@ -14,15 +14,54 @@ import type {
 import type { CallOptions, ReadOptions, RelevoClient, WriteOptions } from '../index.js';
 import { parseBytes } from './output/bytes.js';
 import { AdminRefused } from './cluster/status-client.js';
+import { reportedServices, type Services } from './cluster/services.js';
 import type { Connections } from './connections.js';
-import { Interrupted } from './exit-code.js';
+import { Interrupted, type ExitCode } from './exit-code.js';
 import { Printer } from './output/printer.js';
 import type { Settings } from './settings.js';
 import type { StatusReader, CliEnvironment } from './environment.js';
 
+export type LauncherAction =
+  | 'kill'
+  | 'stop'
+  | 'start'
+  | 'restart'
+  | 'pause'
+  | 'resume'
+  | 'isolate'
+  | 'cut'
+  | 'heal'
+  | 'campaign'
+  | 'add-node'
+  | 'remove-node'
+  | 'logs';
+
+/** Only `logs` has options. */
+export interface ActionOptions {
+  readonly lines?: number;
+  readonly follow?: true;
+}
+
+/**
+ * What `npm start` adds to the command line: it owns the processes of its cluster. It adds no commands. Without a
+ * launcher, the commands in `commands/processes.ts` say what to do instead.
+ */
+export interface Launcher {
+  /** Returns the processes as they are now. This works without a proxy. */
+  services(): Services;
+  /** `words` name the processes, as the user has typed them. */
+  run(
+    action: LauncherAction,
+    invocation: Invocation,
+    words: readonly string[],
+    options: ActionOptions,
+  ): Promise<ExitCode>;
+}
+
 export class Invocation {
   readonly settings: Settings;
   readonly cli: CliEnvironment;
+  readonly launcher: Launcher | undefined;
   readonly print: Printer;
   /** The signal is aborted at Ctrl+C, or when `OutageMonitor` finds that the cluster is unavailable. */
   readonly signal: AbortSignal;
@@ -35,10 +74,12 @@ export class Invocation {
     cli: CliEnvironment,
     connections: Connections,
     signal: AbortSignal,
+    launcher?: Launcher,
     onConnecting: (attempt: Promise<unknown>) => void = () => undefined,
   ) {
     this.settings = settings;
     this.cli = cli;
+    this.launcher = launcher;
     this.print = new Printer(settings.format, cli);
     this.signal = signal;
     this.#connections = connections;
@@ -48,7 +89,14 @@ export class Invocation {
   /** Returns the same invocation, which `signal` also interrupts. */
   until(signal: AbortSignal): Invocation {
     const either = AbortSignal.any([this.signal, signal]);
-    return new Invocation(this.settings, this.cli, this.#connections, either, this.#onConnecting);
+    return new Invocation(
+      this.settings,
+      this.cli,
+      this.#connections,
+      either,
+      this.launcher,
+      this.#onConnecting,
+    );
   }
 
   /** Returns the library's client, and connects on first use. */
@@ -59,6 +107,11 @@ export class Invocation {
   /** Reads the state of every node, as the answering proxy or node knows it. The timeout applies to each endpoint. */
   status(timeoutMs = this.settings.timeoutMs): Promise<ClusterView> {
     return this.#reportAttempt(this.#callAdmin((admin) => admin.read(timeoutMs)));
+  }
+
+  /** Lists the processes of the launcher, or else the nodes that the cluster reports. */
+  async services(timeoutMs?: number): Promise<Services> {
+    return this.launcher?.services() ?? reportedServices(await this.status(timeoutMs));
   }
 
   /** Transfers the leadership to the node with this id. With 0, the leader chooses. */

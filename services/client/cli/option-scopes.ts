@@ -19,6 +19,7 @@ export const OPTION_SCOPES: readonly { flag: string; owner?: string; usedBy: str
     usedBy:
       'get, set, cas, del, ls, history, revert, undelete, export, import, watch, role permit, role forbid',
   },
+  { flag: '--via', usedBy: 'set, get, del, ls, cas, probe, cluster' },
   { flag: '--value64', usedBy: 'set, cas, elect' },
   { flag: '--archive-interval', owner: 'archive', usedBy: 'archive run' },
   { flag: '--archive-days', owner: 'archive', usedBy: 'archive run' },

@@ -1,18 +1,18 @@
 /**
  * Connects the command line to the real process: its arguments, signals, streams and exit code. Both entry points
- * (`main.ts` and `tools/command/main.ts`) call it, each with its own list of commands.
+ * (`main.ts` and `tools/command/main.ts`) call it.
  */
 import process from 'node:process';
 import { printable } from '../../../core/text/safe-text.js';
 import { ExitCode, exitCodeForError } from './exit-code.js';
 import { homeHistoryFile, terminalEnvironment } from './terminal.js';
 import { runCli } from './run-cli.js';
-import type { Command } from './command.js';
+import { COMMANDS } from './commands/index.js';
 import { invocationDirectory, misspeltVariables } from '../../../runtime/config/index.js';
 import { onSignals } from '../../../runtime/lifecycle/signals.js';
 
 /** Runs `relevo` and exits. The first Ctrl+C cancels the command, and the second one ends the process at once. */
-export async function runProgram(commands: readonly Command[]): Promise<void> {
+export async function runProgram(): Promise<void> {
   const interrupt = new AbortController();
   onSignals(['SIGINT'], () => {
     if (interrupt.signal.aborted) process.exit(ExitCode.interrupted);
@@ -29,7 +29,7 @@ export async function runProgram(commands: readonly Command[]): Promise<void> {
     historyFile: homeHistoryFile(process.env),
   };
   try {
-    await cli.exit(await runCli(process.argv.slice(2), commands, cli, terminal, interrupt.signal));
+    await cli.exit(await runCli(process.argv.slice(2), COMMANDS, cli, terminal, interrupt.signal));
   } catch (error) {
     const exit = exitCodeForError(error);
     if (exit === null) throw error;

@@ -3,10 +3,10 @@
  * turns each expected error into a message, advice on a safe retry, and an exit code.
  */
 import { isAnswerMissing } from '../../../core/api/errors.js';
-import { Command as Parser, CommanderError, Help } from 'commander';
+import { Command as Parser, CommanderError } from 'commander';
 import { withoutSecrets, printable } from '../../../core/text/safe-text.js';
 import { RelevoError } from '../index.js';
-import { Invocation } from './invocation.js';
+import { Invocation, type Launcher } from './invocation.js';
 import type { Connections } from './connections.js';
 import {
   ExitCode,
@@ -16,16 +16,26 @@ import {
   UsageError,
 } from './exit-code.js';
 import { refuseUnusedOptions } from './option-scopes.js';
+import { formatShellOverview } from './overview.js';
+import { findNode } from './cluster/services.js';
 import { OutageMonitor } from './cluster/outage-monitor.js';
-import { addGlobalOptions, loadSettings, type OutputFormat } from './settings.js';
+import {
+  addGlobalOptions,
+  loadSettings,
+  type Options,
+  type OutputFormat,
+  type Settings,
+} from './settings.js';
 import { mayHavePassword, shellQuote } from './prompt/shell-words.js';
-import { formatExamples, findCommand, type Command } from './command.js';
+import { findCommand, type Command } from './command.js';
 import type { CliEnvironment } from './environment.js';
 
 export interface CommandContext {
   readonly cli: CliEnvironment;
   readonly connections: Connections;
   readonly commands: readonly Command[];
+  /** Only the prompt of `npm start` has one. */
+  readonly launcher?: Launcher | undefined;
   /** This signal is aborted at Ctrl+C. */
   readonly signal: AbortSignal;
   /** The first paragraph of the help. */
@@ -58,7 +68,7 @@ export async function runCommand(
   context: CommandContext,
 ): Promise<ExitCode> {
   if (words.length === 1 && ['help', '--help', '-h'].includes(words[0] ?? '')) {
-    context.cli.stdout.write(formatOverview(context));
+    context.cli.stdout.write(formatShellOverview(context.cli.command));
     return ExitCode.ok;
   }
   let exit: ExitCode = ExitCode.ok;
@@ -75,25 +85,6 @@ export async function runCommand(
   } catch (error) {
     return reportError(error, words, context);
   }
-}
-
-/** Returns one screen of help for a newcomer. `help all` has the rest. */
-function formatOverview({ cli, commands, summary }: CommandContext): string {
-  const wrap = (text: string): string => new Help().boxWrap(text, Math.min(cli.stdout.columns, 80));
-  return [
-    `Usage: ${cli.command} [options] [command]\n`,
-    `${wrap(summary)}\n`,
-    `Examples:\n${formatExamples(commands)}`,
-    'Undo a mistake (it shows the changes and asks; --yes does not ask):',
-    '  undelete app/                   bring back the deleted keys with this prefix',
-    '  revert --prefix app/ --to 10m   make these keys what they were 10 minutes ago\n',
-    `${wrap(`Commands: ${commands.map(({ name }) => name).join(', ')}`)}\n`,
-    'Common options:',
-    '  --endpoints HOST:PORT   the proxy, if it is on another host',
-    '  --user NAME:PASSWORD    log in as this user',
-    '  -o json                 print the answer as JSON\n',
-    `${wrap('help COMMAND explains one command. help all lists all commands, options and exit codes.')}\n`,
-  ].join('\n');
 }
 
 /** Rewrites `help all` to commander's `help`. Rewrites `help TYPO` to `TYPO`, so that commander reports an error. */
@@ -152,16 +143,54 @@ function addCommand(program: Parser, command: Command): Parser {
 }
 
 /** Runs the command with the arguments and options that `parser` has read. */
-function invoke(command: Command, parser: Parser, context: CommandContext): Promise<ExitCode> {
-  const { cli, connections } = context;
+async function invoke(
+  command: Command,
+  parser: Parser,
+  context: CommandContext,
+): Promise<ExitCode> {
+  const { cli, connections, launcher } = context;
   const options = parser.optsWithGlobals();
   refuseUnusedOptions(options, command.name, parser.args[0]);
-  const settings = loadSettings(options, cli);
+  const settings = await resolveSettings(options, context);
+  if (command.failsFast === true) requireProxy(context, settings.endpoints);
   const monitor = new OutageMonitor(settings, cli, command.failsFast === true);
   return monitor.run(context.signal, (signal) => {
-    const invocation = new Invocation(settings, cli, connections, signal, monitor.onConnecting);
+    const invocation = new Invocation(
+      settings,
+      cli,
+      connections,
+      signal,
+      launcher,
+      monitor.onConnecting,
+    );
     return command.run(invocation, parser.processedArgs, options);
   });
+}
+
+/** With `--via NAME`, the address of that node replaces the endpoints. */
+async function resolveSettings(
+  options: Options,
+  { cli, connections, signal, launcher }: CommandContext,
+): Promise<Settings> {
+  const settings = loadSettings(options, cli);
+  const { via } = options;
+  if (typeof via !== 'string' || via === 'proxy') return settings;
+  const services = await new Invocation(settings, cli, connections, signal, launcher).services();
+  return { ...settings, endpoints: [(await findNode(services, via)).address] };
+}
+
+/** Throws if the launcher knows that all endpoints are proxies that do not run. A request would wait for its whole timeout. */
+function requireProxy({ launcher }: CommandContext, endpoints: readonly string[]): void {
+  const down = (launcher?.services().all ?? []).filter(
+    ({ node, address, state }) =>
+      node === null && endpoints.includes(address) && state !== 'running',
+  );
+  const [first] = down;
+  if (first === undefined || down.length < endpoints.length) return;
+  const { name, state } = first;
+  throw new PreconditionFailed(
+    `${name} is ${state}; try: ${state === 'paused' ? 'resume' : 'start'} ${name}`,
+  );
 }
 
 function reportError(

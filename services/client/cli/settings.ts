@@ -47,6 +47,7 @@ export function addGlobalOptions(parser: Parser, format: OutputFormat = 'table')
       "proxies as host:port,... (RELEVO_ENDPOINTS; default: this directory's cluster, or 127.0.0.1:2379)",
     )
     .option('--node <node>', 'connect to a node instead of a proxy; give its port or host:port')
+    .option('--via <name>', 'like --node, but find the address of the node by its name')
     .option(
       '--timeout <time>',
       'time limit of each call, such as 500ms (RELEVO_TIMEOUT; default: 30s)',

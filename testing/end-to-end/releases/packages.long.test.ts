@@ -190,7 +190,7 @@ test.each(['app.mjs', 'app.cjs'])('webpack bundles %s', (entry) => {
 });
 
 test('the help has the command start', () => {
-  expect(run(RELEVO, '--help')).toMatch(/Commands: [^]*\bstart,/);
+  expect(run(RELEVO, '--help')).toContain('"relevo start", which runs a cluster');
   expect(run(RELEVO, 'help', 'start')).toMatch(/^Usage: relevo start \[options\][^]*--nodes/);
   expect(() => run(RELEVO, '-o', 'json', 'start')).toThrow('before all options');
 });

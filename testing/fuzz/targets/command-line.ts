@@ -31,6 +31,8 @@ const ELSEWHERE = [
   'cluster',
   'transfer',
   'files',
+  'cat',
+  'sleep',
 ];
 const HERE = COMMANDS.filter(({ name }) => !ELSEWHERE.includes(name));
 

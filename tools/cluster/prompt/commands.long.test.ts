@@ -32,7 +32,7 @@ test('the prompt takes the words that people try', async () => {
         ['cat bob/vote.json', '"votedFor"'],
         ['cat Bob log', '"put":{"key":"a"'],
         ['cat bob nothing', 'does not exist'],
-        ['cat "a folder/"', 'cannot read'],
+        [`cat "${join(cluster.dataDirectory, 'a folder')}"`, 'cannot read'],
         ['cat proxy', 'proxy is not a node'],
         ['logs -n 1000', 'leads in term'],
         ['kill bob zed', 'unknown name "zed"'],

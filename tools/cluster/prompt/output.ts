@@ -1,4 +1,4 @@
-/** Prints the reports of the prompt's own commands. */
+/** Prints the reports of the launcher's actions. */
 import type { Invocation } from '../../../services/client/cli/index.js';
 import { wrapLines } from '../wrap.js';
 

@@ -1,9 +1,13 @@
 /** Types lines at the prompt of a real cluster, as on a terminal with 80 columns. */
 import { Connections } from '../../../services/client/cli/connections.js';
-import { settingsForEndpoints, terminalEnvironment } from '../../../services/client/cli/index.js';
+import {
+  COMMANDS,
+  settingsForEndpoints,
+  terminalEnvironment,
+} from '../../../services/client/cli/index.js';
 import { runLine } from '../../../services/client/cli/prompt/run-line.js';
 import type { Cluster } from '../cluster.js';
-import { promptCommands } from '../prompt/commands.js';
+import { createLauncher } from '../prompt/launcher.js';
 
 const TERMINAL = terminalEnvironment();
 
@@ -11,6 +15,7 @@ const TERMINAL = terminalEnvironment();
 export async function withPrompt(
   cluster: Cluster,
   body: (type: (line: string) => Promise<string>) => Promise<void>,
+  program: 'npm start' | 'client' = 'npm start',
 ): Promise<void> {
   let screen = '';
   const write = (data: string | Uint8Array): void => {
@@ -27,7 +32,8 @@ export async function withPrompt(
   };
   const connections = new Connections(cli);
   const settings = settingsForEndpoints(cluster.endpoints, cli, cluster.tlsDirectory);
-  const context = { cli, connections, settings, commands: promptCommands(cluster) };
+  const launcher = program === 'npm start' ? createLauncher(cluster) : undefined;
+  const context = { cli, connections, settings, commands: COMMANDS, launcher };
   try {
     await body(async (line) => {
       screen = '';

@@ -473,7 +473,7 @@ describe('files', () => {
     expect((await world.run('files', 'ada')).out).toContain('vote.json');
     expect((await world.run('files', 'leader')).out).toContain('vote.json');
     expect(await world.run('files', 'bob')).toMatchObject({ exit: 2 });
-    expect((await world.run('files', 'eve')).err).toContain('the nodes are ada, bob');
+    expect((await world.run('files', 'eve')).err).toContain('unknown name "eve"; use ada, bob');
   });
 });
 

@@ -8,6 +8,7 @@ import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/
 import { printableRelease } from '../../../../core/session/versions.js';
 import type { Invocation } from '../invocation.js';
 import { describeQuotaUsage } from '../cluster/quota-usage.js';
+import type { Service } from '../cluster/services.js';
 import { findNodeName } from '../cluster/status-client.js';
 import { ExitCode, exitCodeForError, exitCodeForHealth } from '../exit-code.js';
 import { formatTable, type Printer } from '../output/printer.js';
@@ -47,40 +48,45 @@ const ROLE_NAMES: Readonly<Record<number, string>> = {
   [NodeRole.NODE_ROLE_LEARNER]: 'learner',
 };
 
-export const cluster = clusterCommand();
+export const cluster: Command<[], { watch?: true }> = {
+  name: 'cluster',
+  aliases: ['status', 'nodes', 'ps', 'health', 'info'],
+  usage: '',
+  summary:
+    'show the role, health, log and address of each node; exit code 0 if all are healthy, otherwise 5 to 7',
+  options(parser) {
+    parser.option('-w, --watch', 'refresh the table until you press Ctrl+C');
+  },
+  async run(invocation, _args, options) {
+    if (options.watch !== true) return printStatus(invocation, await readStatus(invocation));
+    while (!invocation.signal.aborted) {
+      const response = await readStatus(invocation);
+      if (invocation.print.isInteractive) invocation.cli.stdout.write(CLEAR_SCREEN);
+      printStatus(invocation, response);
+      await pause(REDRAW_MS, undefined, { signal: invocation.signal }).catch(() => undefined);
+    }
+    return ExitCode.interrupted;
+  },
+};
 
-/**
- * Creates the command. The cluster sees only that a node does not answer. `npm start` knows whether the process is
- * paused or stopped, and adds that through `addProcessState`.
- */
-export function clusterCommand(
-  addProcessState: (node: NodeView) => NodeView = (node) => node,
-): Command<[], { watch?: true }> {
-  const readStatus = async (invocation: Invocation): Promise<ClusterView> => {
-    const status = await fillInNames(invocation, await invocation.status());
-    return { ...status, nodes: status.nodes.map(addProcessState) };
-  };
-  return {
-    name: 'cluster',
-    aliases: ['status'],
-    usage: '',
-    summary:
-      'show the role, health, log and address of each node; exit code 0 if all are healthy, otherwise 5 to 7',
-    example: ['cluster', 'show the nodes, and which one leads'],
-    options(parser) {
-      parser.option('-w, --watch', 'refresh the table until you press Ctrl+C');
-    },
-    async run(invocation, _args, options) {
-      if (options.watch !== true) return printStatus(invocation, await readStatus(invocation));
-      while (!invocation.signal.aborted) {
-        const response = await readStatus(invocation);
-        if (invocation.print.isInteractive) invocation.cli.stdout.write(CLEAR_SCREEN);
-        printStatus(invocation, response);
-        await pause(REDRAW_MS, undefined, { signal: invocation.signal }).catch(() => undefined);
-      }
-      return ExitCode.interrupted;
-    },
-  };
+async function readStatus(invocation: Invocation): Promise<ClusterView> {
+  const status = await fillInNames(invocation, await invocation.status());
+  const launched = invocation.launcher?.services().all ?? [];
+  return { ...status, nodes: status.nodes.map((view) => withProcess(launched, view)) };
+}
+
+/** The cluster sees only that a node does not answer. A launcher knows whether its process is paused or has ended. */
+function withProcess(launched: readonly Service[], view: NodeView): NodeView {
+  const found = launched.find(
+    ({ name, address }) => name === view.state?.name || address === view.address,
+  );
+  if (found === undefined || found.state === 'running') return view;
+  const { name, state } = found;
+  const problemText =
+    state === 'paused'
+      ? `its process is paused; type: resume ${name}`
+      : `its process has ended; type: start ${name}`;
+  return { ...view, problem: state, problemText };
 }
 
 /**

@@ -1,34 +1,39 @@
 /** `relevo files` lists the files of a node with their checksums. It must run on the host of that node. */
+import { resolve } from 'node:path';
 import { printableLine } from '../../../../core/text/safe-text.js';
 import type { Invocation } from '../invocation.js';
-import { findLeader } from '../cluster/status-client.js';
+import { findDirectories } from '../files/node-directories.js';
 import { listDataFiles, type DataFile } from '../files/data-files.js';
-import { ExitCode, UsageError } from '../exit-code.js';
+import { ExitCode } from '../exit-code.js';
 import { checkReadable } from '../files/data-directory.js';
 import type { Command } from '../command.js';
 
 const SHA256_DIGITS = 16;
 const PREVIEW_COLUMNS_MIN = 20;
 
-export const files: Command<[string]> = {
+export const files: Command<[string[]]> = {
   name: 'files',
-  usage: '<node>',
+  usage: '[names...]',
   summary:
-    'list the files of a node with size, sha256 and first line; give its name or its data directory',
+    'list the files of nodes (default: all on this host) with size, sha256 and first line; give names or data directories',
   completes: 'node',
-  async run(invocation, [node]) {
-    const directory = await resolveDirectory(invocation, node);
-    checkReadable(directory);
-    const found = await listDataFiles(directory);
-    const { print } = invocation;
-    if (print.format === 'json') print.json({ directory, files: found });
-    else if (print.format === 'ndjson') for (const file of found) print.json(file);
-    else if (print.format === 'raw')
-      for (const file of found) print.line(`${file.sha256}  ${file.path}`);
-    else printTable(invocation, directory, found);
+  async run(invocation, [words]) {
+    for (const directory of await findDirectories(invocation, words))
+      await printFiles(invocation, resolve(directory));
     return ExitCode.ok;
   },
 };
+
+async function printFiles(invocation: Invocation, directory: string): Promise<void> {
+  checkReadable(directory);
+  const found = await listDataFiles(directory);
+  const { print } = invocation;
+  if (print.format === 'json') print.json({ directory, files: found });
+  else if (print.format === 'ndjson') for (const file of found) print.json(file);
+  else if (print.format === 'raw')
+    for (const file of found) print.line(`${file.sha256}  ${file.path}`);
+  else printTable(invocation, directory, found);
+}
 
 function printTable(
   { print, cli }: Invocation,
@@ -49,22 +54,4 @@ function printTable(
     const text = printableLine(firstLine).slice(0, width);
     print.line(print.colors.dim(`${path}: ${text}`));
   }
-}
-
-/** Returns a path unchanged. For a node's name, its id, or `leader`, returns the directory that the node reports. */
-async function resolveDirectory(invocation: Invocation, argument: string): Promise<string> {
-  if (argument.includes('/') || argument.includes('\\')) return argument;
-  const response = await invocation.status();
-  const { nodes } = response;
-  const named = nodes.find(
-    ({ state }) => state?.name === argument || String(state?.nodeId) === argument,
-  )?.state;
-  const found = named ?? (argument === 'leader' ? findLeader(response) : null);
-  if (found === null) {
-    const names = nodes.flatMap(({ state }) => state?.name ?? []).join(', ');
-    throw new UsageError(
-      `there is no node "${argument}"; the nodes are ${names}; you can also give a directory`,
-    );
-  }
-  return found.dataDirectory;
 }

@@ -9,9 +9,9 @@ import { pairJson, reportMissing } from '../output/results.js';
 
 export const get: Command<[string], { rev?: Moment; minRev?: Moment }> = {
   name: 'get',
+  aliases: ['read'],
   usage: '<key>',
   summary: 'read a value; exit code 1 if the key does not exist',
-  example: ['get greeting', 'read it'],
   completes: 'key',
   failsFast: true,
   options(parser) {

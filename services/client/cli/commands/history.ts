@@ -25,7 +25,6 @@ export const history: Command<
   name: 'history',
   usage: '[prefix]',
   summary: 'show what changed, when, and who did it; exit code 1 if nothing did',
-  example: ['history greeting', 'show all its values'],
   completes: 'key',
   failsFast: true,
   options(parser) {

@@ -1,9 +1,11 @@
-/** Lists the commands of `relevo`. */
+/** The table of all commands. The shell, the client's prompt and the prompt of `npm start` all use it. */
+import { COMMAND_NAMES } from '../../../../runtime/text/command-names.js';
 import type { Command } from '../command.js';
 import { archive } from './archive.js';
 import { auth, role, user } from './auth.js';
 import { backup } from './backup.js';
 import { cas } from './cas.js';
+import { cat } from './cat.js';
 import { certs } from './certs.js';
 import { cluster } from './cluster.js';
 import { completionCommand } from './completion.js';
@@ -21,52 +23,128 @@ import { elect, lock } from './lock.js';
 import { ls } from './ls.js';
 import { member } from './member.js';
 import { probe } from './probe.js';
+import {
+  addNode,
+  campaign,
+  cut,
+  heal,
+  isolate,
+  kill,
+  logs,
+  pause,
+  removeNode,
+  restart,
+  resume,
+  start,
+  stop,
+} from './processes.js';
 import { recover } from './recover.js';
 import { restore } from './restore.js';
 import { revert, undelete } from './revert.js';
 import { rolling } from './rolling.js';
 import { set } from './set.js';
+import { clear, sleep } from './sleep.js';
 import { transfer } from './transfer.js';
 import { watch } from './watch.js';
 
-/** Returns the client's commands followed by `others`, in the order of the help. */
-export function commandsWith(others: readonly Command[]): readonly Command[] {
-  const commands: readonly Command[] = [
-    set,
-    get,
-    del,
-    ls,
-    cas,
-    history,
-    revert,
-    undelete,
-    exportKeys,
-    importKeys,
-    lease,
-    watch,
-    lock,
-    elect,
-    cluster,
-    leader,
-    probe,
-    transfer,
-    member,
-    auth,
-    user,
-    role,
-    backup,
-    archive,
-    restore,
-    recover,
-    files,
-    inspect,
-    rolling,
-    doctor,
-    certs,
-    ...others,
-    completionCommand(() => commands),
-  ];
-  return commands;
+export interface CommandGroup {
+  readonly title: string;
+  /** These commands are of little use in a shell, so the help there only names them. */
+  readonly isForPrompt?: true;
+  /** Each row is a line of the help, which must fit into 80 columns. */
+  readonly rows: readonly (readonly [command: Command, exampleArguments: string, does: string])[];
 }
 
-export const COMMANDS = commandsWith([]);
+const completion = completionCommand(() => COMMANDS);
+
+export const GROUPS: readonly CommandGroup[] = [
+  {
+    title: 'Keys',
+    rows: [
+      [set, 'city Rome', 'write a key'],
+      [get, 'city', 'read a key'],
+      [del, 'city', 'delete a key, or all keys with a --prefix'],
+      [ls, '', 'list the keys and values'],
+      [cas, 'city Rome Oslo', 'write only if the key has the old value'],
+      [watch, 'app/', 'show each change of the keys with a prefix'],
+      [lease, 'grant 30', 'manage leases, which delete keys after a time'],
+      [lock, 'backup', 'wait for a lock, and hold it'],
+      [elect, 'scheduler me', 'take part in an election among clients'],
+    ],
+  },
+  {
+    title: 'Undo a mistake',
+    rows: [
+      [history, 'city', 'show what changed, when, and who did it'],
+      [undelete, 'app/', 'bring back the deleted keys with this prefix'],
+      [revert, '--prefix app/ --to 10m', 'make these keys what they were 10 minutes ago'],
+      [exportKeys, 'app/', 'print keys as text that you can edit'],
+      [importKeys, 'FILE', 'write the keys of such a text'],
+    ],
+  },
+  {
+    title: 'Look at the cluster',
+    rows: [
+      [cluster, '', 'show the role, term and log of each node'],
+      [leader, '', 'show which node leads'],
+      [inspect, 'bob', 'show the writes in the Raft log of a node'],
+      [files, 'bob', 'list the data files of a node'],
+      [cat, 'bob', 'print its keys, or another of its files'],
+      [probe, '', 'write all the time, and measure each failover'],
+      [doctor, '', 'check this host and the cluster for problems'],
+    ],
+  },
+  {
+    title: 'Operate the cluster',
+    rows: [
+      [transfer, 'bob', 'make another node the leader'],
+      [member, 'list', 'list, add, replace or remove members'],
+      [rolling, '', 'restart or upgrade one node at a time'],
+      [backup, 'FILE', 'save all keys in a file'],
+      [archive, 'run LOCATION', 'save every change, continuously'],
+      [restore, 'FILE DIRECTORY', "create a node's data from a backup"],
+      [recover, 'DIRECTORY', 'rescue the data after the loss of a majority'],
+      [completion, 'bash', 'print the completion script for a shell'],
+    ],
+  },
+  {
+    title: 'Security',
+    rows: [
+      [auth, 'status', 'turn logins on or off'],
+      [user, 'list', 'manage users'],
+      [role, 'list', 'manage the rights of users'],
+      [certs, 'DIRECTORY', 'create or renew TLS certificates'],
+    ],
+  },
+  {
+    title: `Only at the prompt of "${COMMAND_NAMES.start}", which runs a cluster on this machine`,
+    isForPrompt: true,
+    rows: [
+      [kill, 'leader', 'end a process at once, like a crash'],
+      [stop, 'bob', 'stop a process cleanly'],
+      [start, 'all', 'start the processes that have ended'],
+      [restart, 'proxy', 'stop a process, and start it again'],
+      [pause, 'leader', 'freeze a process'],
+      [resume, 'all', 'let the frozen processes continue'],
+      [isolate, 'leader', 'cut the links from a node to the other nodes'],
+      [cut, 'ada bob', 'cut one link'],
+      [heal, '', 'restore all links'],
+      [campaign, 'bob', 'expire the election timer of a node'],
+      [addNode, '', 'start one more node'],
+      [removeNode, 'dan', 'remove a node from the cluster'],
+      [logs, '', 'show what the processes report, such as votes'],
+    ],
+  },
+  {
+    title: 'At any prompt',
+    isForPrompt: true,
+    rows: [
+      [sleep, '2', 'wait for some seconds'],
+      [clear, '', 'clear the screen'],
+    ],
+  },
+];
+
+export const COMMANDS: readonly Command[] = GROUPS.flatMap(({ rows }) =>
+  rows.map(([command]) => command),
+);

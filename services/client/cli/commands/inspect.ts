@@ -48,6 +48,7 @@ interface InspectOptions {
 
 export const inspect: Command<[string[]], InspectOptions> = {
   name: 'inspect',
+  aliases: ['log'],
   usage: '[directories...]',
   summary:
     'show the log of a data directory (default: DATA_DIR), or compare nodes; exit code 1 if one is damaged or they differ',

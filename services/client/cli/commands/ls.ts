@@ -16,10 +16,9 @@ const LINE_FEED = new Uint8Array([0x0a]);
 
 export const ls: Command<[string?], { limit?: number; keys?: true; count?: true; rev?: Moment }> = {
   name: 'ls',
-  aliases: ['list'],
+  aliases: ['list', 'keys'],
   usage: '[prefix]',
   summary: 'list keys and values, sorted by key',
-  example: ['ls', 'list all keys'],
   completes: 'key',
   failsFast: true,
   options(parser) {

@@ -57,6 +57,7 @@ export const member = withSubcommands(
     return ExitCode.ok;
   },
   {
+    aliases: ['members'],
     options: (parser) =>
       parser.option(
         '--wait <time>',

@@ -8,11 +8,16 @@ import { ExitCode, UsageError } from '../exit-code.js';
 import { Display, type Verdict } from '../probe/display.js';
 import { Probe, type Summary } from '../probe/run.js';
 import { parseSeconds, parseWholeNumber } from '../option-values.js';
-import type { Command } from '../command.js';
+import { findCommand, type Command } from '../command.js';
+import { FAULTS } from './processes.js';
+import { wait } from './sleep.js';
 
 const WRITES_PER_SECOND = 20;
 const WRITES_PER_SECOND_MAX = 1_000;
 const REDRAW_MS = 100;
+/** How long `probe COMMAND` writes before the command, and after it. */
+const BEFORE_FAULT_MS = 1_000;
+const AFTER_FAULT_MS = 2_000;
 /** The Unix command `timeout` and a closed terminal send these signals. The probe treats them like Ctrl+C. */
 const TERMINATION_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
 
@@ -35,9 +40,15 @@ Exit codes, also after Ctrl+C:
   1  a write failed, was lost, or was applied twice
   4  the cluster did not answer at the end, so the last writes are not checked`;
 
-export const probe: Command<[], { prefix: string; rate: number; seconds?: number }> = {
+interface ProbeOptions {
+  readonly prefix: string;
+  readonly rate: number;
+  readonly seconds?: number;
+}
+
+export const probe: Command<[string[]], ProbeOptions> = {
   name: 'probe',
-  usage: '',
+  usage: '[command...]',
   summary:
     'write continuously, and show what a failover does: the leader, each pause, and writes that fail, are lost, or are applied twice',
   options(parser) {
@@ -47,19 +58,52 @@ export const probe: Command<[], { prefix: string; rate: number; seconds?: number
       .option('--prefix <text>', 'the keys begin with this text', 'probe/')
       .addHelpText('after', HELP);
   },
-  async run(invocation, _args, options) {
-    // The random part keeps the keys of two probes apart.
-    const prefix = `${options.prefix}${randomBytes(4).toString('hex')}/`;
-    try {
-      return await runProbe(invocation, prefix, options.rate, options.seconds);
-    } catch (error) {
-      if (!hasCode(error, 'permission-denied')) throw error;
-      throw new UsageError(
-        `this user may not read and write the keys ${prefix}*; choose other keys with --prefix`,
-      );
-    }
+  run(invocation, [[name, ...words]], options) {
+    if (name === undefined) return probeOwnKeys(invocation, options);
+    const fault = findCommand(FAULTS, name);
+    if (fault === undefined)
+      throw new UsageError(`probe can run only: ${FAULTS.map((each) => each.name).join(', ')}`);
+    if (words.length === 0 && fault.usage.startsWith('<'))
+      throw new UsageError(`${name} needs a name, as in: probe kill leader`);
+    const cause = (during: Invocation): Promise<ExitCode> => fault.run(during, [words], {});
+    // Without a launcher the command only explains itself, so nothing must be written.
+    return invocation.launcher ? probeDuring(cause, invocation, options) : cause(invocation);
   },
 };
+
+/** A probe occupies the prompt, so it takes the command that causes the failure: `probe kill leader`. */
+async function probeDuring(
+  cause: (during: Invocation) => Promise<ExitCode>,
+  invocation: Invocation,
+  options: ProbeOptions,
+): Promise<ExitCode> {
+  const stop = new AbortController();
+  const probing = invocation.until(stop.signal);
+  const runFault = async (): Promise<void> => {
+    await wait(BEFORE_FAULT_MS, probing.signal);
+    if (!probing.signal.aborted) await cause(probing);
+    if (options.seconds === undefined) await wait(AFTER_FAULT_MS, probing.signal);
+    else await exit;
+  };
+  const exit = probeOwnKeys(probing, options).finally(() => stop.abort());
+  const faulted = runFault().finally(() => stop.abort());
+  // Both must have ended before the next prompt, even if one fails.
+  await Promise.allSettled([exit, faulted]);
+  return faulted.then(() => exit);
+}
+
+async function probeOwnKeys(invocation: Invocation, options: ProbeOptions): Promise<ExitCode> {
+  // The random part keeps the keys of two probes apart.
+  const prefix = `${options.prefix}${randomBytes(4).toString('hex')}/`;
+  try {
+    return await runProbe(invocation, prefix, options.rate, options.seconds);
+  } catch (error) {
+    if (!hasCode(error, 'permission-denied')) throw error;
+    throw new UsageError(
+      `this user may not read and write the keys ${prefix}*; choose other keys with --prefix`,
+    );
+  }
+}
 
 async function runProbe(
   invocation: Invocation,

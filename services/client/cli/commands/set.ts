@@ -7,10 +7,9 @@ import { reportWritten } from '../output/results.js';
 
 export const set: Command<[string, string], { ttl?: number; lease?: LeaseId }> = {
   name: 'set',
-  aliases: ['put'],
+  aliases: ['put', 'write'],
   usage: '<key> <value>',
   summary: 'write a value; - reads the value from standard input, unchanged',
-  example: ['set greeting hello', 'write a key'],
   completes: 'key',
   failsFast: true,
   options(parser) {

@@ -42,7 +42,7 @@ export function findLocalDirectories({
   const found = existsSync(parent) ? listNodeDirectories(parent) : [];
   if (found.length > 0) return found.map((path) => relative(process.cwd(), path));
   throw new UsageError(
-    `DATA_DIR is not set, and ${parent} has no data of a node. On the host of a node, name its data directory. ` +
+    `DATA_DIR is not set, and ${parent} has no data of a node. On the host of a node, give its name or its data directory. ` +
       `From any other host: ${command} inspect --cluster`,
   );
 }
@@ -58,16 +58,18 @@ function listNodeDirectories(parent: string): string[] {
 }
 
 /** Throws a UsageError if the directory does not exist, or this user may not read it. */
-export function checkReadable(directory: string): void {
+export function checkReadable(
+  directory: string,
+  ifMissing = `${directory} does not exist on this machine; run the command on the host of the node`,
+): void {
   try {
     readdirSync(directory);
     if (existsSync(join(directory, LOG))) readdirSync(join(directory, LOG));
   } catch (error) {
     if (['EACCES', 'EPERM'].includes(errorCode(error))) throw permissionError(directory);
+    if (errorCode(error) === 'ENOENT') throw new PreconditionFailed(ifMissing);
     throw new UsageError(
-      errorCode(error) === 'ENOENT'
-        ? `${directory} does not exist on this machine; run the command on the host of the node`
-        : `${directory} cannot be listed (${errorCode(error)}); give the data directory of a node`,
+      `${directory} cannot be listed (${errorCode(error)}); give the data directory of a node`,
     );
   }
 }

@@ -4,24 +4,15 @@ import { Connections } from '../connections.js';
 import { settingsForEndpoints } from '../settings.js';
 import { TestWorld } from '../testing/test-world.js';
 import { COMMANDS } from '../commands/index.js';
-import type { Command } from '../command.js';
+import type { Service } from '../cluster/services.js';
 
 let world: TestWorld;
 let completer: Completer;
 
-const START: Command = {
-  name: 'start',
-  usage: '<NAME>',
-  summary: 'start a node',
-  completes: 'node',
-  nodes: () => ['ada', 'cy'],
-  run: () => Promise.reject(new Error('nobody runs it')),
-};
-
 beforeEach(async () => {
   world = new TestWorld();
   completer = new Completer(
-    [...COMMANDS, START],
+    COMMANDS,
     new Connections(world),
     settingsForEndpoints(['127.0.0.1:1'], world),
   );
@@ -35,7 +26,16 @@ const offered = async (line: string): Promise<readonly string[]> =>
 
 describe('completion at the prompt', () => {
   test('offers commands at the beginning, and ends a whole word with a blank', async () => {
-    expect(await offered('c')).toEqual(['cas', 'cluster', 'certs', 'completion']);
+    expect(await offered('c')).toEqual([
+      'cas',
+      'cluster',
+      'cat',
+      'completion',
+      'certs',
+      'cut',
+      'campaign',
+      'clear',
+    ]);
     expect(await offered('clu')).toEqual(['cluster ']);
     expect(await offered('relevo clu')).toEqual(['cluster ']);
     expect(await offered('help sta')).toEqual(['start ']);
@@ -56,7 +56,25 @@ describe('completion at the prompt', () => {
   });
 
   test('offers the nodes that the owner of the processes names, whatever the proxy says', async () => {
-    expect(await offered('start ')).toEqual(['ada', 'cy']);
+    const all = ['ada', 'bob', 'cy'].map((name, id): Service => {
+      const state = name === 'bob' ? 'running' : 'stopped';
+      return {
+        name,
+        aliases: [],
+        address: '',
+        state,
+        pid: null,
+        node: { id, dataDirectory: null },
+      };
+    });
+    const unused = () => Promise.reject(new Error('completion does not call this'));
+    const settings = settingsForEndpoints(['127.0.0.1:1'], world);
+    completer = new Completer(COMMANDS, new Connections(world), settings, {
+      services: () => ({ all, leader: unused }),
+      run: unused,
+    });
+    expect(await offered('start ')).toEqual(['ada', 'cy', 'all']);
+    expect(await offered('get a --via b')).toEqual(['bob ']);
     expect(await offered('start c')).toEqual(['cy ']);
   });
 
@@ -103,7 +121,7 @@ describe('completion at the prompt', () => {
         },
       ],
     };
-    expect(await offered('files ')).toEqual(['leader', 'ada']);
+    expect(await offered('files ')).toEqual(['leader', 'follower', 'ada']);
   });
 
   test("offers flags, the command's own too, and their values", async () => {

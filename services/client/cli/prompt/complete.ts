@@ -1,7 +1,8 @@
 /** Tab completion for the prompt. It offers commands and options, and asks the cluster for keys and node names. */
 import { Command as Parser, type Option } from 'commander';
 import { printableLine } from '../../../../core/text/safe-text.js';
-import { findLeader } from '../cluster/status-client.js';
+import { reportedServices, type ServiceState } from '../cluster/services.js';
+import type { Launcher } from '../invocation.js';
 import type { Connections } from '../connections.js';
 import { addGlobalOptions, type Settings } from '../settings.js';
 import { shellQuote } from './shell-words.js';
@@ -18,8 +19,15 @@ export class Completer {
   readonly #commands: readonly Command[];
   readonly #connections: Connections;
   readonly #settings: Settings;
+  readonly #launcher: Launcher | undefined;
 
-  constructor(commands: readonly Command[], connections: Connections, settings: Settings) {
+  constructor(
+    commands: readonly Command[],
+    connections: Connections,
+    settings: Settings,
+    launcher?: Launcher,
+  ) {
+    this.#launcher = launcher;
     this.#commands = commands;
     this.#connections = connections;
     this.#settings = { ...settings, timeoutMs: TIMEOUT_MS };
@@ -57,8 +65,8 @@ export class Completer {
     if (name === undefined) return [...names, 'help', 'exit'];
     if (commandArguments.length > 0) return [];
     if (name === 'help') return names;
-    if (command?.completes === 'node') return command.nodes?.() ?? (await this.#listNodes());
-    return command?.completes === 'key' ? this.#listKeys(typed) : [];
+    if (command?.completes === undefined) return [];
+    return command.completes === 'key' ? this.#listKeys(typed) : this.#listNames(command.completes);
   }
 
   /** Drops the options from `words`. `pendingOption` is the option whose value is being typed. */
@@ -85,13 +93,19 @@ export class Completer {
 
   async #listOptionValues({ long }: Option, typed: string): Promise<readonly string[]> {
     if (long === '--consistency') return ['linearizable', 'stale'];
+    if (long === '--via') return this.#listNames('node');
     return long === '--prefix' ? this.#listKeys(typed) : [];
   }
 
-  async #listNodes(): Promise<string[]> {
-    const response = await this.#connections.status(this.#settings).read(TIMEOUT_MS);
-    const names = response.nodes.flatMap(({ state }) => state?.name ?? []);
-    return findLeader(response) === null ? names : ['leader', ...names];
+  async #listNames(wanted: 'node' | readonly ServiceState[]): Promise<string[]> {
+    const { all } =
+      this.#launcher?.services() ??
+      reportedServices(await this.#connections.status(this.#settings).read(TIMEOUT_MS));
+    const roles = ['leader', 'follower'];
+    if (wanted === 'node')
+      return [...roles, ...all.flatMap(({ name, node }) => (node ? name : []))];
+    const names = all.flatMap(({ name, state }) => (wanted.includes(state) ? name : []));
+    return [...(wanted.includes('running') ? roles : []), ...names, 'all'];
   }
 
   /** Lists the keys with this prefix. They are quoted if they need it, or if the user has typed an opening quote. */

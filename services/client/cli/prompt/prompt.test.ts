@@ -150,7 +150,7 @@ describe('the prompt', () => {
 
   test('takes commands that are handed in, and survives one that breaks', async () => {
     const broken: Command = {
-      name: 'kill',
+      name: 'break',
       usage: '<node>',
       summary: 'end a node',
       completes: 'node',
@@ -159,9 +159,9 @@ describe('the prompt', () => {
     const desk = new Desk(folder, [broken]);
     await desk.shows('relevo> ');
 
-    await desk.type(`kill ada${ENTER}`, 'a mistake of ours');
-    expect(await desk.type(`help${ENTER}`, 'type exit')).toContain('  set greeting hello ');
-    expect(await desk.type(`help all${ENTER}`, 'Exit codes')).toContain('kill <node>');
+    await desk.type(`break ada${ENTER}`, 'a mistake of ours');
+    expect(await desk.type(`help${ENTER}`, 'type exit')).toContain('  set city Rome ');
+    expect(await desk.type(`help all${ENTER}`, 'Exit codes')).toContain('break <node>');
     await desk.type(`exit${ENTER}`, '');
 
     expect(await desk.ended).toBe(ExitCode.ok);

@@ -7,6 +7,7 @@ import { ExitCode } from '../exit-code.js';
 import { readHistory, saveHistory } from './history.js';
 import { Printer, render } from '../output/printer.js';
 import { runLine } from './run-line.js';
+import type { Launcher } from '../invocation.js';
 import type { Settings } from '../settings.js';
 import type { Command } from '../command.js';
 import type { CliEnvironment } from '../environment.js';
@@ -20,6 +21,7 @@ export interface PromptOptions {
   readonly cli: CliEnvironment;
   readonly settings: Settings;
   readonly commands: readonly Command[];
+  readonly launcher?: Launcher;
   readonly historyFile: string;
   readonly input: NodeJS.ReadableStream;
   readonly output: NodeJS.WritableStream;
@@ -41,7 +43,7 @@ export class Prompt {
     const { cli, commands, settings } = options;
     this.#options = options;
     this.#connections = new Connections(cli);
-    this.#completer = new Completer(commands, this.#connections, settings);
+    this.#completer = new Completer(commands, this.#connections, settings, options.launcher);
     this.#print = new Printer('table', cli);
   }
 
@@ -157,10 +159,10 @@ export class Prompt {
       return;
     }
     this.#commandAbort = new AbortController();
-    const { cli, settings, commands } = this.#options;
+    const { cli, settings, commands, launcher } = this.#options;
     const { signal } = this.#commandAbort;
     const connections = this.#connections;
-    await runLine(text, { cli, settings, commands, connections, signal, ask: this.#ask });
+    await runLine(text, { cli, settings, commands, launcher, connections, signal, ask: this.#ask });
     this.#commandAbort = null;
   }
 

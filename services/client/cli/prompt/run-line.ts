@@ -9,7 +9,8 @@ import { ExitCode, UsageError } from '../exit-code.js';
 import { runCommand, type CommandContext } from '../run-command.js';
 import type { Settings } from '../settings.js';
 import { splitWords } from './shell-words.js';
-import { findCommand, formatExamples, type Command } from '../command.js';
+import { findCommand } from '../command.js';
+import { formatPromptOverview } from '../overview.js';
 import type { CliEnvironment } from '../environment.js';
 
 export interface LineContext extends Omit<CommandContext, 'summary' | 'format'> {
@@ -36,8 +37,8 @@ export async function runLine(line: string, context: LineContext): Promise<ExitC
     // Users of Redis and SQL type SET.
     const name = args[0]?.toLowerCase() ?? '';
     if (findCommand(commands, name) !== undefined) args[0] = name;
-    if (args.length === 1 && ['help', 'h', '?'].includes(name)) {
-      cli.stdout.write(formatShortHelp(commands));
+    if (args.length === 1 && ['help', 'h', '?', '--help', '-h'].includes(name)) {
+      cli.stdout.write(formatPromptOverview());
       return ExitCode.ok;
     }
     return await runCommand(args, { ...context, cli, summary: SUMMARY, format: settings.format });
@@ -52,14 +53,6 @@ export async function runLine(line: string, context: LineContext): Promise<ExitC
     );
     return ExitCode.usage;
   }
-}
-
-/** Returns the short help for a newcomer. `help all` shows everything. */
-function formatShortHelp(commands: readonly Command[]): string {
-  return (
-    `Type one of these lines, and press Enter:\n${formatExamples(commands)}` +
-    'help all shows all commands and options, and help COMMAND explains one.\nTo leave, type exit.\n'
-  );
 }
 
 /** Passes the settings of the prompt to a line as environment variables, so that the line's flags override them. */

@@ -1,0 +1,220 @@
+/**
+ * The commands that need control of the processes, such as `kill`, `isolate` and `logs`. The launcher of `npm start`
+ * carries them out. Everywhere else they say what to do instead.
+ */
+import { COMMAND_NAMES } from '../../../../runtime/text/command-names.js';
+import { ANY_STATE, findServices } from '../cluster/services.js';
+import type { Command } from '../command.js';
+import { PreconditionFailed } from '../exit-code.js';
+import type { ActionOptions, Invocation, LauncherAction } from '../invocation.js';
+import { parseWholeNumber } from '../option-values.js';
+
+const LOG_LINES = 15;
+const STATUS_TIMEOUT_MS = 1_000;
+
+/** The process that the advice is about. An unknown `pid` is a placeholder. */
+interface Subject {
+  readonly name: string;
+  readonly pid: string;
+  readonly unit: string;
+}
+
+interface Definition extends Omit<Command, 'run'> {
+  readonly name: LauncherAction;
+  /** Returns the lines that say how to get the same result without a launcher. */
+  readonly instead: (subject: Subject) => readonly string[];
+}
+
+function define({
+  instead,
+  ...command
+}: Definition): Command<[(string | string[])?], ActionOptions> {
+  const { name } = command;
+  return {
+    ...command,
+    async run(invocation, [argument = []], options) {
+      const words = [argument].flat();
+      const { launcher } = invocation;
+      if (launcher !== undefined) return launcher.run(name, invocation, words, options);
+      const lines = [
+        `${name} cannot work here, because this client did not start the services.`,
+        `If "${COMMAND_NAMES.start}" runs the cluster, type it at that prompt. Otherwise:`,
+        ...instead(await findSubject(invocation, words)).map((line) => `  ${line}`),
+      ];
+      throw new PreconditionFailed(lines.join('\n'));
+    },
+  };
+}
+
+/** The advice is more general if the cluster does not answer, or if the words do not mean one node. */
+async function findSubject(invocation: Invocation, words: readonly string[]): Promise<Subject> {
+  if (words.join() === 'proxy') return { name: 'the proxy', pid: 'PID', unit: 'relevo-proxy' };
+  const found = await invocation
+    .services(STATUS_TIMEOUT_MS)
+    .then((services) => findServices(services, words))
+    .catch(() => []);
+  const node = found.length === 1 ? found[0] : undefined;
+  return { name: node?.name ?? 'the node', pid: String(node?.pid ?? 'PID'), unit: 'relevo-node' };
+}
+
+const ifInstalled = (command: string): string => `on an installed host: sudo ${command}`;
+
+const sendSignal =
+  (signal: string) =>
+  ({ name, pid, unit }: Subject) => [
+    `in a shell on the host of ${name}: kill -${signal} ${pid}`,
+    ifInstalled(`systemctl kill -s ${signal} ${unit}`),
+  ];
+
+const useFirewall = (): readonly string[] => [
+  'block the port for peers between the hosts, with a firewall',
+];
+
+export const kill = define({
+  name: 'kill',
+  aliases: ['crash'],
+  usage: '<names...>',
+  summary: 'end a node or a proxy immediately, like a crash, and measure the failover',
+  completes: ['running', 'paused'],
+  instead: sendSignal('KILL'),
+});
+
+export const stop = define({
+  name: 'stop',
+  aliases: ['shutdown'],
+  usage: '<names...>',
+  summary: 'stop a node or a proxy cleanly; a leader transfers the leadership first',
+  completes: ['running', 'paused'],
+  instead: ({ name, unit }) => [
+    `press Ctrl+C in the terminal of ${name}`,
+    ifInstalled(`systemctl stop ${unit}`),
+  ],
+});
+
+export const start = define({
+  name: 'start',
+  aliases: ['revive'],
+  usage: '[names...]',
+  summary: 'start a process that has ended; without a name, all of them',
+  completes: ['stopped'],
+  instead: ({ name, unit }) => [
+    `in the terminal of ${name}, repeat the command that started it`,
+    ifInstalled(`systemctl start ${unit}`),
+  ],
+});
+
+export const restart = define({
+  name: 'restart',
+  aliases: ['reboot'],
+  usage: '<names...>',
+  summary: 'stop a node or a proxy cleanly, and start it again',
+  completes: ANY_STATE,
+  instead: ({ name, unit }) => [
+    `press Ctrl+C in the terminal of ${name}, and repeat its command`,
+    ifInstalled(`systemctl restart ${unit}`),
+  ],
+});
+
+export const pause = define({
+  name: 'pause',
+  aliases: ['freeze', 'suspend'],
+  usage: '<names...>',
+  summary: 'pause a node or a proxy (SIGSTOP); it keeps its connections but does not answer',
+  completes: ['running'],
+  instead: sendSignal('STOP'),
+});
+
+export const resume = define({
+  name: 'resume',
+  aliases: ['unpause', 'unfreeze', 'continue'],
+  usage: '[names...]',
+  summary: 'continue a paused process (SIGCONT); without a name, all of them',
+  completes: ['paused'],
+  instead: sendSignal('CONT'),
+});
+
+export const isolate = define({
+  name: 'isolate',
+  aliases: ['partition', 'disconnect', 'split'],
+  usage: '[names...]',
+  summary: 'cut the links between these nodes (default: the leader) and the other nodes',
+  completes: 'node',
+  instead: useFirewall,
+});
+
+export const cut = define({
+  name: 'cut',
+  usage: '<names...>',
+  summary: 'cut the link between two nodes, or hold back the answers of a node: cut ada proxy',
+  completes: 'node',
+  instead: useFirewall,
+});
+
+export const heal = define({
+  name: 'heal',
+  aliases: ['reconnect', 'connect', 'mend'],
+  usage: '[names...]',
+  summary: 'restore the links and the disks of these nodes (default: all)',
+  completes: 'node',
+  instead: () => ['remove the firewall rules that block the port for peers'],
+});
+
+export const campaign = define({
+  name: 'campaign',
+  aliases: ['timeout', 'election'],
+  usage: '[names...]',
+  summary: 'expire the election timers of these nodes (default: a follower) at the same time',
+  completes: 'node',
+  instead: () => ['let the leader hand over, which also causes an election: transfer NAME'],
+});
+
+export const addNode = define({
+  name: 'add-node',
+  usage: '',
+  summary: 'start one more node: a learner first, and a voter when it has the log',
+  instead: () => ['add a member, and follow the steps that this prints: member add NAME HOST'],
+});
+
+export const removeNode = define({
+  name: 'remove-node',
+  usage: '<name>',
+  summary: 'remove a node from the cluster, and end its process; its files stay',
+  completes: 'node',
+  instead: () => ['remove the member, which then stops by itself: member remove NAME'],
+});
+
+export const logs = define({
+  name: 'logs',
+  aliases: ['tail', 'events'],
+  usage: '[names...]',
+  summary: "show what the processes have reported, such as votes; for Raft's log, use inspect",
+  completes: ANY_STATE,
+  options(parser) {
+    parser
+      .option(
+        '-n, --lines <count>',
+        'how many of the newest lines to show',
+        parseWholeNumber,
+        LOG_LINES,
+      )
+      .option('-f, --follow', 'show new lines, until you press Ctrl+C');
+  },
+  instead: ({ name, unit }) => [
+    `look at the terminal of ${name}`,
+    ifInstalled(`journalctl -u ${unit} -f`),
+  ],
+});
+
+/** The commands that `probe` can run while it writes. */
+export const FAULTS: readonly Command[] = [
+  kill,
+  stop,
+  start,
+  restart,
+  pause,
+  resume,
+  isolate,
+  cut,
+  heal,
+  campaign,
+];

@@ -1,0 +1,29 @@
+/** Gives the command line control of the processes of `npm start`. The commands are in services/client/cli/commands. */
+import { PreconditionFailed, type Launcher } from '../../../services/client/cli/index.js';
+import type { Cluster } from '../cluster.js';
+import { ClusterError } from '../error.js';
+import { wrapLines } from '../wrap.js';
+import { logActions } from './file-commands.js';
+import { networkActions } from './network-actions.js';
+import { memberActions, processActions } from './process-actions.js';
+import { listServices } from './targets.js';
+
+export function createLauncher(cluster: Cluster): Launcher {
+  const actions = {
+    ...processActions(cluster),
+    ...memberActions(cluster),
+    ...networkActions(cluster),
+    ...logActions(cluster),
+  };
+  return {
+    services: () => listServices(cluster),
+    run: (action, invocation, words, options) =>
+      actions[action](invocation, words, options).catch((error: unknown) => {
+        // An error of the cluster is a problem of the command, and not a bug.
+        if (!(error instanceof ClusterError || error instanceof PreconditionFailed)) throw error;
+        const { isTerminal, columns } = invocation.cli.stderr;
+        const width = isTerminal ? columns - 'relevo: '.length : Infinity;
+        throw new PreconditionFailed(wrapLines(error.message, width).join('\n'));
+      }),
+  };
+}

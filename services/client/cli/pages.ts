@@ -10,7 +10,10 @@ const PAGE_BYTES = 8 * 1024 * 1024;
 
 type Span =
   { readonly prefix: Uint8Array } | { readonly key: Uint8Array; readonly end: Uint8Array };
-type Page = Pick<RangeResult, 'pairs' | 'more' | 'count' | 'revision'>;
+/** A page that was cut short has no `servedBy`. */
+type Page = Pick<RangeResult, 'pairs' | 'more' | 'count' | 'revision'> & {
+  readonly servedBy?: number;
+};
 
 /** Yields pages until it has `limit` pairs; 0 means no limit. There is at least one page, which may be empty. */
 export async function* readPages(

@@ -52,10 +52,12 @@ test('the prompt takes the words that people try', async () => {
       const isolated = await leaderOf(cluster);
       await type(`isolate ${isolated}`);
       expect(await type('set a 2')).toContain('OK');
-      expect(await type(`get a --via ${isolated} --consistency stale`)).toMatch(/^1$/m);
+      expect(await type(`get a --via ${isolated} --consistency stale`)).toContain(
+        `1 (from ${isolated})`,
+      );
       await type('heal');
       await cluster.waitUntilReady();
-      expect(await type(`get a --via ${isolated}`)).toMatch(/^2$/m);
+      expect(await type(`get a --via ${isolated}`)).toContain(`2 (from ${isolated})`);
 
       expect(await type('kill -9 the master')).toContain('elected');
       await type('kill proxy');
@@ -70,7 +72,7 @@ test('the prompt takes the words that people try', async () => {
       const restarted = await type(`restart ${follower}`);
       expect(restarted).toMatch(/ stopped.* is back/s);
       expect(restarted).toContain(`the links of ${follower} are restored`);
-      expect(await type('read a')).toMatch(/^2$/m);
+      expect(await type('read a')).toMatch(/^2 \(from (ada|bob|cy)\)$/m);
 
       await type('auth enable a-long-secret');
       expect(await type('heal')).toMatch(/^relevo: /);

@@ -8,7 +8,7 @@ import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { parseMoment, resolveMoment, type Moment } from '../moment.js';
 import { VALUES_HELP, type Command } from '../command.js';
-import { pairJson, reportWritten } from '../output/results.js';
+import { formatSource, pairJson, reportWritten } from '../output/results.js';
 
 const USAGE =
   'expected cas KEY OLD NEW, or cas KEY NEW --absent (if the key does not exist), or cas KEY NEW --rev N ' +
@@ -49,7 +49,7 @@ export const cas: Command<[string, string[]], CasOptions> = {
       invocation.writeOptions(),
     );
     if (!result.succeeded) return reportMismatch(invocation, keyArgument, result);
-    reportWritten(invocation, 'OK', result, startedMs, { succeeded: true });
+    await reportWritten(invocation, 'OK', result, startedMs, { succeeded: true });
     return ExitCode.ok;
   },
 };
@@ -92,7 +92,13 @@ async function lastChangeAt(invocation: Invocation, key: Data, time: Date): Prom
 }
 
 /** Prints the current value. `result.pairsOmitted` means that the cluster could not return that value. */
-function reportMismatch({ print }: Invocation, name: string, result: TxnResult): ExitCode {
+async function reportMismatch(
+  invocation: Invocation,
+  name: string,
+  result: TxnResult,
+): Promise<ExitCode> {
+  const { print } = invocation;
+  const source = await formatSource(invocation, result);
   const [read] = result.results;
   const pair: Pair | undefined = read?.kind === 'range' ? read.pairs[0] : undefined;
   if (print.isJson) {
@@ -105,13 +111,13 @@ function reportMismatch({ print }: Invocation, name: string, result: TxnResult):
     });
   } else if (result.pairsOmitted) {
     print.note(
-      `not written: ${name} has another value, which is too large to show or no longer stored`,
+      `not written: ${name} has another value, which is too large to show or no longer stored${source}`,
     );
   } else if (pair === undefined) {
-    print.note(`not written: the key ${name} does not exist`);
+    print.note(`not written: the key ${name} does not exist${source}`);
   } else {
     const { value, modRevision } = pair;
-    print.note(`not written: ${name} is ${formatBytes(value)} (rev ${modRevision})`);
+    print.note(`not written: ${name} is ${formatBytes(value)} (rev ${modRevision})${source}`);
   }
   return ExitCode.negative;
 }

@@ -43,12 +43,12 @@ export const del: Command<[string?], { prefix?: string; yes?: true }> = {
     }
     const startedMs = invocation.cli.now();
     const result = await client.delete(selector, invocation.writeOptions());
-    if (result.deleted === 0) return reportMissing(invocation, name);
+    if (result.deleted === 0) return reportMissing(invocation, name, result);
     const undo =
       'prefix' in selector
         ? formatRevert(invocation, [result.revision], selector.prefix)
         : undefined;
-    reportWritten(invocation, `deleted ${result.deleted}`, result, startedMs, {
+    await reportWritten(invocation, `deleted ${result.deleted}`, result, startedMs, {
       deleted: result.deleted,
       undo,
     });

@@ -5,7 +5,7 @@ import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { parseMoment, resolveMoment, type Moment } from '../moment.js';
 import type { Command } from '../command.js';
-import { pairJson, reportMissing } from '../output/results.js';
+import { formatSource, pairJson, reportMissing } from '../output/results.js';
 
 export const get: Command<[string], { rev?: Moment; minRev?: Moment }> = {
   name: 'get',
@@ -34,18 +34,19 @@ export const get: Command<[string], { rev?: Moment; minRev?: Moment }> = {
     const minRevision = await resolveMoment(invocation, minRev);
     const options = { ...invocation.readOptions(), revision, minRevision };
     const { pair, ...metadata } = await client.getWithMeta(key, options);
-    if (pair === null) return reportMissing(invocation, argument);
+    if (pair === null) return reportMissing(invocation, argument, metadata);
     if (invocation.print.isJson)
       invocation.print.json({ found: true, ...pairJson(pair), ...metadata });
-    else reportValue(invocation, pair);
+    else reportValue(invocation, pair, await formatSource(invocation, metadata));
     return ExitCode.ok;
   },
 };
 
 /** A terminal gets the value with escapes, or a mark if it is empty. A pipe gets the unchanged bytes. */
-function reportValue({ print }: Invocation, { value }: Pair): void {
+function reportValue({ print }: Invocation, { value }: Pair, source: string): void {
   if (print.isInteractive) {
-    print.line(value.length === 0 ? print.colors.dim('(empty value)') : formatBytes(value));
+    const text = value.length === 0 ? print.colors.dim('(empty value)') : formatBytes(value);
+    print.line(text + print.colors.dim(source));
     return;
   }
   print.bytes(value);

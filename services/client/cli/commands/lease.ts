@@ -6,7 +6,7 @@ import { ExitCode, UsageError } from '../exit-code.js';
 import { bytesJson } from '../../library/results.js';
 import { parseLeaseId, parseSeconds } from '../option-values.js';
 import { withSubcommands, type Actions } from '../subcommands.js';
-import { reportWritten } from '../output/results.js';
+import { formatSource, reportWritten } from '../output/results.js';
 
 const AUTO_ASSIGNED_ID = 0;
 
@@ -75,7 +75,10 @@ async function grant(invocation: Invocation, argument: string, { id }: Options):
   const { print } = invocation;
   const { lease: grantedId, requestId } = granted;
   if (print.isJson) print.json({ ok: true, lease: grantedId, ttl: granted.ttl, requestId });
-  else if (print.isInteractive) print.line(`lease ${grantedId}, for ${granted.ttl} s`);
+  else if (print.isInteractive)
+    print.line(
+      `lease ${grantedId}, for ${granted.ttl} s${print.colors.dim(await formatSource(invocation, granted))}`,
+    );
   else print.line(String(grantedId));
   return ExitCode.ok;
 }
@@ -85,7 +88,7 @@ async function revoke(invocation: Invocation, argument: string): Promise<ExitCod
   const client = await invocation.client();
   const startedMs = invocation.cli.now();
   const result = await client.lease.revoke(id, invocation.writeOptions());
-  reportWritten(invocation, 'OK', result, startedMs);
+  await reportWritten(invocation, 'OK', result, startedMs);
   return ExitCode.ok;
 }
 

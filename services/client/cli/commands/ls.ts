@@ -6,7 +6,7 @@ import { readPages } from '../pages.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { bytesJson } from '../../library/results.js';
-import { pairJson } from '../output/results.js';
+import { formatSource, pairJson } from '../output/results.js';
 import { parseMoment, resolveMoment, type Moment } from '../moment.js';
 import { parseWholeNumber } from '../option-values.js';
 import type { Command } from '../command.js';
@@ -48,10 +48,13 @@ async function reportCount(
   range: RangeOptions,
 ): Promise<void> {
   const client = await invocation.client();
-  const { count, revision } = await client.range({ prefix }, { ...range, countOnly: true });
+  const { count, revision, servedBy } = await client.range(
+    { prefix },
+    { ...range, countOnly: true },
+  );
   const { print } = invocation;
   if (print.isJson) print.json({ count, revision });
-  else print.line(String(count));
+  else print.line(`${count}${print.colors.dim(await formatSource(invocation, { servedBy }))}`);
 }
 
 /** Prints each page when it arrives, so a list may have any size. Only `json` is one document, and is written at the end. */
@@ -68,12 +71,14 @@ async function reportPairs(
   let listed = 0;
   let count = 0;
   let revision = 0;
+  const nodes = new Set<number>();
   for await (const page of readPages(await invocation.client(), { prefix }, limit, range)) {
     const { pairs } = page;
     // The last page counts the keys from its start to the end of the range.
     count = listed + page.count;
     listed += pairs.length;
     revision = page.revision;
+    if (page.servedBy !== undefined) nodes.add(page.servedBy);
     if (print.format === 'json') collected.push(...pairs);
     else if (print.format === 'ndjson') for (const pair of pairs) print.json(asJson(pair));
     else if (print.format === 'raw')
@@ -83,7 +88,10 @@ async function reportPairs(
     if (page.more) await invocation.cli.stdout.flush?.();
   }
   if (print.format === 'json') print.json({ revision, count, pairs: collected.map(asJson) });
-  if (print.isInteractive) reportTotal(invocation, listed, count, revision);
+  if (print.isInteractive) {
+    const source = await formatSource(invocation, { servedBy: [...nodes] });
+    print.line(print.colors.dim(formatTotal(listed, count, revision) + source));
+  }
 }
 
 /** Prints the unchanged bytes of the key and of the value, each on its own line. */
@@ -95,10 +103,10 @@ function reportRaw({ print }: Invocation, pair: Pair, keysOnly: boolean): void {
   print.bytes(LINE_FEED);
 }
 
-function reportTotal({ print }: Invocation, listed: number, count: number, revision: number): void {
+function formatTotal(listed: number, count: number, revision: number): string {
   const keys = count === 1 ? '1 key' : `${count} keys`;
   const limitNote = listed < count ? `, of which the first ${listed} are shown` : '';
-  print.line(print.colors.dim(`${keys} at rev ${revision}${limitNote}`));
+  return `${keys} at rev ${revision}${limitNote}`;
 }
 
 function pairRow({ key, value, modRevision, version }: Pair): readonly string[] {

@@ -33,7 +33,7 @@ export const set: Command<[string, string], { ttl?: number; lease?: LeaseId }> =
       ...(ttl === undefined ? {} : { ttl }),
       ...(lease === undefined ? {} : { lease }),
     });
-    reportWritten(invocation, 'OK', result, startedMs, { lease: result.lease ?? lease });
+    await reportWritten(invocation, 'OK', result, startedMs, { lease: result.lease ?? lease });
     return ExitCode.ok;
   },
 };

@@ -1,31 +1,55 @@
 /** Prints the results that several commands share, so that a write or a missing key looks the same in all of them. */
-import type { Change, Pair, Written } from '../../index.js';
+import type { Change, Pair, Served, Written } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { bytesJson } from '../../library/results.js';
+
+/** The answer is there already, so it does not wait long for a name. */
+const NAME_TIMEOUT_MS = 1_000;
+
+/**
+ * Returns a suffix such as ` (from bob)` on a terminal, and otherwise nothing. It never fails, because the request has
+ * succeeded: without a name, it shows the id.
+ */
+export async function formatSource(
+  invocation: Invocation,
+  { servedBy }: { readonly servedBy: number | readonly number[] },
+  ...details: string[]
+): Promise<string> {
+  if (!invocation.print.isInteractive) return '';
+  const services = await invocation.services(NAME_TIMEOUT_MS).catch(() => null);
+  const names = [servedBy]
+    .flat()
+    .map((id) => services?.all.find(({ node }) => node?.id === id)?.name ?? `node ${id}`);
+  return ` (${[`from ${names.join(' and ')}`, ...details].join(', ')})`;
+}
 
 /**
  * Reports a key that does not exist. Scripts must be able to tell it from an empty value, so it has its own exit code,
  * and only the JSON formats write to standard output.
  */
-export function reportMissing(invocation: Invocation, argument: string): ExitCode {
+export async function reportMissing(
+  invocation: Invocation,
+  argument: string,
+  served?: Served,
+): Promise<ExitCode> {
   const { print, settings } = invocation;
   if (print.isJson) {
     print.json({ found: false, [settings.keysAreBase64 ? 'key64' : 'key']: argument });
   } else {
-    print.note(`no such key: ${argument}`);
+    print.note(`no such key: ${argument}${served ? await formatSource(invocation, served) : ''}`);
   }
   return ExitCode.negative;
 }
 
-/** Reports a write, as in `OK rev 12 (2.1 ms)`. Only a terminal shows the time, and only JSON has `extraFields`. */
-export function reportWritten(
+/** Reports a write, as in `OK rev 12 (from ada, 2.1 ms)`. A pipe gets no brackets, and only JSON has `extraFields`. */
+export async function reportWritten(
   invocation: Invocation,
   label: string,
   written: Written,
   startedMs: number,
   extraFields: Readonly<Record<string, unknown>> = {},
-): void {
+): Promise<void> {
   const { print } = invocation;
   // `pairsOmitted` is set if the write succeeded, but the pairs that it read are no longer available.
   const { revision, requestId, pairsOmitted } = written;
@@ -43,9 +67,9 @@ export function reportWritten(
       });
       return;
     case 'table': {
-      const took = `(${(invocation.cli.now() - startedMs).toFixed(1)} ms)`;
-      const time = print.isInteractive ? ` ${print.colors.dim(took)}` : '';
-      print.line(`${print.colors.green(label)} rev ${revision}${time}`);
+      const took = `${(invocation.cli.now() - startedMs).toFixed(1)} ms`;
+      const source = await formatSource(invocation, written, took);
+      print.line(`${print.colors.green(label)} rev ${revision}${print.colors.dim(source)}`);
     }
   }
 }

@@ -94,7 +94,7 @@ describe('the prompt', () => {
 
     await desk.type(`set 1 1${ENTER}`, 'OK rev 2');
     await desk.shows('relevo> ');
-    expect(await desk.type(`get 1${ENTER}`, 'relevo> ')).toContain('1\n');
+    expect(await desk.type(`get 1${ENTER}`, 'relevo> ')).toContain('1 (from node 1)\n');
     expect(await desk.type(`get 2${ENTER}`, 'relevo> ')).toContain('no such key: 2');
 
     await desk.type(CTRL_D, '');

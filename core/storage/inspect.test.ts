@@ -19,7 +19,7 @@ function written(seed: number, entryTerm = 1): StorageHarness {
 
 const inspected = (bench: StorageHarness): Inspection => bench.disk.runStart(inspect());
 
-test('an inspection tells what is committed, what is confirmed, and what is not', () => {
+test('an inspection tells what is committed, what is synced, and what is not', () => {
   const bench = written(1);
   const before = JSON.stringify(bench.disk.files());
 
@@ -28,9 +28,9 @@ test('an inspection tells what is committed, what is confirmed, and what is not'
   expect(found.entries.map(({ index, status, line }) => [index, status, line])).toEqual([
     [1, 'committed', 2],
     [2, 'committed', 3],
-    [3, 'confirmed', 4],
-    [4, 'unconfirmed', 7],
-    [5, 'unconfirmed', 8],
+    [3, 'synced', 4],
+    [4, 'written', 7],
+    [5, 'written', 8],
   ]);
   expect(found.notes.map(({ synced, committed, line }) => [synced, committed, line])).toEqual([
     [3, 0, 5],
@@ -39,7 +39,7 @@ test('an inspection tells what is committed, what is confirmed, and what is not'
   expect(found).toMatchObject({
     identity: { name: 'ada', nodeId: 1 },
     vote: { term: 2, votedFor: 3 },
-    confirmed: 3,
+    synced: 3,
     committed: 2,
     bad: null,
     verdict: { code: 'sound' },

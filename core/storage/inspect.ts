@@ -35,10 +35,10 @@ import { listDirectory, readFile, readParts, type Steps } from './disk/steps.js'
 import type { ExpectedIdentity, Identity, Owner, Recovered, StateReader } from './types.js';
 
 /**
- * An entry is `committed`, or only `confirmed` as synced. A restart after a crash may remove an `unconfirmed` entry.
+ * An entry is `committed`, or only `synced`. A restart after a crash may remove an entry that is only `written`.
  * The status comes from the notes: the log lines in which a node records how far it has synced and committed.
  */
-export type EntryStatus = 'committed' | 'confirmed' | 'unconfirmed';
+export type EntryStatus = 'committed' | 'synced' | 'written';
 
 export interface InspectedEntry {
   readonly index: number;
@@ -97,7 +97,7 @@ export interface Inspection {
   readonly entries: readonly InspectedEntry[];
   readonly notes: readonly InspectedNote[];
   /** The highest indexes that the log records as synced and as committed. */
-  readonly confirmed: number;
+  readonly synced: number;
   readonly committed: number;
   /** The first invalid line, or null. */
   readonly bad: (BadLine & { readonly isDamage: boolean }) | null;
@@ -145,7 +145,7 @@ export function* inspect(linesMax = Infinity, reader = NO_READER): Steps<Inspect
     base: scan.base.index,
     last: scan.last.index,
     ...log,
-    confirmed: scan.confirmed,
+    synced: scan.confirmed,
     committed: scan.committed,
     bad: scan.bad ? { ...scan.bad, isDamage: isDamaged(scan, RULES) } : null,
     snapshots,
@@ -235,7 +235,8 @@ export function* readEntries(
   if (segment.validBytes === 0) return [];
   const bytes = (yield* readFile(segment.path))?.subarray(0, segment.size);
   if (bytes === undefined || hex(crc32(bytes)) !== segment.checksum) return null;
-  return withoutNotes(parseLines(segment, bytes, inspection, 0));
+  const progress = { committed: inspection.committed, confirmed: inspection.synced };
+  return withoutNotes(parseLines(segment, bytes, progress, 0));
 }
 
 function* withoutNotes(lines: Iterable<InspectedEntry | InspectedNote>): Iterable<InspectedEntry> {
@@ -273,7 +274,7 @@ function* parseLines(
 
 function classifyEntry(index: number, { committed, confirmed }: Progress): EntryStatus {
   if (index <= committed) return 'committed';
-  return index <= confirmed ? 'confirmed' : 'unconfirmed';
+  return index <= confirmed ? 'synced' : 'written';
 }
 
 /** Runs recovery up to its first write. Recovery checks everything before that, so the verdict is known by then. */

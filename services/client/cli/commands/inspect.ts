@@ -1,5 +1,5 @@
 /**
- * `relevo inspect` shows the identity, vote, log and snapshots in data directories, and finds damage and contradictions
+ * `relevo inspect` shows the writes, vote, log and snapshots in data directories, and finds damage and contradictions
  * between them. It only reads, so the nodes may keep running. `../inspect/` implements `--follow` and `--cluster`.
  */
 import { Option } from 'commander';
@@ -13,17 +13,15 @@ import {
   type Inspection,
   type NamedInspection,
   type EntryStatus,
+  type InspectedEntry,
 } from '../../../../core/storage/index.js';
 import type { Invocation } from '../invocation.js';
 import { streamDirectory } from '../files/disk-operations.js';
 import { compareNodes } from '../inspect/compare-nodes.js';
-import {
-  inspectDirectory,
-  describeKeysFile,
-  findLocalDirectories,
-  readLog,
-} from '../files/data-directory.js';
-import { describeEntry } from '../inspect/entry-description.js';
+import { inspectDirectory, describeKeysFile, readLog } from '../files/data-directory.js';
+import { findDirectories } from '../files/node-directories.js';
+import { MemberNames } from '../inspect/member-names.js';
+import { describeEntry, isClientWrite } from '../inspect/entry-description.js';
 import { followLog } from '../inspect/follow-log.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { formatTable, type Printer } from '../output/printer.js';
@@ -32,13 +30,18 @@ import type { Command } from '../command.js';
 
 const DEFAULT_ENTRY_COUNT = 10;
 
-/** The legend for entries that are not committed yet. */
-const STATUS_LEGEND: Readonly<Record<Exclude<EntryStatus, 'committed'>, string>> = {
-  confirmed: 'the entry is on disk, but the log does not say yet that it is committed',
-  unconfirmed: 'the entry may not be synced to disk, so a crash could lose it',
+const STATES: Readonly<Record<EntryStatus, string>> = {
+  committed: 'committed',
+  synced: 'uncommitted',
+  written: 'uncommitted, unsynced',
 };
 
+interface Directory extends NamedInspection {
+  readonly names: MemberNames;
+}
+
 interface InspectOptions {
+  readonly all?: true;
   readonly follow?: true;
   readonly cluster?: true;
   readonly json?: true;
@@ -49,17 +52,20 @@ interface InspectOptions {
 export const inspect: Command<[string[]], InspectOptions> = {
   name: 'inspect',
   aliases: ['log'],
-  usage: '[directories...]',
+  usage: '[names...]',
+  completes: 'node',
   summary:
-    'show the log of a data directory (default: DATA_DIR), or compare nodes; exit code 1 if one is damaged or they differ',
+    'show and compare the Raft logs of nodes (default: all on this host) or of data directories; exit code 1 if one is damaged or they differ',
   options(parser) {
     parser
+      .option('-a, --all', 'show all kinds of entries, and not only the writes of clients')
       .option('-f, --follow', 'show new log entries as they are written, until you press Ctrl+C')
       .addOption(
         new Option('--cluster', 'compare the keys of all nodes; works from any host').conflicts([
           'follow',
           'snapshot',
           'entries',
+          'all',
         ]),
       )
       .option('--json', 'print JSON')
@@ -76,20 +82,20 @@ export const inspect: Command<[string[]], InspectOptions> = {
         ]),
       );
   },
-  async run(invocation, [pathArguments], options) {
+  async run(invocation, [words], options) {
     const isJson = options.json === true || invocation.print.isJson;
     if (options.cluster === true) {
-      if (pathArguments.length > 0)
-        throw new UsageError('--cluster asks the nodes, and takes no directory');
+      if (words.length > 0)
+        throw new UsageError('--cluster asks the nodes, and takes no directory or name');
       return compareNodes(invocation, isJson);
     }
-    const paths = pathArguments.length > 0 ? pathArguments : findLocalDirectories(invocation.cli);
+    const paths = await findDirectories(invocation, words);
     if (options.follow !== true) return printDirectories(invocation, paths, options, isJson);
     const [name = '', ...others] = paths;
     if (others.length > 0) {
-      throw new UsageError(`--follow takes one directory, such as: inspect --follow ${name}`);
+      throw new UsageError(`--follow takes one node, such as: inspect --follow ${name}`);
     }
-    return followLog(invocation, name, options.entries, isJson);
+    return followLog(invocation, name, options, isJson);
   },
 };
 
@@ -99,10 +105,12 @@ async function printDirectories(
   options: InspectOptions,
   isJson: boolean,
 ): Promise<ExitCode> {
-  const directories = paths.map((name) => ({
-    name,
-    inspection: inspectDirectory(name, options.entries),
-  }));
+  const directories = paths.map((name): Directory => {
+    const names = new MemberNames();
+    const inspection = inspectDirectory(name, options.entries, names);
+    if (inspection.identity) names.set(inspection.identity.nodeId, inspection.identity.name);
+    return { name, inspection, names };
+  });
   const comparison =
     directories.length > 1
       ? compare(directories, ({ name, inspection }) => readLog(name, inspection))
@@ -110,7 +118,10 @@ async function printDirectories(
   const { print } = invocation;
   if (isJson) {
     const json = JSON.stringify(
-      { directories, comparison },
+      {
+        directories: directories.map(({ name, inspection }) => ({ name, inspection })),
+        comparison,
+      },
       null,
       print.format === 'ndjson' ? 0 : 2,
     );
@@ -127,16 +138,17 @@ async function printDirectories(
 
 async function printDirectory(
   invocation: Invocation,
-  { name, inspection }: NamedInspection,
+  directory: Directory,
   options: InspectOptions,
 ): Promise<void> {
   const { print } = invocation;
+  const { name, inspection } = directory;
   const { verdict } = inspection;
   print.line(`${print.colors.bold(name)}: ${verdict.message}`);
-  const rows = [...identityRows(inspection), ...logRows(inspection), ...snapshotRows(inspection)];
-  rows.push(['keys', `${KEYS}, ${describeKeysFile(name)}`]);
+  printEntries(print, directory, options);
+  const rows = [voteRow(directory), ...logRows(inspection), ...snapshotRows(inspection)];
+  rows.push(['keys', `${KEYS}, ${describeKeysFile(name)}`], identityRow(inspection));
   for (const [title, text] of rows) print.line(`  ${title.padEnd(11)}${text}`);
-  printEntries(print, inspection);
   if (options.snapshot !== true) return;
   const newest = inspection.snapshots.find(({ fault }) => fault === null);
   print.line(newest === undefined ? '  there is no snapshot yet' : `  lines of ${newest.path}:`);
@@ -150,28 +162,30 @@ async function printDirectory(
 
 type Row = readonly [title: string, text: string];
 
-function identityRows({ identity, vote }: Inspection): readonly Row[] {
-  const rows: Row[] = [];
-  if (identity === null) rows.push(['identity', 'none']);
-  else {
-    const { name, nodeId, clusterId, storeId, format } = identity;
-    const node = `${name}, node ${nodeId} of cluster ${clusterId}`;
-    rows.push(['identity', `${node}, store ${storeId}, format ${format}`]);
-  }
-  if (vote === null) return [...rows, ['vote', 'none']];
-  const choice = vote.votedFor === null ? 'not voted' : `voted for ${vote.votedFor}`;
-  return [...rows, ['vote', `term ${vote.term}, ${choice}`]];
+function identityRow({ identity }: Inspection): Row {
+  if (identity === null) return ['identity', 'none'];
+  const { name, nodeId, clusterId, storeId, format } = identity;
+  return [
+    'identity',
+    `${name}, node ${nodeId} of cluster ${clusterId}, store ${storeId}, format ${format}`,
+  ];
+}
+
+function voteRow({ inspection: { vote }, names }: Directory): Row {
+  if (vote === null) return ['vote', 'none'];
+  const choice = vote.votedFor === null ? 'not voted' : `voted for ${names.nameOf(vote.votedFor)}`;
+  return ['vote', `current term ${vote.term}, ${choice}`];
 }
 
 function logRows(inspection: Inspection): readonly Row[] {
-  // The log begins after the index `base`, and is synced up to `confirmed`. `bad` is its first invalid line.
-  const { base, last, committed, confirmed, segments, bad } = inspection;
+  // The log begins after the index `base`. `bad` is its first invalid line.
+  const { base, last, committed, synced, segments, bad } = inspection;
   const rows: Row[] = [
     [
       'log',
       last === base
         ? `no entries after ${base}`
-        : `entries ${base + 1} to ${last}; committed to ${committed}, synced to ${confirmed}`,
+        : `entries ${base + 1} to ${last}; commit index ${committed}, synced to ${synced}`,
     ],
     ...segments.map((file): Row => ['', `${file.path}, ${file.size} bytes, crc ${file.checksum}`]),
   ];
@@ -187,19 +201,46 @@ function snapshotRows({ snapshots }: Inspection): readonly Row[] {
   });
 }
 
-function printEntries(print: Printer, { entries }: Inspection): void {
-  if (entries.length === 0) return;
-  const rows = entries.map(({ index, term, status, text }) => {
-    return [String(index), String(term), status, describeEntry(extractContent(text))];
-  });
-  for (const line of formatTable(['INDEX', 'TERM', 'STATE', 'ENTRY'], rows)) {
-    print.line(`  ${line}`);
-  }
-  for (const status of ['confirmed', 'unconfirmed'] as const) {
-    if (entries.some((entry) => entry.status === status)) {
-      print.line(`  ${print.colors.dim(`${status}: ${STATUS_LEGEND[status]}`)}`);
+function printEntries(print: Printer, directory: Directory, options: InspectOptions): void {
+  if (options.entries === 0) return;
+  const { inspection, names } = directory;
+  const entries = options.all ? inspection.entries : readNewestWrites(directory, options.entries);
+  const rows = entries.map(({ index, term, status, text }) => [
+    String(index),
+    String(term),
+    STATES[status],
+    describeEntry(extractContent(text), names.nameOf),
+  ]);
+  if (rows.length > 0)
+    for (const line of formatTable(['INDEX', 'TERM', 'STATE', 'ENTRY'], rows))
+      print.line(`  ${line}`);
+  const note = (text: string): void => print.line(`  ${print.colors.dim(`(${text})`)}`);
+  if (entries.some(({ status }) => status !== 'committed'))
+    note('uncommitted: as far as this log says; a new leader may replace the entry');
+  if (entries.some(({ status }) => status === 'written'))
+    note('unsynced: the entry may not be on the disk yet, so a crash could lose it');
+  if (!options.all && inspection.last > inspection.base)
+    note(
+      `${rows.length > 0 ? 'the newest' : 'no'} writes of clients; --all also shows no-ops, sessions and more`,
+    );
+}
+
+/** Reads the files of the log from the newest to the oldest, until it has `count` writes. */
+function readNewestWrites(
+  { name, inspection }: Directory,
+  count: number,
+): readonly InspectedEntry[] {
+  let writes: InspectedEntry[] = [];
+  for (const segment of inspection.segments.toReversed()) {
+    const missing = count - writes.length;
+    if (missing === 0) break;
+    const older: InspectedEntry[] = [];
+    for (const entry of readLog(name, { ...inspection, segments: [segment] })) {
+      if (isClientWrite(extractContent(entry.text)) && older.push(entry) > missing) older.shift();
     }
+    writes = [...older, ...writes];
   }
+  return writes;
 }
 
 function printComparison(print: Printer, { positions, differences }: Comparison): void {

@@ -100,14 +100,15 @@ export function explainReadError(directory: string, error: unknown): unknown {
 }
 
 /** Reads and verifies the whole directory, and keeps only the newest entries. Throws a UsageError if it cannot be read. */
-export function inspectDirectory(directory: string, entriesMax: number): Inspection {
+export function inspectDirectory(
+  directory: string,
+  entriesMax: number,
+  reader = new FormatLevelCheck(PROGRAM.formatMax),
+): Inspection {
   for (let attempt = 1; ; attempt++) {
     checkReadable(directory);
     const namesBefore = joinFileNames(directory);
-    const inspection = readOrRefuse(
-      directory,
-      inspectSteps(entriesMax, new FormatLevelCheck(PROGRAM.formatMax)),
-    );
+    const inspection = readOrRefuse(directory, inspectSteps(entriesMax, reader));
     // A running node may replace files during the read, which looks like damage. So retry if the file names changed.
     const isReliable = isIntact(inspection) || joinFileNames(directory) === namesBefore;
     if (isReliable || attempt === INSPECT_ATTEMPTS_MAX) return inspection;

@@ -4,9 +4,9 @@ const auth = (members: string): string => `"auth":{${members}}`;
 const PERMISSION = '"permission":{"key":"app/","end":"app0","access":"read"}';
 
 test.each([
-  ['"empty":{}', 'a new leader begins its term'],
+  ['"empty":{}', 'no-op: a new leader begins its term'],
   ['"snapshot":{}', 'every node writes a snapshot'],
-  ['"membership":{"voters":[1,2],"learners":[3]}', 'the voters are 1, 2; the learners are 3'],
+  ['"membership":{"voters":[1,2],"learners":[3]}', 'the voters are ada, bob; the learners are cy'],
   ['"put":{"key":"x","value":"1"},"session":5,"seq":1,"low":1,"sum":7', 'put x = 1'],
   ['"put":{"key":"x","value":"a\\nb","lease":9},"user":"ada"', 'put x = a\\nb (lease 9) (by ada)'],
   [
@@ -44,5 +44,5 @@ test.each([
   ],
   ['"of-a-later-release":{}', 'an entry that this release cannot read'],
 ])('%s', (content, words) => {
-  expect(describeEntry(content)).toBe(words);
+  expect(describeEntry(content, (id) => ['ada', 'bob', 'cy'][id - 1] ?? '')).toBe(words);
 });

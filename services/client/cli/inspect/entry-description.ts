@@ -5,22 +5,37 @@ import { printableLine } from '../../../../core/text/safe-text.js';
 
 const UNREADABLE = 'an entry that this release cannot read';
 
+/** Whether a client has asked for this entry. An unreadable entry may be a write, so it counts as one. */
+export function isClientWrite(content: string): boolean {
+  const body = parseBody(content);
+  if (body?.kind !== 'command') return body === null;
+  try {
+    const command = decodeCommand(body.text);
+    if (command.kind !== 'write') return false;
+    return command.operation.kind !== 'compact' || command.operation.auto !== true;
+  } catch (error) {
+    if (error instanceof CommandMalformed) return true;
+    throw error;
+  }
+}
+
 /**
  * Returns a line that is safe for a terminal, such as `put x = 1`. `content` is the text of the entry without its
  * index, term and checksum.
  */
-export function describeEntry(content: string): string {
+export function describeEntry(content: string, nameOf: (id: number) => string): string {
   const body = parseBody(content);
   if (body === null) return UNREADABLE;
   switch (body.kind) {
     case 'empty':
-      return 'a new leader begins its term';
+      return 'no-op: a new leader begins its term';
     case 'snapshot':
       return 'every node writes a snapshot';
     case 'membership': {
       const { voters, learners } = body.membership;
-      const others = learners.length === 0 ? '' : `; the learners are ${learners.join(', ')}`;
-      return `the voters are ${voters.join(', ')}${others}`;
+      const others =
+        learners.length === 0 ? '' : `; the learners are ${learners.map(nameOf).join(', ')}`;
+      return `the voters are ${voters.map(nameOf).join(', ')}${others}`;
     }
     case 'command':
       try {

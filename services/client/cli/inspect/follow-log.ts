@@ -3,28 +3,42 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { LogTail, type LogEvent } from '../../../../core/storage/index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
-import { checkReadable, explainReadError, readOrRefuse } from '../files/data-directory.js';
+import {
+  checkReadable,
+  explainReadError,
+  inspectDirectory,
+  readOrRefuse,
+} from '../files/data-directory.js';
 import { streamDirectory } from '../files/disk-operations.js';
-import { describeEntry } from './entry-description.js';
+import { describeEntry, isClientWrite } from './entry-description.js';
+import { MemberNames } from './member-names.js';
 
 const POLL_MS = 100;
 
-/** Prints the `count` newest entries, and then each new one until Ctrl+C. */
+/** Prints the `count` newest writes, and then each new one until Ctrl+C. `all` and JSON have the other entries too. */
 export async function followLog(
   { print, signal, cli }: Invocation,
   directory: string,
-  count: number,
+  { entries: count, all }: { readonly entries: number; readonly all?: true },
   isJson: boolean,
 ): Promise<ExitCode> {
   checkReadable(directory);
   const tail = new LogTail();
-  const show = (event: LogEvent): void =>
-    print.line(isJson ? formatJson(event) : formatText(event));
+  const showsAll = all === true || isJson;
+  const names = new MemberNames();
+  if (showsAll) inspectDirectory(directory, 0, names);
+  const isShown = (event: LogEvent): boolean =>
+    showsAll || event.type !== 'entry' || isClientWrite(event.content);
+  const show = (event: LogEvent): void => {
+    if (event.type === 'entry') names.addCommand(event.content);
+    if (isShown(event)) print.line(isJson ? formatJson(event, names) : formatText(event, names));
+  };
   const earlier: LogEvent[] = [];
   readOrRefuse(
     directory,
     tail.read((event) => {
-      if (earlier.push(event) > 2 * count) earlier.splice(0, earlier.length - count);
+      if (isShown(event) && earlier.push(event) > 2 * count)
+        earlier.splice(0, earlier.length - count);
     }),
   );
   if (!isJson) print.line(print.colors.dim(formatRow('INDEX', 'TERM', 'ENTRY')));
@@ -42,10 +56,14 @@ export async function followLog(
 const formatRow = (index: string, term: string, description: string): string =>
   `${index.padEnd(7)}  ${term.padEnd(4)}  ${description}`;
 
-function formatText(event: LogEvent): string {
+function formatText(event: LogEvent, { nameOf }: MemberNames): string {
   switch (event.type) {
     case 'entry':
-      return formatRow(String(event.index), String(event.term), describeEntry(event.content));
+      return formatRow(
+        String(event.index),
+        String(event.term),
+        describeEntry(event.content, nameOf),
+      );
     case 'replaced':
       return `(the entries from ${event.from} on were not committed; those of a new leader replace them)`;
     case 'skipped':
@@ -53,8 +71,8 @@ function formatText(event: LogEvent): string {
   }
 }
 
-function formatJson(event: LogEvent): string {
+function formatJson(event: LogEvent, { nameOf }: MemberNames): string {
   if (event.type !== 'entry') return JSON.stringify(event);
   const { type, index, term, content } = event;
-  return JSON.stringify({ type, index, term, words: describeEntry(content) });
+  return JSON.stringify({ type, index, term, words: describeEntry(content, nameOf) });
 }

@@ -39,7 +39,8 @@ interface Leadership {
 export function evaluateHealth(reports: readonly ReportedNode[]): EvaluatedCluster {
   const leadership = findLeadership(reports);
   const nodes = reports.map((node): NodeView => {
-    const problem = checkConnection(node) ?? reportedProblem(node) ?? checkLeader(node, leadership);
+    const problem =
+      checkConnection(node) ?? reportedProblem(node) ?? checkLeader(node, leadership, reports);
     const displayedProblem = problem ?? checkStateDifference(node);
     return {
       ...node,
@@ -123,7 +124,11 @@ function checkStateDifference(node: ReportedNode): Problem | null {
 }
 
 /** Reports a node that knows no leader, or is not in the term of the newest leader. */
-function checkLeader({ state }: ReportedNode, leadership: Leadership | null): Problem | null {
+function checkLeader(
+  { state }: ReportedNode,
+  leadership: Leadership | null,
+  reports: readonly ReportedNode[],
+): Problem | null {
   if (state === undefined || state.leader === NO_LEADER || leadership === null) {
     return {
       code: 'no-leader',
@@ -132,6 +137,8 @@ function checkLeader({ state }: ReportedNode, leadership: Leadership | null): Pr
     };
   }
   if (state.leader === leadership.leader && state.term === leadership.term) return null;
-  const message = `it follows node ${state.leader} in term ${state.term}, but the others follow node ${leadership.leader} in term ${leadership.term}`;
+  const nameOf = (id: number): string =>
+    reports.find((each) => each.state?.nodeId === id)?.state?.name || `node ${id}`;
+  const message = `it follows ${nameOf(state.leader)} in term ${state.term}, but the others follow ${nameOf(leadership.leader)} in term ${leadership.term}`;
   return { code: 'other-leader', message };
 }

@@ -83,13 +83,13 @@ test('a healthy cluster has no findings', async () => {
     'peer certificate',
     'disk space',
     'disk latency',
-    'clock of node 6788',
+    'clock of bob',
     'health',
     'releases',
   ]) {
     expect(looked).toContain(what);
   }
-  expect(named(found, 'port for peers of node 6788')?.seen).toMatch(/connected to/);
+  expect(named(found, 'port for peers of bob')?.seen).toMatch(/connected to/);
 });
 
 test.each(['node', 'proxy', 'client'] as const)(
@@ -134,8 +134,8 @@ test('the wrong cluster, a list of other nodes and a node that is gone are told 
   // One more failure would stop writes.
   expect(exit).toBe(6);
   expect(named(found, 'cluster')).toMatchObject({ grade: 'bad' });
-  expect(named(found, 'port for clients of node 6789')?.seen).toMatch(/connection refused/);
-  expect(named(found, 'clock of node 6789')?.grade).toBe('skipped');
+  expect(named(found, 'port for clients of cy')?.seen).toMatch(/connection refused/);
+  expect(named(found, 'clock of cy')?.grade).toBe('skipped');
   expect(named(found, 'node cy')).toMatchObject({ grade: 'bad', seen: 'unreachable' });
   expect(named(found, 'health')?.seen).toContain('one more failure stops writes');
   await cluster.start('cy');

@@ -44,7 +44,7 @@ export function resolveNewMember(
     return { ...requested, id: existing.id };
   const duplicate = existing.address === address ? `address ${address}` : `name ${name}`;
   throw new PreconditionFailed(
-    `node ${existing.id} already has the ${duplicate}; choose another, or first run: relevo member remove ${existing.id}`,
+    `a member already has the ${duplicate}; choose another, or first run: relevo member remove ${existing.name || existing.id}`,
   );
 }
 
@@ -114,10 +114,10 @@ export function joinInstructions(
       ];
   const promoteStep = [
     'Make it a voter:',
-    indent(`${invocation.cli.command} member promote ${id}`),
+    indent(`${invocation.cli.command} member promote ${name || id}`),
   ];
   const steps = [...(hasTls ? [certificateStep] : []), startStep, promoteStep];
-  const label = name === '' ? `node ${id}` : `${name} (node ${id})`;
+  const label = name || `node ${id}`;
   const numbered = steps.map((lines, index) => `${index + 1}. ${lines.join('\n')}\n`);
   return `${label} is a learner now: it does not vote yet.\n${numbered.join('')}`;
 }

@@ -227,6 +227,11 @@ export function findNodeName({ nodes }: ClusterResponse, id: number): string {
   return nodes.find(({ state }) => state?.nodeId === id)?.state?.name || `node ${id}`;
 }
 
+/** Replaces `#7` and `node 7` in the message of a node by the name of that node. */
+export function withNodeNames(message: string, nameOf: (id: number) => string): string {
+  return message.replace(/(?:#|\bnode )(\d+)\b/g, (_, id: string) => nameOf(Number(id)));
+}
+
 /** Makes all texts safe for a terminal, because they come from another program. */
 function escapeStrings<Answer>(answer: Answer): Answer {
   return JSON.parse(JSON.stringify(answer), (_name, value: unknown) =>

@@ -2,7 +2,6 @@
  * `relevo doctor` checks this host, its connections and the cluster, and prints each result (a finding) with a remedy.
  * This file selects the checks of `../doctor/` that fit the role of the host: node, proxy or client.
  */
-import { isDeepStrictEqual } from 'node:util';
 import {
   parseEndpoint,
   endpointText,
@@ -25,6 +24,7 @@ import {
   checkIdentity,
   combineNodeViews,
   currentNodes,
+  findName,
   type Answer,
   type ExpectedCluster,
 } from '../doctor/cluster.js';
@@ -92,7 +92,7 @@ interface CheckPlan {
   readonly addresses: readonly string[];
   /** The cluster that the settings describe. It is null for a client, which knows only endpoints. */
   readonly expected: ExpectedCluster | null;
-  /** The nodes that are the targets, if they differ from those of the settings. */
+  /** The nodes that are the targets, after the cluster was asked for its members. */
   readonly nodes?: readonly NodeAddress[];
   /** The id or the name that the cluster must have, or null for any cluster. */
   readonly clusterId: string | null;
@@ -131,16 +131,18 @@ async function runChecks(invocation: Invocation, role: HostRole): Promise<Doctor
   return { ...report, findings };
 }
 
-/** NODES still names a node after its replacement. The checks must then go to the current members. */
+/** NODES still names a node after its replacement. The checks must then go to the current members, by their names. */
 async function followMembers(
   invocation: Invocation,
   plan: CheckPlan,
   role: HostRole,
 ): Promise<CheckPlan> {
   if (plan.expected === null || plan.etcd !== null) return plan;
-  const nodes = currentNodes(plan.expected, (await queryTargets(invocation, plan)) ?? []);
-  if (isDeepStrictEqual(nodes, plan.expected.nodes)) return plan;
-  const targets = nodes.map((node) => nodeTarget(node, role === 'node'));
+  const answers = (await queryTargets(invocation, plan)) ?? [];
+  const nodes = currentNodes(plan.expected, answers);
+  const targets = nodes.map((node) =>
+    nodeTarget(node, role === 'node', findName(answers, node.id)),
+  );
   const addresses = nodes.map(({ host, port }) => endpointText(host, port));
   return { ...plan, nodes, targets, addresses };
 }
@@ -275,12 +277,16 @@ function memberTarget(address: string): Target {
 }
 
 /** `needsPeerPort` is true if this host is a node too. */
-function nodeTarget({ id, host, port, peerPort }: NodeAddress, needsPeerPort: boolean): Target {
+function nodeTarget(
+  { id, host, port, peerPort }: NodeAddress,
+  needsPeerPort: boolean,
+  name?: string,
+): Target {
   const ports = [
     { ...CLIENT_PORT, port, otherPort: peerPort },
     ...(needsPeerPort ? [{ ...PEER_PORT, port: peerPort, otherPort: port }] : []),
   ];
-  return { name: `node ${id}`, kind: 'node', host, ports, setting: 'NODES' };
+  return { name: name ?? `node ${id}`, kind: 'node', host, ports, setting: 'NODES' };
 }
 
 function checkNodeVersion(): Finding {

@@ -113,7 +113,7 @@ describe('add', () => {
     expect({ exit, asked }).toEqual({ exit: 0, asked: ['remove 3', 'add 4 10.0.0.4:6787'] });
     expect(out).toContain('4\tdee\tlearner\t10.0.0.4:6787\n');
     expect(err.split('\n')).toEqual([
-      'dee (node 4) is a learner now: it does not vote yet.',
+      'dee is a learner now: it does not vote yet.',
       '1. Start it on its host, with an empty data directory:',
       `     sudo bash install.sh follower ${LIST} --join --plaintext`,
       '   Or start a follower by hand, with these lines in its .env:',
@@ -124,7 +124,7 @@ describe('add', () => {
       '     CLUSTER_STATE=existing',
       '     PLAINTEXT=all',
       '2. Make it a voter:',
-      '     relevo member promote 4',
+      '     relevo member promote dee',
       '',
       '',
     ]);
@@ -154,10 +154,10 @@ test('promote waits until the node has the log, and tells after the time limit w
   members.push(member(4, 'dot', { learner: true, matchIndex: 0 }));
   const early = await world.run('member', 'promote', 'dot', '--wait', '1ms');
   expect(early.exit).toBe(2);
-  expect(early.err).toMatch(/node 4 has 0 entries\. Node 4 is still a learner; check that it runs/);
+  expect(early.err).toMatch(/dot has 0 entries\. dot is still a learner; check that it runs/);
   members = members.map((each) => (each.id === 4 ? { ...each, matchIndex: 2_000 } : each));
   const late = await world.run('member', 'promote', '4', '--wait', '1ms');
-  expect(late.err).toMatch(/node 4 has 2000 entries\. Node 4 is still a learner/);
+  expect(late.err).toMatch(/dot has 2000 entries\. dot is still a learner/);
   expect(asked).toEqual([]);
 
   const waiting = world.run('member', 'promote', '4');
@@ -174,7 +174,7 @@ test('promote says what to check while the node has no entries', async () => {
     return Promise.reject(new StatusUnavailable('#4 has no entries yet'));
   };
   const { err } = await world.run('member', 'promote', 'dot');
-  expect(err).toMatch(/^waiting: node 4 has no entries yet; .* runs at 10.0.0.4:2379/);
+  expect(err).toMatch(/^waiting: dot has no entries yet; .* runs at 10.0.0.4:2379/);
 });
 
 test('remove lets the leader hand over first', async () => {
@@ -237,10 +237,13 @@ test.each([
   [['add', 'dee'], /expected a name and an address, as in: member add dee 10.0.0.4/],
   [['add', '10.0.0.4', 'dee'], /"10.0.0.4" is not a name/],
   [['add', 'dee', 'a b'], /"a b" is not an address/],
-  [['add', 'bob', '10.0.0.4'], /node 2 already has the name bob; .*member remove 2/],
-  [['add', 'dee', '10.0.0.2:2379'], /node 2 already has the address 10.0.0.2:2379/],
+  [['add', 'bob', '10.0.0.4'], /a member already has the name bob; .*member remove bob/],
+  [
+    ['add', 'dee', '10.0.0.2:2379'],
+    /a member already has the address 10.0.0.2:2379; .*member remove bob/,
+  ],
   [['update', 'bob'], /expected member update NODE HOST:PORT/],
-  [['remove', 'eve'], /there is no member eve; the members are 1 \(ada\), 2 \(bob\), 3 \(cy\)/],
+  [['remove', 'eve'], /there is no member eve; the members are ada, bob, cy/],
   [['replace', 'eve'], /there is no member eve/],
   [['promote', '9'], /there is no member 9/],
 ])('member %j is wrong usage', async (words, text) => {

@@ -13,7 +13,12 @@ import type { Invocation } from '../invocation.js';
 import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
 import { joinInstructions, resolveNewMember } from '../cluster/new-member.js';
 import { parseDurationMs } from '../option-values.js';
-import { AdminRefused, findLeader, StatusUnavailable } from '../cluster/status-client.js';
+import {
+  AdminRefused,
+  findLeader,
+  StatusUnavailable,
+  withNodeNames,
+} from '../cluster/status-client.js';
 import { withSubcommands, type Actions } from '../subcommands.js';
 
 const DEFAULT_WAIT_MS = 600_000;
@@ -160,12 +165,12 @@ async function replace(
   const address = found?.address ?? '';
   if (found !== undefined && !found.learner) {
     await removeMember(invocation, id);
-    invocation.print.note(`node ${id}: removed`);
+    invocation.print.note(`${nameOf(before, id)}: removed`);
   }
   if (found === undefined || !found.learner) {
     await changeWithRetry(invocation, { type: ADD, id, address, name: found?.name ?? '' });
     invocation.print.note(
-      `node ${id}: added again, as a learner; if it does not run yet, start it with its empty disk`,
+      `${nameOf(before, id)}: added again, as a learner; if it does not run yet, start it with its empty disk`,
     );
   }
   return promoteMember(invocation, id, waitMs);
@@ -220,15 +225,16 @@ async function promoteMember(
       .changeMember({ type: PROMOTE, id, address: '' })
       .catch(describeRetryableError);
     if (typeof membersOrReason !== 'string') return membersOrReason;
+    const reason = withNodeNames(membersOrReason, (each) => nameOf(current, each));
     if (invocation.signal.aborted) throw new Interrupted();
     if (invocation.cli.now() >= deadline) {
       throw new PreconditionFailed(
-        `${membersOrReason}. Node ${id} is still a learner; check that it runs, and try again`,
+        `${reason}. ${nameOf(current, id)} is still a learner; check that it runs, and try again`,
       );
     }
     if (invocation.cli.now() >= nextProgressAt) {
       nextProgressAt += PROGRESS_INTERVAL_MS;
-      invocation.print.note(`waiting: ${membersOrReason}${startHint(found)}`);
+      invocation.print.note(`waiting: ${reason}${startHint(found)}`);
     }
     await pause(RETRY_INTERVAL_MS);
   }
@@ -240,11 +246,14 @@ function startHint({ matchIndex, address }: Member): string {
   return `; if this lasts, check that it runs at ${address || 'its address'}, and read its log`;
 }
 
-/** Returns the message of an error that a retry may solve, and rewrites `#7` as `node 7`. Rethrows other errors. */
+/** Returns the message of an error that a retry may solve. Rethrows other errors. */
 function describeRetryableError(error: unknown): string {
-  if (error instanceof StatusUnavailable) return error.message.replace(/#(\d+)/g, 'node $1');
+  if (error instanceof StatusUnavailable) return error.message;
   throw error;
 }
+
+const nameOf = ({ members }: MemberList, id: number): string =>
+  members.find((each) => each.id === id)?.name || `node ${id}`;
 
 const hasNameOrId = ({ id, name }: Member, nameOrId: string): boolean =>
   String(id) === nameOrId || name === nameOrId;
@@ -252,7 +261,7 @@ const hasNameOrId = ({ id, name }: Member, nameOrId: string): boolean =>
 function findMember({ members }: MemberList, nameOrId: string): Member {
   const found = members.find((each) => hasNameOrId(each, nameOrId));
   if (found !== undefined) return found;
-  const known = members.map(({ id, name }) => (name === '' ? String(id) : `${id} (${name})`));
+  const known = members.map(({ id, name }) => name || String(id));
   throw new UsageError(`there is no member ${nameOrId}; the members are ${known.join(', ')}`);
 }
 

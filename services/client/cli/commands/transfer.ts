@@ -3,7 +3,7 @@
  * section 3.10), for example before maintenance of the leader's host.
  */
 import { findNode, reportedServices } from '../cluster/services.js';
-import { findNodeName } from '../cluster/status-client.js';
+import { AdminRefused, findNodeName, withNodeNames } from '../cluster/status-client.js';
 import { ExitCode } from '../exit-code.js';
 import type { Command } from '../command.js';
 
@@ -18,7 +18,16 @@ export const transfer: Command<[string?]> = {
     const services = invocation.launcher?.services() ?? reportedServices(cluster);
     // With the id 0, the leader chooses its successor.
     const targetId = target === undefined ? 0 : (await findNode(services, target)).node.id;
-    const { leader, previous, term, tookMs: ms } = await invocation.transfer(targetId);
+    const {
+      leader,
+      previous,
+      term,
+      tookMs: ms,
+    } = await invocation.transfer(targetId).catch((error: unknown) => {
+      if (error instanceof AdminRefused)
+        error.message = withNodeNames(error.message, (id) => findNodeName(cluster, id));
+      throw error;
+    });
     const from = findNodeName(cluster, previous);
     const to = findNodeName(cluster, leader);
     const { print } = invocation;

@@ -65,6 +65,12 @@ export function checkClock(name: string, { aheadMs }: Answer): Finding {
   return warnFinding(subject, detail, remedy);
 }
 
+/** Returns the name of a node, if any answer has it. */
+export function findName(answers: readonly Answer[], id: number): string | undefined {
+  const nodes = answers.flatMap(({ view }) => view?.nodes ?? []);
+  return nodes.find(({ state }) => state?.nodeId === id && state.name)?.state?.name;
+}
+
 /** Merges what each node reports about itself. `answers` is in the order of `nodes`. Returns null if none answered. */
 export function combineNodeViews(
   nodes: readonly NodeAddress[],
@@ -73,13 +79,10 @@ export function combineNodeViews(
   const views = answers.flatMap(({ view }) => view ?? []);
   const [first] = views;
   if (first === undefined) return null;
-  const findName = (id: number): string =>
-    views.flatMap((view) => view.nodes).find(({ state }) => state?.nodeId === id && state.name)
-      ?.state?.name ?? '';
   const reports = nodes.map(({ id, host, port }, index) => {
     const selfReport = answers[index]?.view?.nodes.find(({ state }) => state?.nodeId === id);
     if (selfReport !== undefined) return selfReport;
-    const state = unknownNodeState(id, findName(id));
+    const state = unknownNodeState(id, findName(answers, id) ?? '');
     const address = `${host}:${port}`;
     return { state, address, connected: false, silentMs: 0, reads: 0, writes: 0 };
   });

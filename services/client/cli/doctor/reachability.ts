@@ -19,7 +19,7 @@ export interface Port extends Pick<Destination, 'port' | 'otherPort'> {
 
 /** A process that this host must be able to reach. */
 export interface Target extends Pick<Destination, 'kind' | 'host'> {
-  /** For example `node 6787`. */
+  /** For example `ada`, or `node 6787` if no node has reported the name. */
   readonly name: string;
   readonly ports: readonly Port[];
   /** The setting of this host that contains the address. */

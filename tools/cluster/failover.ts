@@ -3,7 +3,11 @@
  * `npm start` and the smoke test use it to show how long clients had to wait.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { findLeader, type ClusterResponse } from '../../services/client/cli/index.js';
+import {
+  FAILOVER_PROBE_KEY,
+  findLeader,
+  type ClusterResponse,
+} from '../../services/client/cli/index.js';
 import { RelevoError, type RelevoClient } from '../../services/client/index.js';
 import type { Cluster } from './cluster.js';
 import { ClusterError } from './error.js';
@@ -229,7 +233,7 @@ async function waitForFirstWrite(measurement: Measurement): Promise<number | nul
   for (;;) {
     const timeoutMs = Math.max(1, Math.round(deadlineMs - performance.now()));
     try {
-      await client.delete('\0relevo\0probe', { timeoutMs, ...(signal && { signal }) });
+      await client.delete(FAILOVER_PROBE_KEY, { timeoutMs, ...(signal && { signal }) });
       return performance.now();
     } catch (error) {
       if (signal?.aborted === true) return null;

@@ -103,7 +103,12 @@ function buildProgram(words: readonly string[], context: CommandContext): Parser
   const program = new Parser('relevo')
     .description(context.summary)
     .version(context.cli.version, '-V, --version')
-    .configureHelp({ minWidthToWrap: HELP_COLUMNS_MIN })
+    .configureHelp({
+      minWidthToWrap: HELP_COLUMNS_MIN,
+      // With the aliases, this column would leave no room for the explanations.
+      subcommandTerm: (parser) =>
+        `${parser.name()} ${parser.usage().replace(/^\[options\] ?/, '')}`.trim(),
+    })
     .exitOverride()
     .configureOutput({
       writeOut: (text) => cli.stdout.write(text),

@@ -46,6 +46,18 @@ test('the prompt takes the words that people try', async () => {
         const unwrapped = (await type(line)).replaceAll('\n  ', ' ');
         expect([line, unwrapped]).toEqual([line, expect.stringContaining(expected)]);
       }
+      await withPrompt(
+        cluster,
+        async (typeAtClient) => {
+          for (const line of ['help', 'help all', 'help kill', 'cat bob', 'read a --via bob'])
+            expect(await typeAtClient(line)).toBe(await type(line));
+          expect(await typeAtClient('inspect bob')).toContain('put a = 1');
+          expect(await typeAtClient('kill bob')).toContain(
+            `kill -KILL ${String(cluster.process('bob').pid)}`,
+          );
+        },
+        'client',
+      );
       expect(stopped()).toEqual([]);
       expect(await type('kill a-node-with-a-long-name')).toMatch(/^(.{1,79}\n){2}$/);
 
@@ -60,6 +72,7 @@ test('the prompt takes the words that people try', async () => {
       expect(await type(`get a --via ${isolated}`)).toContain(`2 (from ${isolated})`);
 
       expect(await type('kill -9 the master')).toContain('elected');
+      expect(await type('inspect leader')).toMatch(/put a = 2\n +\(/);
       await type('kill proxy');
       expect(await type('get a')).toContain('try: start proxy');
       await type('kill all');

@@ -67,7 +67,7 @@ async function sameKeys(world: FiveHosts, nodes: readonly HostName[], line: stri
 
 async function writesAndReads(world: FiveHosts): Promise<void> {
   const text = await typed(world, world.page.take('write'));
-  assert.match(text, /^hello$/m);
+  assert.match(text, /^hello \(from [\w -]+\)$/m);
   assert.match(text, /leader/);
 }
 
@@ -331,7 +331,10 @@ const fromClone: PageStep = {
     for (const terminal of terminals) await terminal?.shows(/listening/);
     const lines =
       'cd ~/relevo\nnpm run client -- set greeting hello\nnpm run client -- get greeting';
-    assert.match(await new Terminal(world.host('client'), lines).succeeded(), /^hello$/m);
+    assert.match(
+      await new Terminal(world.host('client'), lines).succeeded(),
+      /^hello \(from [\w -]+\)$/m,
+    );
     return 'written and read';
   },
 };

@@ -6,7 +6,10 @@ import type { ReportedNode } from '../../../../runtime/rpc/admin/admin.js';
 import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
 import { AdminRefused } from '../cluster/status-client.js';
 import { TestWorld, type HeardCluster } from '../testing/test-world.js';
-import { clusterCommand } from './cluster.js';
+import { Connections } from '../connections.js';
+import { Invocation, type Launcher } from '../invocation.js';
+import { settingsForEndpoints } from '../settings.js';
+import { cluster as clusterCommand } from './cluster.js';
 import { needs } from '../../../../testing/jest/needs.js';
 
 let world: TestWorld;
@@ -128,12 +131,21 @@ describe('cluster', () => {
     world.cluster = threeNodes();
     world.isTerminal = true;
     world.environment = { NO_COLOR: '1' };
-    const problem = { problem: 'paused', problemText: 'its process is paused; type: resume bob' };
-    world.commands = [
-      clusterCommand((node) => (node.state?.name === 'bob' ? { ...node, ...problem } : node)),
-    ];
+    const bob = {
+      name: 'bob',
+      aliases: [],
+      address: '',
+      state: 'paused',
+      pid: 1,
+      node: null,
+    } as const;
+    const unused = () => Promise.reject(new Error('cluster does not call this'));
+    const launcher: Launcher = { services: () => ({ all: [bob], leader: unused }), run: unused };
+    const settings = settingsForEndpoints(['127.0.0.1:1'], world);
+    const { signal } = new AbortController();
+    const invocation = new Invocation(settings, world, new Connections(world), signal, launcher);
 
-    const { out } = await world.run('cluster');
+    const { out } = await world.catching(() => clusterCommand.run(invocation, [], {}));
 
     expect(out).toContain('follower (paused)');
     expect(out).toContain('bob: its process is paused; type: resume bob');
@@ -308,7 +320,7 @@ describe('transfer', () => {
     });
     const stranger = await world.run('transfer', 'eve');
     expect(stranger.exit).toBe(2);
-    expect(stranger.err).toMatch(/there is no node eve; the nodes are ada, bob/);
+    expect(stranger.err).toMatch(/unknown name "eve"; use ada, bob/);
   });
 });
 
@@ -487,7 +499,7 @@ needs('bash', spawnSync('bash', ['-c', 'true']).status === 0)('completion', () =
       input: `${out}\nCOMP_WORDS=(relevo cl); COMP_CWORD=1; _relevo; echo "\${COMPREPLY[@]}"`,
       encoding: 'utf8',
     });
-    expect(offered.trim()).toBe('cluster');
+    expect(offered.trim()).toBe('cluster clear');
   });
 
   test('for an unknown shell is wrong usage', async () => {

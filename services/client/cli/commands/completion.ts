@@ -28,7 +28,7 @@ const OPTIONS = [
 
 /** zsh also understands this script, through bashcompinit. */
 function bashScript(commands: readonly Command[]): string {
-  const names = commands.flatMap((command) => [command.name, ...(command.aliases ?? [])]);
+  const names = commands.map(({ name }) => name);
   const withKeys = commands
     .filter((command) => command.completes === 'key')
     .flatMap((command) => [command.name, ...(command.aliases ?? [])]);

@@ -99,7 +99,7 @@ export const GROUPS: readonly CommandGroup[] = [
     rows: [
       [transfer, 'bob', 'make another node the leader'],
       [member, 'list', 'list, add, replace or remove members'],
-      [rolling, '', 'restart or upgrade one node at a time'],
+      [rolling, '--run COMMAND', 'restart or upgrade one node at a time'],
       [backup, 'FILE', 'save all keys in a file'],
       [archive, 'run LOCATION', 'save every change, continuously'],
       [restore, 'FILE DIRECTORY', "create a node's data from a backup"],

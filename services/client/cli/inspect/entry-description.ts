@@ -5,14 +5,20 @@ import { printableLine } from '../../../../core/text/safe-text.js';
 
 const UNREADABLE = 'an entry that this release cannot read';
 
-/** Whether a client has asked for this entry. An unreadable entry may be a write, so it counts as one. */
+/** `npm start` measures a failover by deleting this key. It does not exist, so that changes no data. */
+export const FAILOVER_PROBE_KEY = '\0relevo\0probe';
+
+/** Whether a user has asked for this entry. An unreadable entry may be a write, so it counts as one. */
 export function isClientWrite(content: string): boolean {
   const body = parseBody(content);
   if (body?.kind !== 'command') return body === null;
   try {
     const command = decodeCommand(body.text);
     if (command.kind !== 'write') return false;
-    return command.operation.kind !== 'compact' || command.operation.auto !== true;
+    const { operation } = command;
+    if (operation.kind === 'delete')
+      return operation.key !== FAILOVER_PROBE_KEY || operation.end !== null;
+    return operation.kind !== 'compact' || operation.auto !== true;
   } catch (error) {
     if (error instanceof CommandMalformed) return true;
     throw error;

@@ -15,7 +15,6 @@ import type {
 import { PROGRAM } from '../../../../core/session/versions.js';
 import type { ExitCode } from '../exit-code.js';
 import { StatusUnavailable } from '../cluster/status-client.js';
-import type { Command } from '../command.js';
 import type { Output, CliEnvironment } from '../environment.js';
 import { MemoryNode } from './memory-node.js';
 
@@ -47,7 +46,6 @@ export class TestWorld implements CliEnvironment {
   input: Uint8Array = new Uint8Array(0);
   isTerminal = false;
   ask: CliEnvironment['ask'];
-  commands: readonly Command[] = COMMANDS;
   columns = 80;
   cluster: HeardCluster | null = null;
   /** The result of a leadership transfer to the node with this id. */
@@ -104,7 +102,7 @@ export class TestWorld implements CliEnvironment {
   }
 
   async runUntil(signal: AbortSignal, ...words: string[]): Promise<Ran> {
-    return this.catching(() => runCli(words, this.commands, this, NO_TERMINAL, signal));
+    return this.catching(() => runCli(words, COMMANDS, this, NO_TERMINAL, signal));
   }
 
   /** Returns the output that is written during `work`. */

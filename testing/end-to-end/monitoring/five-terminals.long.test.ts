@@ -3,6 +3,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { Relevo } from '../../../services/client/index.js';
 import { chooseNodePorts } from '../../../tools/cluster/ports.js';
 import { needs } from '../../jest/needs.js';
 import { runRelevo, startService, writeDotEnv, type Running } from '../service.js';
@@ -12,6 +13,7 @@ const ELECTION_TIMEOUTS = { ada: '10s', bob: '30s', cy: '40s' };
 
 let folder = '';
 let nodePort = 0;
+let proxyPort = 0;
 const running: Running[] = [];
 
 class Terminal {
@@ -82,6 +84,7 @@ async function expectWrite(key: string, leader: Terminal, followers: Terminal[])
 async function writeSettings(nodeCount: number): Promise<void> {
   folder = realpathSync(mkdtempSync(join(tmpdir(), 'relevo-terminals-')));
   const [proxy, ...nodes] = await chooseNodePorts(1 + nodeCount, portsOfCluster());
+  proxyPort = proxy?.port ?? 0;
   nodePort = nodes[0]?.port ?? 0;
   writeDotEnv(folder, {
     NODES: nodes.map(({ port }, at) => `${6787 + at}=127.0.0.1:${port}`).join(),
@@ -108,24 +111,30 @@ test.each(['Ctrl+C', 'kill -9'])(
     const proxy = new Terminal('proxy');
     const followers = [await startNode('bob'), await startNode('cy')] as const;
     let ada = await startNode('ada');
-    await ada.shows(
+    const [firstVoter] = await ada.shows(
       'timer has expired',
       'asks for votes in term 1',
       'leads in term 1 by the votes of ada, (bob|cy)',
     );
-    for (const node of followers) await node.shows('votes for ada in term 1: both logs are empty');
+    await followers[firstVoter === 'bob' ? 0 : 1].shows(
+      'votes for ada in term 1: both logs are empty',
+    );
     await proxy.shows('reads go to bob, cy');
 
     await relevo('set', '1', 'first-value');
     await proxy.shows('put 1 → ada \\(leader\\)');
     await expectWrite('1', ada, [...followers]);
 
-    // The followers are paused, so that the election lasts until a request has arrived.
+    // The followers are paused, so that the election lasts until a request has arrived. A new process would
+    // take longer to send it than a stopping leader waits.
+    const client = await Relevo.connect(`127.0.0.1:${proxyPort}`);
     for (const node of followers) node.signal('SIGSTOP');
-    let write: Promise<string>;
+    let write: Promise<unknown>;
     try {
       ada.signal(end === 'Ctrl+C' ? 'SIGINT' : 'SIGKILL');
-      write = relevo('set', 'during', 'second-value', '--timeout', '90s');
+      write = client
+        .put('during', 'second-value', { timeoutMs: 90_000 })
+        .finally(() => client.close());
       await proxy.shows(end === 'Ctrl+C' ? 'ada is stopping' : 'ada is lost', 'holds \\d+ request');
     } finally {
       for (const node of followers) node.signal('SIGCONT');

@@ -3,7 +3,7 @@ import { PreconditionFailed, type Launcher } from '../../../services/client/cli/
 import type { Cluster } from '../cluster.js';
 import { ClusterError } from '../error.js';
 import { wrapLines } from '../wrap.js';
-import { logActions } from './file-commands.js';
+import { logActions } from './log-actions.js';
 import { networkActions } from './network-actions.js';
 import { memberActions, processActions } from './process-actions.js';
 import { listServices } from './targets.js';

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import 'aws-cdk-lib/testhelpers/jest-autoclean';
 import { estimateCost, HOURS_A_MONTH, sumHourlyCost } from '../lib/cost.js';
 import { createPlan } from '../lib/plan.js';
 import { PROFILES } from '../lib/profile.js';

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import 'aws-cdk-lib/testhelpers/jest-autoclean';
 import { committedTemplates } from '../lab/template/deployment.js';
 import type { Template } from '../lib/resources.js';
 import { runOperator } from '../operator/commands.js';

@@ -5,6 +5,7 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import 'aws-cdk-lib/testhelpers/jest-autoclean';
 import { estimateCost } from '../lib/cost.js';
 import { extractHosts } from '../lib/facts.js';
 import { imageParameterName, parseNetwork, createPlan } from '../lib/plan.js';

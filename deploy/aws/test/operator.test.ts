@@ -5,6 +5,7 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
+import 'aws-cdk-lib/testhelpers/jest-autoclean';
 import { BUCKET, VOLUME } from '../fake-aws/account.js';
 import { committedTemplates } from '../lab/template/deployment.js';
 import { PROXY_SETTINGS } from '../operator/dashboard.js';

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import 'aws-cdk-lib/testhelpers/jest-autoclean';
 import {
   extractHosts,
   extractIngress,

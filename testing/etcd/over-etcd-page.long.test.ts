@@ -9,6 +9,7 @@ import { CertificateDirectory } from '../../runtime/tls/authority/index.js';
 import { TERMS } from '../../runtime/tls/testing/certificates.js';
 import { EtcdCluster } from '../../tools/bench/etcd/etcd-cluster.js';
 import { choosePort } from '../../tools/cluster/ports.js';
+import { PACKAGE_NAME, packageFile } from '../end-to-end/releases/package.js';
 import { until } from '../end-to-end/temporary.js';
 import { REPOSITORY } from '../fault-injection/repository.js';
 import { EtcdMember } from './etcd-member.js';
@@ -146,7 +147,11 @@ needs('etcd-server and etcd-client', isInstalled)('docs/over-etcd.md', () => {
   }
 
   test('installs the proxy on a host', async () => {
-    await carryOut(commandsOf('Install it on a host'));
+    const [pack, ...commands] = commandsOf('Install it on a host');
+    // All tests share the result of this command.
+    expect(pack).toBe('npm pack');
+    replacements.push([`./${PACKAGE_NAME}`, `"${packageFile()}"`]);
+    await carryOut(commands);
     expect(await run('etcdctl --endpoints 127.0.0.1:2379 endpoint health')).toContain('is healthy');
   }, 600_000);
 

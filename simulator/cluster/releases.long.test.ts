@@ -2,6 +2,7 @@
 import type { NodeId } from '../../core/raft/index.js';
 import { PROGRAM, type Program } from '../../core/session/versions.js';
 import { NODE_RULES } from '../../services/node/core/replica.js';
+import { IS_FULL_SIZE } from '../../testing/jest/size.js';
 import { run, type RunOptions } from './index.js';
 import { Replica } from './state-machines.js';
 import { productionWire } from './wire.js';
@@ -42,6 +43,7 @@ test('the level is raised when all nodes have the new release, and never earlier
     if (isNew) expect([seed, new Set(levels)]).toEqual([seed, new Set([LEVEL])]);
     else expect([seed, Math.max(...levels) <= PROGRAM.formatWritten]).toEqual([seed, true]);
     ends[isNew ? 'raised' : 'mixed'] += 1;
+    if (!IS_FULL_SIZE && ends.raised > 1 && ends.mixed > 1) break;
   }
   expect(ends.raised).toBeGreaterThan(1);
   expect(ends.mixed).toBeGreaterThan(1);

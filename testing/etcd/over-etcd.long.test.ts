@@ -25,6 +25,7 @@ import { choosePort } from '../../tools/cluster/ports.js';
 import { until } from '../end-to-end/temporary.js';
 import { definitionOf } from './connection.js';
 import { needs } from '../jest/needs.js';
+import { IS_FULL_SIZE } from '../jest/size.js';
 
 const program = process.env['ETCD'] ?? 'etcd';
 const version = EtcdCluster.installed(program) ?? '';
@@ -307,14 +308,17 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
         await (await fetch(`http://${address}/v3/kv/put`, { method: 'POST', body })).text();
       }
       const all = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), startRevision: 1 };
-      const watches = await Promise.all(keys.map(() => watch(address, all)));
-      // A slow host needs minutes for these 400 MB, so only a standstill is a failure.
+      // Each watch gets 20 MB, and the proxy has at most 120 MiB for its clients. With grpc-js, a watch reserves only
+      // a few fragments at a time, so a few watches would never wait for memory.
+      const count = IS_FULL_SIZE || FAST_HTTP2 === 'false' ? 20 : 7;
+      const watches = await Promise.all(Array.from({ length: count }, () => watch(address, all)));
+      // A slow host may need minutes, so only a standstill is a failure.
       while (watches.some(({ length }) => length < keys.length)) {
         const received = watches.flat();
         expect(received).not.toContain('ended');
         await until('more events come', () => watches.flat().length > received.length, TEST_MS_MAX);
       }
-      expect(watches).toEqual(keys.map(() => keys));
+      expect(watches).toEqual(watches.map(() => keys));
     },
     5 * TEST_MS_MAX,
   );

@@ -1,4 +1,5 @@
 /** With one fault, or with cut links between proxies and nodes, no call may fail or wait for long. */
+import { IS_FULL_SIZE } from '../../../testing/jest/size.js';
 import { measureFaultImpact, quietPlan } from './availability.js';
 import type { SimulatedNode } from '../node/node.js';
 import { complaintOf, GAP_MS_MAX, ONE_FAULTS, oneWay, without } from './one-fault.js';
@@ -143,7 +144,7 @@ describe('one working link between a proxy and a node is enough', () => {
     'two proxies: links cut as a whole, and some of the subsets of single directions',
     () => {
       const whole = PAIRS.filter((pair) => pair.every((bits) => (bits & 21) === (bits & 42) >> 1));
-      const some = PAIRS.filter((_, at) => at % 40 === 0);
+      const some = PAIRS.filter((_, at) => at % (IS_FULL_SIZE ? 40 : 160) === 0);
       expect(whole.length).toBeGreaterThan(20);
       for (const pair of [...whole, ...some]) {
         const noticed = measureFaultImpact(

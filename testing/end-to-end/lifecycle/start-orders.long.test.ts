@@ -1,9 +1,14 @@
 /** The system works for every order in which its processes start. */
+import { IS_FULL_SIZE } from '../../jest/size.js';
 import { untilLive, withIdleCluster } from '../temporary.js';
 
 const LANES = 3;
 const SERVICES = ['ada', 'bob', 'cy', 'proxy'];
-const ORDERS = permutations(SERVICES);
+const ALL_ORDERS = permutations(SERVICES);
+/** The followers differ only in their names and ids, so half of the orders have each order of the roles. */
+const ORDERS = ALL_ORDERS.filter(
+  (order) => IS_FULL_SIZE || order.indexOf('bob') < order.indexOf('cy'),
+);
 
 /** The result of each order: the text that was read back, or the error. */
 const outcomes = new Map<string, string>();
@@ -14,8 +19,9 @@ describe('R3 start orders', () => {
     await Promise.all(Array.from({ length: LANES }, () => lane(waiting)));
   }, 600_000);
 
-  test('there are 24 of them', () => {
-    expect(new Set(ORDERS.map(String)).size).toBe(24);
+  test('there are 24 of them, and 12 orders of the roles', () => {
+    expect(new Set(ALL_ORDERS.map(String)).size).toBe(24);
+    expect(new Set(ORDERS.map((order) => order.join().replace('cy', 'bob'))).size).toBe(12);
   });
 
   test.each(ORDERS.map((order) => order.join(', ')))('R3 %s', (order) => {

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
+import { NODE_COMPILE_CACHE } from './compile-cache.js';
 
 const RELEVO = fileURLToPath(new URL('../../services/client/bin/relevo.js', import.meta.url));
 const PROGRAMS = fileURLToPath(new URL('../../dist/services/', import.meta.url));
@@ -27,7 +28,7 @@ export async function runService(
   const directory = mkdtempSync(join(tmpdir(), 'relevo-service-'));
   const child = spawn(process.execPath, [join(PROGRAMS, service, 'main.js')], {
     cwd: directory,
-    env: { PATH: process.env['PATH'], ...environment },
+    env: { PATH: process.env['PATH'], NODE_COMPILE_CACHE, ...environment },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const timer = setTimeout(() => child.kill('SIGKILL'), limitMs);
@@ -70,7 +71,7 @@ export function startService(
   const [program, ...words] = [...launcher, process.execPath, join(PROGRAMS, service, 'main.js')];
   const child = spawn(program, words, {
     cwd: directory,
-    env: { PATH: process.env['PATH'] },
+    env: { PATH: process.env['PATH'], NODE_COMPILE_CACHE },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   let output = '';
@@ -108,7 +109,7 @@ export function runRelevo(
   const [program, ...all] = [...launcher, process.execPath, RELEVO, ...words];
   const child = spawn(program ?? '', all, {
     cwd: directory,
-    env: { PATH: process.env['PATH'] },
+    env: { PATH: process.env['PATH'], NODE_COMPILE_CACHE },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   let out = '';

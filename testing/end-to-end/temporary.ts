@@ -11,6 +11,7 @@ import {
   type ClusterProcess,
   type PortRange,
 } from '../../tools/cluster/index.js';
+import { NODE_COMPILE_CACHE } from './compile-cache.js';
 
 export interface TemporaryOptions extends Omit<ClusterOptions, 'dataDirectory' | 'ports'> {
   /** The default is `quick`. The `shipped` timers adapt to the network, and a busy host may change their leader at any time. */
@@ -64,7 +65,7 @@ export async function withIdleCluster(
   const cluster = await Cluster.create({
     ...defaults,
     ...options,
-    environment: { ...defaults.environment, ...options.environment },
+    environment: { NODE_COMPILE_CACHE, ...defaults.environment, ...options.environment },
     dataDirectory,
     ports: portsOfCluster(),
   });

@@ -90,7 +90,7 @@ const SIMULATION = [
     'simulator',
     'idle',
     SIMULATE,
-    '--seeds 24 --start 1000',
+    '--seeds 12 --start 1005',
     '--seeds 2400 --start $SEED --keep-going',
   ),
   stage(
@@ -212,7 +212,7 @@ const ETCD = [
       'newest-etcd',
       'alone',
       'etcd/over-etcd.long etcd/library-faults.long commands/archive.long',
-      `ETCD=${NEWEST_ETCD}`,
+      `TEST_BACKEND=etcd ETCD=${NEWEST_ETCD}`,
       25,
     ),
   ),

@@ -9,6 +9,7 @@ import { hasOrderedProgress } from '../../../services/proxy/backends/etcd/core/r
 import { EtcdCluster, untilItAnswers } from '../../../tools/bench/etcd/etcd-cluster.js';
 import { proxyFor, type ProxyPlace } from '../../../tools/bench/etcd/etcd-proxy.js';
 import { needs } from '../../jest/needs.js';
+import { NODE_COMPILE_CACHE } from '../compile-cache.js';
 import { sharedCluster } from '../temporary.js';
 
 const COMMAND = join(import.meta.dirname, '../../../services/client/bin/relevo.js');
@@ -52,7 +53,10 @@ export class Clients {
     settings: Record<string, string> = { RELEVO_ENDPOINTS: this.endpoint() },
   ): Promise<Finished> =>
     new Promise((resolve) => {
-      const options = { cwd: this.directory, env: { PATH: process.env['PATH'], ...settings } };
+      const options = {
+        cwd: this.directory,
+        env: { PATH: process.env['PATH'], NODE_COMPILE_CACHE, ...settings },
+      };
       execFile(process.execPath, [COMMAND, ...line.split(' ')], options, (error, stdout, stderr) =>
         resolve({ exit: error === null ? 0 : error.code, stdout, stderr }),
       );
@@ -90,9 +94,12 @@ export function sharedEtcd(memberCount: number, flags: readonly string[] = []) {
 export function onBothBackends(
   defineTests: (clients: Clients, reportsProgress: boolean) => void,
 ): void {
-  describe("on Relevo's nodes", () => {
-    const shared = sharedCluster({ nodes: 1 });
-    defineTests(new Clients(() => shared().cluster.endpoints.join()), true);
-  });
+  // For a second run with another etcd, in which the tests on our own nodes would be the same.
+  if (process.env['TEST_BACKEND'] !== 'etcd') {
+    describe("on Relevo's nodes", () => {
+      const shared = sharedCluster({ nodes: 1 });
+      defineTests(new Clients(() => shared().cluster.endpoints.join()), true);
+    });
+  }
   needsEtcd('in front of etcd', () => defineTests(sharedEtcd(1).clients, ETCD_REPORTS_PROGRESS));
 }

@@ -90,7 +90,7 @@ const SIMULATION = [
     'simulator',
     'idle',
     SIMULATE,
-    '--seeds 12 --start 1005',
+    '--seeds 24 --start 1000',
     '--seeds 2400 --start $SEED --keep-going',
   ),
   stage(

@@ -62,7 +62,8 @@ export const ENGLISH = {
   'newer-term': 'sees term {term} of #{node}: mine is {ownTerm}',
 
   // Raft: replication, reads and snapshots.
-  'old-leader-refused': 'refuses #{node}, which led in term {term}: this is term {ownTerm}',
+  'old-leader-refused':
+    'refuses a message of #{node}, which led in term {term}: this is term {ownTerm}',
   'entries-refused': 'refuses the entries of #{node} after ({Previous}): {Reason}',
   'log-ends': 'my log ends at {index}',
   'term-differs': 'my entry there is of term {term}',
@@ -108,10 +109,11 @@ export const ENGLISH = {
   'snapshot-damaged': 'the snapshot of index {index} did not verify: {detail}',
   'snapshot-failed':
     'snapshot failed at entry {index}: {detail} · this is a bug, but no data is lost; see docs/runbooks/unreadable-entry.md',
-  recovered: 'recovered its log up to {last}, applied {applied}',
-  'recovered-with-repairs': 'recovered its log up to {last}, applied {applied}; {detail}',
-  'write-unknown': 'does not know the outcome of the write {request}: {code}',
-  'write-refused': 'refuses the write {request}: {code}',
+  recovered: 'recovered its log up to entry {last}, and its snapshot up to entry {applied}',
+  'recovered-with-repairs':
+    'recovered its log up to entry {last}, and its snapshot up to entry {applied}; {detail}',
+  'write-unknown': 'cannot tell whether a pending write will be committed: {code}',
+  'write-refused': 'refuses a write: {code}',
   'request-error': 'a request has ended with an unexpected error',
   'command-refused':
     'command refused: {detail} · this is a bug, but no data is lost; see docs/runbooks/unreadable-entry.md',
@@ -120,6 +122,7 @@ export const ENGLISH = {
   'disk-failed': 'disk failed: {detail}',
   'unreadable-entry': 'unreadable entry: {detail}',
   'state-differs': 'state differs: {detail}',
+  'was-paused': 'has not run for {seconds} s: its process or its host was paused or overloaded',
   'state-agrees': 'its data no longer differs from that of other nodes',
   'entries-lost':
     'its disk lost the entries {first} to {last}, which were safely on it: an older copy of the directory was restored, or the drive confirmed what it never wrote · the leader sends them again; check the drive, and never start a node from a copy of its directory',
@@ -135,17 +138,17 @@ export const ENGLISH = {
   'entry-acknowledged': 'entry {index} acknowledged by #{node}',
   'entry-committed': 'entry {index} committed: on disk at {nodes} ({count} of {total})',
   'entry-applied': 'entry {index} committed and applied',
+  'entry-discarded': 'entry {index} (term {term}): {operation} {key} · discarded',
   'entry-duplicate':
     'entry {index} is committed, but changes nothing: it is a retry of an earlier write',
   'entry-without-effect': 'entry {index} is committed, but changes nothing: {code}',
   'read-answered':
     'answers {operation} {key} as of entry {index}, confirmed as current (ReadIndex)',
-  'stale-read-answered':
-    'answers a stale {operation} as of entry {index}, without asking the leader',
+  'stale-read-answered': 'answers {operation} as of entry {index}: the client allows a stale read',
 
   // Catching up.
   'follower-behind':
-    'brings #{node} up to date with {Entries}: its log matched only up to entry {index}',
+    'has found that the log of #{node} matched only up to entry {index}: it gets {Entries}',
   'follower-caught-up': 'sees that #{node} has caught up, at entry {index}',
   'catching-up': 'lacks the entries from {first} on, and gets them from #{leader}',
   'caught-up': 'has caught up: it got {Entries}',
@@ -158,12 +161,13 @@ export const ENGLISH = {
   'node-stopping': '#{node} is stopping',
   'node-behind': '#{node} is catching up',
   'node-without-leader': '#{node} knows no leader',
-  'node-without-contact': '#{node} waits for an answer from its leader',
+  'node-without-contact': '#{node} cannot serve reads until its leader answers',
+  'node-without-quorum': '#{node} believes that it leads, but no majority answers it',
   'node-problem': '#{node} has a problem: {detail}',
   'reaches-no-node': 'reaches no node · clients may try another proxy',
   'sees-no-leader':
     'has seen no leader for longer than an election takes · clients may try another proxy',
-  'serves-again': 'is in contact with the cluster',
+  'serves-again': 'no longer sends its clients to another proxy',
 
   // The proxy: routes and the queue.
   'leader-known': '#{leader} leads in term {term}, and gets the writes',
@@ -186,20 +190,21 @@ export const ENGLISH = {
   'request-held':
     '{operation} {key} → #{node} ({Role}) · {ms} ms, of which it waited {waitedMs} ms in the queue',
   'request-retried':
-    '{operation} {key} → #{node} ({Role}) · {ms} ms, of which it waited {waitedMs} ms for attempt {attempts}',
+    '{operation} {key} → #{node} ({Role}) · {ms} ms · attempt {attempts}, sent after {waitedMs} ms',
   'request-refused': '{operation} is refused: {code}',
   'request-not-done': '{operation} has failed after {ms} ms, and changed nothing: {code}',
   'request-unknown': '{operation} has an unknown outcome after {ms} ms: {code}',
 
   // Summaries of the events that had no lines of their own.
+  'summaries-begin': 'has too many {topic} lines · only summaries follow, until the traffic pauses',
   'entry-summary':
-    'summary of {seconds} s · entries appended: {count} · committed up to entry {index}',
-  'answered-summary': 'summary of {seconds} s · reads answered: {count}',
-  'write-summary': 'summary of {seconds} s · writes: {count} ({counts})',
-  'read-summary': 'summary of {seconds} s · reads: {count} ({counts})',
-  'slow-summary': 'summary of {seconds} s · requests that took over a second: {count} ({counts})',
-  'refused-summary': 'summary of {seconds} s · refused requests: {count} ({counts})',
-  'failed-summary': 'summary of {seconds} s · failed requests: {count} ({counts})',
+    'in the last {seconds} s, further entries appended: {count} · committed up to entry {index}',
+  'answered-summary': 'in the last {seconds} s, further reads answered: {count}',
+  'write-summary': 'in the last {seconds} s, further writes: {count} ({counts})',
+  'read-summary': 'in the last {seconds} s, further reads: {count} ({counts})',
+  'slow-summary': 'in the last {seconds} s, requests that took over a second: {count} ({counts})',
+  'refused-summary': 'in the last {seconds} s, further refused requests: {count} ({counts})',
+  'failed-summary': 'in the last {seconds} s, further failed requests: {count} ({counts})',
 
   // Processes.
   'process-up': 'runs',

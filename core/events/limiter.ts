@@ -64,10 +64,17 @@ interface TopicState {
 export class EventLimiter<Topic extends string> {
   readonly #limits: EventLimits;
   readonly #report: (summary: Summary<Topic>) => void;
+  readonly #onExceeded: (topic: Topic) => void;
   readonly #topics = new Map<Topic, TopicState>();
   #deadline = Infinity;
 
-  constructor(limits: EventLimits, report: (summary: Summary<Topic>) => void) {
+  /** `onExceeded` is called for the first event that `admit` only counts. */
+  constructor(
+    limits: EventLimits,
+    report: (summary: Summary<Topic>) => void,
+    onExceeded: (topic: Topic) => void = () => undefined,
+  ) {
+    this.#onExceeded = onExceeded;
     this.#limits = limits;
     this.#report = report;
   }
@@ -86,6 +93,7 @@ export class EventLimiter<Topic extends string> {
     const state = this.#topics.get(topic) ?? this.#addTopic(topic, now);
     const { period, shortTerm, longTerm } = state;
     if (period === null && shortTerm.tryTake(now) && longTerm.tryTake(now)) return true;
+    if (period === null) this.#onExceeded(topic);
     this.count(topic, now, label);
     return false;
   }

@@ -15,11 +15,13 @@ const LEVEL_OF_CODE: Partial<Record<Code, LogLevel>> = {
   // Each follower tests a new leader with a read of its own, so this is part of every election.
   'reads-delayed': 'debug',
   'snapshot-damaged': 'warn',
+  'was-paused': 'warn',
   'entries-lost': 'warn',
   'write-unknown': 'warn',
   'node-lost': 'warn',
   'node-silent': 'warn',
   'node-stalled': 'warn',
+  'node-without-quorum': 'warn',
   'node-problem': 'warn',
   'leader-unknown': 'warn',
   'leader-unreachable': 'warn',

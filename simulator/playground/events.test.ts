@@ -27,7 +27,9 @@ test('an entry that is replaced is never called committed', () => {
   const text = said(playground, leader);
   const index = /entry (\d+) \(term \d+\): put lost · appended, not committed/.exec(text)?.[1];
   expect(text).toMatch(
-    new RegExp(`cuts its log from entry ${index} [^]*put kept[^]*has caught up`),
+    new RegExp(
+      `cuts its log from entry ${index} [^]*put lost · discarded[^]*put kept[^]*has caught up`,
+    ),
   );
   const [beforeReplacement] = text.split(`entry ${index} (term 2)`);
   expect(beforeReplacement).not.toContain(`entry ${index} committed`);
@@ -56,7 +58,7 @@ test('a commit does not count a leader whose own disk has not written the entry'
 });
 
 test.each([
-  ['entries', 10_000, 'up to date with entries'],
+  ['entries', 10_000, 'it gets entries'],
   ['a snapshot', 5, 'sends its snapshot'],
 ])('both sides say how a follower catches up with %s', (_what, snapshotEntries, how) => {
   const { playground, leader, follower } = start({ snapshotEntries });
@@ -75,7 +77,9 @@ test('load is summarised, calls no follower behind, shows no value, and hides no
   for (let count = 0; count < 400; count++) set(playground, `key${count}`, 20);
   const lines = playground.feed(from).filter(({ kind }) => kind !== 'call' && kind !== 'answer');
   const text = lines.map((line) => line.text).join('\n');
-  expect(text).toMatch(/put key40 [^]*summary of 5 s · entries appended/);
+  expect(text).toMatch(
+    /put key40 [^]*only summaries follow[^]*in the last 5 s, further entries appended/,
+  );
   expect(text).not.toMatch(/key60|caught up|secret/);
   done(playground, { type: 'kill', node: leader });
   for (let count = 0; count < 200; count++) set(playground, 'more', 20);

@@ -238,13 +238,10 @@ export const EVENT_TEXTS = checkTranslations({
     'a retrouvé son journal jusqu’à {last}, appliqué jusqu’à {applied}, et rangé ses fichiers',
   ],
   'write-unknown': [
-    'no conoce el resultado de la escritura {request}: {code}',
-    'ne connaît pas le résultat de l’écriture {request} : {code}',
+    'no puede saber si una escritura pendiente se confirmará: {code}',
+    'ne peut pas savoir si une écriture en attente sera validée : {code}',
   ],
-  'write-refused': [
-    'rechaza la escritura {request}: {code}',
-    'refuse l’écriture {request} : {code}',
-  ],
+  'write-refused': ['rechaza una escritura: {code}', 'refuse une écriture : {code}'],
   'request-error': [
     'una petición ha terminado con un error inesperado',
     'une requête a fini par une erreur inattendue',
@@ -260,6 +257,10 @@ export const EVENT_TEXTS = checkTranslations({
   ],
   'unreadable-entry': ['entrada ilegible: {detail}', 'entrée illisible : {detail}'],
   'state-differs': ['su estado difiere: {detail}', 'son état diffère : {detail}'],
+  'was-paused': [
+    'no se ha ejecutado durante {seconds} s: su proceso o su máquina estaba en pausa o sobrecargada',
+    'ne s’est pas exécuté pendant {seconds} s : son processus ou son hôte était en pause ou surchargé',
+  ],
   'state-agrees': [
     'sus datos ya no difieren de los de otros nodos',
     'ses données ne diffèrent plus de celles des autres nœuds',
@@ -295,6 +296,10 @@ export const EVENT_TEXTS = checkTranslations({
     'entrée {index} validée : sur le disque de {nodes} ({count} sur {total})',
   ],
   'entry-applied': ['entrada {index} confirmada y aplicada', 'entrée {index} validée et appliquée'],
+  'entry-discarded': [
+    'entrada {index} (mandato {term}): {operation} {key} · descartada',
+    'entrée {index} (mandat {term}) : {operation} {key} · abandonnée',
+  ],
   'entry-duplicate': [
     'la entrada {index} está confirmada, pero no cambia nada: repite una escritura anterior',
     'l’entrée {index} est validée, mais ne change rien : elle répète une écriture antérieure',
@@ -308,14 +313,14 @@ export const EVENT_TEXTS = checkTranslations({
     'répond à {operation} {key} selon l’entrée {index}, confirmée comme actuelle (ReadIndex)',
   ],
   'stale-read-answered': [
-    'responde {operation} según la entrada {index}, sin preguntar al líder',
-    'répond à {operation} selon l’entrée {index}, sans demander au leader',
+    'responde {operation} según la entrada {index}: el cliente admite una lectura atrasada',
+    'répond à {operation} selon l’entrée {index} : le client accepte une lecture périmée',
   ],
 
   // Catching up.
   'follower-behind': [
-    'pone al día a #{node} con {Entries}: su registro solo coincidía hasta la entrada {index}',
-    'met #{node} à jour avec {Entries} : son journal ne concordait que jusqu’à l’entrée {index}',
+    'ha visto que el registro de #{node} solo coincidía hasta la entrada {index}: recibe {Entries}',
+    'a constaté que le journal de #{node} ne concordait que jusqu’à l’entrée {index} : il reçoit {Entries}',
   ],
   'follower-caught-up': [
     've que #{node} se ha puesto al día, en la entrada {index}',
@@ -345,8 +350,12 @@ export const EVENT_TEXTS = checkTranslations({
   'node-behind': ['#{node} se está poniendo al día', '#{node} rattrape son retard'],
   'node-without-leader': ['#{node} no conoce ningún líder', '#{node} ne connaît aucun leader'],
   'node-without-contact': [
-    '#{node} espera una respuesta de su líder',
-    '#{node} attend une réponse de son leader',
+    '#{node} no puede servir lecturas hasta que su líder responda',
+    '#{node} ne peut pas servir de lectures tant que son leader ne répond pas',
+  ],
+  'node-without-quorum': [
+    '#{node} cree que lidera, pero no le responde ninguna mayoría',
+    '#{node} croit diriger, mais aucune majorité ne lui répond',
   ],
   'node-problem': ['#{node} tiene un problema: {detail}', '#{node} a un problème : {detail}'],
   'reaches-no-node': [
@@ -357,7 +366,10 @@ export const EVENT_TEXTS = checkTranslations({
     'lleva sin líder más de lo que dura una elección · los clientes pueden probar otro proxy',
     'est sans leader depuis plus longtemps qu’une élection · les clients peuvent essayer un autre proxy',
   ],
-  'serves-again': ['está en contacto con el clúster', 'est en contact avec le cluster'],
+  'serves-again': [
+    'ya no envía a sus clientes a otro proxy',
+    'n’envoie plus ses clients vers un autre proxy',
+  ],
 
   // The proxy: routes and the queue.
   'leader-known': [
@@ -406,8 +418,8 @@ export const EVENT_TEXTS = checkTranslations({
     '{operation} {key} → #{node} ({Role}) · {ms} ms, dont {waitedMs} ms dans la file',
   ],
   'request-retried': [
-    '{operation} {key} → #{node} ({Role}) · {ms} ms, de ellos {waitedMs} ms hasta el intento {attempts}',
-    '{operation} {key} → #{node} ({Role}) · {ms} ms, dont {waitedMs} ms avant la tentative {attempts}',
+    '{operation} {key} → #{node} ({Role}) · {ms} ms · intento {attempts}, enviado tras {waitedMs} ms',
+    '{operation} {key} → #{node} ({Role}) · {ms} ms · tentative {attempts}, envoyée après {waitedMs} ms',
   ],
   'request-refused': ['{operation} rechazada: {code}', '{operation} refusée : {code}'],
   'request-not-done': [
@@ -420,6 +432,10 @@ export const EVENT_TEXTS = checkTranslations({
   ],
 
   // Summaries of the events that had no lines of their own.
+  'summaries-begin': [
+    'tiene demasiadas líneas ({topic}) · siguen solo resúmenes, hasta que el tráfico pare',
+    'a trop de lignes ({topic}) · seuls des résumés suivent, jusqu’à une pause du trafic',
+  ],
   'entry-summary': [
     'resumen de {seconds} s · entradas añadidas: {count} · confirmadas hasta la {index}',
     'résumé de {seconds} s · entrées ajoutées : {count} · validées jusqu’à {index}',

@@ -6,6 +6,7 @@
  * `handle` processes one event completely, in three steps. `#dispatch` passes the event to its module. `#advance`
  * proposes new entries, applies committed ones, and answers reads. `#endEvent` sends the replies in batches.
  */
+import { phrase } from '../../../core/events/phrase.js';
 import { FormatLevelCheck, SnapshotRestorer, type Store } from '../../../core/kv/index.js';
 import type { MemoryBudget } from '../../../core/memory/budget.js';
 import {
@@ -82,6 +83,9 @@ const HANDLED_AFTER_FAILURE: ReadonlySet<ReplicaEvent['type']> = new Set([
   'connection-closed',
   'stop',
 ]);
+
+/** A node that runs has ten events in a second. It reports a longer gap, which explains why its next lines are late. */
+const PAUSE_MS_MIN = 2_000;
 
 export class Replica {
   /** The voters with which the cluster formed. */
@@ -187,6 +191,10 @@ export class Replica {
 
   /** Processes one event completely, and calls the ports meanwhile. `now` is a monotonic clock, in ms. */
   handle(event: ReplicaEvent, now: number): void {
+    if (this.#now > 0 && now > this.#now + PAUSE_MS_MIN) {
+      const seconds = Math.round((now - this.#now) / 1_000);
+      this.#ports.report({ type: 'decision', phrase: phrase('was-paused', { seconds }) });
+    }
     this.#now = now;
     this.#work.beginEvent();
     const events = this.storage.tick(now);

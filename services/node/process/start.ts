@@ -89,6 +89,8 @@ const NO_TLS: Identities = {
 /** How long pending requests may take to finish at a stop, in ms. */
 const STOP_MS_MAX = 3_500;
 const STOP_POLL_MS = 5;
+const LOG_HINT =
+  'logs internal entries (sessions, snapshots) only with LOG_LEVEL=debug, and keys only while it knows that users are off';
 const LEADER_STOPPED_TEXT =
   'has stopped · a leader that is asked to stop hands over first · to cause a crash instead, use kill -9 with the pid that a node logs at its start';
 
@@ -214,14 +216,15 @@ async function startLocked(
 
   await listen(config, servers);
   log('info', 'listening', {
-    message: `is listening at ${endpointText(config.host, config.port)} · pid ${process.pid}`,
+    message: `is listening at ${endpointText(config.host, config.port)} (peer port ${config.peerPort}) · pid ${process.pid}`,
     clients: endpointText(config.host, config.port),
     peers: endpointText(config.host, config.peerPort),
     incarnation,
     processId: process.pid,
   });
+  if (config.logLevel === 'info') log('info', 'log-hint', { message: LOG_HINT });
   if (options.asksToLead && identity.askedToLead) {
-    const message = `rejoins as follower · the client's command "transfer ${config.name}" makes it the leader`;
+    const message = `rejoins as follower · to make it the leader again, type "transfer ${config.name}" in the client`;
     log('info', 'rejoins-as-follower', { message });
   }
   const files = { directory: config.dataDirectory, owner: identity, lease: lock, disk, keysFile };

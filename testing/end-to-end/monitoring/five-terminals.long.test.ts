@@ -143,7 +143,7 @@ test.each(['Ctrl+C', 'kill -9'])(
     const [name, term] = await proxy.shows(
       '(bob|cy) leads in term (\\d+)',
       'releases \\d+ requests? after \\d+ ms',
-      'waited \\d+ ms',
+      '(?:waited|sent after) \\d+ ms',
     );
     const [leader, voter] = name === 'bob' ? followers : [followers[1], followers[0]];
     const why =
@@ -166,7 +166,7 @@ test.each(['Ctrl+C', 'kill -9'])(
       'has caught up: it got entries \\1 to',
     );
     await leader.shows(
-      `ada up to date with entries ${first} to .* up to entry ${Number(first) - 1}\n`,
+      `the log of ada matched only up to entry ${Number(first) - 1}: it gets entries ${first} to`,
       'ada has caught up',
     );
     await proxy.shows('ada is healthy', `reads go to ada, ${voter.name}`);
@@ -188,7 +188,7 @@ test.each(['Ctrl+C', 'kill -9'])(
       expect(log.join()).toMatch(/first-value[^]*third-value/);
     }
     const all = running.map(({ output }) => output()).join('');
-    expect(all).not.toMatch(/-value|(?:#|node[ -])678\d|snapshot|\w=\w/);
+    expect(all).not.toMatch(/-value|(?:#|node[ -])678\d|snapshot of|session ·|[a-z]=\w/);
   },
   240_000,
 );

@@ -3,7 +3,12 @@
  * observes. The limiter decides once for each entry, so an entry has all of its lines or none.
  */
 import { EventLimiter, REQUEST_LIMITS, type Summary } from '../../../../core/events/limiter.js';
-import { formatNodes, phrase, type Phrase } from '../../../../core/events/phrase.js';
+import {
+  formatNodes,
+  phrase,
+  type Arguments,
+  type Phrase,
+} from '../../../../core/events/phrase.js';
 import { CommandMalformed, decodeCommand, type Applied } from '../../../../core/kv/index.js';
 import type { Entry, NodeId, Raft } from '../../../../core/raft/index.js';
 import type { Ports } from '../ports.js';
@@ -11,12 +16,16 @@ import { nameOperation } from './request-events.js';
 
 /** `routine` entries are the cluster's own, such as those for sessions and snapshots. */
 type Kind = 'entry' | 'routine';
+type Topic = Kind | 'late';
 
-const ROUTINE_OPERATIONS = /^(empty|snapshot|member|format|begin-epoch|compact)$|session|login/;
+const ROUTINE_OPERATIONS = /^(snapshot|member|format|begin-epoch|compact)$|session|login/;
 /** A follower that acknowledges a committed entry later than this is catching up (catch-up-events.ts). */
 const ACKNOWLEDGEMENT_MS_MAX = 1_000;
+/** If more committed entries than this arrive at once, they are only counted. */
+const LATE_ENTRIES_MAX = 20;
 
 interface ShownEntry {
+  readonly values: Arguments<'entry-discarded'>[0];
   readonly kind: Kind;
   readonly appendedAt: number;
   /** The followers whose acknowledgement is not reported yet. */
@@ -28,7 +37,11 @@ export class EntryEvents {
   readonly #self: NodeId;
   readonly #raft: Raft;
   readonly #ports: Pick<Ports, 'report'>;
-  readonly #limiter = new EventLimiter<Kind>(REQUEST_LIMITS, (summary) => this.#summarise(summary));
+  readonly #limiter = new EventLimiter<Topic>(
+    REQUEST_LIMITS,
+    (summary) => this.#summarise(summary),
+    (topic) => this.#report(topic, phrase('summaries-begin', { topic })),
+  );
   /** The entries that will have further lines, by index. It is empty under load. */
   readonly #shown = new Map<number, ShownEntry>();
   /** For each follower, the index of the last entry in the newest message that the network has taken. */
@@ -46,7 +59,13 @@ export class EntryEvents {
 
   /** Call it after the messages of the same step are sent. `showsKeys`: users are known to be off. */
   onAppended(entries: readonly Entry[], showsKeys: boolean, now: number): void {
+    this.#limiter.tick(now);
+    const isCatchingUp = (entries[LATE_ENTRIES_MAX]?.index ?? Infinity) <= this.#raft.commitIndex;
     for (const entry of entries) {
+      if (isCatchingUp) {
+        this.#limiter.count('late', now, 'late');
+        continue;
+      }
       // Under load, an entry is counted without a look at its text.
       const isRoutine =
         !this.#limiter.isCounting('entry') && ROUTINE_OPERATIONS.test(operationOf(entry));
@@ -58,7 +77,11 @@ export class EntryEvents {
   /** Call it when the entries from `from` on are removed. Raft itself reports why. */
   onTruncated(from: number): void {
     this.#sentUpTo.clear();
-    for (const index of this.#shown.keys()) if (index >= from) this.#shown.delete(index);
+    for (const [index, { kind, values }] of this.#shown) {
+      if (index < from) continue;
+      this.#shown.delete(index);
+      this.#report(kind, phrase('entry-discarded', values));
+    }
   }
 
   /** Reports the acknowledgements and commits that a step of Raft has brought a leader. */
@@ -112,7 +135,13 @@ export class EntryEvents {
     const followers = this.#raft.progress().map(({ node }) => node);
     const sentTo = followers.filter((node) => (this.#sentUpTo.get(node) ?? 0) >= index);
     const isCommitShown = this.#raft.role !== 'leader' && index <= this.#raft.commitIndex;
-    this.#shown.set(index, { kind, appendedAt: now, awaited: new Set(followers), isCommitShown });
+    this.#shown.set(index, {
+      values,
+      kind,
+      appendedAt: now,
+      awaited: new Set(followers),
+      isCommitShown,
+    });
     if (isCommitShown) this.#report(kind, phrase('entry-appended-late', values));
     else if (followers.length === 0) this.#report(kind, phrase('entry-appended', values));
     else if (sentTo.length === 0) this.#report(kind, phrase('entry-unsent', values));
@@ -124,19 +153,19 @@ export class EntryEvents {
     return this.#raft.progress().find(({ node }) => node === voter)?.matchIndex ?? 0;
   }
 
-  #summarise({ topic, count, seconds }: Summary<Kind>): void {
+  #summarise({ topic, count, seconds }: Summary<Topic>): void {
     const index = this.#raft.commitIndex;
     this.#report(topic, phrase('entry-summary', { seconds, count, index }));
   }
 
-  #report(type: Kind, event: Phrase): void {
-    this.#ports.report({ type, phrase: event });
+  #report(topic: Topic, event: Phrase): void {
+    this.#ports.report({ type: topic === 'late' ? 'entry' : topic, phrase: event });
   }
 }
 
-/** Returns the word with which the entry begins in the log file, such as `put`. */
+/** Returns the word with which the entry begins in the log file, such as `put`. An empty entry has the paper's name. */
 function operationOf({ body }: Entry): string {
-  if (body.kind !== 'command') return body.kind;
+  if (body.kind !== 'command') return body.kind === 'empty' ? 'no-op' : body.kind;
   return /^"([a-z-]{1,30})"/.exec(body.opening ?? body.text)?.[1] ?? body.kind;
 }
 

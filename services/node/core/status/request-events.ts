@@ -16,8 +16,10 @@ type Topic = 'read' | 'refused' | 'unknown';
 
 export class RequestEvents {
   readonly #ports: Pick<Ports, 'report'>;
-  readonly #limiter = new EventLimiter<Topic>(REQUEST_LIMITS, (summary) =>
-    this.#summarise(summary),
+  readonly #limiter = new EventLimiter<Topic>(
+    REQUEST_LIMITS,
+    (summary) => this.#summarise(summary),
+    (topic) => this.#report(phrase('summaries-begin', { topic })),
   );
   /** The time of the last event of the node, which has at least ten in a second. */
   #now = 0;

@@ -280,9 +280,10 @@ export class Peers {
         this.trafficOf(peer).cancelTiming();
         // The peer's process has ended if its port refuses connections, or a new process (incarnation) answers.
         const hasEnded = redialRefused || newIncarnation;
+        const ending = newIncarnation ? 'it has restarted' : 'its process has ended';
         const name = this.#nameOf(peer);
         log('info', 'lost-peer', {
-          message: `has lost the connection to ${name}: ${hasEnded ? 'its process has ended' : message}`,
+          message: `has lost the connection to ${name}: ${hasEnded ? ending : message}`,
           peer: name,
           hasEnded,
         });

@@ -15,6 +15,7 @@ const HEALTH_CODES = [
   ['silent', 'node-silent'],
   ['stalled', 'node-stalled'],
   ['stopping', 'node-stopping'],
+  ['no-quorum', 'node-without-quorum'],
   ['behind', 'node-behind'],
   ['no-leader', 'node-without-leader'],
   ['leader-silent', 'node-without-contact'],

@@ -59,7 +59,7 @@ test('a failover says which requests waited, and for how long', () => {
      "#2 leads in term 2, and gets the writes",
      "reads go to #3",
      "releases 2 requests after 118 ms",
-     "put city → #2 (leader) · 118 ms, of which it waited 118 ms for attempt 2",
+     "put city → #2 (leader) · 118 ms · attempt 2, sent after 118 ms",
      "put city → #2 (leader) · 18 ms, of which it waited 18 ms in the queue",
    ]
   `);
@@ -98,5 +98,7 @@ test('of thousands of failed writes, the first have lines, and a summary has the
   bench.handle({ type: 'node-lost', node: 1 });
   expect(takeTexts().filter((text) => text.startsWith('put'))).toHaveLength(50);
   bench.passWithHeartbeats(2_100);
-  expect(takeTexts()).toContain('summary of 2 s · failed requests: 2950 (connection-lost 2950)');
+  expect(takeTexts()).toContain(
+    'in the last 2 s, further failed requests: 2950 (connection-lost 2950)',
+  );
 });

@@ -29,7 +29,7 @@ const OPERATIONS: Partial<Record<MethodName, string>> = {
   Put: 'put',
   DeleteRange: 'delete',
   Range: 'get',
-  HeldRange: 'get-range',
+  HeldRange: 'get',
   Txn: 'txn',
   Watch: 'watch',
 };
@@ -44,8 +44,10 @@ const FIELDS_MAX = 32;
 export class RequestEvents {
   readonly #health: Health;
   readonly #report: (event: Phrase) => void;
-  readonly #limiter = new EventLimiter<Topic>(REQUEST_LIMITS, (summary) =>
-    this.#summarise(summary),
+  readonly #limiter = new EventLimiter<Topic>(
+    REQUEST_LIMITS,
+    (summary) => this.#summarise(summary),
+    (topic) => this.#report(phrase('summaries-begin', { topic })),
   );
 
   constructor(health: Health, report: Report) {
@@ -128,7 +130,8 @@ function describeRequest(request: Request, showsKey: boolean) {
 
 function findKeys({ method: number, payload }: Request): { key?: string; rangeEnd?: string } {
   const method = methodWithNumber(number);
-  if (method === undefined || !['Put', 'Range', 'DeleteRange'].includes(method.name)) return {};
+  if (method === undefined || !['Put', 'Range', 'HeldRange', 'DeleteRange'].includes(method.name))
+    return {};
   try {
     return decode(method.request, payload, FIELDS_MAX) as ReturnType<typeof findKeys>;
   } catch (error) {

@@ -5,6 +5,7 @@
  */
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import { performance } from 'node:perf_hooks';
+import { allMembers } from '../../../../core/raft/index.js';
 import { UpdateThrottle } from '../../../../runtime/lifecycle/index.js';
 import type { NodeReport, ObserveRequest } from '../../../../proto/generated/relevo/v1/observe.js';
 import type {
@@ -177,7 +178,7 @@ export class Observation {
       sent: [...unreported.values()],
       faults: [...(faultInjector?.diskFaults() ?? [])],
       cutTo: [...(faultInjector?.cuts() ?? [])],
-      connected: replica.raft.membership.voters.filter((node) => peers.connectedTo(node)),
+      connected: allMembers(replica.raft.membership).filter((node) => peers.connectedTo(node)),
       counters: this.#counters,
     });
   }

@@ -100,7 +100,7 @@ function describeMessage(message: WireMessage): MessageDescription {
     case 'peer':
       return describePeer(message.message);
     case 'requests':
-      return { kind: 'requests', text: `${message.requests.length} requests` };
+      return { kind: 'requests', text: `requests: ${message.requests.length}` };
     case 'replies': {
       const failed = message.replies.filter(({ outcome }) => outcome !== Outcome.ok);
       const text = failed.map(({ code }) => code).join(', ');

@@ -46,7 +46,7 @@ async function seesOnlyWhatIsKnown(watched: WatchedPage): Promise<void> {
   await watched.row('m0').click();
   assert.doesNotMatch(
     await page.locator('body').innerText(),
-    /properties|copy into|kill|Logs|Links/i,
+    /properties|violation|checked|copy into|kill|Logs|Links/i,
   );
   assert.deepEqual(await watched.violations(), []);
   await watched.press('Metrics');

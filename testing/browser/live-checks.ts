@@ -19,9 +19,10 @@ const writesAndFailsOver: Check = {
     const second = await watched.leader();
     assert.notEqual(second, first);
     const took = Math.round(performance.now() - began);
-    await watched.page.getByText('all properties hold').waitFor();
+    await watched.page.getByText('nodes checked: 2 of 3').waitFor();
     await watched.press('start');
     await watched.sees(first, 'follower');
+    await watched.page.getByText('no violation seen').waitFor();
     await ended(watched);
     return `${String(took)} ms from the click to the new leader on the page`;
   },
@@ -132,7 +133,7 @@ const tellsThatItIsLost: Check = {
       await page.getByText(/The cluster has sent no update for [1-9][\d.]* s/).waitFor();
       await watched.sees(leader, 'silent');
       assert.equal(await page.locator('.states tr.leader, .ring .node.leader').count(), 0);
-      for (const text of ['all properties hold', '3 of 3 healthy', '● live']) {
+      for (const text of ['no violation seen', '3 of 3 healthy', '● live']) {
         assert.equal(await page.getByText(text).count(), 0, text);
       }
     };
@@ -149,7 +150,7 @@ const tellsThatItIsLost: Check = {
     if (picture !== undefined) await page.screenshot({ path: picture });
     await place.proxy.start();
     await watched.leader();
-    await page.getByText('all properties hold').waitFor();
+    await page.getByText('no violation seen').waitFor();
     assert.equal(await page.locator('.lost').count(), 0);
     await ended(watched, /ERR_CONNECTION_REFUSED|ERR_INCOMPLETE_CHUNKED|ERR_CONNECTION_RESET/);
     return undefined;

@@ -63,13 +63,21 @@ export const cellsIn = (
 export interface CellState {
   readonly cell: LogCell | undefined;
   /** An `open` entry is not known to be committed. One that is `gone` is in the snapshot, or was not loaded. */
-  readonly state: 'committed' | 'open' | 'missing' | 'gone';
+  readonly state: 'committed' | 'open' | 'missing' | 'gone' | 'unknown';
 }
 
-export function findCell({ status }: MemberStatus, index: number): CellState {
-  if (status === undefined || index > status.lastIndex)
-    return { cell: undefined, state: 'missing' };
+/** With a `leader`, an entry that the node has acknowledged is committed as soon as the leader says so. */
+export function findCell(
+  { node, status }: MemberStatus,
+  index: number,
+  leader?: MemberStatus,
+): CellState {
+  if (status === undefined) return { cell: undefined, state: 'unknown' };
+  if (index > status.lastIndex) return { cell: undefined, state: 'missing' };
   const cell = status.log.find((each) => each.index === index);
   if (cell === undefined) return { cell, state: 'gone' };
-  return { cell, state: index <= status.commitIndex ? 'committed' : 'open' };
+  const { peers = [], commitIndex = 0 } = leader?.status ?? {};
+  const isAcknowledged = peers.some((peer) => peer.node === node && index <= peer.matchIndex);
+  const isCommitted = index <= status.commitIndex || (isAcknowledged && index <= commitIndex);
+  return { cell, state: isCommitted ? 'committed' : 'open' };
 }

@@ -3,12 +3,14 @@
  * component that reads a signal is drawn again when it changes. commands.ts and playback.ts change this state.
  */
 import { computed, signal } from '@preact/signals';
-import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
+import type { FeedLine, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
 import type { CallStatus, Start } from '../../../simulator/playground/index.js';
 import { LiveSource } from '../sources/live-source.js';
 import type { LessonStep } from '../sources/messages.js';
 import { NO_NODE, type Frame, type Source } from '../sources/source.js';
+import { consistentView, findLeader, isSimulated, REPORT_AGE_MS_MAX } from './consistent-view.js';
 import { statusAt } from './elections.js';
+import { findCell, type CellState } from './log-columns.js';
 import { Timeline } from './timeline.js';
 import { markUnknown } from './unknown-status.js';
 
@@ -79,8 +81,8 @@ export const marks = fromTimeline(() => timeline.marks());
 /** True if the proxy does not answer. The newest frame is then the last known state. */
 export const isDisconnected = computed(() => silentMs.value !== null);
 
-/** The frame (the status of the cluster) that the views draw. */
-export const frame = computed<Frame | null>(() => {
+/** The frame (the status of the cluster) at the selected time, with the newest report of each node. */
+const reportedFrame = computed<Frame | null>(() => {
   const all = frames.value;
   const cursorMs = cursor.value;
   if (cursorMs !== null) {
@@ -95,6 +97,30 @@ export const frame = computed<Frame | null>(() => {
   if (newest === undefined) return null;
   return isDisconnected.value ? { ...newest, status: markUnknown(newest.status) } : newest;
 });
+
+/** The frame that the views draw. */
+export const frame = computed<Frame | null>(() => {
+  const reported = reportedFrame.value;
+  if (reported === null || isSimulated(reported.status)) return reported;
+  const { atMs } = reported.status;
+  const earlier = timeline.frames
+    .slice(timeline.frameIndexAt(atMs - REPORT_AGE_MS_MAX), timeline.frameIndexAt(atMs))
+    .map(({ status }) => status);
+  return { ...reported, status: consistentView(reported.status, earlier) };
+});
+
+/** The leader whose report sets the moment of the drawn logs. The playground needs none. */
+export const viewpoint = computed(() => {
+  const status = frame.value?.status;
+  return status === undefined || isSimulated(status) ? undefined : findLeader(status);
+});
+
+/** One cell of the drawn logs. The simulator knows everything: there, a node without a status has an empty disk. */
+export function drawnCell(member: MemberStatus, index: number): CellState {
+  const isEmpty =
+    member.status === undefined && frame.value !== null && isSimulated(frame.value.status);
+  return isEmpty ? { cell: undefined, state: 'missing' } : findCell(member, index, viewpoint.value);
+}
 
 /** Whether the proxy's backend is etcd. Its members report less, so the views leave out what is unknown. */
 export const isOverEtcd = computed(() => {

@@ -7,7 +7,7 @@ export const CLUSTER_TEXTS = {
   'a majority is {count}': ['la mayoría es {count}', 'la majorité est de {count}'],
   '{up} of {all} running': ['{up} de {all} en marcha', '{up} sur {all} en marche'],
   'state unknown': ['estado desconocido', 'état inconnu'],
-  '{up} of {all} healthy': ['{up} de {all} sanos', '{up} sur {all} sains'],
+  '{up} of {all} healthy': ['sanos: {up} de {all}', 'sains : {up} sur {all}'],
   'no writes possible': ['no se puede escribir', 'écriture impossible'],
   'one more failure stops writes': [
     'un fallo más detiene las escrituras',
@@ -39,9 +39,9 @@ export const CLUSTER_TEXTS = {
     '{old} informó de un problema, {next} ganó el mandato {term}',
     '{old} a signalé un problème, {next} a gagné le mandat {term}',
   ],
-  'detection {detection}, election {election}, no write waited': [
-    'detección {detection}, elección {election}, ninguna escritura esperó',
-    'détection {detection}, élection {election}, aucune écriture n’a attendu',
+  'detection {detection}, election {election}': [
+    'detección {detection}, elección {election}',
+    'détection {detection}, élection {election}',
   ],
   'detection {detection}, election {election}, resumption {resumption}': [
     'detección {detection}, elección {election}, reanudación {resumption}',
@@ -58,11 +58,10 @@ export const CLUSTER_TEXTS = {
     'battement {heartbeat}, aller-retour {trip}, pire retard {delay}',
   ],
   legend: ['leyenda', 'légende'],
-  'a colour for each term': ['un color por mandato', 'une couleur par mandat'],
+  't2: term 2': ['t2: mandato 2', 't2 : mandat 2'],
   timer: ['plazo', 'délai'],
   vote: ['voto', 'vote'],
   committed: ['confirmada', 'validée'],
-  'not committed': ['sin confirmar', 'non validée'],
   leader: ['líder', 'leader'],
   follower: ['seguidor', 'suiveur'],
   candidate: ['candidato', 'candidat'],
@@ -72,7 +71,6 @@ export const CLUSTER_TEXTS = {
   paused: ['en pausa', 'suspendu'],
   silent: ['sin respuesta', 'muet'],
   failed: ['averiado', 'en panne'],
-  starting: ['arrancando', 'démarre'],
   entries: ['entradas', 'entrées'],
   acknowledgement: ['acuse de recibo', 'accusé de réception'],
   heartbeat: ['latido', 'battement'],
@@ -104,12 +102,17 @@ export const CLUSTER_TEXTS = {
     'no se hizo, porque el proxy no responde',
     'pas fait, car le proxy ne répond pas',
   ],
-  'The cluster has sent no update for {time}. The dashboard shows an old state, which may be wrong.':
-    [
-      'El clúster no envía novedades desde hace {time}. La página muestra un estado antiguo, que puede ser erróneo.',
-      'Le cluster n’a rien envoyé depuis {time}. La page montre un ancien état, peut-être faux.',
-    ],
-  'checked {count} times': ['comprobadas {count} veces', 'vérifiées {count} fois'],
+  'The cluster has sent no update for {time}. Its state is unknown.': [
+    'El clúster no envía novedades desde hace {time}. Su estado es desconocido.',
+    'Le cluster n’a rien envoyé depuis {time}. Son état est inconnu.',
+  ],
+  'checks: {count}': ['comprobaciones: {count}', 'vérifications : {count}'],
+  'no node answers': ['ningún nodo responde', 'aucun nœud ne répond'],
+  'no violation seen': ['ninguna violación vista', 'aucune violation vue'],
+  'nodes checked: {up} of {all}': [
+    'nodos comprobados: {up} de {all}',
+    'nœuds vérifiés : {up} sur {all}',
+  ],
   'a property is broken': ['una propiedad no se cumple', 'une propriété est violée'],
   'all properties hold': ['se cumplen todas las propiedades', 'toutes les propriétés tiennent'],
   'no leader': ['sin líder', 'pas de leader'],
@@ -159,6 +162,10 @@ export const CLUSTER_TEXTS = {
   connected: ['conectado', 'connecté'],
   'not connected': ['sin conexión', 'non connecté'],
   Logs: ['Registros', 'Journaux'],
+  'Logs, at the last report of {name}': [
+    'Registros, en el último informe de {name}',
+    'Journaux, au dernier rapport de {name}',
+  ],
   'Logs: different from entry {index}': [
     'Registros: distintos desde la entrada {index}',
     'Journaux : différents dès l’entrée {index}',
@@ -196,7 +203,6 @@ export const CLUSTER_TEXTS = {
   '{name} every {time}': ['{name} cada {time}', '{name} toutes les {time}'],
   '{name} after {time}': ['{name} tras {time}', '{name} après {time}'],
   unhealthy: ['con problemas', 'en difficulté'],
-  'no report yet': ['aún sin noticias', 'pas encore de nouvelles'],
   actions: ['acciones', 'actions'],
   'Requests through the proxy': ['Peticiones a través del proxy', 'Requêtes par le proxy'],
   'Requests to {name}': ['Peticiones a {name}', 'Requêtes à {name}'],
@@ -264,7 +270,6 @@ export const CLUSTER_TEXTS = {
   ms: ['ms', 'ms'],
   'entries/s': ['entradas/s', 'entrées/s'],
   'requests/s': ['peticiones/s', 'requêtes/s'],
-  terms: ['mandatos', 'mandats'],
   messages: ['mensajes', 'messages'],
   'log entries committed per second': [
     'entradas confirmadas por segundo',
@@ -286,9 +291,9 @@ export const CLUSTER_TEXTS = {
     'lectures traitées par le proxy',
   ],
   lag: ['retraso', 'retard'],
-  'how far the slowest running node is behind': [
-    'cuánto le falta al nodo más lento',
-    'ce qui manque au nœud le plus lent',
+  'what the slowest running node lacks half a second after the commit': [
+    'cuánto le falta al nodo más lento medio segundo tras la confirmación',
+    'ce qui manque au nœud le plus lent une demi-seconde après la validation',
   ],
   queue: ['cola', 'file d’attente'],
   'requests that wait in the proxy for a leader': [

@@ -3,8 +3,7 @@
  * value is the text in Spanish and French. `{name}` is a parameter.
  */
 export const DATA_TEXTS = {
-  '1 key': ['1 clave', '1 clé'],
-  '{count} keys': ['{count} claves', '{count} clés'],
+  keys: ['claves', 'clés'],
   key: ['clave', 'clé'],
   value: ['valor', 'valeur'],
   'revision {revision}': ['revisión {revision}', 'révision {revision}'],
@@ -136,9 +135,9 @@ export const DATA_TEXTS = {
   'page {page}': ['página {page}', 'page {page}'],
   'next page': ['página siguiente', 'page suivante'],
   'searching …': ['buscando …', 'recherche …'],
-  'found {found}, in {read} of {all} keys': [
-    'encontradas: {found}, en {read} de {all} claves',
-    'trouvées : {found}, dans {read} clés sur {all}',
+  'found {found}, in {read} of {keys}': [
+    'encontradas: {found}, en {read} de {keys}',
+    'trouvées : {found}, dans {read} sur {keys}',
   ],
   'search further': ['seguir buscando', 'chercher plus loin'],
   'keys that were found': ['claves encontradas', 'clés trouvées'],
@@ -147,7 +146,7 @@ export const DATA_TEXTS = {
   unknown: ['desconocido', 'inconnu'],
   ended: ['terminada', 'terminé'],
   'time left': ['tiempo restante', 'temps restant'],
-  '{left} of {all} left': ['quedan {left} de {all}', 'reste {left} sur {all}'],
+  '{left} of {all} left': ['restante: {left} de {all}', 'reste {left} sur {all}'],
   '{keys} in all': ['{keys} en total', '{keys} en tout'],
   'not started': ['sin arrancar', 'non démarré'],
   id: ['identificador', 'identifiant'],
@@ -188,9 +187,9 @@ export const DATA_TEXTS = {
     'l’utilisateur ou le mot de passe est incorrect',
   ],
   prefix: ['prefijo', 'préfixe'],
-  'The revision of each key on each node, for {shown} of {all} keys. Differences are marked.': [
-    'La revisión de cada clave en cada nodo, para {shown} de {all} claves. Se marcan las diferencias.',
-    'La révision de chaque clé sur chaque nœud, pour {shown} clés sur {all}. Les différences sont marquées.',
+  'The revision of each key on each node, for {shown} of {keys}. Differences are marked.': [
+    'La revisión de cada clave en cada nodo, para {shown} de {keys}. Se marcan las diferencias.',
+    'La révision de chaque clé sur chaque nœud, pour {shown} sur {keys}. Les différences sont marquées.',
   ],
   'keys by node': ['claves por nodo', 'clés par nœud'],
   file: ['archivo', 'fichier'],

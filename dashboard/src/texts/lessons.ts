@@ -159,7 +159,7 @@ export const LESSON_TEXTS = {
   'pause playback': ['pausar la reproducción', 'suspendre la lecture'],
   play: ['reproducir', 'lancer'],
   speed: ['velocidad', 'vitesse'],
-  '{speed} times real time': ['{speed} veces el tiempo real', '{speed} fois le temps réel'],
+  '{speed} × real time': ['{speed} × tiempo real', '{speed} × temps réel'],
   'reading the data files of every node …': [
     'leyendo los archivos de datos de cada nodo …',
     'lecture des fichiers de données de chaque nœud …',

@@ -14,6 +14,7 @@ import { CLUSTER_TEXTS } from './cluster.js';
 import { DATA_TEXTS } from './data.js';
 import { EVENT_TEXTS } from './events.js';
 import { LESSON_TEXTS } from './lessons.js';
+import { SINGULARS, type Unit } from './units.js';
 
 export const language = signal<Language>('en');
 
@@ -39,6 +40,13 @@ export function t(text: Text, values: Values<Text> = {}): string {
     const value = values[name] ?? placeholder;
     return typeof value === 'number' ? formatNumber(value) : value;
   });
+}
+
+/** Writes a number with its unit, such as `1 key` or `2 keys`. French has the singular also for 0 and 1.5. */
+export function counted(count: number, unit: Unit): string {
+  const [en, es, fr] = SINGULARS[unit];
+  const isSingular = new Intl.PluralRules(language.value).select(count) === 'one';
+  return `${formatNumber(count)} ${isSingular ? { en, es, fr }[language.value] : t(unit)}`;
 }
 
 /** Writes an event in the user's language. Nodes stay `#` and their id. */

@@ -75,17 +75,17 @@ function renderView() {
           <section class="picture" aria-label={t('the cluster')}>
             <Ring />
             <Legend />
-            {isRelevoBackend && <Actions />}
+            {isRelevoBackend && (
+              <div class="beside">
+                <Actions />
+                <Links />
+              </div>
+            )}
           </section>
           <section class="tables" aria-label={t('state')}>
             {isTimeoutLesson() && <FailoverOverview />}
             <NodeTable />
-            {isRelevoBackend && (
-              <div class="beside">
-                <Logs />
-                <Links />
-              </div>
-            )}
+            {isRelevoBackend && <Logs />}
             <Feed />
           </section>
         </div>

@@ -4,7 +4,7 @@
  */
 import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import { frames } from '../state/store.js';
-import { formatNumber, t, translate } from '../texts/translations.js';
+import { counted, formatNumber, translate } from '../texts/translations.js';
 
 const SECOND_MS = 1_000;
 const MINUTE_MS = 60_000;
@@ -29,8 +29,7 @@ export function formatBytes(bytes: number): string {
   return `${formatNumber(Number(size.toFixed(size < 100 ? 1 : 0)))} ${BYTE_UNITS[power] ?? ''}`;
 }
 
-export const formatKeyCount = (count: number): string =>
-  count === 1 ? t('1 key') : t('{count} keys', { count });
+export const formatKeyCount = (count: number): string => counted(count, 'keys');
 
 /**
  * Formats a time on the source's clock. For a running cluster it is the time of day, such as `14:03:27.51`, by the

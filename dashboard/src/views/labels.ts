@@ -15,7 +15,7 @@ const ICONS = {
   paused: '‖',
   silent: '∅',
   failed: '!',
-  starting: '·',
+  unknown: '·',
 };
 
 /** The role of a node, or the reason why it has none. */
@@ -23,7 +23,7 @@ type DisplayRole = keyof typeof ICONS;
 
 export function displayRole({ state, status }: MemberStatus): DisplayRole {
   if (state === 'down' || state === 'paused' || state === 'silent') return state;
-  if (status === undefined) return 'starting';
+  if (status === undefined) return 'unknown';
   if (status.failure !== '') return 'failed';
   return status.role as DisplayRole;
 }
@@ -38,6 +38,8 @@ export const TERM_COLOURS = 6;
 
 /** Each Raft term has a fixed colour. Green, amber and red are not used, because they show health. */
 export const termClass = (term: number): string => `term-${term % TERM_COLOURS}`;
+
+export const termLabel = (term: number): string => `t${term}`;
 
 export const MESSAGE_NAMES: Readonly<Record<string, Text>> = {
   'append-request': 'entries',

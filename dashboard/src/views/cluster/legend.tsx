@@ -18,7 +18,7 @@ export function Legend() {
           <b>{roleIcon(role)}</b> {t(role)}
         </li>
       ))}
-      {renderItem('terms', t('a colour for each term'))}
+      {renderItem('terms', t('t2: term 2'))}
       {!isOverEtcd.value && (
         <>
           {renderItem('arc', t('timer'))}
@@ -26,7 +26,7 @@ export function Legend() {
           {renderItem('dot flight-entries', t('entries'))}
           {renderItem('dot flight-vote', t('vote'))}
           {renderItem('cell committed', t('committed'))}
-          {renderItem('cell', t('not committed'))}
+          {renderItem('cell', t('not known to be committed'))}
         </>
       )}
     </ul>

@@ -16,6 +16,7 @@ const STATES = {
   used: ['●', 'in use'],
   open: ['○', 'connected'],
   closed: ['–', 'not connected'],
+  unknown: ['?', 'unknown'],
 } as const;
 
 const linkKey = ({ from, to }: { readonly from: number; readonly to: number }): string =>
@@ -80,7 +81,7 @@ function LinkButton({
   link: LinkStatus | undefined;
 }) {
   if (link === undefined) return null;
-  const state = linkState(link);
+  const state = linkState(link, from);
   const [symbol, description] = STATES[state];
   const isReadOnly = source.value?.readOnlyReason !== null;
   const actionType = link.cut ? 'mend' : 'cut';
@@ -109,8 +110,10 @@ export function isLinkOpen({ from, to, open }: LinkStatus): boolean {
   return open && frame.value?.status.members.some(isDown) === false;
 }
 
-function linkState(link: LinkStatus): keyof typeof STATES {
+function linkState(link: LinkStatus, from: MemberStatus): keyof typeof STATES {
   if (link.cut) return 'cut';
+  // Only the sender reports a link.
+  if (from.status === undefined && from.state !== 'down') return 'unknown';
   if (!isLinkOpen(link)) return 'closed';
   return linksInUse.value.has(linkKey(link)) ? 'used' : 'open';
 }

@@ -1,52 +1,79 @@
 /**
  * The table of logs has a row for each node and a column for each index, so that the user sees where logs differ. A
- * committed entry is filled, an uncommitted one outlined, and a missing one dashed. Internal entries are thin (folded).
+ * committed entry is filled, an uncommitted one outlined, and a missing one dashed. Each shows its term.
+ * Internal entries show nothing else (folded).
  */
 import type { LogCell, MemberStatus } from '../../../../proto/generated/relevo/v1/status.js';
-import { cellsIn, findCell, selectColumns, type Column } from '../../state/log-columns.js';
+import { findLeader } from '../../state/consistent-view.js';
+import { cellsIn, selectColumns, type Column } from '../../state/log-columns.js';
 import { createLabeller } from '../../state/log-labels.js';
-import { frame, isPresenting } from '../../state/store.js';
+import { drawnCell, frame, isPresenting, viewpoint } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
-import { displayRole, termClass } from '../labels.js';
+import { displayRole, shortName, termClass, termLabel } from '../labels.js';
 import { useWidth } from '../widgets/hooks.js';
 
 const COLUMNS_MAX = 24;
-const LABEL_LENGTH_MAX = 10;
-/** Widths in px, as in the style sheet: a character, a folded cell, a cell's padding, and a row's fixed columns. */
-const SIZES = { character: 7.3, folded: 10, cell: 15, row: 150 } as const;
+/** The labels get shorter until this many columns fit. */
+const COLUMNS_WANTED = 6;
+const LABEL_LENGTHS = { long: 10, medium: 6, short: 4 } as const;
+/** Widths in px, as in the style sheet: a character, and the space around the text of a folded and a normal cell. */
+const SIZES = { character: 7.3, folded: 7, cell: 13 } as const;
 /** Presentation mode uses a larger font. */
-const PRESENTATION_SIZES = { character: 9.7, folded: 10, cell: 17, row: 165 } as const;
+const PRESENTATION_SIZES = { ...SIZES, character: 9.7 } as const;
+const NAME_PX_MAX = 80;
 
-function fitColumns(members: readonly MemberStatus[], width: number) {
+function fitColumns(members: readonly MemberStatus[], width: number, labelLength: number) {
   const sizes = isPresenting.value ? PRESENTATION_SIZES : SIZES;
+  const widthOf = (texts: readonly string[]): number =>
+    sizes.character * Math.max(0, ...texts.map(({ length }) => length));
   const candidates = selectColumns(members, COLUMNS_MAX, COLUMNS_MAX);
-  const toLabel = createLabeller(cellsIn(members, candidates), LABEL_LENGTH_MAX);
+  const toLabel = createLabeller(cellsIn(members, candidates), labelLength);
+  const nameWidth = Math.min(NAME_PX_MAX, 1.3 * widthOf(members.map(({ name }) => name)));
+  const peerWidth = widthOf([t('next'), String((candidates.at(-1)?.index ?? 0) + 1)]);
+  let freeWidth = width - nameWidth - 2 * peerWidth - 3 * sizes.cell;
   const columns: Column[] = [];
-  let freeWidth = width - sizes.row;
   for (const column of candidates.toReversed()) {
-    const labels = [String(column.index), ...cellsIn(members, [column]).map(toLabel)];
-    const characters = Math.max(3, ...labels.map(({ length }) => length));
-    freeWidth -= column.isFolded ? sizes.folded : sizes.cell + characters * sizes.character;
+    const cells = cellsIn(members, [column]);
+    const terms = cells.map(({ term }) => termLabel(term));
+    freeWidth -= column.isFolded
+      ? sizes.folded + widthOf(terms)
+      : sizes.cell + widthOf([String(column.index), ...terms, ...cells.map(toLabel)]);
     if (freeWidth < 0) break;
     columns.unshift(column);
   }
-  return { columns, toLabel };
+  return {
+    columns,
+    toLabel,
+    isEnough: columns.length >= Math.min(COLUMNS_WANTED, candidates.length),
+  };
+}
+
+function chooseColumns(members: readonly MemberStatus[], width: number) {
+  for (const labelLength of [LABEL_LENGTHS.long, LABEL_LENGTHS.medium]) {
+    const fitted = fitColumns(members, width, labelLength);
+    if (fitted.isEnough) return fitted;
+  }
+  return fitColumns(members, width, LABEL_LENGTHS.short);
+}
+
+function describeLogs(divergesAt: number | null): string {
+  if (divergesAt !== null) return t('Logs: different from entry {index}', { index: divergesAt });
+  const name = viewpoint.value?.name;
+  return name === undefined
+    ? t('Logs')
+    : t('Logs, at the last report of {name}', { name: shortName(name, LABEL_LENGTHS.long) });
 }
 
 export function Logs() {
   const [container, width] = useWidth<HTMLDivElement>();
   const members = frame.value?.status.members ?? [];
-  const { columns, toLabel } = fitColumns(members, width);
+  const { columns, toLabel } = chooseColumns(members, width);
   const divergesAt = findDivergence(members, columns);
-  const leader = members.find(({ state, status }) => state === 'up' && status?.role === 'leader');
+  const leader = frame.value && findLeader(frame.value.status);
   return (
     <div class="newest" ref={container}>
       <table class="logs">
-        <caption>
-          {divergesAt === null
-            ? t('Logs')
-            : t('Logs: different from entry {index}', { index: divergesAt })}
-        </caption>
+        <caption>{describeLogs(divergesAt)}</caption>
         <thead>
           <tr>
             <th scope="col">
@@ -102,8 +129,14 @@ function Cell({
   divergesAt: number | null;
   toLabel: (cell: LogCell) => string;
 }) {
-  const { cell, state } = findCell(member, index);
+  const { cell, state } = drawnCell(member, index);
   const folded = isFolded ? 'folded' : '';
+  if (state === 'unknown')
+    return (
+      <td class={`unknown ${folded}`} title={t('unknown')}>
+        ?
+      </td>
+    );
   if (state === 'missing') return <td class={`missing ${folded}`} aria-label={t('missing')} />;
   if (cell === undefined) {
     return (
@@ -121,6 +154,7 @@ function Cell({
       title={title}
       {...(isFolded && { 'aria-label': title })}
     >
+      <b>{termLabel(cell.term)}</b>
       {!isFolded && <span>{toLabel(cell)}</span>}
     </td>
   );
@@ -137,7 +171,7 @@ function findDivergence(
   columns: readonly Column[],
 ): number | null {
   for (const { index } of columns) {
-    const terms = members.flatMap((member) => findCell(member, index).cell?.term ?? []);
+    const terms = members.flatMap((member) => drawnCell(member, index).cell?.term ?? []);
     if (new Set(terms).size > 1) return index;
   }
   return null;

@@ -121,7 +121,7 @@ function Row({ member, atMs }: { member: MemberStatus; atMs: number }) {
       </td>
       {status === undefined ? (
         <td colSpan={visibleColumns().length} class="quiet">
-          {t('no report yet')}
+          {t('state unknown')}
         </td>
       ) : (
         visibleColumns().map((column) => (

@@ -8,9 +8,11 @@ import type {
   Failover,
   MemberStatus,
 } from '../../../../proto/generated/relevo/v1/status.js';
+import { findLeader } from '../../state/consistent-view.js';
 import { frame, nodeName } from '../../state/store.js';
 import { t, type Text } from '../../texts/translations.js';
 import { formatBytes, formatKeyCount, formatMs, formatTime } from '../formats.js';
+import { displayRole } from '../labels.js';
 
 const QUOTA_WARNING_FRACTION = 0.8;
 
@@ -68,11 +70,6 @@ function Tile({ title, value, severity = '', isWide, children }: TileProps) {
   );
 }
 
-const findLeader = ({ members }: ClusterStatus): MemberStatus | undefined =>
-  members
-    .filter(({ state, status }) => state === 'up' && status?.role === 'leader')
-    .sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0))[0];
-
 /** For a running cluster, this is the health that `relevo cluster` reports. */
 export function summariseHealth(status: ClusterStatus): {
   severity: Severity;
@@ -103,8 +100,12 @@ export function summariseHealth(status: ClusterStatus): {
 
 function LeaderTile({ status }: { status: ClusterStatus }) {
   const leader = findLeader(status);
-  if (leader === undefined)
-    return <Tile title={t('Leader')} severity="warning" value={t('none')} />;
+  if (leader === undefined) {
+    const mayLead = status.members.some((each) =>
+      ['silent', 'unknown'].includes(displayRole(each)),
+    );
+    return <Tile title={t('Leader')} severity="warning" value={t(mayLead ? 'unknown' : 'none')} />;
+  }
   return (
     <Tile title={t('Leader')} value={leader.name}>
       {t('term {term}', { term: leader.status?.term ?? 0 })}
@@ -172,7 +173,7 @@ function LastFailover({ failover, atMs }: { failover: Failover; atMs: number }) 
       })}
       <br />
       {resumptionMs === undefined
-        ? t('detection {detection}, election {election}, no write waited', phases)
+        ? t('detection {detection}, election {election}', phases)
         : t('detection {detection}, election {election}, resumption {resumption}', phases)}
     </Tile>
   );

@@ -291,11 +291,11 @@ function Search({ store, searchText }: { store: KeyStore; searchText: string }) 
     return () => controller.abort();
   }, [start]);
   const { matches, searched: read, left } = search;
-  const values = { found: matches.length, read, all: read + left };
+  const values = { found: matches.length, read, keys: formatKeyCount(read + left) };
   return (
     <>
       <p class="summary" role="status">
-        {left === Infinity ? t('searching …') : t('found {found}, in {read} of {all} keys', values)}
+        {left === Infinity ? t('searching …') : t('found {found}, in {read} of {keys}', values)}
         {left > 0 && !isRunning && (
           <button type="button" class="text" onClick={() => setStart({ ...search })}>
             {t('search further')}

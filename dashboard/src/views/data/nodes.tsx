@@ -10,7 +10,7 @@ import { NO_NODE, type DataFile, type ReplicaKeys } from '../../sources/source.j
 import { showKey } from '../../state/data.js';
 import { frames, names, source } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
-import { formatBytes } from '../formats.js';
+import { formatBytes, formatKeyCount } from '../formats.js';
 import { usePolled } from '../widgets/hooks.js';
 import { LongList } from '../widgets/long-list.js';
 import { LoginGate } from './login.js';
@@ -61,8 +61,8 @@ export function Replicas() {
       </div>
       <p class="summary">
         {t(
-          'The revision of each key on each node, for {shown} of {all} keys. Differences are marked.',
-          { shown: keys.length, all },
+          'The revision of each key on each node, for {shown} of {keys}. Differences are marked.',
+          { shown: keys.length, keys: formatKeyCount(all) },
         )}
       </p>
       <div class="scroll" tabIndex={0} role="region" aria-label={t('keys by node')}>

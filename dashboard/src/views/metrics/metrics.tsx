@@ -4,9 +4,10 @@
  */
 import { useMemo, useState } from 'preact/hooks';
 import type { Frame } from '../../sources/source.js';
+import { currentReports } from '../../state/consistent-view.js';
 import { cursor, frames, isOverEtcd } from '../../state/store.js';
-import { findLeadership } from '../../state/timeline.js';
-import { formatNumber, t, type Text } from '../../texts/translations.js';
+import { counted, formatNumber, t, type Text } from '../../texts/translations.js';
+import type { Unit } from '../../texts/units.js';
 import { formatTime } from '../formats.js';
 import { Chart } from './chart.js';
 
@@ -18,7 +19,7 @@ const NOT_IN_ETCD: ReadonlySet<string> = new Set(['commit time', 'sync time']);
 
 interface Series {
   readonly name: Text;
-  readonly unit: Text;
+  readonly unit?: Unit;
   readonly description: Text;
   readonly values: readonly number[];
 }
@@ -46,7 +47,9 @@ const toPeriod = (ms: number): number => Math.floor(ms / SAMPLE_PERIOD_MS);
 
 /** The first frame of each period, so that a point keeps its value while the chart moves. */
 function sampleFrames(endMs: number): readonly Frame[] {
+  // Before the first report the indexes are unknown. As 0, they would make the whole log look new.
   return frames.value
+    .filter(({ status }) => status.members.some((member) => member.status !== undefined))
     .filter(
       ({ status }, i, all) => toPeriod(status.atMs) !== toPeriod(all[i - 1]?.status.atMs ?? -1),
     )
@@ -98,7 +101,7 @@ function computeSeries(samples: readonly Frame[]): readonly Series[] {
     {
       name: 'lag',
       unit: 'entries',
-      description: 'how far the slowest running node is behind',
+      description: 'what the slowest running node lacks half a second after the commit',
       values: perSample(computeLag),
     },
     {
@@ -109,16 +112,22 @@ function computeSeries(samples: readonly Frame[]): readonly Series[] {
     },
     {
       name: 'term',
-      unit: 'terms',
       description: 'increases with each election',
-      values: perSample((frame) => findLeadership(frame).term),
+      values: perSample((frame) =>
+        Math.max(0, ...frame.status.members.map(({ status }) => status?.term ?? 0)),
+      ),
     },
     {
       name: 'sync time',
       unit: 'ms',
       description: 'disk sync time of the slowest node',
       values: perSample((frame) =>
-        Math.max(0, ...frame.status.members.map(({ counters }) => counters?.syncMs ?? 0)),
+        Math.max(
+          0,
+          ...frame.status.members.map(({ state, counters }) =>
+            state === 'up' ? (counters?.syncMs ?? 0) : 0,
+          ),
+        ),
       ),
     },
     ...(isPlayground
@@ -150,12 +159,13 @@ function commitTimes(all: readonly Frame[]): number[] {
   });
 }
 
-function computeLag({ status }: Frame): number {
-  const running = status.members
-    .filter(({ state }) => state === 'up')
-    .flatMap(({ status: report }) => report ?? []);
-  const highestCommitIndex = Math.max(0, ...running.map(({ commitIndex }) => commitIndex));
-  return Math.max(0, ...running.map(({ appliedIndex }) => highestCommitIndex - appliedIndex));
+/** Compares with the sample before. The reports of one sample are of different moments, which would look like lag. */
+function computeLag({ status }: Frame, before: Frame): number {
+  const committed = Math.max(
+    0,
+    ...currentReports(before.status).map(({ commitIndex }) => commitIndex),
+  );
+  return Math.max(0, ...currentReports(status).map(({ appliedIndex }) => committed - appliedIndex));
 }
 
 function ChartCard({
@@ -168,7 +178,8 @@ function ChartCard({
   const [hovered, setHovered] = useState<number | null>(null);
   const i = hovered ?? values.length - 1;
   const value = values[i] ?? 0;
-  const caption = `${formatNumber(Number(value.toFixed(value >= 100 ? 0 : 1)))} ${t(unit)}`;
+  const rounded = Number(value.toFixed(value >= 100 ? 0 : 1));
+  const caption = unit === undefined ? formatNumber(rounded) : counted(rounded, unit);
   return (
     <figure class="card">
       <figcaption>
@@ -181,7 +192,7 @@ function ChartCard({
       <Chart
         times={times}
         values={values}
-        unit={t(unit)}
+        unit={t(unit ?? name)}
         label={`${t(name)}: ${caption}`}
         onHover={setHovered}
       />

@@ -6,6 +6,7 @@ import { phrase, type Phrase } from '../../../../core/events/phrase.js';
 import type { ClusterStatus } from '../../../../proto/generated/relevo/v1/status.js';
 import { describeCuts, named } from '../../../../simulator/playground/index.js';
 import { applyAction } from '../../state/commands.js';
+import { isSimulated } from '../../state/consistent-view.js';
 import {
   cursor,
   frame,
@@ -21,7 +22,7 @@ import {
   view,
 } from '../../state/store.js';
 import { t, translate } from '../../texts/translations.js';
-import { summariseHealth } from '../cluster/overview.js';
+import { summariseHealth, type Severity } from '../cluster/overview.js';
 import { formatMs } from '../formats.js';
 
 export function Banner() {
@@ -85,10 +86,9 @@ export function DisconnectedWarning() {
     <p class="lost" role="alert">
       <b>{t('The proxy does not answer.')}</b>
       <span>
-        {t(
-          'The cluster has sent no update for {time}. The dashboard shows an old state, which may be wrong.',
-          { time: formatMs(Math.round((silentMs.value ?? 0) / 1_000) * 1_000) },
-        )}
+        {t('The cluster has sent no update for {time}. Its state is unknown.', {
+          time: formatMs(Math.round((silentMs.value ?? 0) / 1_000) * 1_000),
+        })}
       </span>
     </p>
   );
@@ -119,13 +119,24 @@ export function SafetyLight() {
   const isBroken = status.broken !== undefined || status.health?.statesDiffer === true;
   // A wrong rule can do harm that these properties do not cover, such as a stale read.
   if (!isBroken && lesson.value?.ruleOff === true) return null;
+  const [severity, text] = isBroken ? ['bad', t('a property is broken')] : describeChecks(status);
   return (
     <span
-      class={`lamp ${isBroken ? 'bad' : 'good'}`}
+      class={`lamp ${severity}`}
       role="status"
-      title={t('checked {count} times', { count: status.examined })}
+      title={t('checks: {count}', { count: status.examined })}
     >
-      {isBroken ? t('a property is broken') : t('all properties hold')}
+      {text}
     </span>
   );
+}
+
+/** The simulator checks each step. A running cluster is checked only in the reports of the nodes that answer. */
+function describeChecks(status: ClusterStatus): readonly [Severity, string] {
+  const all = status.members.length;
+  const up = status.members.filter(({ state }) => state === 'up').length;
+  if (up === 0) return ['', t('no node answers')];
+  if (isSimulated(status)) return ['good', t('all properties hold')];
+  if (up === all && status.health?.serves === true) return ['good', t('no violation seen')];
+  return ['', t('nodes checked: {up} of {all}', { up, all })];
 }

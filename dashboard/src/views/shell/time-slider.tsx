@@ -143,7 +143,7 @@ function PlaybackButtons() {
           max={SPEEDS.length - 1}
           step={1}
           value={SPEEDS.indexOf(speed.value)}
-          aria-valuetext={t('{speed} times real time', { speed: speed.value })}
+          aria-valuetext={t('{speed} × real time', { speed: speed.value })}
           onInput={(event) => setSpeed(SPEEDS[Number(event.currentTarget.value)] ?? 1)}
         />
         <output>{`${speed.value}×`}</output>

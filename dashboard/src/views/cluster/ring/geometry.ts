@@ -59,11 +59,12 @@ function placeNodes(
 /** The proxy is on the left, and each route starts at the row of its node. The origin is the centre of the ring. */
 export function wideLayout(members: readonly MemberStatus[], hasProxy: boolean): Layout {
   const rowsHeight = members.length * CARD.row;
-  const height = Math.max(384, rowsHeight + 219);
+  const hasEntries = members.length <= NODES_WITH_ENTRIES_MAX;
+  const height = Math.max(400, rowsHeight + (hasEntries ? 275 : 219));
   const proxy = { x: -298, y: -rowsHeight / 2 - CARD.head };
   const radius = {
     x: members.length === 1 ? 40 : 149,
-    y: height / 2 - (members.length > NODES_WITH_ENTRIES_MAX ? 62 : 74),
+    y: height / 2 - (hasEntries ? 86 : 62),
   };
   return {
     viewBox: `${hasProxy ? -428 : -304} ${-height / 2} 660 ${height}`,
@@ -89,7 +90,7 @@ export function tallLayout(members: readonly MemberStatus[], hasProxy: boolean):
     const port = { x: rank * 6, y: 0 };
     return { x, y, port, bend: { x: port.x, y: y - 10 }, isLabelAbove: Math.cos(angle) < 0 };
   });
-  const bottom = Math.max(0, ...[...positions.values()].map(({ y }) => y)) + 86;
+  const bottom = Math.max(0, ...[...positions.values()].map(({ y }) => y)) + 98;
   return {
     viewBox: `-178 ${top} 356 ${bottom - top}`,
     clients: { x: 0, y: top + 28 },

@@ -4,16 +4,16 @@
  */
 import type { MemberStatus } from '../../../../../proto/generated/relevo/v1/status.js';
 import { NO_NODE } from '../../../sources/source.js';
-import { cellsIn, findCell, selectColumns } from '../../../state/log-columns.js';
+import { cellsIn, selectColumns } from '../../../state/log-columns.js';
 import { createLabeller } from '../../../state/log-labels.js';
-import { frame, selectedNode } from '../../../state/store.js';
+import { drawnCell, frame, selectedNode } from '../../../state/store.js';
 import { t } from '../../../texts/translations.js';
-import { displayRole, roleIcon, shortName, termClass } from '../../labels.js';
+import { displayRole, roleIcon, shortName, termClass, termLabel } from '../../labels.js';
 import { hidesCountdown, leftMs } from '../timers.js';
 import { NODE_RADIUS, NODES_WITH_ENTRIES_MAX, TIMER_RADIUS, type Position } from './geometry.js';
 
 /** The vertical distances of a node's name and entries from its centre. */
-const LABEL_ABOVE = { name: -39, entries: -74 };
+const LABEL_ABOVE = { name: -39, entries: -86 };
 const LABEL_BELOW = { name: 48, entries: 56 };
 const VOTE_DOT = { radius: 4, spacing: 11, distance: TIMER_RADIUS + 10 };
 /** A longer label omits the role, which the icon also shows. */
@@ -43,7 +43,7 @@ export function NodeGlyph({ member, centre, atMs }: Props) {
         {roleIcon(role)}
       </text>
       <text class="term" dy="13">
-        {status === undefined ? '–' : `t${status.term}`}
+        {status === undefined ? '–' : termLabel(status.term)}
       </text>
       <text class="name" dy={offsets.name}>
         {shortName(name, LABEL_CHARACTERS_MAX)}
@@ -63,7 +63,7 @@ export function NodeGlyph({ member, centre, atMs }: Props) {
   );
 }
 
-const ENTRY = { width: 48, height: 18, gap: 3, shown: 3, characters: 6 } as const;
+const ENTRY = { width: 48, height: 31, gap: 3, shown: 3, characters: 6 } as const;
 
 /** The newest entries that users wrote, at the same indexes on all nodes. */
 function Entries({ member, top }: { member: MemberStatus; top: number }) {
@@ -76,7 +76,7 @@ function Entries({ member, top }: { member: MemberStatus; top: number }) {
   return (
     <g class="entries" transform={`translate(0 ${top})`} aria-hidden="true">
       {columns.map(({ index }, slot) => {
-        const { cell, state } = findCell(member, index);
+        const { cell, state } = drawnCell(member, index);
         return (
           <g
             key={index}
@@ -84,9 +84,21 @@ function Entries({ member, top }: { member: MemberStatus; top: number }) {
             style={{ transform: `translateX(${left + slot * step}px)` }}
           >
             <rect width={ENTRY.width} height={ENTRY.height} rx={3} />
-            <text x={ENTRY.width / 2} y={ENTRY.height / 2} dy="0.34em">
-              {cell === undefined ? '' : toLabel(cell)}
-            </text>
+            {state === 'unknown' && (
+              <text x={ENTRY.width / 2} y={20}>
+                ?
+              </text>
+            )}
+            {cell && (
+              <>
+                <text class="entry-term" x={ENTRY.width / 2} y={13}>
+                  {termLabel(cell.term)}
+                </text>
+                <text x={ENTRY.width / 2} y={26}>
+                  {toLabel(cell)}
+                </text>
+              </>
+            )}
           </g>
         );
       })}

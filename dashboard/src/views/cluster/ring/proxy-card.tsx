@@ -6,7 +6,7 @@
  */
 import type { ProxyStatus, RouteStatus } from '../../../../../proto/generated/relevo/v1/status.js';
 import { nodeName, timeline } from '../../../state/store.js';
-import { formatNumber, t, type Text } from '../../../texts/translations.js';
+import { counted, formatNumber, t, type Text } from '../../../texts/translations.js';
 import { formatMs } from '../../formats.js';
 import { shortName } from '../../labels.js';
 import { CARD, cardHeight, type Layout, type Position } from './geometry.js';
@@ -43,7 +43,7 @@ function labelHealth(route: RouteStatus | undefined): HealthLabel {
 /** The description for screen readers. */
 export function describeProxy({ name, routes, queued }: ProxyStatus): string {
   const rows = routes.map((route) => {
-    const counts = KINDS.map((kind) => `${route[kind]} ${t(kind)}`).join(', ');
+    const counts = KINDS.map((kind) => counted(route[kind], kind)).join(', ');
     return `${nodeName(route.node)} ${t(labelHealth(route)[0])}, ${counts}`;
   });
   return `${name}: ${[...rows, t('{count} waiting', { count: queued })].join('; ')}`;

@@ -260,7 +260,7 @@ const INSTALLATION = [
   program(
     'page-check',
     'alone',
-    "'live: written' 'live: forked' 'picture: live' 'a message dropped' 'data: pages'",
+    "'live: written' 'live: forked' 'picture: live' 'consistency: 100' 'a message dropped' 'data: pages'",
   ),
   stage(
     'scenarios',

@@ -70,7 +70,7 @@ export const ENGLISH = {
   'log-truncated':
     'cuts its log from entry {index} of term {term} on, which was never committed: the leader has one of term {leaderTerm} there',
   probing:
-    'searches for the last entry that #{node} shares: it refused the entries after {refusedIndex}, and {Hint}; now from entry {nextIndex} on',
+    'searches for the last entry that #{node} shares: #{node} refused the entries after {refusedIndex}, and {Hint}; now from entry {nextIndex} on',
   'has-no-entry': 'has none',
   'has-entry': 'has ({Position})',
   'commit-delayed':
@@ -113,7 +113,7 @@ export const ENGLISH = {
   'recovered-with-repairs':
     'recovered its log up to entry {last}, and its snapshot up to entry {applied}; {detail}',
   'write-unknown': 'cannot tell whether a pending write will be committed: {code}',
-  'write-refused': 'refuses a write: {code}',
+  'write-refused': 'refuses a request: {code}',
   'request-error': 'a request has ended with an unexpected error',
   'command-refused':
     'command refused: {detail} · this is a bug, but no data is lost; see docs/runbooks/unreadable-entry.md',
@@ -148,7 +148,7 @@ export const ENGLISH = {
 
   // Catching up.
   'follower-behind':
-    'has found that the log of #{node} matched only up to entry {index}: it gets {Entries}',
+    'has found that #{node} had the log only up to entry {index}: it gets {Entries}',
   'follower-caught-up': 'sees that #{node} has caught up, at entry {index}',
   'catching-up': 'lacks the entries from {first} on, and gets them from #{leader}',
   'caught-up': 'has caught up: it got {Entries}',
@@ -159,15 +159,16 @@ export const ENGLISH = {
   'node-silent': '#{node} is silent: its connection is open, but nothing arrives',
   'node-stalled': '#{node} runs, but leaves requests unanswered',
   'node-stopping': '#{node} is stopping',
+  'node-stopped': '#{node} has stopped',
   'node-behind': '#{node} is catching up',
-  'node-without-leader': '#{node} knows no leader',
-  'node-without-contact': '#{node} cannot serve reads until its leader answers',
+  'node-without-leader': '#{node} runs, but knows no leader',
+  'node-without-contact': '#{node} cannot serve reads until its leader confirms the commit index',
   'node-without-quorum': '#{node} believes that it leads, but no majority answers it',
   'node-problem': '#{node} has a problem: {detail}',
   'reaches-no-node': 'reaches no node · clients may try another proxy',
   'sees-no-leader':
     'has seen no leader for longer than an election takes · clients may try another proxy',
-  'serves-again': 'no longer sends its clients to another proxy',
+  'serves-again': 'withdraws its advice to try another proxy',
 
   // The proxy: routes and the queue.
   'leader-known': '#{leader} leads in term {term}, and gets the writes',
@@ -191,6 +192,7 @@ export const ENGLISH = {
     '{operation} {key} → #{node} ({Role}) · {ms} ms, of which it waited {waitedMs} ms in the queue',
   'request-retried':
     '{operation} {key} → #{node} ({Role}) · {ms} ms · attempt {attempts}, sent after {waitedMs} ms',
+  'session-ended': '{operation} must be sent again in a new session',
   'request-refused': '{operation} is refused: {code}',
   'request-not-done': '{operation} has failed after {ms} ms, and changed nothing: {code}',
   'request-unknown': '{operation} has an unknown outcome after {ms} ms: {code}',

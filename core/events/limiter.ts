@@ -20,6 +20,8 @@ export interface EventLimits {
   readonly longTerm: Rate;
   /** After a pause of this length, the events of a topic appear one by one again. */
   readonly pauseMs: number;
+  /** For that, the long-term limit must also allow this many events. */
+  readonly resumeEvents: number;
 }
 
 /** A person stays within these limits: 50 pasted commands, or one every 2 s for an hour. */
@@ -27,6 +29,7 @@ export const REQUEST_LIMITS: EventLimits = {
   shortTerm: { burst: 50, everyMs: 1_500 },
   longTerm: { burst: 2_000, everyMs: 60_000 },
   pauseMs: 2_000,
+  resumeEvents: 20,
 };
 
 /** The events of one topic that were only counted. */
@@ -42,8 +45,6 @@ export interface Summary<Topic> {
 /** The period of a summary doubles from the first value to the second. */
 const PERIOD_MS_MIN = 5_000;
 const PERIOD_MS_MAX = 60_000;
-/** Counting ends only if the long-term limit allows this many events. Otherwise it would begin again at once. */
-const RESUME_EVENTS_MIN = 20;
 /** With more topics, the oldest is summarised and forgotten. */
 const TOPICS_MAX = 256;
 
@@ -128,7 +129,7 @@ export class EventLimiter<Topic extends string> {
       const { period, longTerm } = state;
       if (period === null) continue;
       const hasPaused = now >= period.lastEventAt + this.#limits.pauseMs;
-      const resumes = hasPaused && longTerm.tokensAt(now) >= RESUME_EVENTS_MIN;
+      const resumes = hasPaused && longTerm.tokensAt(now) >= this.#limits.resumeEvents;
       if (resumes || now >= period.startedAt + period.lengthMs) this.#summarise(topic, state, now);
       if (resumes) state.period = null;
       if (state.period !== null) this.#plan(state.period, now);
@@ -169,6 +170,15 @@ export class EventLimiter<Topic extends string> {
     this.#topics.set(topic, state);
     return state;
   }
+}
+
+/** Whether a range is one of those with which the dashboard looks for changes each second. They are `routine`. */
+export function isPolling(range: {
+  countOnly?: boolean;
+  keysOnly?: boolean;
+  limit?: number;
+}): boolean {
+  return range.countOnly === true || (range.keysOnly === true && (range.limit ?? 0) > 0);
 }
 
 /** Lists the counts of a summary, such as `#1 30, #2 31`. A label that is a number is the id of a node. */

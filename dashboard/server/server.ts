@@ -14,7 +14,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { status as grpcStatus } from '@grpc/grpc-js';
-import { isTraffic, phrase, type ClusterEvent } from '../../core/events/phrase.js';
+import { phrase, type ClusterEvent } from '../../core/events/phrase.js';
 import type { ProxyConfig } from '../../runtime/config/index.js';
 import { allowedPath, readBeginning } from '../../runtime/rpc/admin/data-files.js';
 import { failResponse, send, type KeepOpen, type Log } from '../../runtime/telemetry/index.js';
@@ -293,8 +293,6 @@ export class DashboardServer {
 
   /** Adds an event of this proxy to the feed. */
   addProxyEvent(event: ClusterEvent): void {
-    // Requests that nobody watches would only push the last election out of the feed.
-    if (isTraffic(event) && !this.#watch.isWatching) return;
     this.#watch.addEvent(NO_NODE, event.kind, phrase('of-proxy', { Fact: event.phrase }));
   }
 

@@ -105,7 +105,10 @@ async function tryStart<Config extends ServiceConfig>(
   };
   process.on('uncaughtException', fatal);
   requestErrors.logTo((report) =>
-    log('error', 'request-failed', { message: `request failed in ${report.during}`, ...report }),
+    log('error', 'request-failed', {
+      message: `request failed in ${report.during} (${report.count} since the last report)`,
+      ...report,
+    }),
   );
   try {
     const service = await start(config, { log, fatal });
@@ -119,7 +122,7 @@ async function tryStart<Config extends ServiceConfig>(
     stopOnSignal(log, () => {
       stopWatching();
       systemd.stopping();
-      return service.stop();
+      return service.stop().then(() => logger.drain());
     });
     return true;
   } catch (error) {

@@ -14,6 +14,8 @@ const LEVEL_OF_CODE: Partial<Record<Code, LogLevel>> = {
   'snapshot-saved': 'debug',
   // Each follower tests a new leader with a read of its own, so this is part of every election.
   'reads-delayed': 'debug',
+  // The lines of the leader's no-op say the same, in the order of the acknowledgements.
+  'first-commit': 'debug',
   'snapshot-damaged': 'warn',
   'was-paused': 'warn',
   'entries-lost': 'warn',
@@ -58,10 +60,10 @@ function toFields({ code, parameters }: Phrase, names: Names): Field[] {
       ]);
       return [[prefix, phrase.code], ...nested];
     }
-    // `node` is the field of the process that logs.
-    if (ENGLISH[code as Code].includes(`#{${name}}`))
-      return [[name === 'node' ? 'peer' : name, named(`#${value}`, names)]];
     if (value === '') return [];
+    // `node` is the field of the process that logs.
+    if (name === 'node' || ENGLISH[code as Code].includes(`#{${name}}`))
+      return [[name === 'node' ? 'peer' : name, named(`#${value}`, names)]];
     return [[name, name !== 'key' && /^\d+$/.test(value) ? Number(value) : named(value, names)]];
   });
 }

@@ -194,6 +194,13 @@ describe('limits', () => {
     ]);
   });
 
+  test('a state that returns again and again has a line each time', () => {
+    const { logger, screen } = start();
+    for (let count = 0; count < 100; count++)
+      logger.log('info', 'node-healthy', { message: 'cy is healthy', kind: 'routing' });
+    expect(screen.lines).toHaveLength(100);
+  });
+
   test('an event with ever new sentences is counted too', () => {
     const { logger, screen } = start();
     flood(logger, (count) => ({ message: `number ${count}` }));

@@ -5,6 +5,7 @@
  * lines it has left out.
  */
 import type { Writable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
 import picocolors from 'picocolors';
 import winston from 'winston';
 import { EventLimiter, type EventLimits, type Summary } from '../../core/events/limiter.js';
@@ -34,15 +35,19 @@ const LEVELS: Readonly<Record<LogLevel, number>> = { error: 0, warn: 1, info: 2,
 
 const SAME_SENTENCE: EventLimits = {
   shortTerm: { burst: 10, everyMs: 5_000 },
-  longTerm: { burst: 200, everyMs: 300_000 },
+  longTerm: { burst: 200, everyMs: 60_000 },
   pauseMs: 5_000,
+  resumeEvents: 1,
 };
 const SAME_EVENT: EventLimits = {
   shortTerm: { burst: 200, everyMs: 500 },
   longTerm: { burst: 2_000, everyMs: 10_000 },
   pauseMs: 1_000,
+  resumeEvents: 1,
 };
 const TICK_MS = 1_000;
+const DRAIN_MS_MAX = 500;
+const DRAIN_POLL_MS = 10;
 /** Sentences are compared, and quoted in a summary, up to this length. */
 const COMPARED_CHARS = 500;
 /** Node keeps in memory what the reader of the output has not taken. */
@@ -97,16 +102,27 @@ export class Logger {
   /** Writes a line if `level` is enabled, or counts it if it is too frequent. */
   readonly log: Log = (level, event, fields) => {
     if (LEVELS[level] > this.#threshold) return;
-    const isAdmitted =
-      isTraffic(fields) ||
-      (this.#admit(this.#sentences, level, event, fields.message.slice(0, COMPARED_CHARS)) &&
-        this.#admit(this.#events, level, event));
-    if (isAdmitted) this.#write(level, event, fields);
+    if (isTraffic(fields) || this.#isWithinLimits(level, event, fields))
+      this.#write(level, event, fields);
   };
 
   /** Writes the counts that are not reported yet. */
   flush(): void {
     for (const limiter of [this.#sentences, this.#events]) limiter.flush(performance.now());
+  }
+
+  /** Gives a slow reader a moment to take the last lines. */
+  async drain(): Promise<void> {
+    const deadline = performance.now() + DRAIN_MS_MAX;
+    while (!this.#hasRoom(0) && performance.now() < deadline) await sleep(DRAIN_POLL_MS);
+  }
+
+  #isWithinLimits(level: LogLevel, event: string, { kind, message }: LogFields): boolean {
+    // A state that returns is no repetition. Without its line, the log would end with a wrong state.
+    const isState = kind === 'role' || kind === 'routing';
+    const isNew =
+      isState || this.#admit(this.#sentences, level, event, message.slice(0, COMPARED_CHARS));
+    return isNew && this.#admit(this.#events, level, event);
   }
 
   #admit(limiter: EventLimiter<string>, ...topic: Topic): boolean {

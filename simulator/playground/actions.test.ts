@@ -291,7 +291,7 @@ describe('disks', () => {
       done(playground, { type: 'set', key: 'k', value: 'v', via: 'proxy' });
       playground.advance(2_000);
       expect(memberOf(playground, node).state).toBe('down');
-      expect(texts(playground, node).join('\n')).toContain('stops writing');
+      expect(texts(playground, node).join('\n')).toMatch(/^disk (full|failed): /m);
       expect(playground.status().faults).toHaveLength(1);
       done(playground, { type: 'heal' });
       done(playground, { type: 'start', node });

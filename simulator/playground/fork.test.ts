@@ -152,5 +152,5 @@ test('a fork of a cluster without a leader says so', () => {
   expect(refusalOf(fork, { type: 'transfer', to: 6787 })).toBe('there is no leader');
   fork.advance(5_000);
   expect(leaderOf(fork)).not.toBe(0);
-  expect(texts(fork, 6787)[0]).toMatch(/^recovered its log up to [1-9]/);
+  expect(texts(fork, 6787)[0]).toMatch(/^recovered its log up to entry [1-9]/);
 });

@@ -171,7 +171,7 @@ describe('what is shown', () => {
       .join('\n');
     expect(text).toMatch(/^(ada|bob|cy) votes for (ada|bob|cy) in term 1: both logs are empty$/m);
     expect(text).toMatch(
-      /^(ada|bob|cy) leads in term 1 by the votes of (ada|bob|cy), (ada|bob|cy)$/m,
+      /^(ada|bob|cy) leads in term 1 by the votes of (ada|bob|cy), (ada|bob|cy) \(2 of 3\)$/m,
     );
     expect(text).toMatch(/^(ada|bob|cy) is follower in term 1, led by (ada|bob|cy)$/m);
     expect(text).not.toMatch(/#\d/);

@@ -2,6 +2,7 @@
  * Builds the status and the feed (the list of events, one line each) of a running cluster. It combines the reports of
  * the nodes, the proxy's view, and the process states from the supervisor. It runs only while a dashboard is open.
  */
+import { addToFeed } from '../../../core/events/feed.js';
 import { feedEvent, phrase, type Phrase } from '../../../core/events/phrase.js';
 import type { NodeReport } from '../../../proto/generated/relevo/v1/observe.js';
 import type {
@@ -154,9 +155,8 @@ export class ClusterWatch {
   }
 
   #addLine(line: FeedLine): void {
-    this.#feed.push(line);
+    addToFeed(this.#feed, line, LINES_KEPT);
     this.lineCount += 1;
-    if (this.#feed.length > LINES_KEPT) this.#feed.shift();
   }
 
   #memberStatus(watch: NodeReports, nodeViews: ClusterView['nodes']): MemberStatus {

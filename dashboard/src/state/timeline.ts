@@ -2,6 +2,7 @@
  * Keeps the history that the time slider moves through: frames (statuses of the cluster) and feed lines (events). To
  * bound the memory, old frames are thinned out, and the oldest lines are dropped.
  */
+import { addToFeed } from '../../../core/events/feed.js';
 import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import { NO_NODE, type Frame } from '../sources/source.js';
 import { isElectionLine } from './elections.js';
@@ -49,8 +50,7 @@ export class Timeline {
   }
 
   addLines(lines: readonly FeedLine[]): void {
-    this.lines.push(...lines);
-    if (this.lines.length > LINES_MAX) this.lines.splice(0, this.lines.length - LINES_MAX);
+    for (const line of lines) addToFeed(this.lines, line, LINES_MAX);
   }
 
   /** Returns the index of the last frame at or before this time; 0 if there is none. */

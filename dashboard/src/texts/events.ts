@@ -241,7 +241,7 @@ export const EVENT_TEXTS = checkTranslations({
     'no puede saber si una escritura pendiente se confirmará: {code}',
     'ne peut pas savoir si une écriture en attente sera validée : {code}',
   ],
-  'write-refused': ['rechaza una escritura: {code}', 'refuse une écriture : {code}'],
+  'write-refused': ['rechaza una petición: {code}', 'refuse une requête : {code}'],
   'request-error': [
     'una petición ha terminado con un error inesperado',
     'une requête a fini par une erreur inattendue',
@@ -319,8 +319,8 @@ export const EVENT_TEXTS = checkTranslations({
 
   // Catching up.
   'follower-behind': [
-    'ha visto que el registro de #{node} solo coincidía hasta la entrada {index}: recibe {Entries}',
-    'a constaté que le journal de #{node} ne concordait que jusqu’à l’entrée {index} : il reçoit {Entries}',
+    'ha visto que #{node} solo tenía el registro hasta la entrada {index}: recibe {Entries}',
+    'a constaté que #{node} n’avait le journal que jusqu’à l’entrée {index} : il reçoit {Entries}',
   ],
   'follower-caught-up': [
     've que #{node} se ha puesto al día, en la entrada {index}',
@@ -347,11 +347,15 @@ export const EVENT_TEXTS = checkTranslations({
     '#{node} fonctionne, mais laisse des requêtes sans réponse',
   ],
   'node-stopping': ['#{node} se está deteniendo', '#{node} s’arrête'],
+  'node-stopped': ['#{node} se ha detenido', '#{node} s’est arrêté'],
   'node-behind': ['#{node} se está poniendo al día', '#{node} rattrape son retard'],
-  'node-without-leader': ['#{node} no conoce ningún líder', '#{node} ne connaît aucun leader'],
+  'node-without-leader': [
+    '#{node} funciona, pero no conoce ningún líder',
+    '#{node} fonctionne, mais ne connaît aucun leader',
+  ],
   'node-without-contact': [
-    '#{node} no puede servir lecturas hasta que su líder responda',
-    '#{node} ne peut pas servir de lectures tant que son leader ne répond pas',
+    '#{node} no puede servir lecturas hasta que su líder confirme el índice',
+    '#{node} ne peut pas servir de lectures tant que son leader ne confirme pas l’index',
   ],
   'node-without-quorum': [
     '#{node} cree que lidera, pero no le responde ninguna mayoría',
@@ -367,8 +371,8 @@ export const EVENT_TEXTS = checkTranslations({
     'est sans leader depuis plus longtemps qu’une élection · les clients peuvent essayer un autre proxy',
   ],
   'serves-again': [
-    'ya no envía a sus clientes a otro proxy',
-    'n’envoie plus ses clients vers un autre proxy',
+    'retira su consejo de probar otro proxy',
+    'retire son conseil d’essayer un autre proxy',
   ],
 
   // The proxy: routes and the queue.
@@ -420,6 +424,10 @@ export const EVENT_TEXTS = checkTranslations({
   'request-retried': [
     '{operation} {key} → #{node} ({Role}) · {ms} ms · intento {attempts}, enviado tras {waitedMs} ms',
     '{operation} {key} → #{node} ({Role}) · {ms} ms · tentative {attempts}, envoyée après {waitedMs} ms',
+  ],
+  'session-ended': [
+    '{operation} debe enviarse de nuevo en otra sesión',
+    '{operation} doit être renvoyée dans une nouvelle session',
   ],
   'request-refused': ['{operation} rechazada: {code}', '{operation} refusée : {code}'],
   'request-not-done': [

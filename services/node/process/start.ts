@@ -90,7 +90,7 @@ const NO_TLS: Identities = {
 const STOP_MS_MAX = 3_500;
 const STOP_POLL_MS = 5;
 const LOG_HINT =
-  'logs internal entries (sessions, snapshots) only with LOG_LEVEL=debug, and keys only while it knows that users are off';
+  'hides internal entries, so their numbers are skipped (LOG_LEVEL=debug shows them) · hides keys while it catches up, and if authentication is on';
 const LEADER_STOPPED_TEXT =
   'has stopped · a leader that is asked to stop hands over first · to cause a crash instead, use kill -9 with the pid that a node logs at its start';
 
@@ -253,7 +253,11 @@ async function startLocked(
     for (const part of [keysFile, fileChecks, disk]) await part.close();
     await lock.release();
     const message = hasLed ? LEADER_STOPPED_TEXT : 'has stopped';
-    log('info', 'stopped', { message, finished, last: replica.raft.lastIndex });
+    log('info', 'stopped', {
+      message: finished ? message : `gave up waiting for pending work, and ${message}`,
+      finished,
+      last: replica.raft.lastIndex,
+    });
   };
   const { durations } = eventLoop;
   return { replica, disk, keysFile, clientMemory, clients, peers, durations, handle, stop };

@@ -214,9 +214,16 @@ export class Health {
     const { health } = node;
     // In both cases the node's next state is on its way, and will tell more.
     if (health === 'suspected' || (node.isAlive && node.state === null)) return;
-    if (health === (this.#reportedHealth.get(node) ?? 'disconnected')) return;
+    const previous = this.#reportedHealth.get(node) ?? 'disconnected';
+    if (health === previous) return;
     this.#reportedHealth.set(node, health);
-    this.#report({ type: 'health', node: node.id, health, detail });
+    const hasStopped = previous === 'stopping' && health === 'disconnected';
+    this.#report({
+      type: 'health',
+      node: node.id,
+      health: hasStopped ? 'stopped' : health,
+      detail,
+    });
   }
 
   /** Updates `isCutOff` and reports a change. `writer` and `readers` are the nodes that get writes and reads. */

@@ -144,7 +144,7 @@ export type RouterReport =
       readonly requests: number;
       readonly reason: RetryReason;
     }
-  /** `health` is as in `RouterNodeView`. `detail` is the node's problem, or why its connection ended. It may be empty. */
+  /** `health` is as in `RouterNodeView`, or `stopped`. `detail` is the node's problem, or why its connection ended. It may be empty. */
   | {
       readonly type: 'health';
       readonly node: number;
@@ -153,7 +153,7 @@ export type RouterReport =
     }
   | HoldReport
   /** The result of a request, or a summary of many (events/request-events.ts). */
-  | { readonly type: 'request'; readonly phrase: Phrase };
+  | { readonly type: 'request' | 'routine'; readonly phrase: Phrase };
 
 export interface RouterNodeView {
   readonly id: number;

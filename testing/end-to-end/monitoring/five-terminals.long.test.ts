@@ -166,7 +166,7 @@ test.each(['Ctrl+C', 'kill -9'])(
       'has caught up: it got entries \\1 to',
     );
     await leader.shows(
-      `the log of ada matched only up to entry ${Number(first) - 1}: it gets entries ${first} to`,
+      `ada had the log only up to entry ${Number(first) - 1}: it gets entries ${first} to`,
       'ada has caught up',
     );
     await proxy.shows('ada is healthy', `reads go to ada, ${voter.name}`);

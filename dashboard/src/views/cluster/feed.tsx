@@ -87,7 +87,9 @@ const LINES_PRESENTED = 3;
 
 /** The short feed of presentation mode. The newest event is shown large. */
 export function NewestEvents() {
-  const newest = visibleLines.value.filter(FILTERS.important).slice(-LINES_PRESENTED).reverse();
+  // The proxy's changes of routes follow each election, and would replace its winner at once.
+  const isShown = (line: FeedLine) => FILTERS.important(line) && line.kind !== 'routing';
+  const newest = visibleLines.value.filter(isShown).slice(-LINES_PRESENTED).reverse();
   return (
     <section class="newest-events" aria-label={t('What happens')}>
       {newest.map((line, index) => (

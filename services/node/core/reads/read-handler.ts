@@ -450,9 +450,12 @@ export class ReadHandler {
   }
 
   #queueLongRead(read: LongRead, store: Store): void {
-    this.#countServed(read, store);
+    this.#countServed(read);
     if (this.#replies.open.isCancelled(read)) this.#replies.cancelled(read);
-    else this.#longRanges.add(read);
+    else {
+      this.#replies.events.onRead(read.operation, read.linearizable, store);
+      this.#longRanges.add(read);
+    }
   }
 
   #reply(
@@ -461,12 +464,12 @@ export class ReadHandler {
     result: OperationResult | Refused,
     store: Store,
   ): void {
-    this.#countServed(read, store);
+    this.#countServed(read);
+    if (result.kind !== 'refused') this.#replies.events.onRead(operation, read.linearizable, store);
     this.#replies.read(read, operation, result);
   }
 
-  #countServed({ operation, linearizable }: WaitingRead, store: Store): void {
-    this.#replies.events.onRead(operation, linearizable, store);
+  #countServed({ linearizable }: WaitingRead): void {
     if (linearizable) this.#counters.readsServed++;
     else this.#counters.staleReadsServed++;
   }

@@ -19,6 +19,9 @@ type Kind = 'entry' | 'routine';
 type Topic = Kind | 'late';
 
 const ROUTINE_OPERATIONS = /^(snapshot|member|format|begin-epoch|compact)$|session|login/;
+/** The text of a put or a delete, up to the end of its keys. */
+const KEYS = /^"(?:put|delete)":\{(?:,?"(?:key|end)(?:64)?":"(?:[^"\\]|\\.)*")+/;
+const KEYS_CHARS_MAX = 4_096;
 /** A follower that acknowledges a committed entry later than this is catching up (catch-up-events.ts). */
 const ACKNOWLEDGEMENT_MS_MAX = 1_000;
 /** If more committed entries than this arrive at once, they are only counted. */
@@ -173,9 +176,11 @@ function describeOperation(entry: Entry, showsKeys: boolean): { operation: strin
   const { body } = entry;
   const name = operationOf(entry);
   const withoutKey = { operation: name, key: '' };
-  if (body.kind !== 'command' || (name !== 'put' && name !== 'delete')) return withoutKey;
+  const [keys] = (body.kind === 'command' && KEYS.exec(body.text.slice(0, KEYS_CHARS_MAX))) || [];
+  if (keys === undefined) return withoutKey;
   try {
-    const command = decodeCommand(body.text);
+    // The value is left out, because a large one would take long to decode.
+    const command = decodeCommand(keys + (name === 'put' ? ',"value":""}' : '}'));
     return command.kind === 'write' ? nameOperation(command.operation, showsKeys) : withoutKey;
   } catch (error) {
     // The node stops at such an entry only if it is committed.

@@ -4,6 +4,7 @@ import { formatKey } from '../../../../core/events/key-text.js';
 import {
   EventLimiter,
   formatCounts,
+  isPolling,
   REQUEST_LIMITS,
   type Summary,
 } from '../../../../core/events/limiter.js';
@@ -29,6 +30,7 @@ export class RequestEvents {
   }
 
   onRead(operation: AnyOperation, isLinearizable: boolean, store: Store): void {
+    if (operation.kind === 'range' && isPolling(operation)) return;
     if (!this.#limiter.admit('read', this.#now)) return;
     // A stale read may see a state from before the users were switched on.
     const showsKey = isLinearizable && !store.auth.enabled;

@@ -5,6 +5,7 @@
  */
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import { performance } from 'node:perf_hooks';
+import { addToFeed } from '../../../../core/events/feed.js';
 import { allMembers } from '../../../../core/raft/index.js';
 import { UpdateThrottle } from '../../../../runtime/lifecycle/index.js';
 import type { NodeReport, ObserveRequest } from '../../../../proto/generated/relevo/v1/observe.js';
@@ -15,7 +16,6 @@ import type {
 } from '../../../../proto/generated/relevo/v1/status.js';
 import type { PeerMessage } from '../../core/ports.js';
 import type { Replica } from '../../core/replica.js';
-import { isTraffic } from '../../../../core/events/phrase.js';
 import type { ReportDescription } from '../../core/status/report-text.js';
 import type { Peers } from '../peers/peers.js';
 import { checkRoot } from './operators.js';
@@ -77,12 +77,13 @@ export class Observation {
   }
 
   addLine(description: ReportDescription): void {
-    // Requests that nobody watches would only push the last election out of the feed.
-    if (isTraffic(description) && this.#subscribers.size === 0) return;
     if (description.kind === 'role' || description.kind === 'fault') this.#reportNow();
-    this.#feedLines.push({ atMs: performance.now(), node: this.#nodeId, ...description });
+    addToFeed(
+      this.#feedLines,
+      { atMs: performance.now(), node: this.#nodeId, ...description },
+      LINES_KEPT,
+    );
     this.#lineCount += 1;
-    if (this.#feedLines.length > LINES_KEPT) this.#feedLines.shift();
   }
 
   /** Counts a message to a peer. Call it only while there are streams. */

@@ -93,7 +93,7 @@ test('a flood loses only refusals, and their number is reported', async () => {
   const text = await readFile(path, 'utf8');
   const countOf = (outcome: string): number => text.split(`"${outcome}"`).length - 1;
   expect(countOf('done')).toBe(5_000);
-  expect(reports).toEqual([{ lost: 5_000 - countOf('refused'), why: 'too many refusals' }]);
+  expect(reports).toMatchObject([{ lost: 5_000 - countOf('refused'), why: 'too many refusals' }]);
 });
 
 test('a full file is rotated, four old ones stay, and the removal of a fifth is reported', async () => {

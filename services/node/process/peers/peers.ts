@@ -252,14 +252,15 @@ export class Peers {
 
   #openLink(peer: number): PeerLink {
     const { event, log, identity, names } = this.#dependencies;
+    let wasLost = false;
     const events: PeerLinkEvents = {
       connected: (greeting) => {
         const protocol = commonProtocol(greeting, this.#config.program);
         const of = describeRelease(greeting);
         event({ type: 'peer-admission', peer: nodeId(peer), refusal: null });
         const { name, address, nodeList: theirs } = greeting;
-        log('debug', 'connected-to-peer', {
-          message: `is connected to ${name} at ${address}: ${of}`,
+        log(wasLost ? 'info' : 'debug', 'connected-to-peer', {
+          message: `is connected to ${name} (${of})`,
           peer: name,
           address,
           protocol,
@@ -278,9 +279,10 @@ export class Peers {
       },
       lost: ({ redialRefused, newIncarnation, message }) => {
         this.trafficOf(peer).cancelTiming();
+        wasLost = true;
         // The peer's process has ended if its port refuses connections, or a new process (incarnation) answers.
         const hasEnded = redialRefused || newIncarnation;
-        const ending = newIncarnation ? 'it has restarted' : 'its process has ended';
+        const ending = newIncarnation ? 'it has restarted' : 'it no longer listens';
         const name = this.#nameOf(peer);
         log('info', 'lost-peer', {
           message: `has lost the connection to ${name}: ${hasEnded ? ending : message}`,

@@ -5,6 +5,7 @@
  * Each connection has a small *node id* for the router. The member's own 64-bit *member id* is known only after it has
  * answered.
  */
+import type { ResponseOf } from '../../../../core/api/methods.js';
 import type { MethodName } from '../../../../core/api/methods.js';
 import { NO_BYTES, type Request } from '../../../../core/session/frames.js';
 import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
@@ -285,6 +286,19 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     this.#leaderTerm = raftTerm;
   }
 
+  /** A member's name comes only with the list, so the log may have used another one before. */
+  #setListedMembers(members: ResponseOf<'MemberList'>['members']): void {
+    const oldNames = [...this.#memberIds.keys()].map(
+      (node) => [node, this.displayName(node)] as const,
+    );
+    this.#listedMembers = members;
+    for (const [node, oldName] of oldNames) {
+      const peer = this.displayName(node);
+      if (peer !== oldName && this.reportedName(node) !== '')
+        this.#log('info', 'member-named', { message: `${oldName} is called ${peer}`, peer });
+    }
+  }
+
   /** Asks for the list of the members, and follows it: dials new ones, and forgets those that were removed. */
   async #refreshMembers(): Promise<void> {
     // Prefer the leader, which is last: a partitioned follower has an old list. Learners refuse the call.
@@ -292,7 +306,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     if (source === undefined) return;
     try {
       const response = await source.asProxy(CALL_TIMEOUT_MS)('MemberList', NO_BYTES);
-      this.#listedMembers = decode(MemberListResponse, response).members;
+      this.#setListedMembers(decode(MemberListResponse, response).members);
     } catch (error) {
       this.#log('debug', 'list-of-members-not-read', {
         message: `list of members not read at ${source.address}`,

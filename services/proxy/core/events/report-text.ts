@@ -16,18 +16,20 @@ const HEALTH_CODES = [
   ['stalled', 'node-stalled'],
   ['stopping', 'node-stopping'],
   ['no-quorum', 'node-without-quorum'],
+  ['stopped', 'node-stopped'],
   ['behind', 'node-behind'],
   ['no-leader', 'node-without-leader'],
   ['leader-silent', 'node-without-contact'],
 ] as const;
 
 export function describeRouterReport(report: RouterReport): ClusterEvent {
-  return feedEvent(report.type === 'request' ? 'request' : 'routing', toPhrase(report));
+  return feedEvent('phrase' in report ? report.type : 'routing', toPhrase(report));
 }
 
 function toPhrase(report: RouterReport): Phrase {
   switch (report.type) {
     case 'request':
+    case 'routine':
       return report.phrase;
     case 'health': {
       const { node, health, detail } = report;

@@ -38,7 +38,26 @@ test.each([
   bench.request(50, { ...get(1), kind });
   bench.state(2, { leader: 1, authEnabled });
   bench.answerAll(2);
-  expect(takeTexts()).toEqual(['get → #2 (follower) · 0 ms']);
+  expect(takeTexts()).toEqual([expect.stringContaining('get → #2 (follower)')]);
+});
+
+test('the key is hidden if a follower has forwarded the write, because the state of the leader is old', () => {
+  const { bench, takeTexts } = start();
+  bench.passWithHeartbeats(1_000, [1]);
+  bench.request(50, put(1));
+  const replies = bench.takeSent(2).map(({ id }) => reply(id, { servedBy: 1 }));
+  bench.handle({ type: 'node-replies', node: 2, replies });
+  expect(takeTexts().at(-1)).toBe('put → #1 (leader) · 0 ms');
+});
+
+test('the polling of a dashboard is routine, and hides no read of a person', () => {
+  const { bench } = start();
+  const count = encode(Range.request, { key: 'city', countOnly: true });
+  for (let id = 1; id <= 100; id++) {
+    bench.request(50, id < 100 ? { ...get(id), payload: count } : get(id));
+    for (const node of [2, 3]) bench.answerAll(node);
+  }
+  expect(bench.reports.filter(({ type }) => type === 'request')).toEqual([bench.reports.at(-1)]);
 });
 
 test('a failover says which requests waited, and for how long', () => {

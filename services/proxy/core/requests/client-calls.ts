@@ -19,7 +19,7 @@ import { ClientLink, hasCredit, copyWithId, type PendingRequest } from './pendin
 import type { RequestType } from './request-type.js';
 import type { RequestEvents } from '../events/request-events.js';
 import { countOutcome, countSettled, emptyMetrics } from '../metrics/request-metrics.js';
-import type { RouterConfig, RouterPorts, RouterWork } from '../types.js';
+import type { RouterConfig, RouterNodeView, RouterPorts, RouterWork } from '../types.js';
 
 /** The estimated memory of a request without its payload. */
 const REQUEST_OVERHEAD_BYTES = 1024;
@@ -174,8 +174,8 @@ export class ClientCalls {
     this.reply(client.connection, copyWithId(message, request.id));
   }
 
-  /** Gives a call its result, unless it already has one. `reply` must have the id that the client chose. */
-  settle(pending: PendingRequest, reply: Reply, now: number): void {
+  /** Gives a call its result, unless it already has one. `reply` must have the id that the client chose. `from` is the node that sent it. */
+  settle(pending: PendingRequest, reply: Reply, now: number, from?: RouterNodeView): void {
     const { client, request, type } = pending;
     if (!pending.isAwaited) return;
     this.#release(pending, now);
@@ -184,7 +184,7 @@ export class ClientCalls {
     if (pending.isWatch) this.#recordWatchEnd(request, reply, ms, now);
     else {
       countSettled(this.metrics[type], reply.outcome, ms);
-      if (reply.outcome === Outcome.ok) this.#events.onServed(pending, reply, now);
+      if (reply.outcome === Outcome.ok) this.#events.onServed(pending, reply, now, from);
       else this.#events.onFailed(request, reply, ms, now);
     }
     this.reply(client.connection, reply);

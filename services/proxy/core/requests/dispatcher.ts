@@ -302,7 +302,7 @@ export class Dispatcher {
     else node.reads += 1;
     const result = copyWithId(reply, pending.request.id);
     if (!isOk && this.#isOutcomeUnknown(pending, reply)) result.outcome = Outcome.unknown;
-    this.#clients.settle(pending, result, now);
+    this.#clients.settle(pending, result, now, node);
   }
 
   #mayRetry({ request, mayHaveHappened }: PendingRequest): boolean {

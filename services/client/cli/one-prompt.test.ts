@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { logIndex, nodeId, term, type Entry } from '../../../core/raft/index.js';
 import { readIdentity } from '../../../core/storage/index.js';
-import { NodeRole } from '../../../proto/generated/relevo/v1/session.js';
+import { NodeRole, type NodeState } from '../../../proto/generated/relevo/v1/session.js';
 import { unknownNodeState } from '../../../runtime/rpc/admin/admin.js';
 import { StorageHarness } from '../../../simulator/cluster/index.js';
 import { StatusUnavailable } from './cluster/status-client.js';
@@ -17,12 +17,16 @@ let directory: string;
 
 const run = (line: string) => world.run(...line.split(' '));
 
-/** As on installed hosts, both nodes report the same path. */
 beforeEach(() => {
   world = new TestWorld();
   world.environment = { NO_COLOR: '1' };
   world.directory = mkdtempSync(join(tmpdir(), 'relevo-names-'));
   directory = join(world.directory, 'data/here');
+  reportNodes();
+});
+
+/** As on installed hosts, both nodes report the same path. */
+function reportNodes(changes: Partial<NodeState> = {}): void {
   const nodes = ['ada', 'bob'].map((name, at) => {
     const role = at === 0 ? NodeRole.NODE_ROLE_LEADER : NodeRole.NODE_ROLE_FOLLOWER;
     const state = {
@@ -30,6 +34,7 @@ beforeEach(() => {
       role,
       processId: 700 + at,
       dataDirectory: directory,
+      ...changes,
     };
     return {
       state,
@@ -41,7 +46,7 @@ beforeEach(() => {
     };
   });
   world.cluster = { clusterId: 'c', servedBy: 'proxy', queued: 0, nodes };
-});
+}
 
 afterEach(async () => {
   await world.close();
@@ -83,6 +88,10 @@ test.each([
   ['kill leader', 'on the host of ada: kill -KILL 700'],
   ['probe pause bob', 'kill -STOP 701'],
   ['kill all', 'kill -KILL PID'],
+  ['kill bob', 'docker kill -s KILL'],
+  ['kill the Proxy', 'systemctl kill -s KILL relevo-proxy'],
+  ['stop proxy2', 'systemctl stop relevo-proxy'],
+  ['start follower', 'in the terminal of the node'],
   ['logs proxy -f', 'journalctl -u relevo-proxy'],
   ['remove-node bob', 'member remove'],
   ['add-node', 'member add'],
@@ -109,6 +118,23 @@ test.each([
   world.isTerminal = true;
   const shown = await run(line);
   expect(shown.out + shown.err).toContain('(from ada');
+});
+
+test.each([
+  ['kill leader', 'systemctl kill -s KILL etcd'],
+  ['inspect ada', 'whose files Relevo cannot read'],
+  ['get a --via bob', 'etcdctl --endpoints 127.0.0.1:6788'],
+])('%s has advice for the members of etcd', async (line, advice) => {
+  reportNodes({ release: 'etcd-3.4.23' });
+  const { exit, err } = await run(line);
+  expect(err).toContain(advice);
+  expect(exit).toBe(2);
+});
+
+test('a node that reports no directory is still found by its address', async () => {
+  writeNode();
+  reportNodes({ dataDirectory: '' });
+  expect((await run('cat 127.0.0.1:6787')).out).toContain('a = 1');
 });
 
 test('--via finds the address of a node', async () => {

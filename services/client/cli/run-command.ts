@@ -181,7 +181,15 @@ async function resolveSettings(
   const { via } = options;
   if (typeof via !== 'string' || via === 'proxy') return settings;
   const services = await new Invocation(settings, cli, connections, signal, launcher).services();
-  return { ...settings, endpoints: [(await findNode(services, via)).address] };
+  const { name, address, state, isEtcd } = await findNode(services, via);
+  if (isEtcd === true)
+    throw new PreconditionFailed(
+      `${name} is a member of etcd; to ask it directly, use: etcdctl --endpoints ${address}`,
+    );
+  // Without a launcher, the node may only be cut off from the proxy.
+  if (launcher !== undefined && state === 'stopped')
+    throw new PreconditionFailed(`${name} is stopped; try: start ${name}`);
+  return { ...settings, endpoints: [address] };
 }
 
 /** Throws if the launcher knows that all endpoints are proxies that do not run. A request would wait for its whole timeout. */

@@ -77,6 +77,7 @@ test('the prompt takes the words that people try', async () => {
       expect(await type('get a')).toContain('try: start proxy');
       await type('kill all');
       expect(stopped()).toEqual(['ada', 'bob', 'cy', 'proxy']);
+      expect(await type('get a --via bob')).toContain('bob is stopped; try: start bob');
       expect((await type('start all')).match(/is back/g)).toHaveLength(4);
       expect(await type('freeze followers')).toContain('no majority');
       expect((await type('resume')).match(/is back/g)).toHaveLength(2);

@@ -1,7 +1,7 @@
 /** Finds the nodes and proxies that the words of a command mean, such as `bob`, `the leader`, `followers` or `proxy`. */
 import type { ClusterResponse } from '../../../../proto/generated/relevo/v1/admin.js';
 import { PreconditionFailed } from '../exit-code.js';
-import { findLeader } from './status-client.js';
+import { findLeader, isEtcdMember } from './status-client.js';
 
 export type ServiceState = 'running' | 'paused' | 'stopped';
 export const ANY_STATE: readonly ServiceState[] = ['running', 'paused', 'stopped'];
@@ -14,6 +14,7 @@ export interface Service {
   /** Without a launcher, `stopped` only means that the proxy has no connection to it. */
   readonly state: ServiceState;
   readonly pid: number | null;
+  readonly isEtcd?: boolean;
   /** It is null for a proxy. */
   readonly node: { readonly id: number; readonly dataDirectory: string | null } | null;
 }
@@ -42,6 +43,7 @@ export function reportedServices(response: ClusterResponse): Services {
             address,
             state: connected ? 'running' : 'stopped',
             pid: connected && state.processId !== 0 ? state.processId : null,
+            isEtcd: isEtcdMember(state),
             node: { id: state.nodeId, dataDirectory: state.dataDirectory || null },
           },
         ],

@@ -11,6 +11,7 @@ import { parseWholeNumber } from '../option-values.js';
 
 const LOG_LINES = 15;
 const STATUS_TIMEOUT_MS = 1_000;
+const PROXY = /^prox(?:y-?\d*|ies)$/i;
 
 /** The process that the advice is about. An unknown `pid` is a placeholder. */
 interface Subject {
@@ -39,7 +40,7 @@ function define({
       const lines = [
         `${name} cannot work here, because this client did not start the services.`,
         `If "${COMMAND_NAMES.start}" runs the cluster, type it at that prompt. Otherwise:`,
-        ...instead(await findSubject(invocation, words)).map((line) => `  ${line}`),
+        ...instead(await findSubject(invocation, name, words)).map((line) => `  ${line}`),
       ];
       throw new PreconditionFailed(lines.join('\n'));
     },
@@ -47,14 +48,23 @@ function define({
 }
 
 /** The advice is more general if the cluster does not answer, or if the words do not mean one node. */
-async function findSubject(invocation: Invocation, words: readonly string[]): Promise<Subject> {
-  if (words.join() === 'proxy') return { name: 'the proxy', pid: 'PID', unit: 'relevo-proxy' };
-  const found = await invocation
-    .services(STATUS_TIMEOUT_MS)
-    .then((services) => findServices(services, words))
-    .catch(() => []);
+async function findSubject(
+  invocation: Invocation,
+  action: LauncherAction,
+  words: readonly string[],
+): Promise<Subject> {
+  if (words.some((word) => PROXY.test(word)))
+    return { name: 'the proxy', pid: 'PID', unit: 'relevo-proxy' };
+  const services = await invocation.services(STATUS_TIMEOUT_MS).catch(() => null);
+  const found =
+    services === null
+      ? []
+      : await findServices(services, words, action === 'start' ? ['stopped'] : ANY_STATE).catch(
+          () => [],
+        );
   const node = found.length === 1 ? found[0] : undefined;
-  return { name: node?.name ?? 'the node', pid: String(node?.pid ?? 'PID'), unit: 'relevo-node' };
+  const unit = services?.all.some(({ isEtcd }) => isEtcd === true) ? 'etcd' : 'relevo-node';
+  return { name: node?.name ?? 'the node', pid: String(node?.pid ?? 'PID'), unit };
 }
 
 const ifInstalled = (command: string): string => `on an installed host: sudo ${command}`;
@@ -64,6 +74,7 @@ const sendSignal =
   ({ name, pid, unit }: Subject) => [
     `in a shell on the host of ${name}: kill -${signal} ${pid}`,
     ifInstalled(`systemctl kill -s ${signal} ${unit}`),
+    `for a container, whose pids are not those of its host: docker kill -s ${signal} CONTAINER`,
   ];
 
 const useFirewall = (): readonly string[] => [

@@ -37,11 +37,11 @@ async function listNodes(invocation: Invocation): Promise<Services> {
   const local = listLocalNodes(invocation);
   try {
     const reported = await invocation.services(STATUS_TIMEOUT_MS);
-    const all = reported.all.map((service) =>
-      service.node?.dataDirectory === null
-        ? (local.find(({ node }) => node?.id === service.node?.id) ?? service)
-        : service,
-    );
+    const all = reported.all.map((service) => {
+      if (service.node?.dataDirectory !== null) return service;
+      const found = local.find(({ node }) => node?.id === service.node?.id);
+      return found === undefined ? service : { ...service, name: found.name, node: found.node };
+    });
     return { ...reported, all };
   } catch (error) {
     if (!(error instanceof StatusUnavailable)) throw error;
@@ -67,7 +67,11 @@ function listLocalNodes({ cli }: Invocation): readonly Service[] {
 }
 
 /** Installed hosts all use the same path. So a directory that exists here may belong to another node. */
-function requireLocal({ name, address, node: { id, dataDirectory } }: NodeService): string {
+function requireLocal({ name, address, isEtcd, node: { id, dataDirectory } }: NodeService): string {
+  if (isEtcd === true)
+    throw new PreconditionFailed(
+      `${name} is a member of etcd, whose files Relevo cannot read; try: ls, or history KEY`,
+    );
   const remedy = `run this command on the host of ${name} (${address})`;
   if (dataDirectory === null)
     throw new PreconditionFailed(

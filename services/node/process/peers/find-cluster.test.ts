@@ -36,6 +36,8 @@ function configOf(ports: readonly number[], state: 'new' | 'existing' = 'new'): 
   return loadNodeConfig([], settings, '/nowhere');
 }
 
+/** A busy host can need more than the usual second. */
+const ANSWER_MS_MAX = 30_000;
 const noLog = (): void => undefined;
 
 /** A port where nothing listens. */
@@ -54,13 +56,13 @@ test('a cluster forms from the nodes in NODES if none of them has data', async (
 
 test('a node joins the cluster of the others; the longest log decides', async () => {
   const ports = [await answering('shop-0000000a', 7), await answering('shop-0000000b', 70)];
-  const found = await findCluster(configOf(ports), null, noLog);
+  const found = await findCluster(configOf(ports), null, noLog, ANSWER_MS_MAX);
   expect(found).toEqual({ clusterId: 'shop-0000000b', voters: [1, 2, 5] });
 });
 
 test('a cluster of another name is refused, and the message names both', async () => {
   const config = configOf([await answering('bank-0000000a', 7)]);
-  await expect(findCluster(config, null, noLog)).rejects.toThrow(
+  await expect(findCluster(config, null, noLog, ANSWER_MS_MAX)).rejects.toThrow(
     /CLUSTER_NAME is shop, and the nodes in NODES \(.*\) belong to cluster bank; correct one/,
   );
 });

@@ -31,9 +31,10 @@ export async function findCluster(
   config: NodeConfig,
   tlsIdentity: TlsIdentity | null,
   log: Log,
+  timeoutMs = QUERY_TIMEOUT_MS,
 ): Promise<FoundCluster> {
   for (let attempt = 0; ; attempt += 1) {
-    const found = await askNodes(config, tlsIdentity);
+    const found = await askNodes(config, tlsIdentity, timeoutMs);
     if (found !== null) {
       checkClusterName(config, found.clusterId);
       return found;
@@ -58,7 +59,7 @@ export async function haveOthersFormedCluster(
   tlsIdentity: TlsIdentity | null,
   { clusterId }: Pick<FoundCluster, 'clusterId'>,
 ): Promise<boolean> {
-  const found = await askNodes(config, tlsIdentity);
+  const found = await askNodes(config, tlsIdentity, QUERY_TIMEOUT_MS);
   if (found === null || found.clusterId === clusterId) return false;
   checkClusterName(config, found.clusterId);
   return true;
@@ -89,11 +90,12 @@ export function refuseSingleNodeData(
 async function askNodes(
   { nodeId: self, nodes }: NodeConfig,
   tlsIdentity: TlsIdentity | null,
+  timeoutMs: number,
 ): Promise<FoundCluster | null> {
   const others = nodes.filter(({ id }) => id !== self);
   const answers = await Promise.all(
     others.map(({ host, port }) =>
-      listMembers(endpointText(host, port), tlsIdentity, QUERY_TIMEOUT_MS).catch(() => null),
+      listMembers(endpointText(host, port), tlsIdentity, timeoutMs).catch(() => null),
     ),
   );
   // The node with the longest log is assumed to be the most up to date.

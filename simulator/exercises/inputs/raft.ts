@@ -112,11 +112,16 @@ export function matchingLogs(): Trial[] {
 }
 
 export function commit(): Trial[] {
-  return pairs(SMALL_MAX)
-    .filter(([entry, current]) => entry <= current)
+  const ofPreviousTerm = range(1, SMALL_MAX).map((entry) =>
+    mustReturn(
+      false,
+      [entry, entry + 1],
+      `The leader of term ${entry + 1} sees that a majority has an entry of term ${entry}. Your rule commits it. Figure 8 needs a term between the two, but Raft counts copies only for entries of the current term (section 5.4.2).`,
+    ),
+  );
+  const others = pairs(SMALL_MAX)
+    .filter(([entry, current]) => entry <= current && entry !== current - 1)
     .map(([entry, current]) => {
-      // The paper refuses this too. But the loss in figure 8 needs a leader in a term between the two.
-      if (entry === current - 1) return mayReturnEither([entry, current]);
       const isOwn = entry === current;
       const harm = isOwn
         ? 'Your rule does not commit it, so no write succeeds in this term.'
@@ -127,10 +132,14 @@ export function commit(): Trial[] {
         `The leader of term ${current} sees that a majority has an entry of term ${entry}. ${harm}`,
       );
     });
+  // An input that loses data teaches more, so those come first.
+  return [...others, ...ofPreviousTerm];
 }
 
 export function safeReads(): Trial[] {
-  return CLUSTER_SIZES.flatMap((size) =>
+  // Odd sizes come first, because a wrong answer there returns an old value.
+  const sizes = [...CLUSTER_SIZES].sort((a, b) => (b % 2) - (a % 2));
+  return sizes.flatMap((size) =>
     // The replies come one at a time, and the leader stops asking after the first yes.
     range(0, quorumSize(size) - 1).map((replies) => {
       const args = [replies, size];
@@ -148,8 +157,11 @@ export function safeReads(): Trial[] {
           args,
           `${situation} Your rule still waits. If no other node runs, writes succeed, but reads wait forever.`,
         );
-      // Exactly half of the nodes agree. The other half cannot elect a leader.
-      return mayReturnEither(args);
+      return mustReturn(
+        false,
+        args,
+        `${situation} Your rule answers the read. Together with the leader, that is exactly half of the nodes, but Raft demands a majority (section 8).`,
+      );
     }),
   );
 }

@@ -94,7 +94,7 @@ export function repeatedWrite(): Trial[] {
       .flatMap(permutations)
       .flatMap((applied) => serials.map((serial) => applyOnce(serial, applied))),
   );
-  const long = [...range(5, 20), 50, 200].flatMap((length) => [
+  const long = [...range(5, 20), 50, 200, 1_100].flatMap((length) => [
     ...[1, length, length + 1].map((serial) => applyOnce(serial, range(1, length))),
     applyOnce(1, range(2, length)),
   ]);

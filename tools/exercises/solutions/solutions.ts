@@ -118,16 +118,15 @@ export const SOLUTIONS: Record<ExerciseName, Solutions> = {
   },
   commit: {
     parameters: 'entry, current',
-    // Figure 8 needs a leader in a term between the two.
     right: [
       'entry === current',
-      'current - entry <= 1',
       'entry >= current',
       '{ const key = entry + "/" + current; if (!seen.has(key)) seen.set(key, entry === current); return seen.get(key) }',
     ],
     wrong: [
       'entry <= current',
       'entry < current',
+      'current - entry <= 1',
       'current - entry <= 2',
       'entry > current / 2',
       'entry === current || current - entry > 2',
@@ -137,10 +136,8 @@ export const SOLUTIONS: Record<ExerciseName, Solutions> = {
   },
   'safe-reads': {
     parameters: 'replies, size',
-    // Half of the nodes overlap with every majority that could elect another leader.
     right: [
       'replies + 1 > size / 2',
-      'replies + 1 >= size / 2',
       // The leader asks after each reply, so it cannot miss this number.
       'replies === Math.floor(size / 2)',
     ],
@@ -151,6 +148,7 @@ export const SOLUTIONS: Record<ExerciseName, Solutions> = {
       'replies >= size / 2',
       'replies >= Math.min(2, size >> 1)',
       'replies > 0 && replies + 1 > size / 2',
+      'replies + 1 >= size / 2',
       'replies + 2 > size / 2',
     ],
   },
@@ -211,6 +209,7 @@ export const SOLUTIONS: Record<ExerciseName, Solutions> = {
       'applied.indexOf(serial) > 0',
       'applied.join().includes(serial)',
       'applied.slice(-10).includes(serial)',
+      'applied.slice(-1024).includes(serial)',
       'serial >= applied[0] && serial <= applied.at(-1)',
       'serial >= Math.min(...applied) && serial <= Math.max(...applied)',
       'applied.find((each) => each >= serial) === serial',
@@ -254,7 +253,7 @@ export const BROKEN: readonly (readonly [ExerciseName, string, string])[] = [
   [
     'commit',
     '{ let term = entry; while (term !== current) term += 2; return term === entry }',
-    'mayCommit(1, 2) did not finish within 3 seconds',
+    'mayCommit(1, 4) did not finish within 3 seconds',
   ],
   ['safe-reads', 'Date.now() % 2 === 0', 'cannot use random numbers or the clock'],
   [

@@ -15,10 +15,10 @@ const SERVICES = {
   client: 'client',
 };
 const LAYOUT = [
-  ['client', 'proxy'],
-  ['ada', 'bob', 'cy'],
+  ['client', 'proxy', 'ada'],
+  ['bob', 'cy'],
 ];
-const COLUMNS = 80;
+const COLUMNS = 90;
 const [CHAR_WIDTH, LINE_HEIGHT, GAP] = [7.8, 17, 10];
 const WIDTH = COLUMNS * CHAR_WIDTH + 2 * GAP;
 /** By the number of the escape sequence. */

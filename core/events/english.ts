@@ -68,15 +68,14 @@ export const ENGLISH = {
   'log-ends': 'my log ends at {index}',
   'term-differs': 'my entry there is of term {term}',
   'log-truncated':
-    'cuts its log from entry {index} of term {term} on, which was never committed: the leader has one of term {leaderTerm} there',
+    'cuts its log from entry {index} of term {term} on: the leader has one of term {leaderTerm} there',
   probing:
     'searches for the last entry that #{node} shares: #{node} refused the entries after {refusedIndex}, and {Hint}; now from entry {nextIndex} on',
   'has-no-entry': 'has none',
   'has-entry': 'has ({Position})',
   'commit-delayed':
     'does not commit entry {index}, which a quorum has: it is of term {term}, and only entries of term {ownTerm} count',
-  'first-commit':
-    'commits entry {index}, which is of its own term, and with it all earlier entries',
+  'first-commit': 'commits entry {index} and all before it',
   'reads-delayed': 'delays reads until it has committed an entry of its term',
   'reads-cancelled': 'cancels its reads: {leader} has not answered for an election timeout',
   'invalid-message': 'ignores a {type} of #{node}: {flaw}',
@@ -162,7 +161,7 @@ export const ENGLISH = {
   'node-stopped': '#{node} has stopped',
   'node-behind': '#{node} is catching up',
   'node-without-leader': '#{node} runs, but knows no leader',
-  'node-without-contact': '#{node} cannot serve reads until its leader confirms the commit index',
+  'node-without-contact': '#{node} waits for its leader to confirm that it is current',
   'node-without-quorum': '#{node} believes that it leads, but no majority answers it',
   'node-problem': '#{node} has a problem: {detail}',
   'reaches-no-node': 'reaches no node · clients may try another proxy',
@@ -189,7 +188,7 @@ export const ENGLISH = {
   'request-served': '{operation} {key} → #{node} ({Role}) · {ms} ms',
   'request-slow': '{operation} {key} → #{node} ({Role}) · {ms} ms, which is slow',
   'request-held':
-    '{operation} {key} → #{node} ({Role}) · {ms} ms, of which it waited {waitedMs} ms in the queue',
+    '{operation} {key} → #{node} ({Role}) · {ms} ms · waited {waitedMs} ms in the queue',
   'request-retried':
     '{operation} {key} → #{node} ({Role}) · {ms} ms · attempt {attempts}, sent after {waitedMs} ms',
   'session-ended': '{operation} must be sent again in a new session',

@@ -41,7 +41,7 @@ export type Arguments<C extends Code> = [ParameterName<C>] extends [never]
   ? []
   : [values: Values<ParameterName<C>>];
 
-/** Creates a phrase. The compiler checks the values against the English template of the code. */
+/** Creates a phrase. The compiler checks the values against the English template of the code. Further values appear only in JSON logs. */
 export function phrase<C extends Code>(code: C, ...values: Arguments<C>): Phrase;
 export function phrase(
   code: Code,

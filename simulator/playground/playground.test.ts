@@ -167,7 +167,9 @@ describe('what is shown', () => {
     const playground = elected();
     const text = playground
       .feed()
-      .map(({ node, text }) => named(`#${String(node)} ${text}`, playground.names()))
+      .map(({ node, text }) =>
+        named(node === 0 ? text : `#${String(node)} ${text}`, playground.names()),
+      )
       .join('\n');
     expect(text).toMatch(/^(ada|bob|cy) votes for (ada|bob|cy) in term 1: both logs are empty$/m);
     expect(text).toMatch(

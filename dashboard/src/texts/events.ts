@@ -139,8 +139,8 @@ export const EVENT_TEXTS = checkTranslations({
   'log-ends': ['mi registro termina en {index}', 'mon journal finit à {index}'],
   'term-differs': ['mi entrada allí es del mandato {term}', 'mon entrée y est du mandat {term}'],
   'log-truncated': [
-    'corta su registro desde la entrada {index} del mandato {term}, que nunca se confirmó: el líder tiene ahí una del mandato {leaderTerm}',
-    'coupe son journal à partir de l’entrée {index} du mandat {term}, jamais validée : le leader en a une du mandat {leaderTerm} à cet endroit',
+    'corta su registro desde la entrada {index} del mandato {term}: el líder tiene allí una del mandato {leaderTerm}',
+    'coupe son journal dès l’entrée {index} du mandat {term} : le leader y en a une du mandat {leaderTerm}',
   ],
   probing: [
     'busca la última entrada que comparte con #{node}: rechazó las posteriores a la {refusedIndex}, y {Hint}; ahora desde la {nextIndex}',
@@ -153,8 +153,8 @@ export const EVENT_TEXTS = checkTranslations({
     'ne valide pas l’entrée {index}, qu’une majorité possède : elle est du mandat {term}, et seules comptent celles du mandat {ownTerm}',
   ],
   'first-commit': [
-    'confirma la entrada {index}, de su propio mandato, y con ella todas las anteriores',
-    'valide l’entrée {index}, de son propre mandat, et avec elle toutes les précédentes',
+    'confirma la entrada {index} y todas las anteriores',
+    'valide l’entrée {index} et toutes les précédentes',
   ],
   'reads-delayed': [
     'retrasa las lecturas hasta confirmar una entrada de su mandato',

@@ -44,7 +44,8 @@ export class RequestEvents {
     code: string,
   ): void {
     if (!this.#limiter.admit(outcome, this.#now, code)) return;
-    this.#report(phrase(`write-${outcome}`, { request: loggedRequestId(session, sequence), code }));
+    const values = { request: loggedRequestId(session, sequence), code };
+    this.#report(phrase(`write-${outcome}`, values));
   }
 
   tick(now: number): void {

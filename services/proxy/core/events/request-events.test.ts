@@ -79,7 +79,7 @@ test('a failover says which requests waited, and for how long', () => {
      "reads go to #3",
      "releases 2 requests after 118 ms",
      "put city → #2 (leader) · 118 ms · attempt 2, sent after 118 ms",
-     "put city → #2 (leader) · 18 ms, of which it waited 18 ms in the queue",
+     "put city → #2 (leader) · 18 ms · waited 18 ms in the queue",
    ]
   `);
 });

@@ -16,6 +16,7 @@ const BASICS = [
   'core/collections',
   'core/text',
   'core/diagnostics',
+  'core/events',
   'core/failure-detector',
 ];
 /** The state machine of a node, with its two roles. */
@@ -35,7 +36,11 @@ const FOR_ROLES = [
 /** What the files below each folder may import, besides the folder itself. The most specific folder counts. */
 const ALLOWED = [
   ['core/failure-detector', [], 'The detector knows only times, and not whom it watches.'],
-  ['core/events', [], 'The codes of events do not depend on who reports them.'],
+  [
+    'core/events',
+    ['core/collections', 'core/text'],
+    'The codes of events do not depend on who reports them.',
+  ],
   [
     'core/raft',
     ['core/failure-detector', 'core/events'],

@@ -215,18 +215,7 @@ async function startLocked(
   options.extend?.(servers.clients);
 
   await listen(config, servers);
-  log('info', 'listening', {
-    message: `is listening at ${endpointText(config.host, config.port)} (peer port ${config.peerPort}) · pid ${process.pid}`,
-    clients: endpointText(config.host, config.port),
-    peers: endpointText(config.host, config.peerPort),
-    incarnation,
-    processId: process.pid,
-  });
-  if (config.logLevel === 'info') log('info', 'log-hint', { message: LOG_HINT });
-  if (options.asksToLead && identity.askedToLead) {
-    const message = `rejoins as follower · to make it the leader again, type "transfer ${config.name}" in the client`;
-    log('info', 'rejoins-as-follower', { message });
-  }
+  logStart(log, config, incarnation, options.asksToLead && identity.askedToLead);
   const files = { directory: config.dataDirectory, owner: identity, lease: lock, disk, keysFile };
   const fileChecks = new FileChecks({ ...files, fatal: options.fatal });
   eventLoop.run({
@@ -261,6 +250,27 @@ async function startLocked(
   };
   const { durations } = eventLoop;
   return { replica, disk, keysFile, clientMemory, clients, peers, durations, handle, stop };
+}
+
+/** `hasAskedBefore`: it is started as the leader, but asks for the leadership only once. */
+function logStart(
+  log: Log,
+  config: NodeConfig,
+  incarnation: string,
+  hasAskedBefore: boolean,
+): void {
+  log('info', 'listening', {
+    message: `is listening at ${endpointText(config.host, config.port)} (peer port ${config.peerPort}) · pid ${process.pid}`,
+    clients: endpointText(config.host, config.port),
+    peers: endpointText(config.host, config.peerPort),
+    incarnation,
+    processId: process.pid,
+  });
+  if (config.logLevel === 'info') log('info', 'log-hint', { message: LOG_HINT });
+  if (hasAskedBefore) {
+    const message = `rejoins as follower · to make it the leader again, type "transfer ${config.name}" in the client`;
+    log('info', 'rejoins-as-follower', { message });
+  }
 }
 
 /** Prefers the address in NODES, because HOST may be 0.0.0.0. */

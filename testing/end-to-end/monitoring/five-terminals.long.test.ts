@@ -28,6 +28,7 @@ class Terminal {
         ? startService(name, folder, null)
         : startService(program, folder, null, [
             'env',
+            `NODE_ID=${6787 + Object.keys(ELECTION_TIMEOUTS).indexOf(name)}`,
             `ELECTION_TIMEOUT=${ELECTION_TIMEOUTS[name]}`,
           ]);
     running.push(this.service);
@@ -109,8 +110,9 @@ test.each(['Ctrl+C', 'kill -9'])(
   async (end) => {
     await writeSettings(3);
     const proxy = new Terminal('proxy');
-    const followers = [await startNode('bob'), await startNode('cy')] as const;
+    // Ada starts first, so that its timer is the first to expire on a slow host too.
     let ada = await startNode('ada');
+    const followers = await Promise.all([startNode('bob'), startNode('cy')]);
     const [firstVoter] = await ada.shows(
       'timer has expired',
       'asks for votes in term 1',

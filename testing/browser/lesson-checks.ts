@@ -72,7 +72,7 @@ const showsFigure8: Check = {
     assert.deepEqual(await watched.violations(), []);
     await page.keyboard.press('ArrowLeft');
     await conclusion.waitFor({ state: 'hidden' });
-    await page.locator('.feed li', { hasText: 'leads in term 3' }).getByRole('button').click();
+    await page.locator('.feed li', { hasText: 'leads in term 3 by' }).getByRole('button').click();
     await page.getByText('4/5').waitFor();
     await watched.press('set');
     await page.locator('.lesson').waitFor({ state: 'detached' });

@@ -129,14 +129,12 @@ test.each(['Ctrl+C', 'kill -9'])(
 
     // The followers are paused, so that the election lasts until a request has arrived. A new process would
     // take longer to send it than a stopping leader waits.
-    const client = await Relevo.connect(`127.0.0.1:${proxyPort}`);
+    const client = await Relevo.connect(`127.0.0.1:${proxyPort}`, { timeoutMs: 90_000 });
     for (const node of followers) node.signal('SIGSTOP');
     let write: Promise<unknown>;
     try {
       ada.signal(end === 'Ctrl+C' ? 'SIGINT' : 'SIGKILL');
-      write = client
-        .put('during', 'second-value', { timeoutMs: 90_000 })
-        .finally(() => client.close());
+      write = client.put('during', 'second-value').finally(() => client.close());
       await proxy.shows(end === 'Ctrl+C' ? 'ada is stopping' : 'ada is lost', 'holds \\d+ request');
     } finally {
       for (const node of followers) node.signal('SIGCONT');

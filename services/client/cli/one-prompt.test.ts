@@ -137,6 +137,13 @@ test('a node that reports no directory is still found by its address', async () 
   expect((await run('cat 127.0.0.1:6787')).out).toContain('a = 1');
 });
 
+test('files refuses to print several JSON documents', async () => {
+  writeNode();
+  const { exit, out, err } = await world.run('files', directory, world.directory, '-o', 'json');
+  expect(out + err).toContain('lists the files of one node');
+  expect(exit).toBe(2);
+});
+
 test('--via finds the address of a node', async () => {
   await run('get a --via follower');
   expect(world.dialled).toEqual(['127.0.0.1:6788']);

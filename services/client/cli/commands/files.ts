@@ -4,7 +4,7 @@ import { printableLine } from '../../../../core/text/safe-text.js';
 import type { Invocation } from '../invocation.js';
 import { findDirectories } from '../files/node-directories.js';
 import { listDataFiles, type DataFile } from '../files/data-files.js';
-import { ExitCode } from '../exit-code.js';
+import { ExitCode, UsageError } from '../exit-code.js';
 import { checkReadable } from '../files/data-directory.js';
 import type { Command } from '../command.js';
 
@@ -18,8 +18,13 @@ export const files: Command<[string[]]> = {
     'list the files of nodes (default: all on this host) with size, sha256 and first line; give names or data directories',
   completes: 'node',
   async run(invocation, [words]) {
-    for (const directory of await findDirectories(invocation, words))
-      await printFiles(invocation, resolve(directory));
+    const directories = await findDirectories(invocation, words);
+    const { format } = invocation.print;
+    if (directories.length > 1 && (format === 'json' || format === 'ndjson'))
+      throw new UsageError(
+        `-o ${format} lists the files of one node; give its name or its directory`,
+      );
+    for (const directory of directories) await printFiles(invocation, resolve(directory));
     return ExitCode.ok;
   },
 };

@@ -142,7 +142,7 @@ export const ENGLISH = {
     'entry {index} is committed, but changes nothing: it is a retry of an earlier write',
   'entry-without-effect': 'entry {index} is committed, but changes nothing: {code}',
   'read-answered':
-    'answers {operation} {key} as of entry {index}, confirmed as current (ReadIndex)',
+    'answers {operation} {key} as of entry {index}, confirmed as current (read index)',
   'stale-read-answered': 'answers {operation} as of entry {index}: the client allows a stale read',
 
   // Catching up.
@@ -163,6 +163,7 @@ export const ENGLISH = {
   'node-without-leader': '#{node} runs, but knows no leader',
   'node-without-contact': '#{node} waits for its leader to confirm that it is current',
   'node-without-quorum': '#{node} believes that it leads, but no majority answers it',
+  'node-refused': '#{node} is refused by other nodes · its own log says why',
   'node-problem': '#{node} has a problem: {detail}',
   'reaches-no-node': 'reaches no node · clients may try another proxy',
   'sees-no-leader':

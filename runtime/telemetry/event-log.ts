@@ -24,6 +24,7 @@ const LEVEL_OF_CODE: Partial<Record<Code, LogLevel>> = {
   'node-silent': 'warn',
   'node-stalled': 'warn',
   'node-without-quorum': 'warn',
+  'node-refused': 'warn',
   'node-problem': 'warn',
   'leader-unknown': 'warn',
   'leader-unreachable': 'warn',

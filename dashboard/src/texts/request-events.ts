@@ -39,8 +39,8 @@ export const REQUEST_EVENT_TEXTS = {
     'l’entrée {index} est validée, mais ne change rien : {code}',
   ],
   'read-answered': [
-    'responde {operation} {key} según la entrada {index}, comprobada como actual (ReadIndex)',
-    'répond à {operation} {key} selon l’entrée {index}, confirmée comme actuelle (ReadIndex)',
+    'responde {operation} {key} según la entrada {index}, comprobada como actual',
+    'répond à {operation} {key} selon l’entrée {index}, confirmée comme actuelle',
   ],
   'stale-read-answered': [
     'responde {operation} según la entrada {index}: el cliente admite una lectura atrasada',
@@ -91,6 +91,7 @@ export const REQUEST_EVENT_TEXTS = {
     '#{node} cree que lidera, pero no le responde ninguna mayoría',
     '#{node} croit diriger, mais aucune majorité ne lui répond',
   ],
+  'node-refused': ['otros nodos rechazan a #{node}', '#{node} est refusé par d’autres nœuds'],
   'node-problem': ['#{node} tiene un problema: {detail}', '#{node} a un problème : {detail}'],
   'reaches-no-node': [
     'no alcanza ningún nodo · los clientes pueden probar otro proxy',

@@ -109,10 +109,11 @@ test.each(['Ctrl+C', 'kill -9'])(
   'a write, %s in the leader, its return, and reads',
   async (end) => {
     await writeSettings(3);
-    const proxy = new Terminal('proxy');
     // Ada starts first, so that its timer is the first to expire on a slow host too.
     let ada = await startNode('ada');
     const followers = await Promise.all([startNode('bob'), startNode('cy')]);
+    // The proxy tells the client its port through data/, which exists now.
+    const proxy = new Terminal('proxy');
     const [firstVoter] = await ada.shows(
       'timer has expired',
       'asks for votes in term 1',

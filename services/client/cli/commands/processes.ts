@@ -111,6 +111,7 @@ export const start = define({
   instead: ({ name, unit }) => [
     `in the terminal of ${name}, repeat the command that started it`,
     ifInstalled(`systemctl start ${unit}`),
+    `for a new cluster, in a shell, and before all options: ${COMMAND_NAMES.start}`,
   ],
 });
 

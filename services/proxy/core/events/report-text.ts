@@ -17,6 +17,7 @@ const HEALTH_CODES = [
   ['stopping', 'node-stopping'],
   ['no-quorum', 'node-without-quorum'],
   ['stopped', 'node-stopped'],
+  ['refused', 'node-refused'],
   ['behind', 'node-behind'],
   ['no-leader', 'node-without-leader'],
   ['leader-silent', 'node-without-contact'],

@@ -346,6 +346,9 @@ export class RunningProxy {
     // It is normal for a proxy to start before its nodes. The back end warns about real connection problems.
     if (report.type === 'cut-off' && report.reason !== 'no-leader' && this.#term === undefined)
       return;
+    // At the start, a follower may answer before its leader, whose name is not known then.
+    if (report.type === 'through-follower' && this.#backend.reportedName(report.leader) === '')
+      return;
     const event = describeRouterReport(report);
     logEvent(this.#log, event, { get: this.#nodeName });
     this.#dashboard.addProxyEvent(event);

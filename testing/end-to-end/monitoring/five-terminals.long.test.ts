@@ -189,7 +189,8 @@ test.each(['Ctrl+C', 'kill -9'])(
       expect(log.join()).toMatch(/first-value[^]*third-value/);
     }
     const all = running.map(({ output }) => output()).join('');
-    expect(all).not.toMatch(/-value|(?:#|node[ -])678\d|snapshot of|session ·|[a-z]=\w/);
+    const unwanted = /-value|(?:#|node[ -])678\d|snapshot of|session ·|[a-z]=\w/;
+    expect(all.split('\n').filter((line) => unwanted.test(line))).toEqual([]);
   },
   240_000,
 );

@@ -26,12 +26,12 @@ export async function attackRepeats(
     origin,
     ANSWER_MS_MAX,
   );
+  const unanswered: (() => Promise<unknown>)[] = [];
   const sendTwice = async ({ name, request }: Transaction): Promise<void> => {
     const { session } = await root.call<{ session: string }>('Extensions/OpenSession', {}, token);
+    const id = { 'relevo-request-id': `${session}:1` };
     const send = async (attempt: string): Promise<string | null> => {
-      const answer = await answerOf(
-        attacker.call('KV/Txn', request, token, { 'relevo-request-id': `${session}:1` }),
-      );
+      const answer = await answerOf(attacker.call('KV/Txn', request, token, id));
       if (answer === null) attacker.close();
       await root.call('KV/Put', { key: OWN_KEYS.key }).catch((error: unknown) => {
         throw new Violation('not-served', `after ${attempt} of ${name}: ${String(error)}`);
@@ -39,6 +39,8 @@ export async function attackRepeats(
       return answer;
     };
     const [first, again] = [await send('the first attempt'), await send('the repeat')];
+    if (first === null && again === null)
+      unanswered.push(() => answerOf(root.call('KV/Txn', request, token, id)));
     if (first === null || again === null || first === again) return;
     throw new Violation(
       'repeat',
@@ -52,6 +54,8 @@ export async function attackRepeats(
   } finally {
     attacker.close();
   }
+  // A transaction whose caller has hung up may still wait at the leader. After an answer, it cannot change anything.
+  for (const awaitAnswer of unanswered) await awaitAnswer();
   await root.call('KV/DeleteRange', OWN_KEYS);
 }
 

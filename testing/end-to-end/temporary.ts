@@ -50,7 +50,8 @@ let clustersMade = 0;
 
 const FIRST_PORT = 5_000;
 const PORTS_OF_CLUSTER = 40;
-const PARTS = 25;
+/** All ranges end below the random ports of tools/cluster/ports.ts. */
+const PARTS = 12;
 const WORKERS = 7;
 
 const CLOSE_MS_MAX = 1_000;

@@ -23,13 +23,20 @@ describe('ports of the nodes', () => {
   });
 
   test('chosen at random stay below the ports of outgoing connections, and never overlap', async () => {
-    for (let round = 0; round < 200; round += 1) {
+    for (let round = 0; round < 20; round += 1) {
       const chosen = await chooseNodePorts(5, 'random', none);
       const all = chosen.flatMap(({ port, peerPort, httpPort }) => [port, peerPort, httpPort]);
       expect(new Set(all).size).toBe(15);
       expect(Math.max(...all)).toBeLessThan(32_768);
       expect(chosen).toEqual(chosen.map(({ port }) => portsFrom(port)));
     }
+  });
+
+  test('chosen at random are not chosen again, although nothing listens on them yet', async () => {
+    const [node] = await chooseNodePorts(1, 'random', none);
+    const lone = await choosePort(0, 'random', new Set(), none);
+    const onlyThese = (port: number) => Promise.resolve(port === lone || port === node?.port);
+    await expect(choosePort(0, 'random', new Set(), onlyThese)).rejects.toThrow('no free port');
   });
 
   test('chosen from a range stay in it, wherever the search begins', async () => {

@@ -3,6 +3,8 @@
  * fixed distances, so its client port determines the others.
  */
 import { randomInt } from 'node:crypto';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
 import { HTTP_PORT_OFFSET, offsetPort, PEER_PORT_OFFSET } from '../../runtime/config/index.js';
 
@@ -11,7 +13,8 @@ export const FIRST_NODE_PORT = 6787;
 const BLOCK_STEP = 10;
 /** Systems use ports above 32,767 for outgoing connections. All three ranges must be below. */
 const BLOCK_LAST = 12_000;
-const RANDOM_FIRST = 5_000;
+/** Tests divide the ports below this one among their workers. */
+const RANDOM_FIRST = 8_400;
 const RANDOM_TRIES = 200;
 /** How many ports are tried, from the preferred one on. */
 const SEARCH_WIDTH = 1_000;
@@ -41,7 +44,8 @@ export interface PortRange {
 
 /**
  * `standard` takes the first free block from 6787 on, `random` any free block, and a range any free block within it.
- * Clusters that run at the same time need separate ranges, because the ports of a stopped node look free.
+ * The ports of a node that does not run look free. So random ports stay claimed until this process ends, and clusters
+ * that run at the same time need separate ranges.
  */
 export type PortChoice = 'standard' | 'random' | PortRange;
 
@@ -63,11 +67,12 @@ export async function chooseNodePorts(
 ): Promise<readonly NodePorts[]> {
   for (const first of blockStarts(choice, count)) {
     const block = Array.from({ length: count }, (_, position) => portsFrom(first + position));
-    if (await allFree(block, isFree)) return block;
+    const ports = block.map(({ port }) => port);
+    if ((await allFree(block, isFree)) && (choice !== 'random' || (await claim(ports))))
+      return block;
   }
   throw new Error(
-    `found no ${count} free ports in a row between ${RANDOM_FIRST} and ` +
-      `${BLOCK_LAST}; stop the processes that use them, and try again.`,
+    `found no ${count} free ports in a row below ${BLOCK_LAST}; stop the processes that use them, and try again.`,
   );
 }
 
@@ -86,7 +91,7 @@ export async function choosePort(
   for (let i = 0; i < end - first; i += 1) {
     const port = first + ((offset + i) % (end - first));
     if (taken.has(port) || BLOCKED.has(port)) continue;
-    if (await isFree(port)) return port;
+    if ((await isFree(port)) && (choice !== 'random' || (await claim([port])))) return port;
   }
   throw new Error(
     `found no free port from ${first} on; stop the processes that use them, and try again.`,
@@ -122,6 +127,17 @@ export async function isPortFree(port: number, host = '127.0.0.1'): Promise<bool
   const server = await tryListen(port, host);
   if (server !== null) await new Promise((resolve) => server.close(resolve));
   return server !== null;
+}
+
+/** Claims TCP ports by binding the UDP ports with the same numbers. Returns false if one is claimed already. */
+async function claim(ports: readonly number[]): Promise<boolean> {
+  const locks = ports.map(() => createSocket('udp4').unref());
+  const results = await Promise.allSettled(
+    locks.map((lock, at) => once(lock.bind(ports[at], '127.0.0.1'), 'listening')),
+  );
+  const isClaimed = results.every(({ status }) => status === 'fulfilled');
+  if (!isClaimed) for (const lock of locks) lock.close();
+  return isClaimed;
 }
 
 function tryListen(port: number, host: string): Promise<Server | null> {

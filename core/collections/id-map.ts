@@ -87,6 +87,10 @@ export class IdMap<Value> {
     return this.#sortedIds().map((id) => this.get(id) as Value);
   }
 
+  some(matches: (value: Value) => boolean): boolean {
+    return this.#values.some((value) => value !== undefined && matches(value));
+  }
+
   #sortedIds(): number[] {
     const sorted: number[] = [];
     if (this.size === 0) return sorted;

@@ -1,4 +1,7 @@
 /** A proxy process: runs the production router with its sessions to the nodes and the streams of its clients. */
+import { METHODS } from '../../core/api/methods.js';
+import { encode } from '../../core/protobuf/index.js';
+import { AdmittedStreams } from './admitted-streams.js';
 import type { Welcome } from '../../core/session/frames.js';
 import { ApiServer } from './etcd-api/server.js';
 import { checkRouting, QUEUE_REQUESTS_AT_ONCE } from './invariants/bounded-routing.js';
@@ -27,6 +30,7 @@ export class SimulatedProxy extends Process {
   cutOffUntil = -Infinity;
   /** This is null if the process is down, or no client speaks etcd's API. */
   private api: ApiServer | null = null;
+  private streams: AdmittedStreams | null = null;
   private readonly sessions: NodeSession[] = [];
   /** The connection of a client has the number of its stream. */
   private readonly clients = new Set<number>();
@@ -104,7 +108,7 @@ export class SimulatedProxy extends Process {
         },
         toClient: (connection, replies) => {
           if (connection < 0) this.api?.replies(connection, replies);
-          else this.send(connection, 1, { type: 'replies', replies: this.repliesOnWire(replies) });
+          else this.streams?.reply(connection, replies);
         },
 
         report: (report) => {
@@ -114,7 +118,34 @@ export class SimulatedProxy extends Process {
       this.world.rules.router,
     );
     if (plan.etcdClients !== undefined || plan.hasUsers === true) this.api = this.makeApi();
+    this.streams = this.createStreams();
     for (const session of this.sessions) this.dial(session);
+  }
+
+  private createStreams(): AdmittedStreams {
+    const { CheckRights } = METHODS;
+    return new AdmittedStreams({
+      areUsersOff: () => this.api === null || this.router?.areUsersOff === true,
+      verify: (caller, done) =>
+        this.api?.requests.call(
+          CheckRights,
+          encode(CheckRights.request, { purpose: 'status' }),
+          caller,
+          {
+            result: ({ outcome }) => {
+              this.world.count(
+                `admission: login ${outcome === 'ok' ? 'verified' : 'not verified'}`,
+              );
+              done(outcome === 'ok');
+            },
+          },
+        ),
+      after: (ms, run) => this.after(ms, run),
+      admit: (connection, requests) =>
+        this.handle({ type: 'client-requests', connection, requests }),
+      send: (connection, replies) =>
+        this.send(connection, 1, { type: 'replies', replies: this.repliesOnWire(replies) }),
+    });
   }
 
   private makeApi(): ApiServer {
@@ -131,6 +162,7 @@ export class SimulatedProxy extends Process {
     this.router = null;
     this.cutOffUntil = Math.min(this.cutOffUntil, this.world.now);
     this.api = null;
+    this.streams = null;
     this.clients.clear();
     for (const session of this.sessions) {
       session.stream = null;
@@ -169,6 +201,7 @@ export class SimulatedProxy extends Process {
         return;
       case 'timer': {
         const { timer } = signal;
+        if (timer.kind === 'callback') timer.run();
         if (timer.kind !== 'redial') return;
         const session = this.sessions.find(({ node }) => node.number === timer.to);
         if (session?.stream === null) this.dial(session);
@@ -212,6 +245,7 @@ export class SimulatedProxy extends Process {
   private ended(stream: Stream<WireMessage>, side: Side): void {
     if (side === 1) {
       if (!this.clients.delete(stream.id)) return;
+      this.streams?.close(stream.id);
       this.handle({ type: 'client-closed', connection: stream.id });
       return;
     }
@@ -247,9 +281,8 @@ export class SimulatedProxy extends Process {
   private fromClient(stream: Stream<WireMessage>, messages: readonly WireMessage[]): void {
     if (!this.clients.has(stream.id)) return;
     for (const message of messages) {
-      if (message.type !== 'requests') continue;
-      const { requests } = message;
-      this.handle({ type: 'client-requests', connection: stream.id, requests });
+      if (message.type === 'requests')
+        this.streams?.receive(stream.id, message.requests, this.clock);
     }
   }
 

@@ -7,7 +7,12 @@ import { status } from '@grpc/grpc-js';
 import { unaryError, type UnaryError } from '../errors.js';
 import type { CallStatus } from '../http2/stream.js';
 import { internalError } from '../server/call-boundary.js';
-import { decodedBytes, TooComplex, UNCHECKED_BYTES_MAX, type Shape } from './message-cost.js';
+import {
+  decodedBytes,
+  TooComplex,
+  UNCHECKED_BYTES_MAX,
+  type Shape,
+} from '../../../core/admission/message-cost.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
 import type { Reservation } from '../../../core/memory/client-memory.js';
 import { reserveFor, type PortMemory } from './port-memory.js';

@@ -7,8 +7,7 @@ import {
   PeerMessage,
   PeerMessages,
 } from '../../../proto/generated/relevo/v1/peer.js';
-import { decodedBytes } from '../limits/message-cost.js';
-import { shapeOfType } from '../limits/shapes.js';
+import { decodedBytes, shapeOfType } from '../../../core/admission/message-cost.js';
 import {
   BATCH_ITEMS_MAX,
   decodeGreeting,

@@ -4,6 +4,10 @@
  */
 import { EventEmitter } from 'node:events';
 import type { Duplex, Writable } from 'node:stream';
+import type { ServerDuplexStream } from '@grpc/grpc-js';
+import type { Admission, Applicant } from '../../../core/admission/admission.js';
+import { NO_BYTES } from '../../../core/session/frames.js';
+import { callerOf } from '../caller.js';
 import { unaryError, type UnaryError } from '../errors.js';
 import { guardListeners, INTERNAL_ERROR, requestErrors } from '../request-errors.js';
 
@@ -43,6 +47,31 @@ export function guardHandler(path: string, handle: Handler, responseStream: bool
     } catch (error) {
       fail(error);
     }
+  };
+}
+
+/** Returns a handler that begins when the admission allows it. It must be wrapped by `guardHandler`. */
+export function admitHandler(admission: Admission, path: string, handle: Handler): Handler {
+  return (object, respond) => {
+    const call = object as ServerDuplexStream<unknown, unknown>;
+    const caller = callerOf(call);
+    if (admission.isVerified(caller)) return handle(call, respond);
+    const isStream = 'write' in object;
+    const refuse = (message: string): void => {
+      const failure = unaryError({ code: 'overloaded', outcome: 'not-done', message });
+      if (isStream) failStream(call, failure);
+      else respond?.(failure);
+    };
+    return new Promise<Applicant>((resolve) => {
+      const admit = (): void => resolve(applicant);
+      const applicant: Applicant = { caller, path, payload: NO_BYTES, admit, refuse };
+      // gRPC emits this event at the end of every call.
+      call.on('cancelled', () => admission.leave(applicant));
+      admission.enter(applicant);
+    }).then((applicant) => {
+      if (isStream || call.cancelled) admission.leave(applicant);
+      return call.cancelled ? undefined : handle(call, respond);
+    });
   };
 }
 

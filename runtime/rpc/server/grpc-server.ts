@@ -6,6 +6,9 @@
  * serves them with the same handlers and limits.
  */
 import { Server, ServerCredentials, type ServerOptions } from '@grpc/grpc-js';
+import type { RequestLimits } from '../limits/call-memory.js';
+import { Admission, type Logins } from '../../../core/admission/admission.js';
+import { passThrough } from '../transport/raw-messages.js';
 import { ClientMemory } from '../../../core/memory/client-memory.js';
 import type { Method, Services } from '../http2/server-call.js';
 import { ServerConnection, type ServerLimits } from '../http2/server-connection.js';
@@ -26,13 +29,12 @@ import { ReconnectDelay } from './reconnect-delay.js';
 import { SessionGuard } from '../limits/session-guard.js';
 import type { SessionLimits, ServerContext } from '../limits/session-limits.js';
 import { RejectionLog, type RejectionReport } from './rejection-log.js';
-import { guardHandler, type Handler } from './call-boundary.js';
-import type { RequestLimits } from '../limits/call-memory.js';
+import { admitHandler, guardHandler, type Handler } from './call-boundary.js';
 import { isGrpc } from '../http2/headers.js';
 import { wrapNodeStream, HttpBridge, type HttpExchange } from './http-bridge.js';
 import { limitInterceptor } from '../limits/limit-interceptor.js';
 import { requestErrors } from '../request-errors.js';
-import { countConnection } from '../limits/port-memory.js';
+import { countConnection, peerOf } from '../limits/port-memory.js';
 import { SERVER_MESSAGE_BYTES_MAX } from '../transport/channel-options.js';
 
 export type GrpcServerLimits = ConnectionLimits & SessionLimits;
@@ -45,6 +47,9 @@ export interface GrpcServerOptions {
   readonly explain?: Explain;
   /** Lets the server estimate the memory of a request before decoding it. By default only its length counts. */
   readonly shapeOf?: RequestLimits['shapeOf'];
+  /** The setting MAX_REQUEST_BYTES, and who has a valid login. By default, callers need none. */
+  readonly requestBytesMax?: number;
+  readonly logins?: Logins | undefined;
   /** The pool for the callers of this port. By default the port has its own, so that clients cannot evict other nodes. */
   readonly memory?: ClientMemory;
   /** The TLS identity of this server. Without one, connections are plaintext. */
@@ -67,10 +72,15 @@ type HttpHandler = (exchange: HttpExchange) => void;
 /** A port's own pool fits the largest message of a node, with the overhead of its frames. */
 const OWN_POOL_BYTES = 1.25 * SERVER_MESSAGE_BYTES_MAX;
 const MEMORY_TICK_MS = 1_000;
+/** How long an abusive client has to read the reason, before its connection is closed. */
+const CLOSE_DELAY_MS = 250;
+const NO_LOGINS: Logins = { areUsersOff: () => true, verify: () => undefined };
 
 export class GrpcServer extends Server {
   readonly requestLimits: RequestLimits;
   readonly messageBytesMax: number;
+  readonly admission: Admission;
+  readonly #closers = new Map<string, (reason: string) => void>();
   readonly #memoryTimer: NodeJS.Timeout;
   readonly #gate: ConnectionGate;
   /** The names in each caller's certificate, by the `getPeer()` of its calls. */
@@ -89,6 +99,8 @@ export class GrpcServer extends Server {
       fastHttp2 = true,
       explain = () => null,
       shapeOf = () => undefined,
+      requestBytesMax = Infinity,
+      logins = NO_LOGINS,
       memory = new ClientMemory(OWN_POOL_BYTES),
     } = options;
     const { responseBytesMax, ...http2Limits } = readLimits(grpcOptions);
@@ -104,6 +116,10 @@ export class GrpcServer extends Server {
       ],
     });
     this.requestLimits = requests;
+    this.admission = new Admission(
+      { requestBytesMax, poolBytes: memory.bytesMax },
+      { ...logins, after: (ms, run) => setTimeout(run, Math.ceil(ms)).unref() },
+    );
     this.#memoryTimer = setInterval(() => memory.tick(), MEMORY_TICK_MS).unref();
     this.messageBytesMax = http2Limits.messageBytesMax;
     this.#certificateNames = certificateNames;
@@ -120,6 +136,13 @@ export class GrpcServer extends Server {
           if (!this.#recordCertificate(socket)) return;
           const { remoteAddress = 'unknown' } = socket;
           const reportAbuse = (reason: string): void => rejectionLog.add(remoteAddress, reason);
+          const peer = peerOf(socket);
+          socket.once('close', () => this.#closers.delete(peer));
+          this.#closers.set(peer, (reason) => {
+            reportAbuse(reason);
+            socket.pause();
+            setTimeout(() => socket.destroy(), CLOSE_DELAY_MS).unref();
+          });
           serve(socket, { memory, reportAbuse });
         } catch (error) {
           requestErrors.add('grpc', 'a new connection', error);
@@ -132,8 +155,22 @@ export class GrpcServer extends Server {
     this.#gate = new ConnectionGate(limits, events, identity, options.clusterIdentity);
   }
 
-  /** `addService` calls this for each method. */
+  /** Closes the connection from `peer` (`host:port`), whose client has broken a rule. */
+  closeConnection(peer: string, reason: string): void {
+    this.#closers.get(peer)?.(reason);
+  }
+
+  /** `addService` calls this for each method. Its calls pass the admission, unless they are a stream of batches. */
   override register<Request, Response>(
+    ...[path, handler, ...codec]: Parameters<typeof Server.prototype.register<Request, Response>>
+  ): boolean {
+    const isRaw = (codec[1] as unknown) === passThrough;
+    const admitted = isRaw ? handler : admitHandler(this.admission, path, handler as Handler);
+    return this.registerAdmitted(path, admitted as typeof handler, ...codec);
+  }
+
+  /** Like `register`, for a handler that applies the admission itself. */
+  registerAdmitted<Request, Response>(
     ...method: Parameters<typeof Server.prototype.register<Request, Response>>
   ): boolean {
     const [path, handler, encode, deserialize, type] = method;

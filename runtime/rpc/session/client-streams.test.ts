@@ -1,8 +1,9 @@
+import { Journal } from '../transport/testing/journal.js';
 import { PeerKind } from '../../../proto/generated/relevo/v1/session.js';
-import type { Request } from '../../../core/session/frames.js';
+import { emptyRequest, RequestKind, type Request } from '../../../core/session/frames.js';
 import { SERVER_OPTIONS, SESSION_LIMITS } from '../server/port-options.js';
 import { GrpcServer } from '../server/grpc-server.js';
-import { ClientStreams } from './client-streams.js';
+import { ClientStreams, type ClientEvents } from './client-streams.js';
 import type { Sender } from './envelope.js';
 import { closeAll, closeLater, dial, GREETING, requestOf, WELCOME } from './testing/loopback.js';
 
@@ -14,28 +15,29 @@ const FORGED: Request = {
   inProxySession: true,
 };
 
-/** What the process gets of these requests, from a sender that greets `as` this kind. */
-async function received(
-  requests: Request[],
-  as: PeerKind,
-  proxies: Sender,
-): Promise<readonly Request[]> {
+/** Opens a stream to a new server, from a sender that greets `as` this kind. `passed` has what the process gets. */
+async function connect(as: PeerKind, overrides: Partial<ClientEvents> = {}) {
   const server = new GrpcServer(SERVER_OPTIONS, {
     limits: { ...SESSION_LIMITS, connectionsMax: 9 },
   });
   closeLater(() => server.forceShutdown());
-  const got = new Promise<readonly Request[]>((resolve) => {
-    const events = {
-      welcome: () => WELCOME,
-      proxies,
-      closed: () => undefined,
-      refused: () => undefined,
-    };
-    new ClientStreams(server, { ...events, requests: (_, all) => resolve(all) });
+  const passed = new Journal<Request>();
+  new ClientStreams(server, {
+    welcome: () => WELCOME,
+    proxies: 'proxy',
+    closed: () => undefined,
+    refused: () => undefined,
+    requests: (_, all) => all.forEach((request) => passed.add(request)),
+    ...overrides,
   });
   const port = await server.listen('127.0.0.1', 0);
-  dial(`127.0.0.1:${port}`, { ...GREETING, kind: as }).session.send(requests);
-  return got;
+  return { ...dial(`127.0.0.1:${port}`, { ...GREETING, kind: as }), server, passed };
+}
+
+async function received(requests: Request[], as: PeerKind, proxies: Sender): Promise<Request[]> {
+  const { session, passed } = await connect(as, { proxies });
+  session.send(requests);
+  return passed.until((all) => all.length === requests.length);
 }
 
 const { PEER_KIND_CLIENT: CLIENT, PEER_KIND_PROXY: PROXY } = PeerKind;
@@ -66,4 +68,32 @@ test('a token of a megabyte is not passed on', async () => {
   const caller = { token: 'x'.repeat(2 ** 20) };
   const [request] = await received([{ ...FORGED, caller }], CLIENT, 'proxy');
   expect(request?.caller?.token).toBe('too-long');
+});
+
+test('a flood of cancellations ends the stream, and does not reach the process', async () => {
+  const { session, lost, passed } = await connect(CLIENT);
+  session.send(Array.from({ length: 65_536 }, () => emptyRequest(0, RequestKind.cancel)));
+  expect(JSON.stringify(await lost())).toContain('too many credits, cancellations');
+  expect(await passed.until(() => true)).toEqual([]);
+});
+
+test('while the process handles no events, one message is counted and the others stay unread', async () => {
+  const questions = new Journal<null>();
+  let isReady = false;
+  const { session, server, passed } = await connect(CLIENT, {
+    isReady: () => {
+      questions.add(null);
+      return isReady;
+    },
+  });
+  const ids = Array.from({ length: 30 }, (_, at) => at + 1);
+  const payload = new Uint8Array([0x12, 0x80, 0x80, 0x40, ...new Uint8Array(2 ** 20)]);
+  session.send(ids.map((id) => requestOf(id, payload)));
+  await questions.until((all) => all.length >= 10);
+  const { memory } = server.requestLimits;
+  expect(memory.bytesOf('requests')).toBeGreaterThan(payload.length);
+  expect(memory.bytesOf('requests')).toBeLessThan(8 * payload.length);
+  expect(await passed.until(() => true)).toEqual([]);
+  isReady = true;
+  expect((await passed.until((all) => all.length === ids.length)).map(({ id }) => id)).toEqual(ids);
 });

@@ -1,16 +1,17 @@
 /**
- * Tracks a server's session streams (one long gRPC call per client or proxy, with all its requests), and applies
- * back-pressure. If a client does not read its replies, or has too many requests in flight, its stream is paused until it
- * has caught up. Other clients are not delayed.
+ * Tracks a server's session streams (one long gRPC call per client or proxy, with all its requests), and takes their
+ * frames through the admission. If a client does not read its replies, or has too many requests in flight or waiting, its
+ * stream is paused until it has caught up. Other clients are not delayed.
  */
+import { status } from '@grpc/grpc-js';
+import type { Admitted } from '../../../core/admission/admission.js';
 import {
-  awaitsReply,
-  RequestKind,
-  type Caller,
-  type NodeState,
-  type Reply,
-  type Request,
-} from '../../../core/session/frames.js';
+  SessionAdmission,
+  type SessionAdmissionPorts,
+} from '../../../core/admission/session-admission.js';
+import type { Reservation } from '../../../core/memory/client-memory.js';
+import type { Caller, NodeState, Reply, Request } from '../../../core/session/frames.js';
+import { reserveFor } from '../limits/port-memory.js';
 import { RejectionLog, type RejectionReport } from '../server/rejection-log.js';
 import { hostOf } from '../caller.js';
 import { encodeState } from './codec.js';
@@ -22,6 +23,8 @@ import type { GrpcServer } from '../server/grpc-server.js';
 const PENDING_BYTES_MAX = 8 * 1024 * 1024;
 const PENDING_FRACTION_MAX = 1 / 4;
 const RESUME_CHECK_INTERVAL_MS = 20;
+/** The estimated memory of a frame that waits, without its bytes. */
+const FRAME_BYTES = 1024;
 
 /**
  * The events for the node or proxy. `connectionId` is positive and never reused. `address` is
@@ -31,7 +34,14 @@ export interface ClientEvents extends Pick<SessionHandler, 'versions' | 'welcome
   /** Clients and proxies were refused: they speak another protocol, or look for another cluster. */
   refused(report: RejectionReport): void;
   opened?(connectionId: number, address: string): void;
-  requests(connectionId: number, requests: Request[], isProxy: boolean, address: string): void;
+  requests(
+    connectionId: number,
+    requests: Admitted<readonly Request[]>,
+    isProxy: boolean,
+    address: string,
+  ): void;
+  /** Returns false while the process handles no events. The streams are then paused. */
+  isReady?(): boolean;
   closed(connectionId: number): void;
   /** How far to trust a caller that claims to be a proxy. With TLS, the server has already verified that claim. */
   readonly proxies: Sender;
@@ -43,54 +53,43 @@ interface ClientStream {
   /** The address and the certificate of the other end. */
   readonly caller: Caller;
   readonly requestsMax: number;
-  /** The number of requests without a final reply. Watches do not count, because they have no end. */
-  inFlight: number;
-  readonly openWatchIds: Set<number>;
+  readonly admission: SessionAdmission;
+  /** The frames that arrived while the process was not ready. */
+  deferred: Request[];
+  /** Counts the messages whose frames are deferred, or wait in the admission. */
+  readonly memory: Reservation;
   isPaused: boolean;
 }
 
 export class ClientStreams {
   readonly #streams = new Map<number, ClientStream>();
+  readonly #server: GrpcServer;
+  readonly #events: ClientEvents;
   readonly #pendingBytesMax: number;
 
   constructor(server: GrpcServer, events: ClientEvents) {
     const { bytesMax } = server.requestLimits.memory;
+    this.#server = server;
+    this.#events = events;
     this.#pendingBytesMax = Math.min(PENDING_BYTES_MAX, bytesMax * PENDING_FRACTION_MAX);
     const rejectionLog = new RejectionLog((report) => events.refused(report));
-    const handler: SessionHandler = {
+    serveSession(server, {
       versions: events.versions,
       refused: (address, message) => rejectionLog.addOnce(address, message),
       welcome: () => events.welcome(),
-      opened: (connection, caller) => {
-        const { requestsMax } = events.welcome();
-        const stream: ClientStream = {
-          connection,
-          requestsMax,
-          inFlight: 0,
-          isPaused: false,
-          sender: connection.kind === 'proxy' ? events.proxies : 'client',
-          caller,
-          openWatchIds: new Set(),
-        };
-        this.#streams.set(connection.id, stream);
-        events.opened?.(connection.id, hostOf(connection.address));
-      },
-      requests: (connection, requests) => {
-        const stream = this.#streams.get(connection.id);
-        if (stream === undefined) return;
-        this.#countInFlight(stream, requests);
-        const { sender, caller } = stream;
-        sanitizeCallers(requests, sender, caller);
-        events.requests(connection.id, requests, sender !== 'client', hostOf(connection.address));
-        // This check comes last, because a client at its limit may still send a ping, which is answered at once.
-        if (stream.inFlight > stream.requestsMax) this.#pause(stream);
+      opened: (connection, caller) => this.#open(connection, caller),
+      requests: ({ id }, frames, bytes) => {
+        const stream = this.#streams.get(id);
+        if (stream !== undefined) this.#receive(stream, frames, bytes);
       },
       closed: ({ id }) => {
+        const stream = this.#streams.get(id);
         this.#streams.delete(id);
+        stream?.admission.close();
+        stream?.memory.release();
         events.closed(id);
       },
-    };
-    serveSession(server, handler);
+    });
   }
 
   get size(): number {
@@ -102,9 +101,7 @@ export class ClientStreams {
     const stream = this.#streams.get(connectionId);
     if (stream === undefined) return;
     stream.connection.send(replies);
-    // A reply without `more` is the last one for its request. It ends either a watch or a request that counts as in flight.
-    for (const { id, more } of replies)
-      if (!more && !stream.openWatchIds.delete(id)) stream.inFlight -= 1;
+    stream.admission.onReplies(replies);
     if (stream.connection.pendingBytes > this.#pendingBytesMax) this.#pause(stream);
   }
 
@@ -124,27 +121,79 @@ export class ClientStreams {
     for (const { connection } of this.#streams.values()) connection.end();
   }
 
-  #countInFlight(stream: ClientStream, requests: readonly Request[]): void {
-    for (const { id, kind } of requests) {
-      if (kind === RequestKind.watch) stream.openWatchIds.add(id);
-      else if (awaitsReply(kind)) stream.inFlight += 1;
-    }
+  #open(connection: SessionConnection, caller: Caller): void {
+    const [server, events] = [this.#server, this.#events];
+    const { id, address: peer } = connection;
+    const address = hostOf(peer);
+    const sender = connection.kind === 'proxy' ? events.proxies : 'client';
+    const isProxy = sender !== 'client';
+    const end = (details: string): void =>
+      connection.end({ code: status.RESOURCE_EXHAUSTED, details });
+    const ports: SessionAdmissionPorts = {
+      admit: (requests) => events.requests(id, requests, isProxy, address),
+      refuse: (reply) => connection.sendOne(reply),
+      onAbuse: (reason) => {
+        end(reason);
+        server.closeConnection(peer, reason);
+      },
+    };
+    this.#streams.set(id, {
+      connection,
+      sender,
+      caller,
+      requestsMax: events.welcome().requestsMax,
+      admission: new SessionAdmission(
+        server.admission,
+        { connection: peer, isProxy },
+        ports,
+        performance.now(),
+      ),
+      deferred: [],
+      memory: reserveFor(server.requestLimits.memory, peer, 'requests', end),
+      isPaused: false,
+    });
+    events.opened?.(id, address);
   }
 
-  /** Stops reading from a stream until it is back at half of both limits. */
+  #receive(stream: ClientStream, frames: Request[], bytes: number): void {
+    const { admission, memory } = stream;
+    sanitizeCallers(frames, stream.sender, stream.caller);
+    const isDeferred = stream.deferred.length > 0 || this.#events.isReady?.() === false;
+    if (isDeferred) stream.deferred = stream.deferred.concat(frames);
+    else admission.receive(frames, performance.now());
+    if (isDeferred || admission.hasWaiting)
+      memory.resize(memory.bytes + bytes + frames.length * FRAME_BYTES);
+    // This check comes last, because a client at its limit may still send a ping, which is answered at once.
+    if (this.#isBehind(stream, 1)) this.#pause(stream);
+  }
+
+  /** Whether frames wait, or the stream is above this fraction of one of its limits. */
+  #isBehind(
+    { admission, deferred, connection, requestsMax }: ClientStream,
+    fraction: number,
+  ): boolean {
+    return (
+      deferred.length > 0 ||
+      admission.hasWaiting ||
+      admission.unansweredCount > requestsMax * fraction ||
+      connection.pendingBytes > this.#pendingBytesMax * fraction
+    );
+  }
+
+  /** Stops reading from a stream until it is back at half of its limits. */
   #pause(stream: ClientStream): void {
     if (stream.isPaused) return;
     stream.isPaused = true;
-    const { connection, requestsMax } = stream;
+    const { connection, admission } = stream;
     connection.pause();
     const timer = setInterval(() => {
-      const isOpen = this.#streams.has(connection.id);
-      const isBehind =
-        stream.inFlight > requestsMax / 2 || connection.pendingBytes > this.#pendingBytesMax / 2;
-      if (isOpen && isBehind) return;
+      if (!connection.isOver && stream.deferred.length > 0 && this.#events.isReady?.() !== false)
+        admission.receive(stream.deferred.splice(0), performance.now());
+      if (!connection.isOver && this.#isBehind(stream, 1 / 2)) return;
       clearInterval(timer);
       stream.isPaused = false;
-      if (isOpen) connection.resume();
+      stream.memory.resize(0);
+      if (!connection.isOver) connection.resume();
     }, RESUME_CHECK_INTERVAL_MS);
   }
 }

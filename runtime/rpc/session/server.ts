@@ -1,7 +1,7 @@
 /**
  * The Session service of a node or a proxy. A session stream is one gRPC call that carries batches of requests and
  * replies. This file checks the caller's `Greeting`, decodes its requests, and ends a stream that breaks a limit.
- * `ClientStreams` adds back-pressure on top of it.
+ * `ClientStreams` adds the admission and back-pressure on top of it.
  */
 import { status } from '@grpc/grpc-js';
 import {
@@ -51,8 +51,8 @@ export interface SessionHandler {
   /** Reports a caller that was rejected because of its greeting, so that the process can log it. */
   readonly refused?: ((address: string, message: string) => void) | undefined;
   opened(connection: SessionConnection, caller: KnownCaller): void;
-  /** Payloads are views of one received message. Copy what you keep. */
-  requests(connection: SessionConnection, requests: Request[]): void;
+  /** Payloads are views of one received message, which has `bytes` bytes. Copy what you keep. */
+  requests(connection: SessionConnection, requests: Request[], bytes: number): void;
   /** Called once for each opened connection. Replies sent after this are ignored. */
   closed(connection: SessionConnection): void;
 }
@@ -115,7 +115,7 @@ function serveCall(
       }
       const problem = checkRequestCount(requests, requestsMax);
       if (problem !== null) connection.end({ code: status.RESOURCE_EXHAUSTED, details: problem });
-      else if (requests.length > 0) handler.requests(connection, requests);
+      else if (requests.length > 0) handler.requests(connection, requests, message.length);
     },
     ended: () => {
       if (connection.isGreeted) handler.closed(connection);

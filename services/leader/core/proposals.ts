@@ -100,6 +100,13 @@ export class Proposals {
     this.#queuedProposals = [];
   }
 
+  /** Whether a write with the same request id is proposed, and not applied yet. */
+  hasAttempt({ session, sequence }: Origin): boolean {
+    const isSame = (other: Origin | null): boolean =>
+      other?.session === session && other.sequence === sequence;
+    return session !== 0 && (this.#queuedProposals.some(isSame) || this.#inLog.some(isSame));
+  }
+
   get(index: number): Proposal | undefined {
     return this.#inLog.get(index);
   }

@@ -260,7 +260,14 @@ export class Writes {
     // The store checks permissions when it applies the write, so this early check only saves a log entry. It is skipped
     // while unapplied entries may change the permissions, or contain an earlier attempt of this write. A new password
     // is always checked early: it may wait minutes for its hash, and block the session of a proxy meanwhile.
-    if (context.unapplied === 0 || password !== null) refusal ??= store.authorizeWrite(write);
+    // So is a write without a user, because strangers must not fill the log.
+    const isStranger = store.auth.enabled && (user === undefined || user === LOGIN_ENDED);
+    if (
+      context.unapplied === 0 ||
+      password !== null ||
+      (isStranger && !this.proposals.hasAttempt(origin))
+    )
+      refusal ??= store.authorizeWrite(write);
     // The permissions come first, because the other refusal reveals that a range has many keys.
     if (isLongRead(operation, store)) refusal ??= store.authorizeWrite(write) ?? LONG_READ_REFUSAL;
     if (refusal !== null) {

@@ -3,6 +3,7 @@
  * network ports) through which it does all I/O. The node process implements them with real disks and sockets, and the
  * simulator with its own. So both run the same code.
  */
+import type { Admitted } from '../../../core/admission/admission.js';
 import type { Member } from '../../../core/kv/index.js';
 import type { MembershipChange, Message, NodeId, VoteAnswer } from '../../../core/raft/index.js';
 import type { NodeState, Reply, Request } from '../../../core/session/frames.js';
@@ -160,7 +161,7 @@ export type ReplicaEvent =
       readonly isProxy?: boolean;
       /** The IP address of the client. If it is absent, no per-address limit applies. */
       readonly address?: string;
-      readonly requests: readonly Request[];
+      readonly requests: Admitted<readonly Request[]>;
     }
   | { readonly type: 'password'; readonly result: PasswordResult }
   /** Renews the login of a token that was used in an admin call. */

@@ -1,4 +1,5 @@
 /** A leader whose disk and whose follower are played by the test. */
+import { asAdmitted } from '../../../core/admission/admission.js';
 import { LINE_BYTES_MAX } from '../../../core/storage/snapshot/line-file.js';
 import { SnapshotRestorer } from '../../../core/kv/index.js';
 import {
@@ -136,7 +137,10 @@ class Leader {
   openSession(now: number): void {
     const request = { id: 1, kind: RequestKind.openSession, ...NUMBERS, credit: 0 };
     const requests = [{ ...request, method: 0, payload: NO_BYTES }];
-    this.handle({ type: 'requests', connection: 7, isProxy: true, requests }, now);
+    this.handle(
+      { type: 'requests', connection: 7, isProxy: true, requests: asAdmitted(requests) },
+      now,
+    );
   }
 
   /** The follower has all entries on its disk. */
@@ -298,7 +302,7 @@ describe('a node whose disk has failed', () => {
     expect(node.replica.failure).not.toBeNull();
     const range = encodeRequest('Range', { key: 'k', rangeEnd: 'l', serializable: true });
     const requests = [{ ...emptyRequest(1, RequestKind.staleRead), ...range, ...change }];
-    node.handle({ type: 'requests', connection: 7, requests }, 100);
+    node.handle({ type: 'requests', connection: 7, requests: asAdmitted(requests) }, 100);
     return node;
   }
 

@@ -487,13 +487,13 @@ export class Replica {
         this.#step({ type: 'message', from, message: message.message });
         return;
       case 'forward-request': {
-        this.#work.countBytes(message.request.payload.length);
         const request = { ...message.request, id: message.id };
         // The connection id of a forwarded request is the negated id of its sender (`ConnectionId`).
         const connection = 0 - from;
         const context = this.#requestContext();
-        for (const admitted of this.#requests.admit(connection, [request], context, this.#now))
-          this.#requests.handle(connection, admitted, context, this.#now);
+        const requests = this.#requests.admit(connection, [request], context, this.#now);
+        // Like a proxy, the follower has admitted the request, and limits the sessions of its clients.
+        this.#backlog.add({ connection, isProxy: true, requests });
         return;
       }
       case 'forward-reply':

@@ -2,6 +2,8 @@
  * Creates the two gRPC servers of a node at its start: one for clients and proxies, and one for the other nodes.
  * Each has its own port and limits, so that a flood of clients cannot keep the peers out.
  */
+import { requestShape } from '../../../core/admission/message-cost.js';
+import type { Logins } from '../../../core/admission/admission.js';
 import type { ClientMemory } from '../../../core/memory/client-memory.js';
 import type { NodeConfig } from '../../../runtime/config/index.js';
 import { budgetDescriptors, type DescriptorBudget } from '../../../runtime/lifecycle/index.js';
@@ -12,7 +14,6 @@ import {
   SESSION_LIMITS,
   logRejections,
 } from '../../../runtime/rpc/session/index.js';
-import { requestShape } from '../../../runtime/rpc/limits/shapes.js';
 import { HTTP_CONNECTIONS, type Log } from '../../../runtime/telemetry/index.js';
 import type { NodeProfiles, TlsIdentity } from '../../../runtime/tls/index.js';
 
@@ -40,6 +41,7 @@ export function createGrpcServers(
   identities: Identities,
   clientMemory: ClientMemory,
   log: Log,
+  logins?: Logins,
 ): GrpcServers {
   const limits = connectionLimits(config);
   if (limits.warning !== null)
@@ -52,7 +54,9 @@ export function createGrpcServers(
     fastHttp2: config.fastHttp2,
     acceptsForwarded: true,
     memory: clientMemory,
+    requestBytesMax: config.requestBytesMax,
     shapeOf: requestShape,
+    logins,
     connectionRejected: connectionRejected(config.port),
   });
   const peers = createPeerServer({

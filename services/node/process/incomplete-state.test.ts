@@ -1,6 +1,7 @@
 /** Every method of a node, in every situation in which its state is incomplete. The test plays the other node and the disk. */
 import { EventEmitter } from 'node:events';
 import { Metadata, status } from '@grpc/grpc-js';
+import { asAdmitted } from '../../../core/admission/admission.js';
 import { ALL_METHODS, type NodeMethodName } from '../../../core/api/methods.js';
 import {
   emptyRequest,
@@ -174,7 +175,7 @@ class Node {
   /** Returns the requests that succeed. */
   served<Asked extends Partial<Request>>(asked: readonly Asked[]): Asked[] {
     const requests = asked.map((each, at) => ({ ...emptyRequest(at + 1, 0), ...each }));
-    this.handle({ type: 'requests', connection: 7, isProxy: true, requests });
+    this.handle({ type: 'requests', connection: 7, isProxy: true, requests: asAdmitted(requests) });
     this.handle({ type: 'tick' });
     const replies = this.#replies.splice(0).filter(({ outcome }) => outcome === Outcome.ok);
     return asked.filter((_, at) => replies.some(({ id }) => id === at + 1));

@@ -34,6 +34,7 @@ import { observerService } from './admin/observer-service.js';
 import { PasswordThreads } from '../../leader/password-threads.js';
 import { Peers } from './peers/peers.js';
 import type { AuditRecord, Network, Ports, ReplicaEvent } from '../core/ports.js';
+import { loginsAtNode } from '../core/auth/users.js';
 import { Replica } from '../core/replica.js';
 import { describeReport } from '../core/status/report-text.js';
 import { prepareDirectory, explainRefusal, recoverDirectory } from './open-directory.js';
@@ -153,8 +154,9 @@ async function startLocked(
   const log: Log = (level, event, data) =>
     options.log(level, event, { ...data, currentTerm: term() });
   const clientMemory = new ClientMemory(config.memory.clients);
-  const servers = createGrpcServers(config, identities, clientMemory, log);
-  const clients = serveClients(servers.clients, config, program, log, handle);
+  const logins = loginsAtNode(() => replica.store.auth, { digest }, setImmediate);
+  const servers = createGrpcServers(config, identities, clientMemory, log, logins);
+  const clients = serveClients(servers.clients, config, program, log, handle, lock);
   const replicaConfig = toReplicaConfig(config, options.asksToLead, incarnation);
   const observation = new Observation(config.nodeId, () => {
     return { replica, disk, peers, faultInjector };
@@ -324,6 +326,7 @@ function serveClients(
   versions: Program,
   log: Log,
   handle: RunningNode['handle'],
+  lock: DirectoryLock,
 ): ClientStreams {
   return new ClientStreams(server, {
     proxies: hasClusterTls(config) ? 'proxy' : 'plaintext-proxy',
@@ -340,6 +343,7 @@ function serveClients(
     }),
     requests: (connection, requests, isProxy, address) =>
       handle({ type: 'requests', connection, isProxy, address, requests }),
+    isReady: () => lock.isValid(),
     closed: (connection) => handle({ type: 'connection-closed', connection }),
   });
 }

@@ -2,6 +2,7 @@
  * The interface between the proxy and its back end, which is Relevo's nodes (nodes/) or an etcd cluster (etcd/).
  * process/start.ts creates one of them. The rest of the proxy works in the same way with both.
  */
+import type { Admitted } from '../../../core/admission/admission.js';
 import type { MethodName } from '../../../core/api/methods.js';
 import type { ConnectionProblems, Reply, Request } from '../../../core/session/frames.js';
 import type { AdminServer } from '../../../proto/generated/relevo/v1/admin.js';
@@ -9,7 +10,7 @@ import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
 import type { ServerReadings } from '../../../runtime/telemetry/etcd-metrics.js';
 import type { Transport } from '../../client/index.js';
 import type { Endpoint } from '../api/dispatch.js';
-import type { Cluster, Handlers } from '../api/handler.js';
+import type { ApiCall, Cluster, Handlers } from '../api/handler.js';
 import type { Upstream } from '../api/upstream.js';
 import type { Router, RouterConfig } from '../core/router.js';
 
@@ -51,7 +52,7 @@ export interface ProxyContext {
   readonly clientUrls: () => string[];
   readonly clusterView: () => ClusterView;
   readonly isStopping: () => boolean;
-  /** Returns the endpoints of the API, with their limits. They exist only after `createServices`. */
+  /** Returns the endpoints of the API, for requests that are admitted. They exist only after `createServices`. */
   readonly endpoints: () => readonly Endpoint[];
   /** The timeout of a request that names none. */
   readonly requestTimeoutMs: number;
@@ -63,6 +64,8 @@ export interface BackendServices {
   /** The methods that the proxy answers itself with this back end, besides those of api/machines.ts. */
   readonly handlers: Partial<Handlers<MethodName>>;
   readonly admin: AdminServer;
+  /** Makes a cheap read that needs a login, but no leader. Rejects unless the cluster accepts the caller. */
+  readonly verifyLogin: (call: ApiCall) => Promise<unknown>;
   /** If this is absent, the dashboard checks its viewers through Relevo's own API. */
   readonly viewers?: Viewers;
   /** If this is absent, the router gets the requests of session streams unchanged. */
@@ -72,7 +75,7 @@ export interface BackendServices {
 
 /** Stands between one session stream and the router, and may answer requests itself. */
 export interface SessionFilter {
-  fromClient(requests: readonly Request[]): void;
+  fromClient(requests: Admitted<readonly Request[]>): void;
   fromRouter(replies: readonly Reply[]): void;
   close(): void;
 }

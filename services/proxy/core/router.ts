@@ -45,6 +45,7 @@ export class Router {
   readonly #requestEvents: RequestEvents;
   /** The last event left work in the queue, so the next tick is due at once. */
   #isDraining = false;
+  #areUsersOff = false;
 
   constructor(config: RouterConfig, ports: RouterPorts, rules: RouterRules = ROUTER_RULES) {
     const report: Report = (event) => ports.report(event);
@@ -118,6 +119,11 @@ export class Router {
     return this.#duties.health.nodes;
   }
 
+  /** Whether the nodes have last reported that requests need no login. Members of etcd never report that. */
+  get areUsersOff(): boolean {
+    return this.#areUsersOff;
+  }
+
   view(): RouterView {
     const { health, writes, reads, queue } = this.#duties;
     return {
@@ -155,6 +161,8 @@ export class Router {
       case 'node-state':
         if (!node.connected) return;
         node.recordState(event.state, now);
+        if (event.state.authEnabled !== undefined)
+          this.#areUsersOff = !this.nodes.some(({ state }) => state?.authEnabled);
         this.#failovers.recordState(node.id, event.state, node.requests.writesWaitingSince, now);
         this.#reroute(now);
         return;

@@ -2,6 +2,7 @@
  * The interface of the router to the code that runs it: the proxy's process or the simulator. That code supplies a
  * configuration, events, and *ports*: callbacks for the router's output. It reads the router's state from a view.
  */
+import type { Admitted } from '../../../core/admission/admission.js';
 import type { NodeState, Reply, Request, Welcome } from '../../../core/session/frames.js';
 import type { ClientMemory } from '../../../core/memory/client-memory.js';
 import type { Phrase } from '../../../core/events/phrase.js';
@@ -81,7 +82,7 @@ export type RouterEvent =
   | {
       readonly type: 'client-requests';
       readonly connection: number;
-      readonly requests: readonly Request[];
+      readonly requests: Admitted<readonly Request[]>;
     }
   /** The nodes that the proxy dials from now on, ascending. */
   | { readonly type: 'nodes'; readonly nodes: readonly number[] }

@@ -1,10 +1,12 @@
 /**
  * Connects the client library inside the proxy to the router, without a network. The API and the dashboard send their
- * requests this way, so they get the same sessions and retries as any other client.
+ * requests this way, so they get the same sessions and retries as any other client. The calls that cause these requests
+ * have passed the admission.
  *
  * Its connections have negative ids, because the ids of real streams are positive.
  */
 import process from 'node:process';
+import { asAdmitted } from '../../../core/admission/admission.js';
 import type { Link, LinkEvents, Transport } from '../../client/index.js';
 import type { Reply, Request, Welcome } from '../../../core/session/frames.js';
 import type { RouterEvent } from '../core/types.js';
@@ -38,7 +40,7 @@ export class LocalTransport implements Transport {
     });
     let unsent: Request[] = [];
     const flush = (): void => {
-      const requests = unsent;
+      const requests = asAdmitted(unsent);
       unsent = [];
       if (requests.length > 0) this.#handle({ type: 'client-requests', connection, requests });
     };

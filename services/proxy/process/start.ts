@@ -6,6 +6,8 @@ import type { Server as HttpServer } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Server } from '@grpc/grpc-js';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { requestShape } from '../../../core/admission/message-cost.js';
+import { asAdmitted, type Admitted, type Logins } from '../../../core/admission/admission.js';
 import { Calls } from '../../client/index.js';
 import {
   endpointText,
@@ -36,7 +38,6 @@ import {
   PROXY_KEEPALIVE,
   SESSION_LIMITS,
 } from '../../../runtime/rpc/session/index.js';
-import { requestShape } from '../../../runtime/rpc/limits/shapes.js';
 import type { Request, Welcome } from '../../../core/session/frames.js';
 import { PROGRAM } from '../../../core/session/versions.js';
 import {
@@ -57,7 +58,12 @@ import { measureEndpoints } from '../api/call-metrics.js';
 import { answerMonitoring, type MonitoringDependencies } from '../api/gateway/monitoring.js';
 import { createJsonGateway } from '../api/gateway/server.js';
 import { serveGrpc } from '../api/grpc/server.js';
-import { limitRequestSize } from '../api/limits/request-size.js';
+import {
+  admitEndpoints,
+  runAdmitted,
+  type AdmittedEndpoints,
+} from '../api/limits/admitted-endpoints.js';
+import { OpenCall } from '../api/open-call.js';
 import { CutOffCalls } from '../api/cut-off-calls.js';
 import { explainRefusal } from '../api/grpc/transport-errors.js';
 import { Upstream } from '../api/upstream.js';
@@ -94,6 +100,7 @@ const DRAIN_TIMEOUT_MS = 3_000;
 /** How long clients with a session in this process get to leave. A write that meets a closed stream is unknown. */
 const LEAVE_TIMEOUT_MS = 500;
 const STOP_POLL_MS = 5;
+const LOGIN_CHECK_TIMEOUT_MS = 5_000;
 /** The clients inside the proxy get no window (0), because one caller could fill it for all others. */
 const LOCAL_WELCOME = {
   protocol: PROGRAM.protocolMax,
@@ -140,7 +147,7 @@ export class RunningProxy {
   /** The API's clients inside the proxy. They act for all users, and `Upstream` chooses between them. */
   readonly #localCalls: Calls;
   readonly #localStreams: Calls;
-  readonly #endpoints: readonly Endpoint[];
+  readonly #endpoints: AdmittedEndpoints;
   readonly #unread: UnreadResponses;
   readonly #cutOff = new CutOffCalls(() => void this.#watchStreams.stop());
   /** The JSON gateway. It is created for the first HTTP/1.1 connection. */
@@ -197,17 +204,19 @@ export class RunningProxy {
       );
     this.#localCalls = connect();
     this.#localStreams = connect();
-    this.#services = this.#createServices();
+    this.#services = this.#createServices(() => measured);
 
     const { cluster, handlers, admin } = this.#services;
     const metrics = new Metrics({ proxy: config.name });
     const hasLeader = (): boolean => this.#backend.hasLeader && !this.#cutOff.isCutOff;
-    this.#monitoring = { metrics, cluster, hasLeader };
+    const { admission } = this.#server;
+    const alarms: typeof cluster.alarms = (isLinearizable, call) =>
+      runAdmitted(admission, call, () => cluster.alarms(isLinearizable, call));
+    this.#monitoring = { metrics, cluster: { alarms }, hasLeader };
     const endpoints = createEndpoints(cluster, handlers, this.#unread, this.#watchStreams, config);
-    const guarded = endpoints.map((endpoint) =>
-      limitRequestSize(this.#cutOff.guard(endpoint), config.requestBytesMax),
-    );
-    this.#endpoints = measureEndpoints(guarded, metrics);
+    const guarded = endpoints.map((endpoint) => this.#cutOff.guard(endpoint));
+    const measured = measureEndpoints(guarded, metrics);
+    this.#endpoints = admitEndpoints(measured, admission);
     this.#dashboard = this.#createDashboard();
     const services = [...serveGrpc(this.#server, this.#endpoints), ...OTHER_SERVICES];
     this.#server.addService(AdminService, admin);
@@ -317,11 +326,26 @@ export class RunningProxy {
       http1: (socket) => this.#serveHttp1(socket),
       fastHttp2,
       memory: this.#clientMemory,
+      requestBytesMax,
+      logins: { areUsersOff: () => this.#router.areUsersOff, verify: this.#verifyLogin },
       shapeOf: requestShape,
       explain: (refusal) => explainRefusal(refusal, requestBytesMax),
       connectionRejected: logRejections(this.#log, 'connections-rejected', port),
     });
   }
+
+  readonly #verifyLogin: Logins['verify'] = (caller, done) => {
+    const { address = '', connection = address } = caller;
+    const call = new OpenCall(
+      { ...caller, address, connection },
+      Date.now() + LOGIN_CHECK_TIMEOUT_MS,
+      [],
+    );
+    void Promise.allSettled([this.#services.verifyLogin(call)]).then(([{ status }]) => {
+      call.end();
+      done(status === 'fulfilled');
+    });
+  };
 
   #createRouter(decorate: PortsDecorator, rules?: RouterRules): Router {
     const ports: RouterPorts = {
@@ -381,20 +405,24 @@ export class RunningProxy {
       address,
       connection: `session ${connection}`,
       toRouter: (request) =>
-        this.#eventLoop.handle({ type: 'client-requests', connection, requests: [request] }),
+        this.#eventLoop.handle({
+          type: 'client-requests',
+          connection,
+          requests: asAdmitted([request]),
+        }),
       toClient: (reply) => this.#clients.reply(connection, [reply]),
       unreadBytes: () => this.#clients.unread(connection),
     });
     if (filter !== undefined) this.#filters.set(connection, filter);
   }
 
-  #receiveRequests(connection: number, requests: Request[]): void {
+  #receiveRequests(connection: number, requests: Admitted<readonly Request[]>): void {
     const filter = this.#filters.get(connection);
     if (filter !== undefined) filter.fromClient(requests);
     else this.#eventLoop.handle({ type: 'client-requests', connection, requests });
   }
 
-  #createServices(): BackendServices {
+  #createServices(endpoints: () => readonly Endpoint[]): BackendServices {
     const scheme = this.#tlsIdentities.server === null ? 'http' : 'https';
     const addresses = () => this.#config.endpoints ?? [proxyEndpoint(this.#config.host, this.port)];
     return this.#backend.createServices({
@@ -405,7 +433,7 @@ export class RunningProxy {
       clientUrls: () => addresses().map((address) => `${scheme}://${address}`),
       clusterView: this.#clusterView,
       isStopping: () => this.#isStopping,
-      endpoints: () => this.#endpoints,
+      endpoints,
       requestTimeoutMs: this.#config.requestTimeoutMs,
     });
   }

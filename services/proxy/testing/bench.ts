@@ -1,4 +1,5 @@
 /** A router with scripted nodes and clients, for its tests. It keeps everything that the router sends. */
+import { asAdmitted } from '../../../core/admission/admission.js';
 import {
   emptyReply,
   NodeRole,
@@ -109,7 +110,7 @@ export class Bench {
   }
 
   request(connection: number, ...requests: Request[]): void {
-    this.handle({ type: 'client-requests', connection, requests });
+    this.handle({ type: 'client-requests', connection, requests: asAdmitted(requests) });
   }
 
   takeSent(node: number): Request[] {

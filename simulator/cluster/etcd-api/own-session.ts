@@ -1,4 +1,5 @@
 /** A session inside a proxy. It calls the router directly, as services/proxy/process/local-transport.ts does. */
+import { asAdmitted } from '../../../core/admission/admission.js';
 import { errorRule } from '../../../core/api/errors.js';
 import { METHODS, type Method } from '../../../core/api/methods.js';
 import { mayOmitPairs, withPairs, type Reads } from '../../../core/api/omitted-pairs.js';
@@ -69,7 +70,8 @@ export class OwnSession {
           this.handle({ type: 'connected', welcome: host.welcome() });
         },
         hangUp: () => route({ type: 'client-closed', connection }),
-        send: (requests) => route({ type: 'client-requests', connection, requests }),
+        send: (requests) =>
+          route({ type: 'client-requests', connection, requests: asAdmitted(requests) }),
         message: (callId, _number, ...message) => {
           if (this.calls.get(callId)?.inbox.add(message)) host.soon(() => this.deliver(callId));
         },

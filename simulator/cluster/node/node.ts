@@ -1,4 +1,6 @@
 /** A node process: runs the production replica with a simulated disk and network. */
+import { loginsAtNode } from '../../../services/node/core/auth/users.js';
+import { AdmittedStreams } from '../admitted-streams.js';
 import { productionRules } from '../../../core/kv/index.js';
 import type { MembershipChange, NodeId } from '../../../core/raft/index.js';
 import type { Refusal } from '../../../core/storage/index.js';
@@ -59,6 +61,7 @@ export class SimulatedNode extends Process implements PeersOwner {
   lost = 0;
   readonly peers: NodePeers;
   private readonly sessions: NodeSessions;
+  private streams: AdmittedStreams | null = null;
   private starting: NodeStart | null = null;
   /** The release of the current run. */
   private program: Program = PROGRAM;
@@ -237,6 +240,7 @@ export class SimulatedNode extends Process implements PeersOwner {
     this.leaving = false;
     this.starting = null;
     this.sessions.clear();
+    this.streams = null;
     this.peers.drop();
     // Either the host loses its power, or only the process dies and all written data stays.
     const losesPower = this.death === null ? this.random.chance(0.5) : this.death === 'power';
@@ -337,7 +341,7 @@ export class SimulatedNode extends Process implements PeersOwner {
         send: (to, message) => this.peers.send(to, message),
         reply: (connection, replies) => {
           this.detail(() => `answers on ${String(connection)}: ${listed(replies, showReply)}`);
-          this.sessions.reply(connection, this.repliesOnWire(replies));
+          this.streams?.reply(connection, replies);
         },
         unread: () => 0,
         publish: (state) => {
@@ -358,9 +362,24 @@ export class SimulatedNode extends Process implements PeersOwner {
         this.say(describeReport(report).text);
       },
     });
+    this.streams = this.createStreams(this.replica);
     this.watch.started(this);
     this.peers.dialAll();
     this.step({ type: 'tick' });
+  }
+
+  private createStreams(replica: Replica): AdmittedStreams {
+    return new AdmittedStreams({
+      ...loginsAtNode(
+        () => replica.store.auth,
+        { digest: (token) => token },
+        (task) => this.after(0, task),
+      ),
+      after: (ms, run) => this.after(ms, run),
+      admit: (connection, requests, isProxy) =>
+        this.step({ type: 'requests', connection, isProxy, requests }),
+      send: (connection, replies) => this.sessions.reply(connection, this.repliesOnWire(replies)),
+    });
   }
 
   step(event: Parameters<Replica['handle']>[0]): void {
@@ -406,7 +425,9 @@ export class SimulatedNode extends Process implements PeersOwner {
 
   private sessionEnded(stream: Stream<WireMessage>): void {
     const connection = this.sessions.ended(stream);
-    if (connection !== null) this.step({ type: 'connection-closed', connection });
+    if (connection === null) return;
+    this.streams?.close(connection);
+    this.step({ type: 'connection-closed', connection });
   }
 
   private requestsReceived(stream: Stream<WireMessage>, messages: readonly WireMessage[]): void {
@@ -414,7 +435,7 @@ export class SimulatedNode extends Process implements PeersOwner {
     if (asked === null) return;
     const { connection, isProxy, requests } = asked;
     this.detail(() => `asked on ${String(connection)}: ${listed(requests, showRequest)}`);
-    this.step({ type: 'requests', connection, isProxy, requests });
+    this.streams?.receive(connection, requests, this.clock, isProxy);
   }
 
   private stateOnWire(state: NodeState): NodeState {

@@ -2,6 +2,7 @@
  * One call with many messages, through the production client, proxy and nodes: the reader is slow, and the node that
  * sends, and once the proxy, are lost again and again.
  */
+import { asAdmitted } from '../../../core/admission/admission.js';
 import type { Reply, Request } from '../../../core/session/frames.js';
 import { encodeCommand, Store } from '../../../core/kv/index.js';
 import { decode } from '../../../core/protobuf/index.js';
@@ -79,7 +80,11 @@ class World {
         hangUp: () => undefined,
         send: (requests) => {
           this.#later(() => {
-            const event = { type: 'client-requests', connection: CLIENT, requests } as const;
+            const event = {
+              type: 'client-requests',
+              connection: CLIENT,
+              requests: asAdmitted(requests),
+            } as const;
             this.#router.handle(event, this.now);
           });
         },

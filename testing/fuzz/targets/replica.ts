@@ -1,4 +1,5 @@
 /** A whole replica on a disk in memory, with peers and clients that send anything. */
+import { AdmittedStreams, WITHOUT_USERS } from '../../../simulator/cluster/admitted-streams.js';
 import {
   Replica,
   type Ports,
@@ -71,6 +72,19 @@ class ReplicaHarness {
   readonly #disk: SimulatedDisk;
   #done: DiskCompletion[] = [];
   #now = 1_000;
+  readonly streams = new AdmittedStreams({
+    ...WITHOUT_USERS,
+    admit: (connection, requests) => this.handle({ type: 'requests', connection, requests }),
+    send: (connection, replies) => {
+      holds(connection === CONNECTION || connection < 0, () => `answers ${connection}`);
+      encodeReplies(replies, () => undefined);
+      if (connection !== CONNECTION) return;
+      for (const { id, more, message } of replies) {
+        checkMessage(message);
+        if (!more) this.#answered(id);
+      }
+    },
+  });
 
   constructor(voters: number) {
     this.#disk = new SimulatedDisk(
@@ -120,15 +134,7 @@ class ReplicaHarness {
       digest: (token) => token,
       network: {
         send: () => true,
-        reply: (connection, replies) => {
-          holds(connection === CONNECTION || connection < 0, () => `answers ${connection}`);
-          encodeReplies(replies, () => undefined);
-          if (connection !== CONNECTION) return;
-          for (const { id, more, message } of replies) {
-            checkMessage(message);
-            if (!more) this.#answered(id);
-          }
-        },
+        reply: (connection, replies) => this.streams.reply(connection, replies),
         unread: () => 0,
         publish: () => undefined,
       },
@@ -207,7 +213,7 @@ function hear(living: ReplicaHarness, piece: Uint8Array): boolean {
       // A watch has no time limit.
       if (timeoutMs > PATIENCE_MS || kind === RequestKind.watch) living.patient.add(id);
     }
-    living.handle({ type: 'requests', connection: CONNECTION, requests });
+    living.streams.receive(CONNECTION, requests, 0);
   }
   living.pass(STEP_MS);
   return true;

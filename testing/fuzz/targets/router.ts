@@ -1,4 +1,5 @@
 /** The proxy's router, with clients and nodes that send anything. */
+import { AdmittedStreams, WITHOUT_USERS } from '../../../simulator/cluster/admitted-streams.js';
 import { encodeReplies, encodeRequests } from '../../../runtime/rpc/session/codec.js';
 import {
   emptyRequest,
@@ -97,6 +98,14 @@ class RouterHarness {
   /** For each client, the admitted requests without an answer: a count for each id. */
   readonly #owed = new Map<number, Map<number, number>>();
   readonly #newest = new Map<number, number>();
+  readonly #streams = new AdmittedStreams({
+    ...WITHOUT_USERS,
+    admit: (connection, requests) => this.handle({ type: 'client-requests', connection, requests }),
+    send: (client, replies) => {
+      bytesOfAll(encodeReplies, replies);
+      for (const reply of replies) this.#answered(client, reply);
+    },
+  });
 
   constructor() {
     this.router = new Router(CONFIG, {
@@ -105,10 +114,7 @@ class RouterHarness {
         bytesOfAll(encodeRequests, requests);
         for (const { id } of requests) this.#newest.set(node, id);
       },
-      toClient: (client, replies) => {
-        bytesOfAll(encodeReplies, replies);
-        for (const reply of replies) this.#answered(client, reply);
-      },
+      toClient: (client, replies) => this.#streams.reply(client, replies),
       report: (report) => {
         if ('message' in report && typeof report.message === 'string') checkMessage(report.message);
       },
@@ -134,15 +140,15 @@ class RouterHarness {
         break;
       case 'requests':
         for (const { id } of said.requests) this.#owe(said.client, id);
-        this.handle({
-          type: 'client-requests',
-          connection: said.client,
+        this.#streams.receive(
+          said.client,
           // Kept inputs may be older than some fields.
-          requests: said.requests.map((request) => ({
+          said.requests.map((request) => ({
             ...emptyRequest(request.id, request.kind),
             ...request,
           })),
-        });
+          this.now,
+        );
         break;
       case 'replies': {
         const newest = this.#newest.get(said.node) ?? 0;

@@ -2,6 +2,7 @@
  * The server for tests of the library and the command: a real node that is the only voter, on a disk in memory. Its
  * clock advances only a few milliseconds per request, so leases and sessions do not expire.
  */
+import { asAdmitted } from '../../../../core/admission/admission.js';
 import {
   emptyReply,
   Outcome,
@@ -159,9 +160,9 @@ export class MemoryNode implements Transport {
     for (let extra = 1; extra < times; extra += 1) {
       // Without a session, the node cannot deduplicate the copy.
       const requests = [{ ...request, session: 0, sequence: 0, lowestAwaited: 0 }];
-      this.#handle({ type: 'requests', connection: NO_CONNECTION, requests });
+      this.#handle({ type: 'requests', connection: NO_CONNECTION, requests: asAdmitted(requests) });
     }
-    if (times > 0) this.#handle({ type: 'requests', connection, requests: [request] });
+    if (times > 0) this.#handle({ type: 'requests', connection, requests: asAdmitted([request]) });
     else {
       const payload = encode(PutResponse, { header: { revision: this.revision } });
       this.#reply(connection, [{ ...emptyReply(id, Outcome.ok), payload }]);

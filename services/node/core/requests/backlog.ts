@@ -14,7 +14,12 @@ const REQUESTS_MAX = 1_024;
 const REQUESTS_PER_TURN = 256;
 
 /** The waiting requests of one connection. */
-export type RequestBatch = Omit<Extract<ReplicaEvent, { type: 'requests' }>, 'type'>;
+export interface RequestBatch extends Omit<
+  Extract<ReplicaEvent, { type: 'requests' }>,
+  'type' | 'requests'
+> {
+  readonly requests: Request[];
+}
 
 /** Gets a request with the work to parse it, in units (`work.ts`). `REQUESTS_MAX` limits tiny ones, which have 0. */
 type Handler = (sender: Omit<RequestBatch, 'requests'>, request: Request, units: number) => void;
@@ -41,11 +46,8 @@ export class Backlog {
   add(batch: RequestBatch): void {
     if (batch.requests.length === 0) return;
     const earlier = this.#batches.get(batch.connection);
-    const requests =
-      earlier === undefined
-        ? batch.requests
-        : [...earlier.requests, ...batch.requests.map(detachRequest)];
-    this.#batches.set(batch.connection, { ...batch, requests });
+    if (earlier === undefined) this.#batches.set(batch.connection, batch);
+    else for (const request of batch.requests) earlier.requests.push(detachRequest(request));
   }
 
   forget(connection: ConnectionId): void {

@@ -12,9 +12,6 @@ import type { NodeId } from '../../../../core/raft/index.js';
 import {
   awaitsReply,
   countsTowardRequestsMax,
-  failure as failureReply,
-  Outcome,
-  type Reply,
   RequestKind,
   type Request,
   type ErrorCode,
@@ -33,8 +30,6 @@ import type { RequestContext } from './request-context.js';
 import { SessionLimit } from './session-limit.js';
 
 const TIMEOUT_CHECK_INTERVAL_MS = 100;
-const DUPLICATE_ID =
-  'another open request of this stream has the same id; use a new id for each request.';
 
 export class RequestHandler {
   readonly replies: Replies;
@@ -91,26 +86,21 @@ export class RequestHandler {
   ): Request[] {
     const { open } = this.replies;
     const admitted: Request[] = [];
-    const duplicates: Reply[] = [];
     for (const request of requests) {
       const { id, kind } = request;
       if (!awaitsReply(kind) || isLoginReport(connection, request))
         this.handle(connection, request, context, now);
-      else if (open.has(connection, id))
-        duplicates.push(failureReply(id, Outcome.refused, 'malformed', DUPLICATE_ID));
+      // Only the message of a peer can repeat an id. The admission refuses that for clients.
+      else if (open.has(connection, id)) continue;
       else if (!this.#rules.admits(open.add(connection, request)))
         this.replies.overloaded({ connection, id });
       else if (countsTowardRequestsMax(kind)) admitted.push(request);
       else this.handle(connection, request, context, now);
     }
-    // These refusals bypass `replies`, which would close the first request with that id. A peer never reuses an id, so
-    // its duplicate is a repeated message.
-    if (duplicates.length > 0 && !isFromPeer(connection))
-      this.#ports.network.reply(connection, duplicates);
     return admitted;
   }
 
-  /** Handles an admitted request from a client or a proxy that is connected to this node. */
+  /** Handles an admitted request whose turn in the backlog has come. */
   handleFromClient(
     sender: Pick<RequestBatch, 'connection' | 'isProxy' | 'address'>,
     request: Request,

@@ -10,7 +10,7 @@ import { tokenIn, type KnownCaller } from '../../../../runtime/rpc/caller.js';
 import { CODE_TRAILER, OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
 import type { CallStatus } from '../../../../runtime/rpc/http2/stream.js';
 import { CallMemory, type RequestLimits } from '../../../../runtime/rpc/limits/call-memory.js';
-import { TooComplex } from '../../../../runtime/rpc/limits/message-cost.js';
+import { TooComplex } from '../../../../core/admission/message-cost.js';
 import { callerNames } from '../../../../runtime/tls/index.js';
 import {
   asBuffer,

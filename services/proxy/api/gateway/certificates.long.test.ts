@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { request } from 'node:https';
 import type { IncomingMessage } from 'node:http';
 import { json } from 'node:stream/consumers';
+import { asAdmitted } from '../../../../core/admission/admission.js';
 import { METHODS } from '../../../../core/api/methods.js';
 import { encode } from '../../../../core/protobuf/index.js';
 import { SERVER_OPTIONS, SESSION_LIMITS } from '../../../../runtime/rpc/server/port-options.js';
@@ -45,7 +46,10 @@ needs('OpenSSL 3', hasOpenssl())('the gateway with certificates', () => {
         socket.resume();
       },
     });
-    const gateway = createJsonGateway([ENDPOINT], server, () => false, ['*', 'https://listed']);
+    const gateway = createJsonGateway(asAdmitted([ENDPOINT]), server, () => false, [
+      '*',
+      'https://listed',
+    ]);
     const url = `https://127.0.0.1:${await server.listen('127.0.0.1', 0)}/v3/auth/authenticate`;
     const ask = async (headers: Record<string, string>): Promise<unknown> => {
       const call = request(url, { ...identity.material.options, method: 'POST', headers }).end(

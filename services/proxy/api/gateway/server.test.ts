@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { setImmediate as turn } from 'node:timers/promises';
+import { asAdmitted } from '../../../../core/admission/admission.js';
 import { METHODS } from '../../../../core/api/methods.js';
 import { encode } from '../../../../core/protobuf/index.js';
 import { listen } from '../../../../runtime/rpc/server/connection-gate.js';
@@ -36,7 +37,7 @@ async function afterSending<Result>(
   ];
   const requestLimits = { memory, stallTimeoutMs: 100, shapeOf: () => undefined };
   const gateway = createJsonGateway(
-    endpoints,
+    asAdmitted(endpoints),
     { requestLimits, messageBytesMax: 1_000_000 },
     () => false,
   );

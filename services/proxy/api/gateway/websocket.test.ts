@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { createServer } from 'node:net';
 import { WebSocket } from 'ws';
+import { asAdmitted } from '../../../../core/admission/admission.js';
 import { METHODS } from '../../../../core/api/methods.js';
 import { decode, encode } from '../../../../core/protobuf/index.js';
 import { listen } from '../../../../runtime/rpc/server/connection-gate.js';
@@ -35,7 +36,7 @@ const ENDPOINTS: Endpoint[] = [
 const memory = new ClientMemory(80_000);
 const requestLimits = { memory, stallTimeoutMs: 30_000, shapeOf: () => undefined };
 const limits = { requestLimits, messageBytesMax: 100_000 };
-const gateway = createJsonGateway(ENDPOINTS, limits, () => false, ['http://allowed']);
+const gateway = createJsonGateway(asAdmitted(ENDPOINTS), limits, () => false, ['http://allowed']);
 const server = createServer((socket) => gateway.emit('connection', socket));
 let url = '';
 

@@ -5,11 +5,12 @@
  */
 import type {
   sendUnaryData,
-  Server,
   ServerDuplexStream,
   ServerUnaryCall,
   UntypedHandleCall,
 } from '@grpc/grpc-js';
+import type { GrpcServer } from '../../../../runtime/rpc/server/grpc-server.js';
+import type { AdmittedEndpoints } from '../limits/admitted-endpoints.js';
 import { grpcStatus, unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
 import { StreamingCall } from '../../../../runtime/rpc/http2/server-call.js';
 import { callerOf } from '../../../../runtime/rpc/caller.js';
@@ -36,14 +37,20 @@ type GrpcCall = Pick<UnaryCall, 'cancelled' | 'getDeadline' | 'getPeer' | 'metad
 const TYPES = { unary: 'unary', serverStream: 'serverStream', duplex: 'bidi' } as const;
 
 /** Registers the endpoints. Returns the full names of their services, such as `etcdserverpb.KV`. */
-export function serveGrpc(server: Server, endpoints: readonly Endpoint[]): string[] {
+export function serveGrpc(server: GrpcServer, endpoints: AdmittedEndpoints): string[] {
   for (const endpoint of endpoints) {
     const handle =
       endpoint.kind === 'unary'
         ? adaptUnaryHandler(endpoint.handle)
         : (stream: StreamCall) => answerStream(endpoint, stream);
     const { method, kind } = endpoint;
-    server.register(method.path, handle as UntypedHandleCall, asBuffer, keepEncoded, TYPES[kind]);
+    server.registerAdmitted(
+      method.path,
+      handle as UntypedHandleCall,
+      asBuffer,
+      keepEncoded,
+      TYPES[kind],
+    );
   }
   return [...new Set(endpoints.flatMap(({ method }) => method.path.split('/', 2).slice(1)))];
 }

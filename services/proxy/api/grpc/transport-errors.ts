@@ -3,8 +3,9 @@
  * or bytes that it can't decode. The client port calls this, because those errors lack our trailers and etcd's texts.
  */
 import { status } from '@grpc/grpc-js';
+import { receivedBytesMax } from '../../../../core/api/sizes.js';
 import { unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
-import { formatTooLarge } from '../limits/request-size.js';
+import { formatTooLarge } from '../limits/admitted-endpoints.js';
 
 // The statuses arrive as plain numbers, which may not be compared with an enum.
 const INTERNAL: number = status.INTERNAL;
@@ -22,7 +23,10 @@ export function explainRefusal(
   if (code !== RESOURCE_EXHAUSTED) return null;
   // A compressed message has no known size, so its text stays.
   const [, bytes] = /\((\d+) vs/.exec(grpcText) ?? [];
-  const message = bytes === undefined ? grpcText : formatTooLarge(Number(bytes), requestBytesMax);
+  const message =
+    bytes === undefined
+      ? grpcText
+      : formatTooLarge(Number(bytes), receivedBytesMax(requestBytesMax));
   return {
     ...unaryError({ code: 'too-large', outcome: 'refused', message }),
     code: status.RESOURCE_EXHAUSTED,

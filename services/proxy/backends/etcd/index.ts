@@ -2,17 +2,22 @@
  * The back end for an existing etcd cluster, which the setting BACKEND chooses instead of Relevo's nodes
  * (docs/over-etcd.md). `EtcdMembers` has the connections, and this class adds the services for clients.
  */
+import { METHODS } from '../../../../core/api/methods.js';
+import { encode } from '../../../../core/protobuf/index.js';
 import type { Backend, BackendServices, ProxyContext } from '../backend.js';
 import { EtcdCluster } from './cluster.js';
 import { SessionTable } from './core/library/session-table.js';
 import { createEtcdHandlers } from './handlers.js';
 import { createAdminService } from './library/admin-service.js';
-import { ApiClient } from './library/api-client.js';
+import { ApiClient, nullIf } from './library/api-client.js';
 import { LibraryMethods } from './library/methods.js';
 import { SessionStream } from './library/session-stream.js';
 import { EtcdMembers } from './members.js';
 
 const SESSION_SWEEP_MS = 60_000;
+const LOGIN_CHECK = new Uint8Array(
+  encode(METHODS.Range.request, { key: '\0', countOnly: true, serializable: true }),
+);
 
 export class OverEtcd extends EtcdMembers implements Backend {
   createServices(context: ProxyContext): BackendServices {
@@ -28,6 +33,9 @@ export class OverEtcd extends EtcdMembers implements Backend {
     const shared = { members: this, methods, sessions, isStopping, requestTimeoutMs };
     return {
       cluster,
+      // etcd checks the login before the rights.
+      verifyLogin: (call) =>
+        cluster.send(METHODS.Range, LOGIN_CHECK, call).catch(nullIf('permission-denied')),
       handlers: createEtcdHandlers(cluster, this, clientUrls, upstream.unread),
       admin: createAdminService(api, this, context),
       viewers: this.viewers,

@@ -171,6 +171,7 @@ export class Nodes implements Backend, BackendStatus {
     const sessionTimeoutMs = (): number => this.sessionTimeoutMs;
     return {
       cluster,
+      verifyLogin: (call) => cluster.checkRights('status', call, 'staleRead'),
       handlers: createNodeHandlers(cluster, context, callLeader, sessions, sessionTimeoutMs),
       admin: createAdminService(context.clusterView, callLeader, this.#tlsIdentity),
       close: () => sessions.close(),

@@ -3,7 +3,6 @@
  * gives each call exactly one result, and counts and logs the results.
  * The replies of one event go to each client in one batch.
  */
-import { receivedBytesMax } from '../../../../core/api/sizes.js';
 import { ClientMemory } from '../../../../core/memory/client-memory.js';
 import {
   Outcome,
@@ -72,17 +71,11 @@ export class ClientCalls {
   /** Returns an error reply if a new request exceeds a limit, or else null. It also counts a request for a session. */
   checkLimits(client: ClientLink, request: Request, now: number): Reply | null {
     const config = this.#config;
-    const { id, payload, position } = request;
-    // This is only a rough check for writes: the node applies the exact limit. As in etcd, reads may be larger.
-    const bytesMax =
-      request.kind === RequestKind.write
-        ? config.requestBytesMax
-        : receivedBytesMax(config.requestBytesMax);
-    if (payload.length > bytesMax || (position?.length ?? 0) > bytesMax) {
+    const { id, kind, payload } = request;
+    // As in etcd, the limit for writes is lower than that of the admission. The node applies it exactly.
+    if (kind === RequestKind.write && payload.length > config.requestBytesMax)
       return replies.tooLarge(request, config);
-    }
     if (this.isStopping) return replies.stopping(id);
-    if (client.calls.has(id)) return replies.duplicateId(id);
     if (request.kind === RequestKind.watch) return null;
     const isWindowFull =
       client.requests >= config.requestsPerConnection ||
@@ -162,7 +155,7 @@ export class ClientCalls {
     countOutcome(this.metrics[type], reply.outcome);
     this.#events.onFailed(request, reply, 0, now);
     // If the request was to open a session, this frees its place in the limit.
-    if (!client.calls.has(request.id)) this.#sessions.trackReply(client.sessions, reply);
+    this.#sessions.trackReply(client.sessions, reply);
     this.reply(client.connection, reply);
   }
 

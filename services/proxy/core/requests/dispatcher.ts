@@ -83,8 +83,6 @@ export class Dispatcher {
       if (type !== null) this.#acceptOrReject(client, request, type, now);
       else if (kind === RequestKind.grant) this.#grantCredit(client, request, now);
       else if (kind === RequestKind.cancel) this.#cancel(client, id, now);
-      else if (kind !== RequestKind.ping)
-        this.#clients.reply(connection, replies.unknownKind(id, kind));
       else this.#clients.reply(connection, replies.pong(id, this.#duties.health.isCutOff));
     }
   }

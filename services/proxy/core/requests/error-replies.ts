@@ -102,11 +102,6 @@ export function noMemory(id: number, text: string): Reply {
   return failure(id, Outcome.notDone, 'overloaded', text);
 }
 
-export function duplicateId(id: number): Reply {
-  const text = `request ${id} of this connection is still open; give each request a new id`;
-  return failure(id, Outcome.refused, 'invalid', text);
-}
-
 export function stopping(id: number): Reply {
   return failure(id, Outcome.notDone, 'stopping', 'this proxy is stopping; use another, or wait');
 }
@@ -115,16 +110,7 @@ export function cancelled(pending: PendingRequest): Reply {
   return unanswered(pending, 'cancelled', 'the request was cancelled');
 }
 
-export function tooLarge(request: Request, config: RouterConfig): Reply {
-  const { id, payload, position } = request;
-  const bytes = Math.max(payload.length, position?.length ?? 0);
-  const text =
-    `the request has ${bytes} bytes, more than MAX_REQUEST_BYTES ` +
-    `${config.requestBytesMax}; split it`;
+export function tooLarge({ id, payload }: Request, config: RouterConfig): Reply {
+  const text = `the request has ${payload.length} bytes, more than MAX_REQUEST_BYTES ${config.requestBytesMax}; split it`;
   return failure(id, Outcome.refused, 'too-large', text);
-}
-
-export function unknownKind(id: number, kind: number): Reply {
-  const text = `request kind ${kind} is unknown here; use a client of this version`;
-  return failure(id, Outcome.refused, 'unimplemented', text);
 }

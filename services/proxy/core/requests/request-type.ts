@@ -13,7 +13,7 @@ export type RequestType = (typeof REQUEST_TYPES)[number];
 
 /**
  * Returns the type for a `RequestKind`. Everything that needs the leader counts as a write. Returns null for kinds that
- * are not routed, such as a ping, and for unknown kinds.
+ * are not routed, such as a ping.
  */
 export function classifyRequest(kind: number): RequestType | null {
   switch (kind) {

@@ -4,6 +4,8 @@
  */
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { requestMemory } from '../../../../../core/admission/admission.js';
+import { pathOf } from '../../../../../core/admission/session-admission.js';
 import { METHODS } from '../../../../../core/api/methods.js';
 import { decodeViews, encode } from '../../../../../core/protobuf/index.js';
 import {
@@ -27,7 +29,6 @@ import { SMALL_BYTES_MAX } from '../../../api/core/index.js';
 import { apiError } from '../../../api/errors.js';
 import { OpenCall } from '../../../api/open-call.js';
 import * as errorReplies from '../../../core/requests/error-replies.js';
-import { classifyRequest } from '../../../core/requests/request-type.js';
 import type { ProxyContext, SessionFilter, SessionPorts } from '../../backend.js';
 import { toFailureReply } from '../core/library/error-codes.js';
 import { PART_BYTES, splitRange } from '../core/library/range-parts.js';
@@ -95,13 +96,10 @@ export class SessionStream implements SessionFilter {
 
   fromClient(requests: readonly Request[]): void {
     for (const request of requests) {
-      const { id, kind } = request;
+      const { kind } = request;
       if (kind === RequestKind.grant || kind === RequestKind.cancel) this.#control(request);
-      else if (this.#calls.has(id) || this.#watches.has(id))
-        this.#reply(id, errorReplies.duplicateId(id));
       else if (kind === RequestKind.ping) this.#ports.toRouter(request);
       else if (kind === RequestKind.watch) this.#watch(request);
-      else if (classifyRequest(kind) === null) this.#reply(id, errorReplies.unknownKind(id, kind));
       else this.#start(request);
     }
   }
@@ -186,7 +184,9 @@ export class SessionStream implements SessionFilter {
     const { address, connection } = this.#ports;
     // Each kind has its own share, so that a client's writes leave room for the keep-alives of its leases.
     const memory = members.memory.open({ address, connection: `${connection}/${kind}` }, 'waiting');
-    if (!memory.tryGrow(CALL_BYTES + REQUEST_COPIES * countedRequestBytes(request))) {
+    const bytes =
+      REQUEST_COPIES * countedRequestBytes(request) + requestMemory(pathOf(request), payload);
+    if (!memory.tryGrow(CALL_BYTES + bytes)) {
       this.#reply(id, errorReplies.noMemory(id, members.memory.shortageText));
       return;
     }

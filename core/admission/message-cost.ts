@@ -2,7 +2,8 @@
  * Finds what a request would cost before it is decoded. Two bytes of Protocol Buffers can become an object of several hundred
  * bytes, and a few thousand can be nested more deeply than the stack allows.
  */
-import { DELIMITED, MalformedMessage, MessageReader } from '../../../core/protobuf/index.js';
+import { NESTED_FIELDS, REQUEST_TYPES } from '../../proto/generated/shapes.js';
+import { DELIMITED, MalformedMessage, MessageReader } from '../protobuf/index.js';
 
 /** The fields of a message that hold more than one value, by number: nested messages, and packed numbers. */
 export type Shape = ReadonlyMap<number, Shape | 'packed'>;
@@ -63,4 +64,23 @@ export function decodedBytes(
   };
   scan(shape, message.length, 0);
   return bytes;
+}
+
+const shapes = new Map<string, Shape>();
+
+/** Returns the cached shape of a type, such as `relevo.v1.Operation`. An unknown type gets an empty shape. */
+export function shapeOfType(type: string): Shape {
+  const known = shapes.get(type);
+  if (known !== undefined) return known;
+  const shape = new Map<number, Shape | 'packed'>();
+  // Cache the shape before filling it, so that the recursion ends for a type that contains itself.
+  shapes.set(type, shape);
+  for (const [field, inner] of Object.entries(NESTED_FIELDS[type] ?? {}))
+    shape.set(Number(field), inner === 'packed' ? inner : shapeOfType(inner));
+  return shape;
+}
+
+/** Returns the shape of the requests of a method (`/package.Service/Method`), or an empty shape if the method is unknown. */
+export function requestShape(path: string): Shape {
+  return shapeOfType(REQUEST_TYPES[path] ?? '');
 }

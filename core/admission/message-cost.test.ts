@@ -1,7 +1,6 @@
-import { TxnRequest, WatchRequest, type RequestOp } from '../../../testing/generated/etcd/rpc.js';
-import { decodedBytes, TooComplex } from './message-cost.js';
-import { MalformedMessage } from '../../../core/protobuf/index.js';
-import { requestShape } from './shapes.js';
+import { TxnRequest, WatchRequest, type RequestOp } from '../../testing/generated/etcd/rpc.js';
+import { decodedBytes, requestShape, TooComplex } from './message-cost.js';
+import { MalformedMessage } from '../protobuf/index.js';
 
 const costOfTxn = (message: Uint8Array) =>
   decodedBytes(requestShape('/etcdserverpb.KV/Txn'), message);

@@ -1,0 +1,250 @@
+/**
+ * The one admission of a process. Every request of a client passes it before a handler decodes the payload, on every
+ * transport (docs/decisions/admission.md). `checkSize` limits a request, and `enter` decides when it may go on.
+ *
+ * A caller with a verified login goes on at once. All other callers divide one small *share*. A request holds its part
+ * of the share until its answer, and for a second after that. So the share limits both what these callers have in the
+ * queues behind it, and their rate. When a request must wait for the share, the login of its caller is checked.
+ *
+ * Admission grants no right. The replica, or etcd, still checks each request.
+ */
+import type { ErrorCode } from '../api/errors.js';
+import { receivedBytesMax } from '../api/sizes.js';
+import { ClientMemory, type Reservation } from '../memory/client-memory.js';
+import { MalformedMessage } from '../protobuf/index.js';
+import type { Caller } from '../session/frames.js';
+import { decodedBytes, requestShape, TooComplex, UNCHECKED_BYTES_MAX } from './message-cost.js';
+
+declare const admitted: unique symbol;
+
+/** Requests that have passed the admission, or handlers that apply it. Transports, router and replica take no others. */
+export type Admitted<Value> = Value & { readonly [admitted]: true };
+
+/** Only for code that applies the admission, and for the requests that a process makes itself. */
+export const asAdmitted = <Value>(value: Value): Admitted<Value> => value as Admitted<Value>;
+
+export interface Logins {
+  /** True if the cluster is known to need no login. */
+  areUsersOff(): boolean;
+  /** Finds out whether the cluster accepts the caller. It calls `done` once, later, and with false if it cannot tell. */
+  verify(caller: Caller, done: (isValid: boolean) => void): void;
+}
+
+export interface AdmissionPorts extends Logins {
+  after(ms: number, run: () => void): void;
+}
+
+export interface AdmissionConfig {
+  /** The setting MAX_REQUEST_BYTES. */
+  readonly requestBytesMax: number;
+  /** The memory of this process for all its clients. */
+  readonly poolBytes: number;
+  /** The simulator uses a smaller share than `SHARE_BYTES`. */
+  readonly shareBytes?: number;
+}
+
+/** A request of a caller that is not verified. It gets at most one of the two calls, perhaps during `enter`. */
+export interface Applicant {
+  readonly caller: Caller;
+  /** The gRPC method whose request `payload` is. The payload must have passed `checkSize`. */
+  readonly path: string;
+  readonly payload: Uint8Array;
+  admit(): void;
+  /** Too many requests wait. */
+  refuse(message: string): void;
+}
+
+/** With this share, one connection has 800 small requests a second, one address 1,600, and all together about 2,000. */
+const SHARE_BYTES = 16 * 1024 * 1024;
+/** The cost of a request without its payload. Decoded fields count with a fraction of their memory. */
+const REQUEST_BYTES = 4 * 1024;
+const DECODED_FRACTION = 1 / 8;
+/** A more costly request takes only this fraction of the share, but for a longer time. */
+const REQUEST_FRACTION_MAX = 1 / 16;
+const HOLD_MS = 1_000;
+/** The waiting requests of callers whose check has failed may take this fraction of the memory for clients. */
+const WAITING_FRACTION = 1 / 8;
+/** A connection causes one failed check of a login in this time. */
+const CHECK_INTERVAL_MS = 1_000;
+const VERIFIED_MS = 60_000;
+/** Limits the total length of the remembered logins, each with `LOGIN_OVERHEAD`. */
+const VERIFIED_LENGTH_MAX = 8 * 1024 * 1024;
+const LOGIN_OVERHEAD = 256;
+const TOO_MANY_WAIT =
+  'too many requests without a valid login wait at this server; log in, or send fewer at a time';
+
+interface Ticket {
+  readonly cost: number;
+  readonly share: Reservation;
+  readonly waitingMemory: Reservation;
+}
+
+/** The waiting requests of one connection, the oldest first, and the state of the check of their login. */
+interface Line {
+  readonly waiting: Map<Applicant, Ticket>;
+  isChecking: boolean;
+  hasFailedCheck: boolean;
+}
+
+export class Admission {
+  /** The length of the largest request, in bytes. */
+  readonly bytesMax: number;
+  readonly #ports: AdmissionPorts;
+  readonly #share: ClientMemory;
+  readonly #waitingMemory: ClientMemory;
+  readonly #lines = new Map<string, Line>();
+  readonly #running = new Map<Applicant, Ticket>();
+  readonly #verified = new Set<string>();
+  #verifiedLength = 0;
+  #isSweepPlanned = false;
+
+  constructor(config: AdmissionConfig, ports: AdmissionPorts) {
+    this.bytesMax = receivedBytesMax(config.requestBytesMax);
+    this.#ports = ports;
+    this.#share = new ClientMemory(config.shareBytes ?? SHARE_BYTES);
+    this.#waitingMemory = new ClientMemory(config.poolBytes * WAITING_FRACTION);
+  }
+
+  /** Returns why this request for the gRPC method `path` must not be decoded, or null. */
+  checkSize(path: string, payload: Uint8Array): { code: ErrorCode; message: string } | null {
+    if (payload.length <= UNCHECKED_BYTES_MAX) return null;
+    if (payload.length > this.bytesMax) {
+      const message = `the request has ${payload.length} bytes, more than MAX_REQUEST_BYTES allows; split it`;
+      return { code: 'too-large', message };
+    }
+    try {
+      decodedBytes(requestShape(path), payload);
+      return null;
+    } catch (error) {
+      if (error instanceof TooComplex) return { code: 'too-large', message: error.message };
+      if (!(error instanceof MalformedMessage)) throw error;
+      return { code: 'malformed', message: `the request is not a valid message: ${error.message}` };
+    }
+  }
+
+  /** Whether the requests of this caller need no `enter`. */
+  isVerified(caller: Caller): boolean {
+    return this.#ports.areUsersOff() || this.#verified.has(loginOf(caller));
+  }
+
+  /** Admits a request when the share has room, or its login is verified. Those of one connection keep their order. */
+  enter(applicant: Applicant): void {
+    const { caller, path, payload } = applicant;
+    const { address = '', certificate = '', token = '' } = caller;
+    // Clients with different certificates may share the address of a load balancer.
+    const owner = { address: `${address} ${certificate}`, connection: connectionOf(caller) };
+    const cost =
+      REQUEST_BYTES +
+      token.length +
+      payload.length +
+      requestMemory(path, payload) * DECODED_FRACTION;
+    const share = this.#share.open(owner, 'waiting');
+    const waitingMemory = this.#waitingMemory.open(owner, 'waiting', () => {
+      this.leave(applicant);
+      applicant.refuse(TOO_MANY_WAIT);
+    });
+    const ticket = { cost, share, waitingMemory };
+    share.wait(Math.min(cost, this.#share.bytesMax * REQUEST_FRACTION_MAX), () => {
+      this.#lines.get(owner.connection)?.waiting.delete(applicant);
+      waitingMemory.release();
+      this.#running.set(applicant, ticket);
+      applicant.admit();
+    });
+    if (share.bytes === 0) this.#wait(applicant, ticket);
+  }
+
+  /** Call it when a request has its first answer, or its caller has left. Further calls do nothing. */
+  leave(applicant: Applicant): void {
+    const running = this.#running.get(applicant);
+    if (running !== undefined) {
+      const { cost, share } = running;
+      this.#running.delete(applicant);
+      this.#ports.after((HOLD_MS * cost) / share.bytes, () => share.release());
+      return;
+    }
+    this.#stopWaiting(applicant)?.share.release();
+  }
+
+  #wait(applicant: Applicant, ticket: Ticket): void {
+    const connection = connectionOf(applicant.caller);
+    const line: Line = this.#lines.get(connection) ?? {
+      waiting: new Map(),
+      isChecking: false,
+      hasFailedCheck: false,
+    };
+    this.#lines.set(connection, line);
+    line.waiting.set(applicant, ticket);
+    if (line.hasFailedCheck) ticket.waitingMemory.resize(ticket.cost);
+    else this.#check(line);
+    this.#planSweep();
+  }
+
+  #stopWaiting(applicant: Applicant): Ticket | undefined {
+    const waiting = this.#lines.get(connectionOf(applicant.caller))?.waiting;
+    const ticket = waiting?.get(applicant);
+    waiting?.delete(applicant);
+    ticket?.waitingMemory.release();
+    return ticket;
+  }
+
+  /** Checks the login of the oldest waiting request. */
+  #check(line: Line): void {
+    if (line.isChecking) return;
+    const [oldest] = line.waiting.keys();
+    if (oldest === undefined) return;
+    const login = loginOf(oldest.caller);
+    line.isChecking = true;
+    this.#ports.verify(oldest.caller, (isValid) => {
+      if (isValid) this.#remember(login);
+      line.hasFailedCheck = !isValid;
+      for (const [applicant, { cost, share, waitingMemory }] of line.waiting) {
+        const { caller } = applicant;
+        if (this.isVerified(caller) || (isValid && loginOf(caller) === login)) {
+          this.#stopWaiting(applicant);
+          applicant.admit();
+          // This may admit the next request, so it comes last.
+          share.release();
+        } else if (!isValid) waitingMemory.resize(cost);
+      }
+      line.isChecking = false;
+      if (isValid) this.#check(line);
+    });
+  }
+
+  #remember(login: string): void {
+    if (this.#verified.has(login) || this.#verifiedLength > VERIFIED_LENGTH_MAX) return;
+    this.#verified.add(login);
+    this.#verifiedLength += login.length + LOGIN_OVERHEAD;
+    this.#ports.after(VERIFIED_MS, () => {
+      this.#verified.delete(login);
+      this.#verifiedLength -= login.length + LOGIN_OVERHEAD;
+    });
+  }
+
+  /** Repeats the failed checks, because the cluster may have been unreachable. */
+  #planSweep(): void {
+    if (this.#isSweepPlanned || this.#lines.size === 0) return;
+    this.#isSweepPlanned = true;
+    this.#ports.after(CHECK_INTERVAL_MS, () => {
+      this.#isSweepPlanned = false;
+      this.#share.tick();
+      for (const [connection, line] of this.#lines) {
+        if (line.waiting.size === 0 && !line.isChecking) this.#lines.delete(connection);
+        else this.#check(line);
+      }
+      this.#planSweep();
+    });
+  }
+}
+
+/** The memory of a decoded request without its keys and values, in bytes. The payload must have passed `checkSize`. */
+export function requestMemory(path: string, payload: Uint8Array): number {
+  return payload.length <= UNCHECKED_BYTES_MAX ? 0 : decodedBytes(requestShape(path), payload);
+}
+
+const connectionOf = ({ connection, address }: Caller): string => connection ?? address ?? '';
+
+/** As at the nodes, a token takes precedence over a certificate. */
+function loginOf({ token, certificate = '' }: Caller): string {
+  return token === undefined ? `certificate ${certificate}` : `token ${token}`;
+}

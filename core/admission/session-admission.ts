@@ -1,0 +1,199 @@
+/**
+ * Takes the frames of one session stream through the admission, at a node and at a proxy. Behind it, each request has
+ * a known kind, an id of its own and a checked size, and each credit or cancellation belongs to an open call.
+ *
+ * Credits, cancellations and pings never wait. They are counted: a client that sends more of them than its calls
+ * explain loses its connection.
+ */
+import { METHODS, methodWithNumber } from '../api/methods.js';
+import { TokenBucket } from '../collections/token-bucket.js';
+import {
+  awaitsReply,
+  failure,
+  Outcome,
+  RequestKind,
+  type Reply,
+  type Request,
+} from '../session/frames.js';
+import { asAdmitted, type Admission, type Admitted, type Applicant } from './admission.js';
+
+export interface SessionAdmissionPorts {
+  /** Passes frames on. Their replies must come to `onReplies`. */
+  admit(frames: Admitted<readonly Request[]>): void;
+  /** Answers a request that was not passed on. This reply must not come to `onReplies`. */
+  refuse(reply: Reply): void;
+  /** Closes the connection, and with it this admission. */
+  onAbuse(reason: string): void;
+}
+
+export interface SessionSender {
+  /** Names the TCP connection, which may have several streams. */
+  readonly connection: string;
+  /** A proxy has admitted its clients itself. None of them may make the others wait, or close their stream. */
+  readonly isProxy: boolean;
+}
+
+/** Each request and each message explains a credit and a cancellation, which may cross the end of the call. */
+const FRAMES_PER_MESSAGE = 2;
+/** The frames that need no explanation, such as pings. */
+const FRAME_BURST = 1_000;
+const FRAMES_PER_SECOND = 100;
+const ABUSE =
+  'too many credits, cancellations, pings or invalid frames; send them only for open calls';
+const KINDS: ReadonlySet<number> = new Set(Object.values(RequestKind));
+
+export class SessionAdmission {
+  readonly #admission: Admission;
+  readonly #sender: SessionSender;
+  readonly #ports: SessionAdmissionPorts;
+  /** The ids of the calls without any reply, and of those that have had a message. */
+  readonly #unanswered = new Set<number>();
+  readonly #streaming = new Set<number>();
+  /** The unanswered calls of callers that are not verified, and those of them that are not passed on yet. */
+  readonly #applicants = new Map<number, Applicant>();
+  readonly #waiting = new Set<number>();
+  readonly #unexplainedFrames: TokenBucket;
+  #explainedFrames = 0;
+  /** The frames that `receive` will pass on together. It is null outside that method. */
+  #batch: Request[] | null = null;
+
+  /** Times are ms, from any monotonic clock. */
+  constructor(
+    admission: Admission,
+    sender: SessionSender,
+    ports: SessionAdmissionPorts,
+    now: number,
+  ) {
+    this.#admission = admission;
+    this.#sender = sender;
+    this.#ports = ports;
+    this.#unexplainedFrames = new TokenBucket(FRAME_BURST, FRAMES_PER_SECOND, now);
+  }
+
+  get unansweredCount(): number {
+    return this.#unanswered.size;
+  }
+
+  /** Whether requests wait for their share. The transport should read no more until they have it. */
+  get hasWaiting(): boolean {
+    return this.#waiting.size > 0;
+  }
+
+  /** Takes the frames of one message. Their callers must be what the connection proves. */
+  receive(frames: readonly Request[], now: number): void {
+    const batch: Request[] = (this.#batch = []);
+    let steered: Set<number> | undefined;
+    for (const frame of frames) {
+      const isUseful = awaitsReply(frame.kind)
+        ? this.#open(frame)
+        : this.#steer(frame, (steered ??= new Set()));
+      if (isUseful || this.#sender.isProxy) continue;
+      if (this.#explainedFrames > 0) this.#explainedFrames -= 1;
+      else if (!this.#unexplainedFrames.tryTake(now)) {
+        this.#ports.onAbuse(ABUSE);
+        return;
+      }
+    }
+    this.#batch = null;
+    if (batch.length > 0) this.#ports.admit(asAdmitted(batch));
+  }
+
+  onReplies(replies: readonly Reply[]): void {
+    for (const { id, more } of replies) {
+      if (this.#unanswered.has(id)) {
+        this.#markAnswered(id);
+        if (more) this.#streaming.add(id);
+      } else if (!more) this.#streaming.delete(id);
+      if (more) this.#explainedFrames += FRAMES_PER_MESSAGE;
+    }
+  }
+
+  close(): void {
+    this.#waiting.clear();
+    for (const id of this.#applicants.keys()) this.#markAnswered(id);
+  }
+
+  /** Opens a call, or refuses it. Returns false if the frame must be counted. */
+  #open(request: Request): boolean {
+    const { id, kind, payload, position, caller = {} } = request;
+    const isPing = kind === RequestKind.ping;
+    if (this.#unanswered.has(id) || this.#streaming.has(id)) {
+      const text = `request ${id} of this connection is still open; give each request a new id`;
+      this.#ports.refuse(failure(id, Outcome.refused, 'invalid', text));
+      return false;
+    }
+    if (!KINDS.has(kind)) {
+      const text = `request kind ${kind} is unknown here; use a client of this version`;
+      this.#ports.refuse(failure(id, Outcome.refused, 'unimplemented', text));
+      return false;
+    }
+    const admission = this.#admission;
+    const path = pathOf(request);
+    const isPositionTooLong = position !== undefined && position.length > admission.bytesMax;
+    const problem = admission.checkSize(path, isPositionTooLong ? position : payload);
+    if (problem !== null) {
+      this.#ports.refuse(failure(id, Outcome.refused, problem.code, problem.message));
+      return false;
+    }
+    this.#unanswered.add(id);
+    if (!isPing) this.#explainedFrames += FRAMES_PER_MESSAGE;
+    // A write must not overtake an earlier one that waits.
+    if (isPing || this.#sender.isProxy || (!this.hasWaiting && admission.isVerified(caller)))
+      this.#pass(request);
+    else this.#enter(request, path);
+    return !isPing;
+  }
+
+  #enter(request: Request, path: string): void {
+    const { id, payload, caller } = request;
+    const applicant: Applicant = {
+      caller: { ...caller, connection: this.#sender.connection },
+      path,
+      payload,
+      admit: () => {
+        if (this.#waiting.delete(id)) this.#pass(request);
+      },
+      refuse: (message) => this.#endWaiting(failure(id, Outcome.notDone, 'overloaded', message)),
+    };
+    this.#applicants.set(id, applicant);
+    this.#waiting.add(id);
+    this.#admission.enter(applicant);
+  }
+
+  /** Handles a credit or a cancellation. Only the first one of a message for a running stream is not counted. */
+  #steer(frame: Request, steered: Set<number>): boolean {
+    const { id, kind } = frame;
+    const isStreaming = this.#streaming.has(id);
+    if (this.#waiting.has(id)) {
+      if (kind === RequestKind.cancel)
+        this.#endWaiting(failure(id, Outcome.notDone, 'cancelled', 'the request was cancelled'));
+    } else if (isStreaming || this.#unanswered.has(id)) this.#pass(frame);
+    if (!isStreaming || steered.has(id)) return false;
+    steered.add(id);
+    return true;
+  }
+
+  #pass(frame: Request): void {
+    if (this.#batch === null) this.#ports.admit(asAdmitted([frame]));
+    else this.#batch.push(frame);
+  }
+
+  #endWaiting(reply: Reply): void {
+    this.#waiting.delete(reply.id);
+    this.#markAnswered(reply.id);
+    this.#ports.refuse(reply);
+  }
+
+  #markAnswered(id: number): void {
+    this.#unanswered.delete(id);
+    const applicant = this.#applicants.get(id);
+    if (applicant === undefined) return;
+    this.#applicants.delete(id);
+    this.#admission.leave(applicant);
+  }
+}
+
+/** Returns the gRPC method as which the payload will be decoded, or '' if there is none. */
+export function pathOf({ kind, method }: Request): string {
+  return (kind === RequestKind.watch ? METHODS.Watch : methodWithNumber(method))?.path ?? '';
+}

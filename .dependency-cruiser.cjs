@@ -11,6 +11,7 @@ const MESSAGES = 'proto/generated';
 const API = ['core/api', 'core/protobuf', MESSAGES];
 /** The session protocol, and the small modules that any program may use. */
 const BASICS = [
+  'core/admission',
   'core/memory',
   'core/session',
   'core/collections',

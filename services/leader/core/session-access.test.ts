@@ -157,3 +157,18 @@ test('the repeat of a user who has lost the right has an unknown outcome, and is
     ['ada', 'permission-denied'],
   ]);
 });
+
+test('a busy leader keeps a write without a user out of the log, unless an earlier attempt is there', () => {
+  const leader = new LoneLeader(100, {}, 5);
+  leader.addUsers('ada');
+  const write = { ...encodeRequest('Put', { key: 'k' }), inProxySession: true, sequence: 1 };
+  const session = leader.open({ inProxySession: true });
+  const stranger = { ...write, session, caller: { token: 'ended' } };
+  expect(leader.ask(RequestKind.write, stranger).code).toBe('login-expired');
+  expect(leader.ask(RequestKind.write, write).code).toBe('not-authenticated');
+  expect(leader.log).toHaveLength(1);
+
+  leader.send(RequestKind.write, { ...write, session, caller: { certificate: 'ada' } });
+  leader.askAll(RequestKind.write, stranger);
+  expect(leader.log).toHaveLength(3);
+});

@@ -31,7 +31,7 @@ export class LoneLeader {
   #lastId = 0;
   #now = 0;
 
-  constructor(sessionsMax = 100, otherPorts: Partial<Ports> = {}) {
+  constructor(sessionsMax = 100, otherPorts: Partial<Ports> = {}, unapplied = 0) {
     const ports: Ports = {
       digest: (token) => token,
       disk: { submit: () => undefined },
@@ -66,7 +66,7 @@ export class LoneLeader {
       duties: this.duties,
       caughtUp: true,
       completeness: { reason: null, knowsRights: true },
-      unapplied: 0,
+      unapplied,
       stopping: false,
       failure: null,
     };

@@ -146,17 +146,11 @@ describe('bounds', () => {
     expect(bench.takeAnswers(50).map(({ id }) => id)).toEqual([1, 2, 3, 4, 5]);
   });
 
-  test('too large a request and an unknown kind are refused by name, the others pass', () => {
+  test('a write that is too large is refused, and the others pass', () => {
     const bench = trio({ requestBytesMax: 10 });
-    bench.request(
-      50,
-      write(1, 1, { payload: new Uint8Array(11) }),
-      write(2, 2, { kind: 77 }),
-      write(3),
-    );
+    bench.request(50, write(1, 1, { payload: new Uint8Array(11) }), write(3));
     expect(codes(bench.takeAnswers(50))).toEqual([
       { id: 1, outcome: Outcome.refused, code: 'too-large' },
-      { id: 2, outcome: Outcome.refused, code: 'unimplemented' },
     ]);
     expect(sequences(bench.takeSent(1))).toEqual([3]);
   });

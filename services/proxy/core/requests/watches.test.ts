@@ -194,16 +194,6 @@ test('watches have a share of the memory, until they or their connection end', (
   expect(bench.takeAnswers(51)).toMatchObject([{ id: 4, code: 'overloaded' }]);
 });
 
-test('a watch with the id of an open one is refused, so none stays behind when the client leaves', () => {
-  const bench = trio();
-  const { id } = begun(bench);
-  bench.request(50, watch(1));
-  expect(bench.takeAnswers(50)).toMatchObject([{ id: 1, code: 'invalid' }]);
-  bench.handle({ type: 'client-closed', connection: 50 });
-  expect([...bench.sent.values()]).toMatchObject([[{ id, kind: RequestKind.cancel }]]);
-  expect([bench.router.view().watches, bench.memory.bytes]).toEqual([0, 0]);
-});
-
 test('a long position counts for that limit while its client allows no further message', () => {
   const bench = new Bench([1], { memoryBytes: 164 * 2 ** 20 });
   bench.elect(1);

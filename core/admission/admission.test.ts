@@ -21,6 +21,7 @@ const CHECK_MS = 5;
 class Server {
   now = 0;
   checks = 0;
+  otherVerdict: 'invalid' | 'unknown' = 'invalid';
   areUsersOff = false;
   readonly validTokens = new Set<string | undefined>([USER.token]);
   readonly #timers = new Heap<() => void>();
@@ -31,7 +32,9 @@ class Server {
       after: (ms, run) => this.#timers.add(this.now + ms, run),
       verify: ({ token }, done) => {
         this.checks += 1;
-        this.#timers.add(this.now + CHECK_MS, () => done(this.validTokens.has(token)));
+        this.#timers.add(this.now + CHECK_MS, () =>
+          done(this.validTokens.has(token) ? 'valid' : this.otherVerdict),
+        );
       },
     },
   );
@@ -157,7 +160,7 @@ describe('callers without a verified login', () => {
     expect(served).toBe(1_000);
   });
 
-  test('a failed check is repeated, and a login that has ended is forgotten', () => {
+  test('a failed check is repeated, and a verified login is kept until the cluster refuses it', () => {
     const client = server.connect(STRANGER);
     client.send(2_000);
     server.pass(500);
@@ -166,6 +169,11 @@ describe('callers without a verified login', () => {
     server.pass(600);
     expect(client.answer()).toBe(2_000);
     server.validTokens.clear();
+    server.otherVerdict = 'unknown';
+    server.pass(60_000);
+    client.send(2_000);
+    expect(client.answer()).toBe(2_000);
+    server.otherVerdict = 'invalid';
     server.pass(60_000);
     client.send(2_000);
     expect(client.session.hasWaiting).toBe(true);
@@ -178,6 +186,32 @@ describe('callers without a verified login', () => {
     server.pass(CHECK_MS);
     expect(user.refused).toMatchObject([{ id: 1_000, code: 'cancelled' }]);
     expect([user.answer(), user.session.unansweredCount]).toEqual([999, 0]);
+  });
+
+  test('a write with a verified token does not overtake a waiting one of its connection', () => {
+    server.connect(USER).send(1_000);
+    server.pass(CHECK_MS);
+    const client = server.connect(STRANGER);
+    client.send(1_000);
+    client.send(1, { caller: USER }, 1_001);
+    server.pass(CHECK_MS);
+    expect(client.admitted.at(-1)?.id).toBeLessThan(1_000);
+  });
+
+  test('logins that wait for their password check keep no other login out, and share one check', () => {
+    const login = { kind: RequestKind.login, method: METHODS.Authenticate.number };
+    const clients = Array.from({ length: 2_000 }, () => server.connect({ address: USER.address }));
+    for (const client of clients) client.send(1, login);
+    expect(server.checks).toBe(1);
+    server.pass(1_000);
+    expect(clients.flatMap(({ admitted }) => admitted)).toHaveLength(2_000);
+  });
+
+  test('requests that are cancelled while they wait explain no cancellation', () => {
+    const stranger = server.connect(STRANGER);
+    stranger.send(8_000);
+    stranger.send(8_000, { kind: RequestKind.cancel });
+    expect(stranger.abuses).toHaveLength(1);
   });
 
   test('nothing waits behind a proxy, or while users are off', () => {

@@ -9,6 +9,7 @@
  * Admission grants no right. The replica, or etcd, still checks each request.
  */
 import type { ErrorCode } from '../api/errors.js';
+import { METHODS } from '../api/methods.js';
 import { receivedBytesMax } from '../api/sizes.js';
 import { ClientMemory, type Reservation } from '../memory/client-memory.js';
 import { MalformedMessage } from '../protobuf/index.js';
@@ -23,11 +24,13 @@ export type Admitted<Value> = Value & { readonly [admitted]: true };
 /** Only for code that applies the admission, and for the requests that a process makes itself. */
 export const asAdmitted = <Value>(value: Value): Admitted<Value> => value as Admitted<Value>;
 
+type Verdict = 'valid' | 'invalid' | 'unknown';
+
 export interface Logins {
   /** True if the cluster is known to need no login. */
   areUsersOff(): boolean;
-  /** Finds out whether the cluster accepts the caller. It calls `done` once, later, and with false if it cannot tell. */
-  verify(caller: Caller, done: (isValid: boolean) => void): void;
+  /** Finds out whether the cluster accepts the caller. It calls `done` once, and not before it has returned. */
+  verify(caller: Caller, done: (verdict: Verdict) => void): void;
 }
 
 export interface AdmissionPorts extends Logins {
@@ -69,7 +72,7 @@ const CHECK_INTERVAL_MS = 1_000;
 const VERIFIED_MS = 60_000;
 /** Limits the total length of the remembered logins, each with `LOGIN_OVERHEAD`. */
 const VERIFIED_LENGTH_MAX = 8 * 1024 * 1024;
-const LOGIN_OVERHEAD = 256;
+const LOGIN_OVERHEAD = 512;
 const TOO_MANY_WAIT =
   'too many requests without a valid login wait at this server; log in, or send fewer at a time';
 
@@ -94,7 +97,9 @@ export class Admission {
   readonly #waitingMemory: ClientMemory;
   readonly #lines = new Map<string, Line>();
   readonly #running = new Map<Applicant, Ticket>();
-  readonly #verified = new Set<string>();
+  readonly #verified = new Map<string, { isUsed: boolean }>();
+  /** The checks in progress by login, each with the callbacks of the connections that wait for it. */
+  readonly #checks = new Map<string, ((isValid: boolean) => void)[]>();
   #verifiedLength = 0;
   #isSweepPlanned = false;
 
@@ -124,7 +129,10 @@ export class Admission {
 
   /** Whether the requests of this caller need no `enter`. */
   isVerified(caller: Caller): boolean {
-    return this.#ports.areUsersOff() || this.#verified.has(loginOf(caller));
+    if (this.#ports.areUsersOff()) return true;
+    const login = this.#verified.get(loginOf(caller));
+    if (login !== undefined) login.isUsed = true;
+    return login !== undefined;
   }
 
   /** Admits a request when the share has room, or its login is verified. Those of one connection keep their order. */
@@ -148,6 +156,8 @@ export class Admission {
       this.#lines.get(owner.connection)?.waiting.delete(applicant);
       waitingMemory.release();
       this.#running.set(applicant, ticket);
+      // Wrong passwords wait for minutes, in a bounded queue of their own. They must not keep right ones out of it.
+      if (path === METHODS.Authenticate.path) this.leave(applicant);
       applicant.admit();
     });
     if (share.bytes === 0) this.#wait(applicant, ticket);
@@ -194,31 +204,52 @@ export class Admission {
     if (oldest === undefined) return;
     const login = loginOf(oldest.caller);
     line.isChecking = true;
-    this.#ports.verify(oldest.caller, (isValid) => {
-      if (isValid) this.#remember(login);
-      line.hasFailedCheck = !isValid;
-      for (const [applicant, { cost, share, waitingMemory }] of line.waiting) {
+    this.#verify(oldest.caller, (isValid) => {
+      for (const [applicant, { share }] of line.waiting) {
         const { caller } = applicant;
-        if (this.isVerified(caller) || (isValid && loginOf(caller) === login)) {
-          this.#stopWaiting(applicant);
-          applicant.admit();
-          // This may admit the next request, so it comes last.
-          share.release();
-        } else if (!isValid) waitingMemory.resize(cost);
+        if (!this.isVerified(caller) && !(isValid && loginOf(caller) === login)) break;
+        this.#stopWaiting(applicant);
+        applicant.admit();
+        // This may admit the next request, so it comes last.
+        share.release();
       }
       line.isChecking = false;
+      line.hasFailedCheck = !isValid;
       if (isValid) this.#check(line);
+      else for (const { cost, waitingMemory } of line.waiting.values()) waitingMemory.resize(cost);
     });
   }
 
-  #remember(login: string): void {
+  #verify(caller: Caller, done: (isValid: boolean) => void): void {
+    const login = loginOf(caller);
+    const callbacks = this.#checks.get(login) ?? [];
+    if (callbacks.push(done) > 1) return;
+    this.#checks.set(login, callbacks);
+    this.#ports.verify(caller, (verdict) => {
+      this.#checks.delete(login);
+      if (verdict === 'valid') this.#remember(login, caller);
+      for (const callback of callbacks) callback(verdict === 'valid');
+    });
+  }
+
+  /** A login that is in use is checked again from time to time. It stays verified while the cluster does not answer. */
+  #remember(login: string, caller: Caller): void {
     if (this.#verified.has(login) || this.#verifiedLength > VERIFIED_LENGTH_MAX) return;
-    this.#verified.add(login);
-    this.#verifiedLength += login.length + LOGIN_OVERHEAD;
-    this.#ports.after(VERIFIED_MS, () => {
+    const use = { isUsed: false };
+    const forget = (): void => {
       this.#verified.delete(login);
       this.#verifiedLength -= login.length + LOGIN_OVERHEAD;
-    });
+    };
+    const keep = (): void => {
+      use.isUsed = false;
+      this.#ports.after(VERIFIED_MS, () => {
+        if (!use.isUsed) forget();
+        else this.#ports.verify(caller, (verdict) => (verdict === 'invalid' ? forget() : keep()));
+      });
+    };
+    this.#verified.set(login, use);
+    this.#verifiedLength += login.length + LOGIN_OVERHEAD;
+    keep();
   }
 
   /** Repeats the failed checks, because the cluster may have been unreachable. */

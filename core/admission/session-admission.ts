@@ -9,6 +9,7 @@ import { METHODS, methodWithNumber } from '../api/methods.js';
 import { TokenBucket } from '../collections/token-bucket.js';
 import {
   awaitsReply,
+  countsTowardRequestsMax,
   failure,
   Outcome,
   RequestKind,
@@ -74,9 +75,16 @@ export class SessionAdmission {
     return this.#unanswered.size;
   }
 
-  /** Whether requests wait for their share. The transport should read no more until they have it. */
+  /** Whether requests wait for their share. The transport must limit how much it reads meanwhile. */
   get hasWaiting(): boolean {
     return this.#waiting.size > 0;
+  }
+
+  /** A message with more credits, cancellations and pings for earlier calls is certainly an abuse. */
+  get controlFramesMax(): number {
+    return this.#sender.isProxy
+      ? Infinity
+      : FRAME_BURST + this.#explainedFrames + this.#streaming.size;
   }
 
   /** Takes the frames of one message. Their callers must be what the connection proves. */
@@ -136,7 +144,6 @@ export class SessionAdmission {
       return false;
     }
     this.#unanswered.add(id);
-    if (!isPing) this.#explainedFrames += FRAMES_PER_MESSAGE;
     // A write must not overtake an earlier one that waits.
     if (isPing || this.#sender.isProxy || (!this.hasWaiting && admission.isVerified(caller)))
       this.#pass(request);
@@ -174,6 +181,7 @@ export class SessionAdmission {
   }
 
   #pass(frame: Request): void {
+    if (countsTowardRequestsMax(frame.kind)) this.#explainedFrames += FRAMES_PER_MESSAGE;
     if (this.#batch === null) this.#ports.admit(asAdmitted([frame]));
     else this.#batch.push(frame);
   }

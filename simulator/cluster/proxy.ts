@@ -136,7 +136,8 @@ export class SimulatedProxy extends Process {
               this.world.count(
                 `admission: login ${outcome === 'ok' ? 'verified' : 'not verified'}`,
               );
-              done(outcome === 'ok');
+              if (outcome === 'ok') done('valid');
+              else done(outcome === 'refused' ? 'invalid' : 'unknown');
             },
           },
         ),

@@ -70,10 +70,13 @@ test('a token of a megabyte is not passed on', async () => {
   expect(request?.caller?.token).toBe('too-long');
 });
 
-test('a flood of cancellations ends the stream, and does not reach the process', async () => {
+test.each([
+  [1_150, 'too many credits, cancellations'],
+  [65_536, 'more than 1200 items'],
+])('%i cancellations end the stream, and do not reach the process', async (length, reason) => {
   const { session, lost, passed } = await connect(CLIENT);
-  session.send(Array.from({ length: 65_536 }, () => emptyRequest(0, RequestKind.cancel)));
-  expect(JSON.stringify(await lost())).toContain('too many credits, cancellations');
+  session.send(Array.from({ length }, () => emptyRequest(0, RequestKind.cancel)));
+  expect(JSON.stringify(await lost())).toContain(reason);
   expect(await passed.until(() => true)).toEqual([]);
 });
 

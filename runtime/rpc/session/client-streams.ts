@@ -25,6 +25,8 @@ const PENDING_FRACTION_MAX = 1 / 4;
 const RESUME_CHECK_INTERVAL_MS = 20;
 /** The estimated memory of a frame that waits, without its bytes. */
 const FRAME_BYTES = 1024;
+/** A stream is read on while less than this waits in the admission, so that its pings and credits arrive. */
+const WAITING_BYTES_MAX = 256 * 1024;
 
 /**
  * The events for the node or proxy. `connectionId` is positive and never reused. `address` is
@@ -78,6 +80,14 @@ export class ClientStreams {
       refused: (address, message) => rejectionLog.addOnce(address, message),
       welcome: () => events.welcome(),
       opened: (connection, caller) => this.#open(connection, caller),
+      // A message may also open calls and cancel them.
+      framesMax: ({ id }) => {
+        const stream = this.#streams.get(id);
+        return (
+          2 * (stream ?? events.welcome()).requestsMax + (stream?.admission.controlFramesMax ?? 0)
+        );
+      },
+      onViolation: ({ address }, reason) => server.closeConnection(address, reason),
       requests: ({ id }, frames, bytes) => {
         const stream = this.#streams.get(id);
         if (stream !== undefined) this.#receive(stream, frames, bytes);
@@ -163,18 +173,19 @@ export class ClientStreams {
     else admission.receive(frames, performance.now());
     if (isDeferred || admission.hasWaiting)
       memory.resize(memory.bytes + bytes + frames.length * FRAME_BYTES);
+    else memory.resize(0);
     // This check comes last, because a client at its limit may still send a ping, which is answered at once.
     if (this.#isBehind(stream, 1)) this.#pause(stream);
   }
 
-  /** Whether frames wait, or the stream is above this fraction of one of its limits. */
+  /** Whether many frames wait, or the stream is above this fraction of one of its limits. */
   #isBehind(
-    { admission, deferred, connection, requestsMax }: ClientStream,
+    { admission, deferred, memory, connection, requestsMax }: ClientStream,
     fraction: number,
   ): boolean {
     return (
       deferred.length > 0 ||
-      admission.hasWaiting ||
+      (admission.hasWaiting && memory.bytes > WAITING_BYTES_MAX) ||
       admission.unansweredCount > requestsMax * fraction ||
       connection.pendingBytes > this.#pendingBytesMax * fraction
     );
@@ -192,7 +203,7 @@ export class ClientStreams {
       if (!connection.isOver && this.#isBehind(stream, 1 / 2)) return;
       clearInterval(timer);
       stream.isPaused = false;
-      stream.memory.resize(0);
+      if (!admission.hasWaiting) stream.memory.resize(0);
       if (!connection.isOver) connection.resume();
     }, RESUME_CHECK_INTERVAL_MS);
   }

@@ -96,8 +96,8 @@ function omitSameData(reply: proto.Reply, previous: proto.Reply): proto.Reply {
 }
 
 /** Decodes SessionRequests. Payloads are views of `message`. Throws MalformedMessage. */
-export function decodeRequests(message: Buffer): RequestsMessage {
-  const { greeting, items } = decodeItems(proto.Request, message);
+export function decodeRequests(message: Buffer, framesMax?: number): RequestsMessage {
+  const { greeting, items } = decodeItems(proto.Request, message, framesMax);
   let previous: Request | undefined;
   return {
     greeting: greeting && decodeGreeting(proto.Greeting, greeting, GREETING_BYTES_MAX),

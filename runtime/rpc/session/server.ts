@@ -51,6 +51,10 @@ export interface SessionHandler {
   /** Reports a caller that was rejected because of its greeting, so that the process can log it. */
   readonly refused?: ((address: string, message: string) => void) | undefined;
   opened(connection: SessionConnection, caller: KnownCaller): void;
+  /** A message with more frames is not decoded to its end. */
+  framesMax?(connection: SessionConnection): number;
+  /** The stream was ended because its caller broke the protocol. */
+  onViolation?(connection: SessionConnection, reason: string): void;
   /** Payloads are views of one received message, which has `bytes` bytes. Copy what you keep. */
   requests(connection: SessionConnection, requests: Request[], bytes: number): void;
   /** Called once for each opened connection. Replies sent after this are ignored. */
@@ -97,7 +101,7 @@ function serveCall(
     },
     sent: countUnread,
     received: (message) => {
-      const decoded = decodeOrEnd(connection, message);
+      const decoded = decodeOrEnd(connection, message, handler);
       if (decoded === null) return;
       const { greeting, requests } = decoded;
       if (!connection.isGreeted) {
@@ -114,8 +118,10 @@ function serveCall(
         handler.opened(connection, callerOf(call));
       }
       const problem = checkRequestCount(requests, requestsMax);
-      if (problem !== null) connection.end({ code: status.RESOURCE_EXHAUSTED, details: problem });
-      else if (requests.length > 0) handler.requests(connection, requests, message.length);
+      if (problem !== null) {
+        connection.end({ code: status.RESOURCE_EXHAUSTED, details: problem });
+        handler.onViolation?.(connection, problem);
+      } else if (requests.length > 0) handler.requests(connection, requests, message.length);
     },
     ended: () => {
       if (connection.isGreeted) handler.closed(connection);
@@ -125,9 +131,13 @@ function serveCall(
 }
 
 /** Decodes a message. If it is malformed, this ends the connection and returns null. */
-function decodeOrEnd(connection: SessionConnection, message: Buffer): RequestsMessage | null {
+function decodeOrEnd(
+  connection: SessionConnection,
+  message: Buffer,
+  handler: SessionHandler,
+): RequestsMessage | null {
   try {
-    return decodeRequests(message);
+    return decodeRequests(message, handler.framesMax?.(connection));
   } catch (error) {
     if (!(error instanceof MalformedMessage)) throw error;
     connection.end({
@@ -136,6 +146,7 @@ function decodeOrEnd(connection: SessionConnection, message: Buffer): RequestsMe
         `a session message of ${message.length} bytes is malformed: ${error.message}; ` +
         'send SessionRequests as in relevo/v1/session.proto',
     });
+    handler.onViolation?.(connection, `a session message is malformed: ${error.message}`);
     return null;
   }
 }

@@ -54,7 +54,12 @@ interface Batch<Item> {
 }
 
 /** Decodes the items of a batch. Bytes in the result are views of `bytes`. Throws MalformedMessage. */
-export function decodeItems<Item>(codec: Codec<Item>, bytes: Uint8Array): Batch<Item> {
+export function decodeItems<Item>(
+  codec: Codec<Item>,
+  bytes: Uint8Array,
+  lowerMax = Infinity,
+): Batch<Item> {
+  const itemsMax = Math.min(lowerMax, BATCH_ITEMS_MAX);
   const reader = new Reader(bytes);
   const batch: Batch<Item> = { items: [], greeting: null, state: null };
   // 0 means that the field is absent. Only the last occurrence is read, so a flood of repeats allocates nothing.
@@ -65,9 +70,8 @@ export function decodeItems<Item>(codec: Codec<Item>, bytes: Uint8Array): Batch<
     if (tag === GREETING_TAG) greetingOffset = reader.pos;
     if (tag === STATE_TAG) stateOffset = reader.pos;
     if (tag !== ITEM_TAG) reader.skip(tag & 7);
-    else if (batch.items.length < BATCH_ITEMS_MAX)
-      batch.items.push(reader.read(codec, reader.uint32()));
-    else throw new MalformedMessage(`it has more than ${BATCH_ITEMS_MAX} items`);
+    else if (batch.items.length < itemsMax) batch.items.push(reader.read(codec, reader.uint32()));
+    else throw new MalformedMessage(`it has more than ${itemsMax} items`);
   }
   if (greetingOffset > 0) batch.greeting = readFieldAt(reader, greetingOffset);
   if (stateOffset > 0) batch.state = readFieldAt(reader, stateOffset);

@@ -161,14 +161,22 @@ test('the repeat of a user who has lost the right has an unknown outcome, and is
 test('a busy leader keeps a write without a user out of the log, unless an earlier attempt is there', () => {
   const leader = new LoneLeader(100, {}, 5);
   leader.addUsers('ada');
-  const write = { ...encodeRequest('Put', { key: 'k' }), inProxySession: true, sequence: 1 };
+  const attempt = { ...encodeRequest('Put', { key: 'k' }), inProxySession: true, sequence: 1 };
   const session = leader.open({ inProxySession: true });
-  const stranger = { ...write, session, caller: { token: 'ended' } };
-  expect(leader.ask(RequestKind.write, stranger).code).toBe('login-expired');
-  expect(leader.ask(RequestKind.write, write).code).toBe('not-authenticated');
+  const stranger = { ...attempt, session, caller: { token: 'ended' } };
+  expect(leader.ask(write, stranger).code).toBe('login-expired');
+  expect(leader.ask(write, attempt).code).toBe('not-authenticated');
   expect(leader.log).toHaveLength(1);
 
-  leader.send(RequestKind.write, { ...write, session, caller: { certificate: 'ada' } });
-  leader.askAll(RequestKind.write, stranger);
+  leader.send(write, { ...attempt, session, caller: { certificate: 'ada' } });
+  leader.askAll(write, stranger);
   expect(leader.log).toHaveLength(3);
+});
+
+test('a public query without a login does not wait for a future revision', () => {
+  const query = { ...encodeRequest('ListAlarms', {}), minRevision: 1e9 };
+  expect(leaderWithUsers().askAll(RequestKind.read, query)).toMatchObject([
+    { outcome: Outcome.ok },
+  ]);
+  expect(leaderWithUsers().askAll(RequestKind.read, { ...query, ...ADA })).toEqual([]);
 });

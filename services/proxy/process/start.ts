@@ -8,7 +8,7 @@ import type { Server } from '@grpc/grpc-js';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { requestShape } from '../../../core/admission/message-cost.js';
 import { asAdmitted, type Admitted, type Logins } from '../../../core/admission/admission.js';
-import { Calls } from '../../client/index.js';
+import { Calls, RelevoError } from '../../client/index.js';
 import {
   endpointText,
   listenError,
@@ -58,11 +58,7 @@ import { measureEndpoints } from '../api/call-metrics.js';
 import { answerMonitoring, type MonitoringDependencies } from '../api/gateway/monitoring.js';
 import { createJsonGateway } from '../api/gateway/server.js';
 import { serveGrpc } from '../api/grpc/server.js';
-import {
-  admitEndpoints,
-  runAdmitted,
-  type AdmittedEndpoints,
-} from '../api/limits/admitted-endpoints.js';
+import { admitEndpoints, type AdmittedEndpoints } from '../api/limits/admitted-endpoints.js';
 import { OpenCall } from '../api/open-call.js';
 import { CutOffCalls } from '../api/cut-off-calls.js';
 import { explainRefusal } from '../api/grpc/transport-errors.js';
@@ -209,14 +205,11 @@ export class RunningProxy {
     const { cluster, handlers, admin } = this.#services;
     const metrics = new Metrics({ proxy: config.name });
     const hasLeader = (): boolean => this.#backend.hasLeader && !this.#cutOff.isCutOff;
-    const { admission } = this.#server;
-    const alarms: typeof cluster.alarms = (isLinearizable, call) =>
-      runAdmitted(admission, call, () => cluster.alarms(isLinearizable, call));
-    this.#monitoring = { metrics, cluster: { alarms }, hasLeader };
+    this.#monitoring = { metrics, cluster, hasLeader };
     const endpoints = createEndpoints(cluster, handlers, this.#unread, this.#watchStreams, config);
     const guarded = endpoints.map((endpoint) => this.#cutOff.guard(endpoint));
     const measured = measureEndpoints(guarded, metrics);
-    this.#endpoints = admitEndpoints(measured, admission);
+    this.#endpoints = admitEndpoints(measured, this.#server.admission);
     this.#dashboard = this.#createDashboard();
     const services = [...serveGrpc(this.#server, this.#endpoints), ...OTHER_SERVICES];
     this.#server.addService(AdminService, admin);
@@ -341,10 +334,15 @@ export class RunningProxy {
       Date.now() + LOGIN_CHECK_TIMEOUT_MS,
       [],
     );
-    void Promise.allSettled([this.#services.verifyLogin(call)]).then(([{ status }]) => {
-      call.end();
-      done(status === 'fulfilled');
-    });
+    const isRefusal = (error: unknown): boolean =>
+      error instanceof RelevoError && error.outcome === 'refused';
+    void this.#services
+      .verifyLogin(call)
+      .finally(() => call.end())
+      .then(
+        () => done('valid'),
+        (error: unknown) => done(isRefusal(error) ? 'invalid' : 'unknown'),
+      );
   };
 
   #createRouter(decorate: PortsDecorator, rules?: RouterRules): Router {

@@ -25,6 +25,7 @@ export function loginsAtNode(
 ): Logins {
   return {
     areUsersOff: () => !auth().enabled,
-    verify: (caller, done) => soon(() => done(findUser(caller, auth(), ports) !== undefined)),
+    verify: (caller, done) =>
+      soon(() => done(findUser(caller, auth(), ports) === undefined ? 'invalid' : 'valid')),
   };
 }

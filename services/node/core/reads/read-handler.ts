@@ -143,9 +143,8 @@ export class ReadHandler {
     const read = this.#createRead(connection, request, operation, now, linearizable, minRevision);
     if (!this.#countDecoded(read)) return;
     const hasRevision = this.#rules.hasRevision(read.minRevision, store.revision);
-    const { auth } = store;
     // A login that this node does not know may be newer than its state, so even a stale read then asks the leader.
-    const isUserUnknown = auth.enabled && findUser(read.caller, auth, this.#ports) === undefined;
+    const isUserUnknown = this.#isUserUnknown(read, store);
     const denial = linearizable || isUserUnknown ? null : this.#checkPermissions(read, store);
     if (denial !== null) this.#refuse(read, denial, store);
     else if (failure !== null && (isUserUnknown || !hasRevision)) {
@@ -276,7 +275,9 @@ export class ReadHandler {
       try {
         const denial = this.#checkPermissions(read, store);
         if (denial !== null) this.#refuse(read, denial, store);
-        else if (read.minRevision > store.revision) this.#awaitRevision(read);
+        // Some queries need no login. Their callers must not choose how long they stay.
+        else if (read.minRevision > store.revision && !this.#isUserUnknown(read, store))
+          this.#awaitRevision(read);
         else this.#dispatch(read, context, now);
       } catch (error) {
         this.#failUnexpectedly(read, error);
@@ -397,6 +398,10 @@ export class ReadHandler {
     const user = findUser(caller, auth, this.#ports);
     const record = auditRecord(operation, user, caller.address, refused);
     if (record !== null) this.#ports.audit?.(record);
+  }
+
+  #isUserUnknown({ caller }: WaitingRead, { auth }: Store): boolean {
+    return auth.enabled && findUser(caller, auth, this.#ports) === undefined;
   }
 
   /** Returns a refusal if the caller may not read this, and otherwise null. */

@@ -35,6 +35,8 @@ interface Page {
 type RunProbe = (consistency: Consistency) => Promise<Probe>;
 
 const PROBE_TIMEOUT_MS = 5_000;
+/** The probes in progress at each proxy. Requests share them, because anybody may send any number. */
+const runningProbes = new WeakMap<MonitoringDependencies, Map<Consistency, Promise<Probe>>>();
 
 /** Answers the request and returns true, or returns false if its path is not a monitoring path. */
 export function answerMonitoring(
@@ -43,7 +45,7 @@ export function answerMonitoring(
   dependencies: MonitoringDependencies,
 ): boolean {
   const [path = '', query = ''] = (request.url ?? '').split('?', 2);
-  const runProbe: RunProbe = (consistency) => probe(dependencies, consistency, request);
+  const runProbe: RunProbe = (consistency) => sharedProbe(dependencies, consistency);
   const render = findRenderer(path, new URLSearchParams(query), dependencies.metrics, runProbe);
   if (render === null) return false;
   if (request.method !== 'GET' && path !== '/metrics') {
@@ -90,19 +92,23 @@ function findRenderer(
   };
 }
 
-/** Tests whether the cluster answers a read, by reading its alarms. */
-async function probe(
-  { hasLeader, cluster }: MonitoringDependencies,
+function sharedProbe(
+  dependencies: MonitoringDependencies,
   consistency: Consistency,
-  { socket }: IncomingMessage,
 ): Promise<Probe> {
   const isLinearizable = consistency === 'linearizable';
-  if (isLinearizable && !hasLeader()) return { type: 'no-leader' };
-  const call = new OpenCall(
-    { address: String(socket.remoteAddress) },
-    Date.now() + PROBE_TIMEOUT_MS,
-    [],
-  );
+  if (isLinearizable && !dependencies.hasLeader()) return Promise.resolve({ type: 'no-leader' });
+  const running = runningProbes.get(dependencies) ?? new Map<Consistency, Promise<Probe>>();
+  const result =
+    running.get(consistency) ??
+    probe(dependencies, isLinearizable).finally(() => running.delete(consistency));
+  runningProbes.set(dependencies, running.set(consistency, result));
+  return result;
+}
+
+/** Tests whether the cluster answers a read, by reading its alarms. */
+async function probe({ cluster }: MonitoringDependencies, isLinearizable: boolean): Promise<Probe> {
+  const call = new OpenCall({ address: 'health check' }, Date.now() + PROBE_TIMEOUT_MS, []);
   try {
     return { type: 'answered', alarms: await cluster.alarms(isLinearizable, call) };
   } catch (error) {

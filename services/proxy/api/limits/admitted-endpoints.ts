@@ -10,7 +10,6 @@ import {
   type Applicant,
 } from '../../../../core/admission/admission.js';
 import { Status } from '../../../../core/api/errors.js';
-import { NO_BYTES } from '../../../../core/session/frames.js';
 import { BLOCKING_METHODS, intercept, type Endpoint } from '../dispatch.js';
 import { apiError, statusError } from '../errors.js';
 import type { ApiCall } from '../handler.js';
@@ -51,18 +50,19 @@ function admitEndpoint(endpoint: Endpoint, admission: Admission): Endpoint {
 }
 
 /** Calls `handle` when the request is admitted. Rejects with a RelevoError if it is not, or if the call ends first. */
-export function runAdmitted<Result>(
+function runAdmitted<Result>(
   admission: Admission,
   { caller, signal }: ApiCall,
   handle: () => Promise<Result>,
-  path = '',
-  payload: Uint8Array = NO_BYTES,
+  path: string,
+  payload: Uint8Array,
 ): Promise<Result> {
   if (payload.length > admission.bytesMax) {
     const text = formatTooLarge(payload.length, admission.bytesMax);
     return Promise.reject(statusError(Status.resourceExhausted, text));
   }
   if (admission.isVerified(caller)) return handle();
+  if (signal.aborted) return Promise.reject(apiError('cancelled'));
   let leave: () => void;
   return new Promise<void>((admit, reject) => {
     const refuse = (message: string): void => reject(apiError('overloaded', message));

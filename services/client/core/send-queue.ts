@@ -128,15 +128,11 @@ export class SendQueue {
     purpose: 'open' | 'keep-alive' | 'close',
     session: number,
     now: number,
+    deadline = now + this.#timeoutMs,
   ): PendingCall {
     // A client's session belongs to its user. A proxy shares its session among all users, so it names none.
     const caller = this.#isProxy ? undefined : this.#session.caller;
-    const call = createSessionRequest(
-      purpose,
-      { session, caller },
-      now + this.#timeoutMs,
-      this.nextOrder(),
-    );
+    const call = createSessionRequest(purpose, { session, caller }, deadline, this.nextOrder());
     if (this.#isProxy) call.inProxySession = true;
     this.#startAttempt(call, /* lowestAwaited */ 0, now);
     return call;
@@ -166,7 +162,12 @@ export class SendQueue {
         this.#outgoing.hasRoom(call.bytes, WRITES_WINDOW_FRACTION) && session.assignSequence(call)
       );
     if (session.needsOpening(now) && this.#outgoing.hasRoom(0)) {
-      session.onOpenSent(this.sendSessionRequest('open', NO_SESSION, now));
+      // The waiting writes fail with this request, so it needs as much time as any of them.
+      const deadline = this.#writes.reduce(
+        (latest, write) => Math.max(latest, write.deadline),
+        now + this.#timeoutMs,
+      );
+      session.onOpenSent(this.sendSessionRequest('open', NO_SESSION, now, deadline));
     }
     return false;
   }

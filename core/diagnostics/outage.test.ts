@@ -28,7 +28,12 @@ test('causes that take turns are logged once each', () => {
 
 test('failures from before the port opened are no cause', () => {
   const outage = new Outage(0);
-  const failure = (count: number) => ({ message: 'no TLS', isRejection: false, count });
+  const failure = (count: number) => ({
+    message: 'no TLS',
+    isRejection: false,
+    isTimeout: false,
+    count,
+  });
   outage.recordProbe(DOWN, 0);
   expect([7, 7, 8].map((count) => outage.recordOpenPort(failure(count), 1))).toEqual([
     null,
@@ -42,8 +47,16 @@ test('failures from before the port opened are no cause', () => {
 
 test('a rejection is the cause at once; the dialler has logged it, so it is only repeated', () => {
   const outage = new Outage(0);
-  const rejection = { message: 'another cluster', isRejection: true, count: 1 };
+  const rejection = { message: 'another cluster', isRejection: true, isTimeout: false, count: 1 };
   expect(outage.recordOpenPort(rejection, 0)).toBeNull();
   expect([outage.cause?.text, outage.hasWarned]).toEqual(['another cluster', true]);
   expect(outage.recordOpenPort(rejection, 600_000)).toBe('warn');
+});
+
+test('timeouts at an open port are not a misconfiguration', () => {
+  const outage = new Outage(0);
+  const timeout = { message: 'slow', isRejection: false, isTimeout: true };
+  outage.recordOpenPort({ ...timeout, count: 1 }, 0);
+  expect(outage.recordOpenPort({ ...timeout, count: 3 }, 9_000)).toBe('info');
+  expect(outage.cause).toEqual({ text: 'slow', isMisconfigured: false });
 });

@@ -10,6 +10,8 @@ export interface DialFailure {
   readonly message: string;
   /** True if the other side has rejected the handshake. The reason was logged at that time. */
   readonly isRejection: boolean;
+  /** At an open port, a timeout means that the other side is slow, and not that the setup is wrong. */
+  readonly isTimeout: boolean;
   /** The number of failed attempts in a row. */
   readonly count: number;
 }
@@ -62,7 +64,10 @@ export class Outage {
     }
     // A new rejection was already logged when it arrived.
     const isLogged = failure.isRejection && !this.#loggedCauses.has(failure.message);
-    const level = this.#recordCause({ text: failure.message, isMisconfigured: true }, now);
+    const level = this.#recordCause(
+      { text: failure.message, isMisconfigured: !failure.isTimeout },
+      now,
+    );
     return isLogged ? null : level;
   }
 

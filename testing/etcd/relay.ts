@@ -1,11 +1,16 @@
-/** A TCP relay in front of one address. A test uses it to cut a single route. */
+/** A TCP relay in front of one address. A test uses it to cut or slow down a single route. */
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
-import { pipeline } from 'node:stream';
+import { pipeline, Transform } from 'node:stream';
+import { setTimeout as pause } from 'node:timers/promises';
 
 export class Relay {
   /** `host:port`. */
   address = '';
+  /** The round trip of new connections. As with TCP, their first bytes wait for one more round trip. */
+  roundTripMs = 0;
+  /** A new connection gets no answer for this long, as from an overloaded process. */
+  silenceMs = 0;
   readonly #server = createServer({ noDelay: true });
   readonly #sockets = new Set<Socket>();
 
@@ -44,6 +49,24 @@ export class Relay {
     const [host = '', port] = target.split(':');
     this.#sockets.add(socket);
     const onward = connect({ host, port: Number(port), noDelay: true });
-    pipeline(socket, onward, socket, () => this.#sockets.delete(socket));
+    const { roundTripMs, silenceMs } = this;
+    const route =
+      roundTripMs + silenceMs === 0
+        ? [onward]
+        : [delay(roundTripMs / 2, roundTripMs), onward, delay(roundTripMs / 2, silenceMs)];
+    pipeline([socket, ...route, socket], () => this.#sockets.delete(socket));
   }
+}
+
+/** Delays each chunk by `ms`, and keeps their order. No chunk starts its way during the first `closedMs`. */
+function delay(ms: number, closedMs: number): Transform {
+  const wait = (waitMs: number) => pause(waitMs, undefined, { ref: false });
+  let passed: Promise<unknown> = wait(closedMs + ms);
+  return new Transform({
+    transform(chunk: Buffer, _encoding, done) {
+      passed = Promise.all([passed, wait(ms)]).then(() => this.push(chunk));
+      done();
+    },
+    flush: (done) => void passed.then(() => done()),
+  });
 }

@@ -4,6 +4,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { join } from 'node:path';
+import { ConnectTimeout } from '../../core/failure-detector/connect-timeout.js';
 import { type LocalCluster } from '../../runtime/config/index.js';
 import { toTlsProfile } from '../../services/client/library/tls.js';
 import { StatusClient, findLeader, type ClusterView } from '../../services/client/cli/index.js';
@@ -213,8 +214,8 @@ export class Cluster {
   }
 
   /** The leader's name, as the proxy knows it; null if there is none. */
-  async leader(): Promise<string | null> {
-    return findLeader(await this.status())?.name ?? null;
+  async leader(timeoutMs?: number): Promise<string | null> {
+    return findLeader(await this.status(timeoutMs))?.name ?? null;
   }
 
   /**
@@ -223,9 +224,12 @@ export class Cluster {
    */
   async waitUntilReady(timeoutMs = this.failoverTimeoutMs): Promise<void> {
     const deadline = performance.now() + timeoutMs;
+    const pollTimeout = new ConnectTimeout(STATUS_TIMEOUT_MS);
     for (;;) {
       this.#throwIfAnyDied();
-      const problem = await this.#readyProblem();
+      const askedAt = performance.now();
+      const problem = await this.#readyProblem(pollTimeout.ms);
+      pollTimeout.record(performance.now() - askedAt);
       if (problem === null) break;
       if (performance.now() > deadline) {
         throw new ClusterError(
@@ -352,16 +356,16 @@ export class Cluster {
     await child.start();
   }
 
-  async #readyProblem(): Promise<string | null> {
+  async #readyProblem(timeoutMs: number): Promise<string | null> {
     const nodes = this.nodes.filter((node) => node.process.state === 'running');
     if (this.proxies.some((proxy) => proxy.process.state === 'running')) {
       try {
-        return findReadinessProblem(await this.status(), nodes);
+        return findReadinessProblem(await this.status(timeoutMs), nodes);
       } catch (error) {
         return `the proxy does not answer (${error instanceof Error ? error.message : String(error)})`;
       }
     }
-    return findReadinessProblemOverHttp(this.#layout.record.host, nodes);
+    return findReadinessProblemOverHttp(this.#layout.record.host, nodes, timeoutMs);
   }
 
   async #leaderIfKnown(): Promise<string | null> {

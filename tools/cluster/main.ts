@@ -33,6 +33,8 @@ import { smokeLines } from './smoke/smoke-report.js';
 import { wrapLines } from './wrap.js';
 import { onSignals } from '../../runtime/lifecycle/signals.js';
 
+const SLOW_START_MS_MAX = 300_000;
+
 // npm runs this in the package's directory, but paths are relative to the user's directory.
 const workingDirectory = settingsDirectory(process.env, process.cwd());
 process.chdir(invocationDirectory(process.env, process.cwd()));
@@ -110,14 +112,9 @@ async function runUntilShutdown(cluster: Cluster, control: Control): Promise<num
   printWrapped(exercises === undefined ? startLines(cluster) : exerciseWarning(exercises));
   try {
     await cluster.startAll();
-    const ready = cluster.waitUntilReady().catch((error: unknown) => {
-      // A wrong rule may prevent every election. The student needs the prompt to see why.
-      if (!(exercises && error instanceof ClusterError && error.code === 'not-ready')) throw error;
-      printWrapped([error.message, 'Your rule may be the cause; type: logs']);
-    });
-    await Promise.race([ready, shutdown.requested]);
+    await Promise.race([waitForStart(cluster), shutdown.requested]);
     if (!shutdown.signal.aborted) {
-      printWrapped(bannerLines(cluster, await cluster.leader(), control));
+      printWrapped(bannerLines(cluster, await cluster.leader(cluster.failoverTimeoutMs), control));
       await runPrompt(cluster, shutdown);
     }
   } finally {
@@ -126,6 +123,22 @@ async function runUntilShutdown(cluster: Cluster, control: Control): Promise<num
   }
   if (exercises === undefined) printLine(`stopped; the data is still in ${cluster.dataDirectory}`);
   return ExitCode.ok;
+}
+
+/** Waits longer while all processes run, because the host may only be slow. */
+async function waitForStart(cluster: Cluster): Promise<void> {
+  try {
+    await cluster.waitUntilReady();
+  } catch (error) {
+    if (!(error instanceof ClusterError && error.code === 'not-ready')) throw error;
+    if (cluster.exercises) {
+      // A wrong rule may prevent every election. The student needs the prompt to see why.
+      printWrapped([error.message, 'Your rule may be the cause; type: logs']);
+      return;
+    }
+    printWrapped([error.message, 'Still waiting, because this host may be slow. Ctrl+C stops.']);
+    await cluster.waitUntilReady(SLOW_START_MS_MAX);
+  }
 }
 
 /** Runs until the prompt ends or a signal arrives. Without a terminal there is no prompt. */

@@ -10,8 +10,6 @@ interface ExpectedNode {
   readonly httpPort: number;
 }
 
-const HTTP_TIMEOUT_MS = 500;
-
 /** Checks that there is a leader and every expected node is healthy. */
 export function findReadinessProblem(
   response: ClusterView,
@@ -30,11 +28,12 @@ export function findReadinessProblem(
 export async function findReadinessProblemOverHttp(
   host: string,
   expected: readonly ExpectedNode[],
+  timeoutMs: number,
 ): Promise<string | null> {
   for (const { name, httpPort } of expected) {
     try {
       const url = `http://${host}:${httpPort}/readyz`;
-      const response = await fetch(url, { signal: AbortSignal.timeout(HTTP_TIMEOUT_MS) });
+      const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) });
       const text = await response.text();
       if (!response.ok) return `${name} is not ready (${text.trim()})`;
     } catch {

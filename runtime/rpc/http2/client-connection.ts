@@ -34,6 +34,10 @@ export interface ClientOptions {
   readonly messageBytesMax?: number;
   /** The time between two PINGs, and the time for the answer to one. The defaults are in CLIENT_LIMITS. */
   readonly keepaliveMs?: number | undefined;
+  /** The keepalive starts after the handshake, or after this time. The default is 0. */
+  readonly handshakeMs?: number;
+  /** The handshake of TCP or TLS is complete. */
+  readonly handshakeAdvanced?: () => void;
   /** An open connection to use, on which the preface was already sent. The fuzzer and tests pass one in memory. */
   readonly socket?: Socket;
 }
@@ -83,6 +87,7 @@ export class ClientConnection extends Connection {
   readonly #headerBlocksByPath = new Map<string, HeaderBlock>();
   /** Calls that wait until the server accepts more streams, with their header blocks. */
   readonly #queuedCalls = new Map<Stream, Buffer>();
+  #handshakeMsLeft: number;
 
   /** Connects to `address` (`host:port`). Calls may begin at once. If the connection fails, they end as UNAVAILABLE. */
   constructor(address: string, options: ClientOptions = {}) {
@@ -91,6 +96,8 @@ export class ClientConnection extends Connection {
       names = HOST_NAMES,
       messageBytesMax = CLIENT_LIMITS.messageBytesMax,
       keepaliveMs,
+      handshakeMs = 0,
+      handshakeAdvanced,
     } = options;
     super(
       options.socket ?? dial(address, tls, names),
@@ -107,6 +114,9 @@ export class ClientConnection extends Connection {
     );
     this.#address = address;
     this.#isSecure = tls !== null;
+    this.#handshakeMsLeft = handshakeMs;
+    if (handshakeAdvanced !== undefined)
+      this.socket.once('connect', handshakeAdvanced).once('secureConnect', handshakeAdvanced);
   }
 
   /** Whether another call can begin without waiting for one to end. */
@@ -232,6 +242,8 @@ export class ClientConnection extends Connection {
 
   /** Stops the keepalive clock while there is no call, because etcd closes an idle connection that sends PINGs. */
   protected override tick(ms: number): void {
+    this.#handshakeMsLeft -= ms;
+    if (!this.hasSettings && this.#handshakeMsLeft > 0) return;
     super.tick(this.streams.size + this.#queuedCalls.size === 0 ? 0 : ms);
   }
 

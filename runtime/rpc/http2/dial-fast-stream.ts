@@ -6,10 +6,16 @@ import { ClientConnection } from './client-connection.js';
 
 /** Has the same contract as `dialStream`, which uses grpc-js. */
 export function dialFastStream<Item>(
-  { address, path, tls, names, greetingTimeoutMs }: StreamTarget,
+  { address, path, tls, names, timeout }: StreamTarget,
   owner: StreamOwner<Item>,
 ): MessageStream<Item> {
-  const connection = new ClientConnection(address, { tls, names });
+  const connection = new ClientConnection(address, {
+    tls,
+    names,
+    // The stream limits the handshake.
+    handshakeMs: Infinity,
+    handshakeAdvanced: () => stream.advanceHandshake(),
+  });
   const call = connection.open(path, {
     received: (message) => {
       if (!stream.isGreeted) rememberPeer(address, connection.remoteAddress, names);
@@ -18,7 +24,7 @@ export function dialFastStream<Item>(
     receiving: () => stream.receivePart(),
     ended: (end) => stream.lose(end),
   });
-  const stream: MessageStream<Item> = new MessageStream(call, address, greetingTimeoutMs, owner, {
+  const stream: MessageStream<Item> = new MessageStream(call, address, timeout, owner, {
     role: 'client',
     defersWrites: false,
     disconnect: () => connection.destroy('this side has closed the connection'),

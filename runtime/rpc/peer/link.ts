@@ -5,6 +5,7 @@
  * follower that has lost its leader in this way starts an election without waiting for a timeout.
  */
 import { status } from '@grpc/grpc-js';
+import { ConnectTimeout } from '../../../core/failure-detector/connect-timeout.js';
 import type { DialFailure } from '../../../core/diagnostics/outage.js';
 import type { TlsIdentity } from '../../tls/index.js';
 import { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
@@ -45,6 +46,7 @@ export interface PeerLinkOptions {
   readonly backoffMaxMs?: number;
   /** The delay between attempts while the peer rejects this node. */
   readonly refusedWaitMs?: number;
+  /** The first `ConnectTimeout`. */
   readonly greetingTimeoutMs?: number;
   /** If more bytes are pending, messages are dropped. Raft tolerates lost messages. */
   readonly pendingBytesMax?: number;
@@ -68,13 +70,12 @@ const DEFAULTS: Required<PeerLinkOptions> = {
 const QUICK_RETRIES = 5;
 const QUICK_RETRY_DELAY_MS = 5;
 
-const DEADLINE_EXCEEDED: number = status.DEADLINE_EXCEEDED;
-
 export class PeerLink {
   readonly #addresses: () => readonly string[];
   readonly #greeting: () => PeerGreeting;
   readonly #events: PeerLinkEvents;
   readonly #options: Required<PeerLinkOptions>;
+  readonly #timeout: ConnectTimeout;
   #stream: MessageStream<Envelope> | null = null;
   #reconnectTimer: NodeJS.Timeout | undefined;
   #isClosed = false;
@@ -104,6 +105,7 @@ export class PeerLink {
     this.#greeting = greeting;
     this.#events = events;
     this.#options = { ...DEFAULTS, ...options };
+    this.#timeout = new ConnectTimeout(this.#options.greetingTimeoutMs);
     this.#connect();
   }
 
@@ -155,7 +157,7 @@ export class PeerLink {
 
   #connect(): void {
     const ours = this.#greeting();
-    const { identity, names, greetingTimeoutMs } = this.#options;
+    const { identity, names } = this.#options;
     const addresses = this.#addresses();
     const lastIndex = addresses.indexOf(this.#lastAddress);
     // Begin with the address that worked last, and move to the next address after each failure.
@@ -168,7 +170,7 @@ export class PeerLink {
     }
     const tls = peerTlsOptions(identity, ours.toNodeId);
     const stream = dialStream<Envelope>(
-      { address, path: PEER_PATH, names, tls, greetingTimeoutMs },
+      { address, path: PEER_PATH, names, tls, timeout: this.#timeout },
       {
         encode: (messages, push) => {
           this.#queuedBytes = 0;
@@ -220,7 +222,7 @@ export class PeerLink {
       this.#connect();
       return;
     }
-    this.#recordFailure(end.message, end.rejected);
+    this.#recordFailure(end.message, end.rejected, end.timedOut);
     if (this.#lossMessage !== null && !isConclusive(end) && this.#failureCount < QUICK_RETRIES) {
       // While a process dies, it may reset a connection before its port is closed. So try again.
       this.#reconnectAfter(QUICK_RETRY_DELAY_MS);
@@ -231,9 +233,9 @@ export class PeerLink {
     else this.#reconnectAfter(backoffMs(this.#failureCount, this.#options));
   }
 
-  #recordFailure(message: string, isRejection: boolean): void {
+  #recordFailure(message: string, isRejection: boolean, isTimeout = false): void {
     this.#failureCount += 1;
-    this.#lastFailure = { message, isRejection, count: this.#failureCount };
+    this.#lastFailure = { message, isRejection, isTimeout, count: this.#failureCount };
   }
 
   /** Emits `lost` if a broken stream has not been reported yet. Otherwise it does nothing. */
@@ -267,8 +269,8 @@ export class PeerLink {
 }
 
 /** Returns true if another quick reconnect is useless: the port is closed, the peer rejects us, or the attempt timed out. */
-function isConclusive({ refused, rejected, code }: StreamEnd): boolean {
-  return refused || rejected || code === DEADLINE_EXCEEDED;
+function isConclusive({ refused, rejected, timedOut }: StreamEnd): boolean {
+  return refused || rejected || timedOut;
 }
 
 /** Returns an exponential backoff. Half of it is random, so that nodes do not reconnect at the same moments. */

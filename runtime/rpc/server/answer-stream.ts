@@ -1,5 +1,6 @@
 /** The server's side of a `MessageStream`. The Session service and the Peer service make one for each incoming call. */
 import type { ServerDuplexStream } from '@grpc/grpc-js';
+import { ConnectTimeout } from '../../../core/failure-detector/connect-timeout.js';
 import { StreamingCall } from '../http2/server-call.js';
 import { http2StreamOf } from '../limits/limit-interceptor.js';
 import { MessageStream, type StreamOwner } from '../transport/message-stream.js';
@@ -40,7 +41,7 @@ export function answerStream<Item>(
   const stream: MessageStream<Item> = new MessageStream(
     underlyingCall,
     call.getPeer(),
-    greetingTimeoutMs,
+    new ConnectTimeout(greetingTimeoutMs),
     {
       encode: catchErrors((items, push) => owner.encode(items, push)),
       received: (message) => owner.received(message),

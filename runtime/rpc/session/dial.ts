@@ -3,6 +3,7 @@
  * or node, and a proxy to each node. In the handshake, the caller sends a `Greeting` and the server a `Welcome`.
  */
 import { status } from '@grpc/grpc-js';
+import { ConnectTimeout } from '../../../core/failure-detector/connect-timeout.js';
 import type { TlsIdentity } from '../../tls/index.js';
 import type { Greeting, Welcome } from '../../../proto/generated/relevo/v1/session.js';
 import { REQUEST_BYTES_DEFAULT } from '../../../core/api/sizes.js';
@@ -35,8 +36,10 @@ export const SESSION_PATH = '/relevo.v1.Session/Connect';
 /** An upper bound for the fields of a request that `countedRequestBytes` does not count. */
 const ENVELOPE_BYTES_MAX = 4 * 1024;
 
-/** Events in the order in which they happened: `connected` comes first, `lost` last. */
+/** Events in the order in which they happened: `connecting` and `connected` come first, `lost` last. */
 export interface SessionEvents {
+  /** The server has completed a step of the handshake. */
+  connecting?(): void;
   connected(welcome: Welcome): void;
   /** Reports the end of the session once, but not after `close()`. To reconnect, call `dialSession` again. */
   lost(reason: StreamEnd): void;
@@ -49,8 +52,8 @@ export interface SessionEvents {
 }
 
 export interface DialOptions {
-  /** The timeout for the server's `Welcome`. The default is 5 s. */
-  readonly greetingTimeoutMs?: number;
+  /** Pass the same one to each attempt, so that a slow server gets more time. */
+  readonly timeout?: ConnectTimeout;
   /** Opens the stream. The default uses grpc-js, and a proxy may pass `dialFastStream` instead. */
   readonly dial?: typeof dialStream | undefined;
   /** The TLS identity of this side. Without one, the connection is plaintext. */
@@ -70,7 +73,7 @@ export function dialSession(
   options: DialOptions = {},
 ): DialedSession {
   const {
-    greetingTimeoutMs = GREETING_TIMEOUT_MS,
+    timeout = new ConnectTimeout(GREETING_TIMEOUT_MS),
     identity = null,
     dial = dialStream,
     names,
@@ -116,9 +119,10 @@ export function dialSession(
     if (replies.length > 0 && !stream.isOver) events.replies(replies);
   };
   const stream: DialedSession = dial(
-    { address, path: SESSION_PATH, tls, names, greetingTimeoutMs },
+    { address, path: SESSION_PATH, tls, names, timeout },
     {
       encode: (requests, push) => encodeRequests(refuseTooLarge(requests), push),
+      connecting: () => events.connecting?.(),
       received: receive,
       receiving: () => events.receiving?.(),
       ended: (reason) => events.lost(streamEnd(address, reason)),

@@ -6,6 +6,7 @@ import {
   type Socket,
 } from 'node:net';
 import { status } from '@grpc/grpc-js';
+import { ConnectTimeout } from '../../../core/failure-detector/connect-timeout.js';
 import { encodeState } from './codec.js';
 import { dialSession, PeerKind } from './index.js';
 import { Outcome } from '../../../core/session/frames.js';
@@ -96,7 +97,7 @@ test('nobody listening is told apart: refused, not rejected', async () => {
 
 test('a listener that never greets is given up, and is not refused', async () => {
   const silent = await tcp(() => undefined);
-  const client = dial(silent, GREETING, { greetingTimeoutMs: 50 });
+  const client = dial(silent, GREETING, { timeout: new ConnectTimeout(50) });
   const end = await client.lost();
   expect(end).toMatchObject({ refused: false, rejected: false, code: status.DEADLINE_EXCEEDED });
   expect(end.message).toMatch(/no greeting came within 50 ms/);

@@ -3,7 +3,7 @@
  *
  * - Closing by force. grpc-js closes gracefully, so a socket to a frozen process would stay open and keep this process alive.
  * - The text of a GOAWAY frame, in which our servers explain why they reject a connection.
- * - The arrival of a part of a long message, which shows that the server is alive.
+ * - The steps of the handshake and the parts of a long message, which show that the server is alive.
  * - A keepalive that does not time out merely because this process was paused, or has blocked its event loop.
  *
  * This depends on internals of grpc-js, whose version is pinned. `dial-stream.test.ts` fails if a new release changes them.
@@ -20,6 +20,8 @@ import { goAwayReason } from './stream-end.js';
 import { channelParameters, SIGNAL_OPTION } from './open-client.js';
 
 export interface ConnectionEvents {
+  /** The handshake of TCP, TLS or HTTP/2 is complete. */
+  handshakeAdvanced(): void;
   dataReceived(): void;
   /** The established connection has closed, or no longer answers. This may be called more than once. */
   closed(reason: EndReason): void;
@@ -70,7 +72,9 @@ export class ChannelConnection {
       connector.connect = async (tcpSocket) => {
         // The abort in `destroy` causes an error event, also on a socket that grpc-js has abandoned.
         tcpSocket.on('error', () => undefined);
+        this.#events.handshakeAdvanced();
         const result = await connect(tcpSocket);
+        if (result.secure) this.#events.handshakeAdvanced();
         // grpc-js creates the session as soon as this promise has resolved.
         process.nextTick(() => this.#awaitHandshake(result.socket));
         return result;
@@ -99,6 +103,7 @@ export class ChannelConnection {
 
   #observe(socket: Socket, session: ClientHttp2Session): void {
     this.#socket = socket;
+    this.#events.handshakeAdvanced();
     session.on('goaway', (code: number, _lastStream: number, text?: Buffer) => {
       if (text !== undefined) this.#failure ??= goAwayReason(code, text);
     });

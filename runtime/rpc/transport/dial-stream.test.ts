@@ -8,6 +8,7 @@ import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promi
 import { createSecureContext } from 'node:tls';
 import { status } from '@grpc/grpc-js';
 import { jest } from '@jest/globals';
+import { ConnectTimeout } from '../../../core/failure-detector/connect-timeout.js';
 import { goAwayBytes } from '../server/protocol-detection.js';
 import { dialStream } from './dial-stream.js';
 import type { EndReason } from './message-stream.js';
@@ -33,7 +34,7 @@ async function dial(server: Server, tls: ClientTlsOptions = null) {
   const events = new Journal<EndReason | 'receiving' | null>();
   const messages = new Journal<Buffer>();
   const stream = dialStream<Buffer>(
-    { address, path: PATH, tls, names: undefined, greetingTimeoutMs: 60_000 },
+    { address, path: PATH, tls, names: undefined, timeout: new ConnectTimeout(60_000) },
     {
       encode: (items, push) => push(Buffer.concat(items)),
       received: (message) => messages.add(message),

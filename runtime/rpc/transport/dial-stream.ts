@@ -3,6 +3,7 @@
  * Each stream has a channel of its own, so the backoff of grpc-js never delays the next attempt.
  */
 import type { ServiceError } from '@grpc/grpc-js';
+import type { ConnectTimeout } from '../../../core/failure-detector/connect-timeout.js';
 import { asBuffer } from './encoded-message.js';
 import { ChannelConnection } from './channel-connection.js';
 import type { HostNames } from './host-names.js';
@@ -19,8 +20,8 @@ export interface StreamTarget {
   readonly tls: ClientTlsOptions;
   /** Resolves the host name. The default is the resolver that this process shares. */
   readonly names: HostNames | undefined;
-  /** The timeout from the start of the attempt until the owner accepts the server's greeting. */
-  readonly greetingTimeoutMs: number;
+  /** Limits each step until the server's greeting. The stream updates it for the next attempt. */
+  readonly timeout: ConnectTimeout;
 }
 
 /** grpc-js wraps the cause of a failed attempt in this text, which tells a user nothing. */
@@ -29,15 +30,16 @@ const ERROR_WRAPPER =
 
 /** Makes one attempt to connect. It never throws: `owner.ended` reports a failure later. */
 export function dialStream<Item>(
-  { address, path, tls, names, greetingTimeoutMs }: StreamTarget,
+  { address, path, tls, names, timeout }: StreamTarget,
   owner: StreamOwner<Item>,
 ): MessageStream<Item> {
   const connection = new ChannelConnection(address, tls, names, {
+    handshakeAdvanced: () => stream.advanceHandshake(),
     dataReceived: () => stream.receivePart(),
     closed: (reason) => stream.lose(reason),
   });
   const call = connection.client.makeBidiStreamRequest(path, asBuffer, passThrough);
-  const stream: MessageStream<Item> = new MessageStream(call, address, greetingTimeoutMs, owner, {
+  const stream: MessageStream<Item> = new MessageStream(call, address, timeout, owner, {
     role: 'client',
     defersWrites: true,
     disconnect: () => {

@@ -6,6 +6,7 @@
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { status } from '@grpc/grpc-js';
+import type { ConnectTimeout } from '../../../core/failure-detector/connect-timeout.js';
 import type { EncodedMessage } from './encoded-message.js';
 
 interface UnderlyingCall {
@@ -41,6 +42,8 @@ export interface StreamOwner<Item> {
   /** Encodes a batch of items in order, and calls `push` with each message. */
   encode(items: readonly Item[], push: (message: EncodedMessage) => void): void;
   received(message: Buffer): void;
+  /** The server has completed a step of the handshake, so it is alive. */
+  connecting?(): void;
   /** A long message is arriving slowly, so the other side is alive. */
   receiving?(): void;
   /** A message has left, so `pendingBytes` is lower. */
@@ -53,6 +56,16 @@ export interface StreamOwner<Item> {
 const IN_FLIGHT_BYTES_MAX = 4 * 1024 * 1024;
 
 const PROGRESS_INTERVAL_MS = 20;
+
+/** The handshake counts ticks, so a long pause of this process is only one tick. */
+const TICKS_PER_TIMEOUT = 5;
+const TIMEOUT_TEXTS = {
+  host: (ms: number) => `its host did not answer within ${ms} ms`,
+  server: (ms: number) =>
+    `its port is open, but no greeting came within ${ms} ms: the process is overloaded or paused, or the network is slow`,
+  client: (ms: number) =>
+    `no greeting came within ${ms} ms; the first message of a stream has to carry one`,
+};
 
 let lastId = 0;
 
@@ -71,7 +84,9 @@ export class MessageStream<Item> {
   readonly #call: UnderlyingCall;
   readonly #owner: StreamOwner<Item>;
   readonly #side: Side;
-  readonly #greetingTimer: NodeJS.Timeout;
+  readonly #timeout: ConnectTimeout;
+  #greetingTimer: NodeJS.Timeout | undefined;
+  #longestStepMs = 0;
   /** The items of the next batch. */
   #items: Item[] = [];
   #priorityMessage: Buffer | null = null;
@@ -89,7 +104,7 @@ export class MessageStream<Item> {
   constructor(
     call: UnderlyingCall,
     address: string,
-    greetingTimeoutMs: number,
+    timeout: ConnectTimeout,
     owner: StreamOwner<Item>,
     side: Side,
   ) {
@@ -97,12 +112,27 @@ export class MessageStream<Item> {
     this.address = address;
     this.#owner = owner;
     this.#side = side;
-    this.#greetingTimer = setTimeout(() => {
-      const remedy =
-        side.role === 'server' ? '; the first message of a stream has to carry one' : '';
-      const details = `no greeting came within ${greetingTimeoutMs} ms${remedy}`;
-      this.end({ code: status.DEADLINE_EXCEEDED, details });
-    }, greetingTimeoutMs);
+    this.#timeout = timeout;
+    this.#awaitStep(timeout.firstMs, side.role === 'server' ? 'client' : 'host');
+  }
+
+  /** Restarts the timeout, because the server has completed a step before its greeting: TCP, TLS or HTTP/2. */
+  advanceHandshake(): void {
+    if (this.isOver || this.isGreeted) return;
+    this.#awaitStep(this.#timeout.ms, 'server');
+    this.#owner.connecting?.();
+  }
+
+  #awaitStep(timeoutMs: number, awaited: keyof typeof TIMEOUT_TEXTS): void {
+    clearInterval(this.#greetingTimer);
+    let ticks = 0;
+    this.#greetingTimer = setInterval(() => {
+      ticks += 1;
+      this.#longestStepMs = Math.max(this.#longestStepMs, (ticks * timeoutMs) / TICKS_PER_TIMEOUT);
+      if (ticks < TICKS_PER_TIMEOUT) return;
+      if (awaited === 'server') this.#timeout.record(timeoutMs);
+      this.end({ code: status.DEADLINE_EXCEEDED, details: TIMEOUT_TEXTS[awaited](timeoutMs) });
+    }, timeoutMs / TICKS_PER_TIMEOUT);
   }
 
   receive(message: Buffer): void {
@@ -125,7 +155,8 @@ export class MessageStream<Item> {
 
   /** Records that the owner has accepted the greeting of the other side, and stops the timeout for it. */
   greeted(kind: ProcessKind, name: string): void {
-    clearTimeout(this.#greetingTimer);
+    clearInterval(this.#greetingTimer);
+    this.#timeout.record(this.#longestStepMs);
     this.isGreeted = true;
     this.kind = kind;
     this.name = name;
@@ -193,7 +224,7 @@ export class MessageStream<Item> {
     this.flush();
     if (this.isOver) return;
     this.isOver = true;
-    clearTimeout(this.#greetingTimer);
+    clearInterval(this.#greetingTimer);
     this.#owner.ended(reason);
     this.#sendFinalStatus = () => side.sendStatus(reason);
     this.#endIfDrained();
@@ -210,7 +241,7 @@ export class MessageStream<Item> {
   close(): void {
     const wasOver = this.isOver;
     this.isOver = true;
-    clearTimeout(this.#greetingTimer);
+    clearInterval(this.#greetingTimer);
     this.#sendFinalStatus = null;
     this.drop();
     if (!wasOver && this.#side.role === 'client') this.#side.disconnect();

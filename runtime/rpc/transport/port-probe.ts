@@ -3,6 +3,7 @@
  * process listens, or the host is down. Nodes, proxies and the command line use the result in their error messages.
  */
 import { connect } from 'node:net';
+import { experimental } from '@grpc/grpc-js';
 import {
   explainFailedConnection,
   type Cause,
@@ -39,6 +40,12 @@ export async function probeCause(
   return state === 'open'
     ? null
     : explainFailedConnection(destination, state, await otherPortState);
+}
+
+/** Whether the host at `host:port` accepts a connection. If so, a server that has not answered is slow, and not gone. */
+export async function isPortOpen(address: string, names: HostNames = HOST_NAMES): Promise<boolean> {
+  const { host = '', port = 0 } = experimental.splitHostPort(address) ?? {};
+  return (await probeCause({ kind: 'node', host, port, otherPort: null }, names)) === null;
 }
 
 /** Probes all addresses of a host, and returns the state of the one that comes closest to a connection. */

@@ -14,6 +14,7 @@ export interface StreamEnd {
   readonly refused: boolean;
   /** True if the server has rejected this process, for example for a wrong cluster id. A quick retry does not help. */
   readonly rejected: boolean;
+  readonly timedOut: boolean;
   /** The explanation for the user, which includes the address. */
   readonly message: string;
 }
@@ -21,6 +22,7 @@ export interface StreamEnd {
 // These are typed as numbers, so that they can be compared with `EndReason.code`, which is not an enum.
 const OK: number = status.OK;
 const UNAVAILABLE: number = status.UNAVAILABLE;
+const DEADLINE_EXCEEDED: number = status.DEADLINE_EXCEEDED;
 const REJECTION_CODES: ReadonlySet<number> = new Set<number>([
   status.FAILED_PRECONDITION,
   status.INVALID_ARGUMENT,
@@ -37,6 +39,7 @@ export function streamEnd(address: string, reason: EndReason | null): StreamEnd 
       code: OK,
       refused: false,
       rejected: false,
+      timedOut: false,
       message: `${address} ended the stream`,
     };
   }
@@ -46,6 +49,7 @@ export function streamEnd(address: string, reason: EndReason | null): StreamEnd 
     code: reason.code,
     refused,
     rejected: REJECTION_CODES.has(reason.code),
+    timedOut: reason.code === DEADLINE_EXCEEDED,
     message: refused
       ? `nothing listens at ${address} (connection refused)`
       : (explainBareEtcd(address, reason.details) ?? `${address}: ${addTlsHint(reason.details)}`),

@@ -2,6 +2,7 @@
  * Decides which endpoint `ClientSession` dials, and when. After a lost connection it fails over at once. When all
  * endpoints have failed, it retries with exponential backoff and jitter. The peer is the connected proxy or node.
  */
+import { connectTimeoutMs } from '../../../core/failure-detector/connect-timeout.js';
 import type { Welcome } from '../../../core/session/frames.js';
 import { Stopwatch } from '../../../core/failure-detector/stopwatch.js';
 import type { SessionConfig, SessionPorts } from './session-types.js';
@@ -13,7 +14,7 @@ export type Phase = 'idle' | 'dialing' | 'up' | 'pausing' | 'closed';
 /** This is longer than an election, so that a failover of the leader does not make clients change their proxy. */
 const REPLY_TIMEOUT_MS_MIN = 2_500;
 const REPLY_TIMEOUT_MS_MAX = 40_000;
-/** How long a dial may take if there is another endpoint. It doubles when all endpoints were too slow. */
+/** How long each step of a dial may take if there is another endpoint. It doubles when all endpoints were too slow. */
 const DIAL_TIMEOUT_MS_MIN = 700;
 /** The backoff varies by this fraction in both directions, so that clients do not all dial at the same time. */
 const JITTER = 0.25;
@@ -33,9 +34,11 @@ export class Dialer {
   #lastFailureReason = '';
   #replyTimeoutMs = REPLY_TIMEOUT_MS_MIN;
   #endpointIndex = 0;
-  /** Measures the current dial. It is null if there is no other endpoint to fail over to. */
+  /** Measures the current step of the dial. It is null if there is no other endpoint to fail over to. */
   #dialStopwatch: Stopwatch | null = null;
-  #lastDialDurationMs = 0;
+  #previousStepMs = 0;
+  /** How long the last successful dial has waited for its greeting. */
+  #lastGreetingMs = 0;
   /** Dials that were too slow since the last connection. */
   #slowDials = 0;
   #leftIsolatedPeerAt = -Infinity;
@@ -62,6 +65,11 @@ export class Dialer {
   /** Whether only this peer can deduplicate the writes that were sent to it. */
   get peerHasLocalSessions(): boolean {
     return this.#peerHasLocalSessions;
+  }
+
+  /** The shorter of the last two steps of the handshake. A single slow step was only a pause of the peer. */
+  get roundTripMs(): number {
+    return Math.min(this.#previousStepMs, this.#dialStopwatch?.elapsedMs ?? 0);
   }
 
   get peerIsNode(): boolean {
@@ -107,8 +115,7 @@ export class Dialer {
     if (this.#dialStopwatch === null) return false;
     this.#dialStopwatch.step(now);
     const rounds = Math.floor(this.#slowDials / this.#config.endpoints);
-    // On a slow network, a dial may take twice as long as the last successful one.
-    const limitMs = Math.max(DIAL_TIMEOUT_MS_MIN * 2 ** rounds, 2 * this.#lastDialDurationMs);
+    const limitMs = connectTimeoutMs(DIAL_TIMEOUT_MS_MIN * 2 ** rounds, this.#lastGreetingMs);
     if (!this.#dialStopwatch.hasReached(limitMs)) return false;
     this.#slowDials += 1;
     return true;
@@ -125,13 +132,20 @@ export class Dialer {
     this.#ports.dial(this.#endpointIndex);
   }
 
+  /** Restarts the timeout of a dial, because the peer has completed a step of the handshake. */
+  advanceHandshake(now: number): void {
+    if (this.#phase !== 'dialing' || this.#dialStopwatch === null) return;
+    this.#previousStepMs = this.#dialStopwatch.elapsedMs;
+    this.#dialStopwatch = new Stopwatch(now);
+  }
+
   onConnected({ nodeId, hasLocalSessions = false }: Welcome): void {
     this.#peerHasLocalSessions = hasLocalSessions;
     this.#phase = 'up';
     this.#peerNodeId = nodeId;
     this.#failedDials = 0;
     this.#slowDials = 0;
-    this.#lastDialDurationMs = this.#dialStopwatch?.elapsedMs ?? 0;
+    this.#lastGreetingMs = this.#dialStopwatch?.elapsedMs ?? 0;
   }
 
   /** The next endpoint is dialled at `dueAt`, after at least `pauseMsMin`. With `prefersSame`, the lost one comes first. */

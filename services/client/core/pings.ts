@@ -29,7 +29,9 @@ export class Pings {
   /** Multiplies the timeout. It doubles after each timeout, so that a slow network causes no endless failovers. */
   #backoffFactor = 1;
 
-  onConnected(now: number): void {
+  /** `rttMs` is the round trip that the handshake has measured. */
+  onConnected(rttMs: number, now: number): void {
+    this.#recordRtt(rttMs, now);
     this.#connectedAt = now;
     this.restart(now);
   }
@@ -44,10 +46,7 @@ export class Pings {
   onReply(now: number): void {
     const stopwatch = this.#pendingPing?.stopwatch;
     stopwatch?.step(now);
-    if (stopwatch !== undefined && stopwatch.elapsedMs > this.#decayedPeakRttMs(now)) {
-      this.#peakRttMs = stopwatch.elapsedMs;
-      this.#peakRttAt = now;
-    }
+    if (stopwatch !== undefined) this.#recordRtt(stopwatch.elapsedMs, now);
     const backoffResetAt =
       this.#connectedAt + BACKOFF_RESET_TIMEOUTS * TIMEOUT_MS_MIN * this.#backoffFactor;
     if (now >= backoffResetAt) this.#backoffFactor = 1;
@@ -79,6 +78,12 @@ export class Pings {
     if (!stopwatch.hasReached(timeoutMs)) return false;
     this.#backoffFactor = Math.min(2 * this.#backoffFactor, TIMEOUT_MS_MAX / TIMEOUT_MS_MIN);
     return true;
+  }
+
+  #recordRtt(rttMs: number, now: number): void {
+    if (rttMs <= this.#decayedPeakRttMs(now)) return;
+    this.#peakRttMs = rttMs;
+    this.#peakRttAt = now;
   }
 
   /** The peak decays over time, so that one slow answer does not lengthen the timeout forever. */

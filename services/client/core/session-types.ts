@@ -91,7 +91,7 @@ export type SessionEvent =
   | { readonly type: 'connected'; readonly welcome: Welcome }
   /** The connection or the dial has ended. `rejected` means a permanent refusal (wrong cluster or protocol). */
   | { readonly type: 'lost'; readonly reason: string; readonly rejected: boolean }
-  /** Part of a large message has arrived, which shows that the server is alive. */
+  /** Part of the handshake or of a large message has arrived, which shows that the server is alive. */
   | { readonly type: 'receiving' }
   | { readonly type: 'replies'; readonly replies: readonly Reply[] }
   /** Refuses new calls, waits for the pending ones, ends the session and the connection, and calls `closed()`. */

@@ -152,6 +152,7 @@ export class ClientSession {
         this.#receiveReplies(event.replies, now);
         break;
       case 'receiving':
+        this.#dialer.advanceHandshake(now);
         this.#pings.restart(now);
         this.#outgoing.quietSince = now;
         break;
@@ -228,7 +229,7 @@ export class ClientSession {
 
   #onConnected(welcome: Welcome, now: number): void {
     this.#isolatedSince = null;
-    this.#pings.onConnected(now);
+    this.#pings.onConnected(this.#dialer.roundTripMs, now);
     this.#dialer.onConnected(welcome);
     this.#outgoing.connected(welcome);
     this.#writeSession.setIdleTimeout(welcome.sessionTimeoutMs);

@@ -143,3 +143,32 @@ test('a client with one endpoint stays there, and sends no ping', () => {
   bench.pass(20_000);
   expect([bench.hangUps, bench.dials, bench.take().filter(isPing)]).toEqual([0, [0], []]);
 });
+
+test('with TLS and a round trip of 600 ms, the first dial and the first ping succeed', () => {
+  const bench = new Bench({ endpoints: 2 });
+  bench.read(1);
+  for (let step = 0; step < 3; step += 1) {
+    bench.pass(600);
+    bench.handle({ type: 'receiving' });
+  }
+  bench.pass(600);
+  bench.connected();
+  bench.pass(800);
+  expect([bench.dials, bench.take().some(isPing)]).toEqual([[0], true]);
+});
+
+test('a frozen proxy, whose host still accepts connections, is left after 0.7 s', () => {
+  const bench = new Bench({ endpoints: 2 });
+  bench.read(1);
+  bench.handle({ type: 'receiving' });
+  bench.pass(700);
+  expect(bench.dials).toEqual([0, 1]);
+});
+
+test('opening the session may take as long as the waiting write with the longest timeout', () => {
+  const bench = new Bench({ timeoutMs: 1_000 });
+  bench.write(1);
+  bench.write(2, 60_000);
+  bench.connected();
+  expect(bench.take()).toMatchObject([{ kind: RequestKind.openSession, timeoutMs: 59_750 }]);
+});

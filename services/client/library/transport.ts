@@ -2,19 +2,21 @@
  * A transport opens links for `Calls`; a link is one session stream to a proxy or node. Programs use the network
  * transport below. A proxy, which calls its own router, and the tests have transports in memory.
  */
+import { ConnectTimeout } from '../../../core/failure-detector/connect-timeout.js';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import { PeerKind } from '../../../proto/generated/relevo/v1/session.js';
 import { dialSession, type SessionEvents } from '../../../runtime/rpc/session/dial.js';
+import { GREETING_TIMEOUT_MS } from '../../../runtime/rpc/transport/channel-options.js';
 import type { Reply, Request, Welcome } from '../../../core/session/frames.js';
 import { PROGRAM, greetingVersions } from '../../../core/session/versions.js';
 
-/** The events of a link: `connected` is the first, `lost` the last. None is called before `dial` has returned. */
+/** The events of a link: replies come between `connected` and `lost`. None is called before `dial` has returned. */
 export interface LinkEvents {
   connected(welcome: Welcome): void;
   /** `rejected` means that the other side refused us, and would do so again. This is not called after `close()`. */
   lost(reason: string, rejected: boolean): void;
   replies(replies: readonly Reply[]): void;
-  /** Part of a large message has arrived, which shows that the server is alive. */
+  /** Part of the handshake or of a large message has arrived, which shows that the server is alive. */
   receiving?(): void;
 }
 
@@ -39,9 +41,11 @@ export function networkTransport(
 ): Transport {
   const kind = PeerKind.PEER_KIND_CLIENT;
   const greeting = { ...greetingVersions(PROGRAM), kind, clusterId, name };
+  const timeout = new ConnectTimeout(GREETING_TIMEOUT_MS);
   return {
     dial: (endpoint, events) => {
       const handlers: SessionEvents = {
+        connecting: () => events.receiving?.(),
         connected: (welcome) => events.connected(welcome),
         lost: (end) => events.lost(end.message, end.rejected),
         replies: (replies) => events.replies(replies),
@@ -49,7 +53,7 @@ export function networkTransport(
         // Nodes send their state only to proxies.
         state: () => undefined,
       };
-      return dialSession(endpoint, greeting, handlers, { identity });
+      return dialSession(endpoint, greeting, handlers, { identity, timeout });
     },
     close: () => identity?.close(),
   };

@@ -61,6 +61,19 @@ needsEtcd('one member', () => {
     expect(lock.signal.aborted).toBe(false);
   });
 
+  test('a proxy and doctor reach a member that needs 3.3 s for each new connection', async () => {
+    const relay = await Relay.open(bare());
+    relay.silenceMs = 3_300;
+    const settings = { BACKEND: `etcd://${relay.address}`, FAST_HTTP2: 'false' };
+    const [proxy, doctor] = await Promise.all([
+      addProxy(settings),
+      relevo('doctor --as proxy', settings),
+    ]);
+    const client = await connect({}, proxy.address);
+    expect(await client.get('missing').finally(() => relay.close())).toBeNull();
+    expect(doctor.stdout).toContain(`etcd ${etcd().version}`);
+  });
+
   test('after a reset, a client with two proxies gets its answer from the one that has it', async () => {
     const relay = await Relay.open(endpoint());
     const [client, witness] = [

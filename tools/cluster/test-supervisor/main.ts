@@ -100,7 +100,13 @@ async function waitForRecovery(cluster: Cluster): Promise<void> {
   // The proxy may still report the state before the fault, so this also asks the nodes.
   const isReady = async (): Promise<boolean> => {
     await cluster.waitUntilReady();
-    return (await findReadinessProblemOverHttp('127.0.0.1', runningNodes(cluster))) === null;
+    return (
+      (await findReadinessProblemOverHttp(
+        '127.0.0.1',
+        runningNodes(cluster),
+        cluster.failoverTimeoutMs,
+      )) === null
+    );
   };
   await until('all running nodes are ready', isReady, cluster.failoverTimeoutMs);
 }

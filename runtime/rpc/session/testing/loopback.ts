@@ -1,4 +1,5 @@
 /** A session server and its callers in one process, over real sockets. The tests in this folder use it. */
+import type { TlsIdentity } from '../../../tls/index.js';
 import { Journal } from '../../transport/testing/journal.js';
 import { SERVER_OPTIONS, SESSION_LIMITS } from '../../server/port-options.js';
 import type { StreamEnd } from '../../transport/stream-end.js';
@@ -108,10 +109,12 @@ export function closeLater(close: () => void): void {
 export async function serve({
   memoryBytes = 2 ** 30,
   greetingTimeoutMs,
-}: { memoryBytes?: number; greetingTimeoutMs?: number } = {}) {
+  identity = null,
+}: { identity?: TlsIdentity | null; memoryBytes?: number; greetingTimeoutMs?: number } = {}) {
   const server = new GrpcServer(SERVER_OPTIONS, {
     limits: { ...SESSION_LIMITS, connectionsMax: 100 },
     memory: new ClientMemory(memoryBytes),
+    identity,
   });
   const journal = new Journal<ServerEntry>();
   serveSession(

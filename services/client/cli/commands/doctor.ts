@@ -44,7 +44,6 @@ import type { Command } from '../command.js';
 
 const ROLES: readonly HostRole[] = ['node', 'proxy', 'client'];
 const NODE_MAJOR_MIN = 20;
-const STATUS_TIMEOUT_MS = 3_000;
 
 type DoctorOptions = Partial<Record<'as' | 'endpoints' | 'node', string>>;
 
@@ -181,9 +180,12 @@ async function queryTargets(
   if (profiles instanceof TlsProblem) return null;
   try {
     const readers = plan.addresses.map((address) => {
-      return invocation.cli.openStatus([address], profiles.client, plan.clusterId);
+      return {
+        address,
+        reader: invocation.cli.openStatus([address], profiles.client, plan.clusterId),
+      };
     });
-    return await Promise.all(readers.map((reader) => queryStatus(reader, STATUS_TIMEOUT_MS)));
+    return await Promise.all(readers.map(({ reader, address }) => queryStatus(reader, address)));
   } catch (error) {
     if (error instanceof TlsProblem) return null;
     throw error;

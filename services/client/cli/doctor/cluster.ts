@@ -24,6 +24,7 @@ import { ExitCode, exitCodeForHealth } from '../exit-code.js';
 import { findVersionConflict } from '../cluster/compatibility.js';
 import type { StatusReader } from '../environment.js';
 import { badFinding, warnFinding, okFinding, type Finding } from './finding.js';
+import { retryIfSlow } from './slow-server.js';
 
 const CLOCK_SKEW_MS_MAX = 2_000;
 
@@ -39,14 +40,16 @@ export interface Answer {
   readonly aheadMs: number;
 }
 
-/** Reads the status once and closes the connection. It never rejects. */
-export async function queryStatus(status: StatusReader, timeoutMs: number): Promise<Answer> {
-  const sentAt = Date.now();
+/** Reads the status and closes the connection. It never rejects. */
+export async function queryStatus(status: StatusReader, address: string): Promise<Answer> {
   try {
-    const view = await status.read(timeoutMs);
-    // As in NTP, this assumes that the process read its clock in the middle of the round trip.
-    const aheadMs = view.clockMs - (sentAt + Date.now()) / 2;
-    return { view, failure: '', aheadMs };
+    return await retryIfSlow(address, async (timeoutMs) => {
+      const sentAt = Date.now();
+      const view = await status.read(timeoutMs);
+      // As in NTP, this assumes that the process read its clock in the middle of the round trip.
+      const aheadMs = view.clockMs - (sentAt + Date.now()) / 2;
+      return { view, failure: '', aheadMs };
+    });
   } catch (error) {
     const failure = error instanceof Error ? error.message : String(error);
     return { view: null, failure, aheadMs: 0 };

@@ -15,8 +15,7 @@ import { metadataOf } from '../../../../runtime/rpc/caller.js';
 import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
 import { loadIdentity } from '../../library/tls.js';
 import { badFinding, okFinding, type Finding } from './finding.js';
-
-const CALL_TIMEOUT_MS = 3_000;
+import { retryIfSlow } from './slow-server.js';
 
 /** Throws a TlsProblem if the certificates for etcd are not valid. */
 export async function checkEtcdMember(
@@ -27,8 +26,11 @@ export async function checkEtcdMember(
   const identity = tls && loadIdentity(tls);
   const client = adminClient(address, identity);
   try {
-    const login = user && (await call(client, 'Authenticate', user).catch(nullWithoutUsers));
-    const { version, errors } = await call(client, 'Status', {}, login?.token);
+    const { version, errors } = await retryIfSlow(address, async (timeoutMs) => {
+      const login =
+        user && (await call(client, 'Authenticate', user, timeoutMs).catch(nullWithoutUsers));
+      return call(client, 'Status', {}, timeoutMs, login?.token);
+    });
     // The errors are the alarms, and the lack of a leader.
     const seen = printable([`etcd ${version}`, ...errors].join(', '));
     return errors.length === 0
@@ -52,11 +54,12 @@ async function call<Name extends 'Authenticate' | 'Status'>(
   client: Client,
   name: Name,
   request: NewRequest<Name>,
+  timeoutMs: number,
   token?: string,
 ): Promise<ResponseOf<Name>> {
   const method: Method = METHODS[name];
   const message = encode(method.request, request);
-  const options = { deadline: Date.now() + CALL_TIMEOUT_MS };
+  const options = { deadline: Date.now() + timeoutMs };
   const response = await new Promise<Uint8Array>((resolve, reject) => {
     client.makeUnaryRequest(
       method.path,

@@ -6,6 +6,7 @@ import {
   createPeerServer,
 } from '../../../../runtime/rpc/peer/index.js';
 import { AdminService, type MemberList } from '../../../../proto/generated/relevo/v1/admin.js';
+import { Relay } from '../../../../testing/etcd/relay.js';
 import { findCluster } from './find-cluster.js';
 
 const servers: GrpcServer[] = [];
@@ -77,4 +78,12 @@ test('with CLUSTER_STATE=existing, a node waits until another one answers, and s
   });
   expect(await found).toEqual({ clusterId: 'shop-0000000a', voters: [1, 2, 5] });
   expect(lines).toEqual(['warn looks-for-its-cluster']);
+});
+
+test('a node does not form a second cluster because the first one answers slowly', async () => {
+  const relay = await Relay.open(`127.0.0.1:${await answering('shop-0000000a', 7)}`);
+  relay.silenceMs = 300;
+  const config = configOf([Number(relay.address.split(':')[1])]);
+  const found = await findCluster(config, null, noLog, 250).finally(() => relay.close());
+  expect(found.clusterId).toBe('shop-0000000a');
 });

@@ -3,9 +3,12 @@
  * the setting NODES, so that it joins their cluster instead of forming a second one.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { status } from '@grpc/grpc-js';
+import { ConnectTimeout } from '../../../../core/failure-detector/connect-timeout.js';
 import { endpointText, type NodeConfig } from '../../../../runtime/config/index.js';
 import { nodeId, type Entry, type NodeId } from '../../../../core/raft/index.js';
 import { listMembers } from '../../../../runtime/rpc/admin/admin.js';
+import { isPortOpen } from '../../../../runtime/rpc/transport/port-probe.js';
 import { StartRefused } from '../../../../runtime/lifecycle/index.js';
 import { clusterNameOf } from '../../../../core/session/cluster-id.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
@@ -18,8 +21,10 @@ export interface FoundCluster {
   readonly voters: readonly NodeId[];
 }
 
-/** It is short because, in a new cluster, all nodes ask at the same time and none can answer yet. */
+/** The first `ConnectTimeout`. It is short, because the other hosts of a new cluster may not exist yet. */
 const QUERY_TIMEOUT_MS = 1_000;
+/** These take 31 s together. A frozen node must not prevent the start of the others. */
+const SLOW_ATTEMPTS_MAX = 5;
 const RETRY_MS = 1_000;
 
 /**
@@ -87,23 +92,36 @@ export function refuseSingleNodeData(
   );
 }
 
+/** Returns null if no node has data. It asks slow nodes again, because their silence does not show that. */
 async function askNodes(
   { nodeId: self, nodes }: NodeConfig,
   tlsIdentity: TlsIdentity | null,
-  timeoutMs: number,
+  firstTimeoutMs: number,
 ): Promise<FoundCluster | null> {
   const others = nodes.filter(({ id }) => id !== self);
-  const answers = await Promise.all(
-    others.map(({ host, port }) =>
-      listMembers(endpointText(host, port), tlsIdentity, timeoutMs).catch(() => null),
-    ),
-  );
-  // The node with the longest log is assumed to be the most up to date.
-  const [newest] = answers
-    .filter((answer) => answer !== null && answer.lastIndex > 0)
-    .sort((a, b) => (b?.lastIndex ?? 0) - (a?.lastIndex ?? 0));
-  if (!newest) return null;
-  return { clusterId: newest.clusterId, voters: newest.firstVoters.map(nodeId) };
+  const timeout = new ConnectTimeout(firstTimeoutMs);
+  for (let attempt = 0; attempt < SLOW_ATTEMPTS_MAX; attempt += 1) {
+    const timedOut: string[] = [];
+    const answers = await Promise.all(
+      others.map(({ host, port }) => {
+        const address = endpointText(host, port);
+        return listMembers(address, tlsIdentity, timeout.ms).catch((error: unknown) => {
+          if ((error as { code?: status }).code === status.DEADLINE_EXCEEDED)
+            timedOut.push(address);
+          return null;
+        });
+      }),
+    );
+    // The node with the longest log is assumed to be the most up to date.
+    const [newest] = answers
+      .filter((answer) => answer !== null && answer.lastIndex > 0)
+      .sort((a, b) => (b?.lastIndex ?? 0) - (a?.lastIndex ?? 0));
+    if (newest) return { clusterId: newest.clusterId, voters: newest.firstVoters.map(nodeId) };
+    const areOpen = await Promise.all(timedOut.map((address) => isPortOpen(address)));
+    if (!areOpen.includes(true)) break;
+    timeout.record(timeout.ms);
+  }
+  return null;
 }
 
 function checkClusterName({ clusterName, nodeList }: NodeConfig, clusterId: string): void {

@@ -238,8 +238,8 @@ export class Peers {
       const expectsIncoming = isMember(raft.membership, nodeId(this.#config.nodeId));
       if (own === null || !expectsIncoming || this.#isRejected(nodeId(node))) return [];
       const incoming =
-        `this node reaches ${name}, but ${name} does not reach ${endpointText(own.host, own.peerPort)}. Allow TCP ` +
-        `port ${own.peerPort} in the firewall or security group of this host, and check that address`;
+        `this node reaches ${name}, but ${name} does not reach ${endpointText(own.host, own.peerPort)} yet. ` +
+        `If this lasts, the log of ${name} and \`relevo doctor\` name the cause`;
       return [{ node, name, destinations: [], failure, incoming }];
     });
   }

@@ -9,6 +9,7 @@ import {
   type ChannelOptions,
   type ClientReadableStream,
 } from '@grpc/grpc-js';
+import { ConnectTimeout } from '../../../../core/failure-detector/connect-timeout.js';
 import { RECORDS_PREFIX } from '../../../../core/api/reserved.js';
 import { METHODS, methodWithNumber, type MethodName } from '../../../../core/api/methods.js';
 import {
@@ -64,6 +65,7 @@ import {
   WriteTarget,
   type WriteSessions,
 } from './write-sessions.js';
+import { isPortOpen } from '../../../../runtime/rpc/transport/port-probe.js';
 import type { Log } from '../../../../runtime/telemetry/index.js';
 import type { ClientMemory } from '../../../../core/memory/client-memory.js';
 
@@ -139,6 +141,7 @@ export class EtcdMember {
   /** The number of polls that have timed out since the member last answered anything. */
   #pollTimeouts = 0;
   readonly #electionWatch = new ElectionWatch();
+  readonly #dialTimeout = new ConnectTimeout(DIAL_TIMEOUT_MS);
   #backoffDoublings = 0;
   #isClosed = false;
   /** The last error of a poll, so that it is logged only once. */
@@ -169,10 +172,23 @@ export class EtcdMember {
     const client = openClient(Client, this.address, tlsOptions, this.#cluster.hostNames, OPTIONS);
     this.#client = client;
     this.#seenBeforeDial = this.#cluster.history.seen;
-    // The poll also runs if the channel is not ready. It then fails at once, and its error has the reason.
-    client.waitForReady(Date.now() + DIAL_TIMEOUT_MS, () => {
-      if (this.#client === client) void this.#poll(client);
+    const startedAt = performance.now();
+    // The poll also runs if the channel is not ready. Its error then has the reason.
+    client.waitForReady(Date.now() + this.#dialTimeout.ms, () => {
+      if (this.#client !== client) return;
+      void this.#recordDial(client, performance.now() - startedAt);
+      void this.#poll(client);
     });
+  }
+
+  /** Gives a slow member more time for the next dial, but not one that refuses or has vanished. */
+  async #recordDial(client: Client, waitMs: number): Promise<void> {
+    const state = client.getChannel().getConnectivityState(/* tryToConnect */ false);
+    const isAlive =
+      state === connectivityState.CONNECTING
+        ? await isPortOpen(this.address, this.#cluster.hostNames)
+        : state === connectivityState.READY;
+    this.#dialTimeout.record(isAlive ? waitMs : 0);
   }
 
   close(): void {
@@ -274,6 +290,7 @@ export class EtcdMember {
       names: this.#cluster.hostNames,
       messageBytesMax: Infinity,
       keepaliveMs,
+      handshakeMs: this.#dialTimeout.ms,
     });
   }
 

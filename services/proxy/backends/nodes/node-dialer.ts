@@ -2,6 +2,7 @@
  * Keeps a session stream open to one node. `Nodes` has one dialer per node. The dialer verifies that the expected node
  * answers at the address. When the stream breaks, it reconnects: first at once, and then with exponential backoff.
  */
+import { ConnectTimeout } from '../../../../core/failure-detector/connect-timeout.js';
 import {
   dialSession,
   type HostNames,
@@ -10,6 +11,7 @@ import {
   type SessionEvents,
 } from '../../../../runtime/rpc/session/index.js';
 import { dialFastStream } from '../../../../runtime/rpc/http2/dial-fast-stream.js';
+import { GREETING_TIMEOUT_MS } from '../../../../runtime/rpc/transport/channel-options.js';
 import type { NodeState, Welcome } from '../../../../core/session/frames.js';
 import type { DialFailure } from '../../../../core/diagnostics/outage.js';
 import { PROGRAM, greetingVersions } from '../../../../core/session/versions.js';
@@ -23,7 +25,7 @@ const BACKOFF_MS_MAX = 250;
 const REJECTED_DELAY_MS = 2_000;
 
 /** The events of the stream, from the time when the expected node has answered. */
-type NodeEvents = Omit<Required<SessionEvents>, 'lost'> & {
+type NodeEvents = Omit<Required<SessionEvents>, 'connecting' | 'lost'> & {
   readonly lost: (reason: string) => void;
 };
 
@@ -44,6 +46,7 @@ export class NodeDialer {
   #address = '';
   readonly #events: NodeEvents;
   readonly #log: Log;
+  readonly #timeout = new ConnectTimeout(GREETING_TIMEOUT_MS);
   /** The current stream. It is null between two attempts. */
   stream: DialedSession | null = null;
   #redialTimer: NodeJS.Timeout | undefined;
@@ -78,7 +81,7 @@ export class NodeDialer {
     const events: SessionEvents = {
       ...this.#events,
       connected: (welcome) => this.#onWelcome(welcome),
-      lost: (end) => this.#onLost(end.message, end.rejected),
+      lost: (end) => this.#onLost(end.message, end.rejected, end.timedOut),
       state: (state) => this.#onState(state),
     };
     const { config, addresses, clusterId, identity, names } = this.#options;
@@ -88,7 +91,12 @@ export class NodeDialer {
     const kind = PeerKind.PEER_KIND_PROXY;
     const greeting = { ...greetingVersions(PROGRAM), kind, name, clusterId: clusterId() };
     const dial = fastHttp2 ? dialFastStream : undefined;
-    this.stream = dialSession(this.#address, greeting, events, { identity, names, dial });
+    this.stream = dialSession(this.#address, greeting, events, {
+      identity,
+      names,
+      dial,
+      timeout: this.#timeout,
+    });
   }
 
   close(): void {
@@ -137,7 +145,7 @@ export class NodeDialer {
     );
   }
 
-  #onLost(message: string, rejected: boolean): void {
+  #onLost(message: string, rejected: boolean, isTimeout = false): void {
     this.stream = null;
     this.#unexpectedNodeId = null;
     if (this.isUp) {
@@ -154,7 +162,7 @@ export class NodeDialer {
     }
     const count = (this.#failure?.count ?? 0) + 1;
     this.failuresTotal += 1;
-    this.#failure = { message, isRejection: rejected, count };
+    this.#failure = { message, isRejection: rejected, isTimeout, count };
     const delayMs = rejected ? REJECTED_DELAY_MS : backoffMs(count);
     this.#redialTimer = setTimeout(() => this.dial(), delayMs);
   }

@@ -193,7 +193,7 @@ describe('callers without a verified login', () => {
     server.pass(CHECK_MS);
     const client = server.connect(STRANGER);
     client.send(1_000);
-    client.send(1, { caller: USER }, 1_001);
+    client.send(1, { caller: { ...STRANGER, token: USER.token } }, 1_001);
     server.pass(CHECK_MS);
     expect(client.admitted.at(-1)?.id).toBeLessThan(1_000);
   });

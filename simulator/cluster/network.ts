@@ -4,6 +4,7 @@
  * one direction of a link is cut, its messages wait (TCP sends them again) until the link is restored or keepalive ends
  * the stream.
  */
+import type { PeerRefusal } from '../../services/node/core/removal.js';
 import type { EventQueue } from './event-queue.js';
 import type { Random } from './random.js';
 
@@ -52,7 +53,7 @@ export interface Stream<WireMessage> {
   readonly greeting: WireMessage;
   answer: WireMessage | null;
   /** Why the other side rejected the dialler; null: it did not, or was not reached. */
-  refusal: string | null;
+  refusal: PeerRefusal | null;
   phase: 'dialling' | 'accepted' | 'open' | 'broken';
   /** Whether each side knows that the stream has ended. */
   readonly over: [boolean, boolean];

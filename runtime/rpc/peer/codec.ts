@@ -20,7 +20,7 @@ import { encode, encodedBytes, Reader } from '../transport/generated-codecs.js';
 /** A message between nodes in its generated form: a term, and one of the kinds of message. */
 export type Envelope = PeerMessage;
 
-const GREETING_BYTES_MAX = 64 * 1024;
+export const GREETING_BYTES_MAX = 64 * 1024;
 /** `decodedBytes` counts about 4 KiB for a forwarded request that has all its fields. So a full batch of them passes. */
 const DECODED_BATCH_BYTES_MAX = BATCH_ITEMS_MAX * 4 * 1024;
 
@@ -30,6 +30,10 @@ export const encodePeerGreeting = (greeting: PeerGreeting): Buffer =>
 
 /** Encodes the only message of the node that accepts a stream. */
 export const encodePeerAnswer = (greeting: PeerGreeting): Buffer => encode(PeerGreeting, greeting);
+
+/** The reverse of `encodePeerAnswer`. Throws if the answer is malformed or too long. */
+export const decodePeerAnswer = (answer: Buffer): PeerGreeting =>
+  decodeGreeting(PeerGreeting, answer, GREETING_BYTES_MAX);
 
 /** The encoded size of an envelope, without its tag and length. */
 export const envelopeBytes = (envelope: Envelope): number => encodedBytes(PeerMessage, envelope);

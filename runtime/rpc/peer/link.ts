@@ -7,13 +7,19 @@
 import { status } from '@grpc/grpc-js';
 import type { DialFailure } from '../../../core/diagnostics/outage.js';
 import type { TlsIdentity } from '../../tls/index.js';
-import { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
+import type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { streamEnd, type StreamEnd } from '../transport/stream-end.js';
 import { HOST_NAMES, type HostNames } from '../transport/host-names.js';
 import type { MessageStream } from '../transport/message-stream.js';
 import { dialStream } from '../transport/dial-stream.js';
 import { peerTlsOptions } from '../transport/client-tls.js';
-import { encodeEnvelopes, encodePeerGreeting, envelopeBytes, type Envelope } from './codec.js';
+import {
+  decodePeerAnswer,
+  encodeEnvelopes,
+  encodePeerGreeting,
+  envelopeBytes,
+  type Envelope,
+} from './codec.js';
 import { greetingMismatch } from './greeting.js';
 import { NO_MEMBER, PEER_PATH } from './server.js';
 
@@ -35,7 +41,7 @@ export interface PeerLinkEvents {
   lost(loss: PeerLoss): void;
   /**
    * The peer has rejected this node, or is not the expected node. The link retries slowly, and does not repeat the same
-   * report. `isNoMember` is true if the peer is the leader, and this node is not a member of its cluster.
+   * report. `isNoMember` is true if the peer says that it leads, and that this node is not a member.
    */
   refused(message: string, isNoMember: boolean): void;
 }
@@ -189,7 +195,7 @@ export class PeerLink {
   #receiveGreeting(stream: MessageStream<Envelope>, ours: PeerGreeting, message: Buffer): void {
     let theirs: PeerGreeting;
     try {
-      theirs = PeerGreeting.decode(message);
+      theirs = decodePeerAnswer(message);
     } catch (error) {
       const details = `its greeting is malformed (${(error as Error).message})`;
       stream.lose({ code: status.INTERNAL, details });

@@ -1,9 +1,10 @@
 import { once } from 'node:events';
-import { constants } from 'node:http2';
+import { connect, constants } from 'node:http2';
 import { createServer, type AddressInfo } from 'node:net';
 import { Client, credentials, status } from '@grpc/grpc-js';
 import { goAwayBytes } from '../server/protocol-detection.js';
 import { PEER_PORT_LIMITS, type PeerGreeting, servePeers, createPeerServer } from './index.js';
+import { PEER_PATH } from './server.js';
 import {
   cleanUp,
   cleanups,
@@ -79,7 +80,6 @@ describe('a lost stream', () => {
     servePeers(server, {
       greeting: () => greetingOf(2, 0, { incarnation }),
       refusal: () => null,
-      exclusion: () => null,
       opened: () => undefined,
       messages: () => undefined,
       closed: () => undefined,
@@ -183,7 +183,7 @@ describe('greetings that do not match are refused on both sides, with both value
 
   test('a node that is no member learns that from the status, unlike other refusals', async () => {
     const text = 'node 1 is not a member of this cluster';
-    const excluding = await listen({}, 0, undefined, ({ nodeId }) => (nodeId === 1 ? text : null));
+    const excluding = await listen({}, 0, () => text, true);
     const refusing = await listen({}, 0, () => text);
     const excluded = await linkTo(excluding.address).first('refused');
     const refused = await linkTo(refusing.address).first('refused');
@@ -242,6 +242,24 @@ describe('bad input', () => {
     expect(malformed).toMatchObject({ code: status.INVALID_ARGUMENT });
     expect(malformed.details).toMatch(/malformed .*peer\.proto/);
     expect(late).toMatchObject({ code: status.DEADLINE_EXCEEDED });
+  });
+
+  test('a first message that is longer than a greeting is refused before it is complete', async () => {
+    const { address, journal } = await listen();
+    const session = connect(`http://${address}`).on('error', () => undefined);
+    cleanups.push(() => session.destroy());
+    const start = Buffer.alloc(70_000);
+    start.writeUInt32BE(100_000_000, 1);
+    session
+      .request({ ':method': 'POST', ':path': PEER_PATH, 'content-type': 'application/grpc' })
+      .on('error', () => undefined)
+      .write(start);
+    expect(await journal.until((all) => all.length > 0)).toEqual([
+      {
+        type: 'refused',
+        message: 'a peer may send only 65536 bytes before its greeting is accepted',
+      },
+    ]);
   });
 
   test('a malformed message ends its own stream alone', async () => {

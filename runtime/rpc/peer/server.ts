@@ -4,17 +4,18 @@
  */
 import { type Server, status } from '@grpc/grpc-js';
 import type { PeerGreeting, PeerMessages } from '../../../proto/generated/relevo/v1/peer.js';
+import { http2StreamOf } from '../limits/limit-interceptor.js';
 import { GrpcServer, type GrpcServerOptions } from '../server/grpc-server.js';
 import { PEER_SERVER_OPTIONS } from '../server/port-options.js';
 import { GREETING_TIMEOUT_MS } from '../transport/channel-options.js';
 import type { MessageStream } from '../transport/message-stream.js';
 import { answerStream, type IncomingCall, streamService } from '../server/answer-stream.js';
-import { decodeBatch, encodePeerAnswer, type Envelope } from './codec.js';
+import { decodeBatch, encodePeerAnswer, GREETING_BYTES_MAX, type Envelope } from './codec.js';
 import { greetingMismatch } from './greeting.js';
 
 export const PEER_PATH = '/relevo.v1.Peer/Connect';
 /**
- * The status with which a leader rejects a node that is not a member. That node then stops, so gRPC itself must never
+ * The status with which a leader rejects a node that is not a member. That node may then stop, so gRPC itself must never
  * generate this status. This rules out PERMISSION_DENIED, which gRPC generates when the other side requires TLS.
  */
 export const NO_MEMBER: number = status.NOT_FOUND;
@@ -22,10 +23,8 @@ export const NO_MEMBER: number = status.NOT_FOUND;
 export interface PeerServerHandler {
   /** This node's own greeting. The server fills in `toNodeId`. */
   greeting(): PeerGreeting;
-  /** Returns null to accept the peer, else the reason: a sentence with the mismatch and its remedy. */
-  refusal(greeting: PeerGreeting): string | null;
-  /** Returns an error message if the peer is not a member, or else null. Such a peer stops, or waits until it is added. */
-  exclusion(greeting: PeerGreeting): string | null;
+  /** Returns null to accept the peer, else the reason. With `isRemoval`, the peer gets the status NO_MEMBER. */
+  refusal(greeting: PeerGreeting): { readonly message: string; readonly isRemoval: boolean } | null;
   opened(greeting: PeerGreeting): void;
   /** Receives messages in the order in which the peer sent them. Their bytes are views of one received message. */
   messages(peerId: number, messages: Envelope[]): void;
@@ -91,9 +90,22 @@ export function servePeers(
           handler.closed(peerId);
         },
       });
+      limitFirstMessage(service, stream, call);
     },
   });
   return (peerId) => streams.get(peerId)?.end();
+}
+
+/** A peer waits for the answer to its greeting. So a caller that sends more is refused while its bytes still arrive. */
+function limitFirstMessage(service: Service, stream: PeerStream, call: IncomingCall): void {
+  let bytes = 0;
+  http2StreamOf(call).on('data', ({ length }: Buffer) => {
+    if (stream.isGreeted || stream.isOver) return;
+    bytes += length;
+    if (bytes <= GREETING_BYTES_MAX) return;
+    const text = `a peer may send only ${GREETING_BYTES_MAX} bytes before its greeting is accepted`;
+    refuse(service, stream, status.INVALID_ARGUMENT, text);
+  });
 }
 
 /** Decodes a message. If it is malformed, this ends the stream and returns null. */
@@ -132,10 +144,13 @@ function acceptGreeting(
     return refuse(service, stream, status.UNAUTHENTICATED, text);
   }
   const ours = { ...handler.greeting(), toNodeId: nodeId };
-  const mismatch = greetingMismatch(theirs, ours) ?? handler.refusal(theirs);
+  const mismatch = greetingMismatch(theirs, ours);
   if (mismatch !== null) return refuse(service, stream, status.FAILED_PRECONDITION, mismatch);
-  const exclusion = handler.exclusion(theirs);
-  if (exclusion !== null) return refuse(service, stream, NO_MEMBER, exclusion);
+  const refusal = handler.refusal(theirs);
+  if (refusal !== null) {
+    const code = refusal.isRemoval ? NO_MEMBER : status.FAILED_PRECONDITION;
+    return refuse(service, stream, code, refusal.message);
+  }
   const previousStream = streams.get(nodeId);
   // Register the new stream first, so that the end of the previous one is not reported as `closed`.
   streams.set(nodeId, stream);

@@ -2,6 +2,7 @@ import { encodeCommand, Store } from '../../../core/kv/index.js';
 import { logIndex, nodeId, term, type Entry, type NodeId } from '../../../core/raft/index.js';
 import { checkPeerRefusals } from './health/node-health.js';
 import { Members, type Directory } from './members.js';
+import type { PeerRefusal } from './removal.js';
 import type { ReplicaConfig } from './replica-config.js';
 
 const TWO = nodeId(2);
@@ -126,15 +127,16 @@ describe('whether the others let this node in', () => {
   const THREE = nodeId(3);
 
   test('those that refuse it matter once the others are no majority with it', () => {
-    const admissions = new Map<NodeId, string | null>();
-    admissions.set(TWO, 'its disk was wiped');
+    const admissions = new Map<NodeId, PeerRefusal | null>();
+    const wiped = { message: 'its disk was wiped', isRemoval: false };
+    admissions.set(TWO, wiped);
     expect(checkPeerRefusals(admissions, 3)).toMatchObject({
       code: 'refused',
       message: 'node 2 refuses it: its disk was wiped',
     });
     admissions.set(THREE, null);
     expect(checkPeerRefusals(admissions, 3)).toBeNull();
-    admissions.set(THREE, 'its disk was wiped');
+    admissions.set(THREE, wiped);
     expect(checkPeerRefusals(admissions, 3)).not.toBeNull();
     admissions.set(TWO, null);
     admissions.set(THREE, null);

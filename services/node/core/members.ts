@@ -204,12 +204,6 @@ export function checkOrigin({ epochs }: Store, peer: NodeId, { origin }: Directo
   );
 }
 
-/** Returns the message with which a leader rejects a node that is not a member. */
-export function notMemberText(node: NodeId, address: string): string {
-  const where = address === '' ? '' : `=${address}`;
-  return `node ${node} is not a member of this cluster; to add it, run: relevo member add ${node}${where}`;
-}
-
 function isAboutMembers({ body }: Entry): boolean {
   if (body.kind !== 'command') return body.kind === 'membership';
   return body.startsWith?.(RECORD_PREFIX) ?? body.text.startsWith(RECORD_PREFIX);

@@ -9,6 +9,7 @@ import type { NodeState, Reply, Request } from '../../../core/session/frames.js'
 import type { Disk, DiskCompletion, SnapshotHash } from '../../../core/storage/index.js';
 import type { Phrase } from '../../../core/events/phrase.js';
 import type { ClientMemory } from '../../../core/memory/client-memory.js';
+import type { PeerRefusal } from './removal.js';
 
 /**
  * Identifies the source of a request. The streams of clients and proxies have positive ids, which the process
@@ -176,7 +177,7 @@ export type ReplicaEvent =
       readonly formatMax: number;
     })
   /** A peer has answered this node's connection. `refusal` is null if it accepted this node. */
-  | { readonly type: 'peer-admission'; readonly peer: NodeId; readonly refusal: string | null }
+  | { readonly type: 'peer-admission'; readonly peer: NodeId; readonly refusal: PeerRefusal | null }
   /** A stream to or from this peer broke. The last messages, or the replies to them, may be lost. */
   | { readonly type: 'peer-broken'; readonly peer: NodeId }
   /** The peer's process has ended: after a broken connection, the next one was refused or reached a new process. */

@@ -57,6 +57,7 @@ import {
   restoreStore,
   type RecoveredReplica,
 } from './recovery.js';
+import { checkMembership, type PeerRefusal } from './removal.js';
 import {
   clientUnitsPerEvent,
   memoryOf,
@@ -320,6 +321,23 @@ export class Replica {
     return this.#members.isReplaying(this.store, isVoterOrLeader) ? null : refusal;
   }
 
+  /** Returns why a peer is refused as a stranger, or null. The answer changes with time, also for an open stream. */
+  checkMembership(peer: NodeId, address = ''): PeerRefusal | null {
+    return checkMembership(this.raft, this.#health.contactProblem === null, peer, address);
+  }
+
+  /** Returns why a peer may not open a stream with this greeting, or null if it may. */
+  checkGreeting(peer: NodeId, greeting: Directory & { address?: string }): PeerRefusal | null {
+    const message = this.checkDirectory(peer, greeting);
+    if (message !== null) return { message, isRemoval: false };
+    return this.checkMembership(peer, greeting.address);
+  }
+
+  /** The leader's message if this node was removed from the cluster, or null. The process must then stop. */
+  get removal(): string | null {
+    return this.#health.removal;
+  }
+
   /** What this node says about its data directory when it connects to a peer. */
   get directory(): Directory {
     return this.#members.ownDirectory(this.store, this.raft.membership);
@@ -342,11 +360,6 @@ export class Replica {
     return this.#members.describe(this.store, membership);
   }
 
-  /** Whether this node is the leader, and a majority confirmed it a moment ago. */
-  get isConfirmedLeader(): boolean {
-    return this.raft.role === 'leader' && this.#health.contactProblem === null;
-  }
-
   /** Whether this node has applied an entry of its term. A leader then has everything that was committed before it. */
   get caughtUp(): boolean {
     return this.raft.entryTerm(logIndex(this.store.appliedIndex)) === this.raft.term;
@@ -364,6 +377,7 @@ export class Replica {
         }
         return;
       case 'peer':
+        if (this.checkMembership(event.from) !== null) return;
         for (const message of event.messages) this.#onPeerMessage(event.from, message);
         return;
       case 'requests': {

@@ -198,8 +198,8 @@ export class SimulatedNode extends Process implements PeersOwner {
     const { greeting } = stream;
     if (greeting.type !== 'peer-greeting') return null;
     const answer = this.peers.accept(greeting);
-    stream.refusal = typeof answer === 'string' ? answer : null;
-    return typeof answer === 'string' ? null : answer;
+    stream.refusal = answer !== null && 'message' in answer ? answer : null;
+    return answer !== null && 'message' in answer ? null : answer;
   }
 
   protected boot(): void {
@@ -246,6 +246,12 @@ export class SimulatedNode extends Process implements PeersOwner {
 
   protected tick(): void {
     this.step({ type: 'tick' });
+    this.peers.closeStreamsOfStrangers();
+    if (this.replica === null || this.replica.removal === null) return;
+    // It is started again unless the operator has switched it off, because the operator may add it again.
+    this.world.count('removed node stopped');
+    this.leaving = true;
+    this.crash('exits');
   }
 
   protected deadline(): number {

@@ -1,6 +1,7 @@
 /** A node's peers: their directories, and the messages from and to them. */
 import { nodeId, type NodeId } from '../../../core/raft/index.js';
 import { nodesProblem } from '../../../core/session/versions.js';
+import type { PeerRefusal } from '../../../services/node/core/removal.js';
 import type { PeerMessage, Replica } from '../state-machines.js';
 import type { Side, Stream } from '../network.js';
 import type { WireMessage, Environment, PeerPayload } from '../process.js';
@@ -27,6 +28,8 @@ export class NodePeers {
   private readonly links: PeerLinks;
   /** The last greeting of each peer. */
   private readonly greetings = new Map<number, Greeting>();
+  /** The peer of each incoming stream, by the id of the stream. */
+  private readonly incoming = new Map<number, NodeId>();
 
   constructor(
     private readonly world: Environment,
@@ -74,6 +77,16 @@ export class NodePeers {
   /** The node's process has died. */
   drop(): void {
     this.links.drop();
+    this.incoming.clear();
+  }
+
+  closeStreamsOfStrangers(): void {
+    for (const [stream, peer] of this.incoming) {
+      if (!this.owner.replica?.checkMembership(peer)) continue;
+      this.incoming.delete(stream);
+      this.world.network.close(stream, 1, this.world.now);
+      this.owner.step({ type: 'peer-broken', peer });
+    }
   }
 
   /** Whether the node has an open connection to the peer with this process number. */
@@ -81,16 +94,16 @@ export class NodePeers {
     return this.links.isOpen(peer);
   }
 
-  /** Answers a peer that dials. Null: the node does not listen; a text: the reason for a rejection. */
-  accept(greeting: Greeting): Greeting | string | null {
+  /** Answers a peer that dials. Null: the node does not listen. */
+  accept(greeting: Greeting): Greeting | PeerRefusal | null {
     const { replica } = this.owner;
     if (replica === null) return null;
     const problem = this.problemBetween(greeting);
-    if (problem !== null) return problem;
-    const refusal = replica.checkDirectory(nodeId(greeting.node), greeting);
+    if (problem !== null) return { message: problem, isRemoval: false };
+    const refusal = replica.checkGreeting(nodeId(greeting.node), greeting);
     if (refusal === null) return this.owner.greeting();
-    this.watch.refused(greeting.node, refusal);
     this.greetings.set(greeting.node, greeting);
+    if (this.isOtherDirectory(greeting.node)) this.watch.refused(greeting.node, refusal.message);
     return refusal;
   }
 
@@ -109,6 +122,7 @@ export class NodePeers {
     if (greeting?.type !== 'peer-greeting') return;
     if (side === 0 && !this.links.opened(stream, greeting)) return;
     if (side === 0) this.admitted(greeting.node, null);
+    else this.incoming.set(stream.id, nodeId(greeting.node));
     const { node, storeId, name, hasHistory, versions } = greeting;
     const { formatMax } = versions;
     this.greetings.set(node, greeting);
@@ -134,6 +148,7 @@ export class NodePeers {
       this.links.ended(stream, refused);
       return;
     }
+    this.incoming.delete(stream.id);
     const peer = this.links.idOf(stream.ends[0]);
     if (peer !== null) this.owner.step({ type: 'peer-broken', peer });
   }
@@ -144,7 +159,7 @@ export class NodePeers {
     this.hear(greeting.node, inner);
   }
 
-  private admitted(peer: number, refusal: string | null): void {
+  private admitted(peer: number, refusal: PeerRefusal | null): void {
     this.owner.step({ type: 'peer-admission', peer: nodeId(peer), refusal });
   }
 

@@ -113,7 +113,6 @@ async function peerPort(): Promise<Port> {
     {
       greeting: () => greetingOf(2, 1),
       refusal: () => null,
-      exclusion: () => null,
       opened: ({ nodeId }) => opened.push(String(nodeId)),
       messages: () => undefined,
       closed: () => undefined,

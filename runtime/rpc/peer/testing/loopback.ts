@@ -71,7 +71,7 @@ export async function listen(
   change: Partial<PeerGreeting> = {},
   port = 0,
   refusal: (greeting: PeerGreeting) => string | null = () => null,
-  exclusion: (greeting: PeerGreeting) => string | null = () => null,
+  isRemoval = false,
 ) {
   const server = createPeerServer({ limits: PEER_PORT_LIMITS });
   const journal = new Journal<ServerEntry>();
@@ -80,8 +80,10 @@ export async function listen(
     server,
     {
       greeting: () => greetingOf(2, 0, change),
-      refusal,
-      exclusion,
+      refusal: (greeting) => {
+        const text = refusal(greeting);
+        return text === null ? null : { message: text, isRemoval };
+      },
       opened: (greeting) => journal.add({ type: 'opened', greeting }),
       messages: (from, messages) => journal.add({ type: 'messages', from, messages }),
       receiving: (from) => receiving.add(from),

@@ -5,6 +5,7 @@
 import { type NodeId, type Raft, isQuorum } from '../../../../core/raft/index.js';
 import { STATE_INTERVAL_MS } from '../../../../core/session/frames.js';
 import { LeaderContact } from '../../../follower/core/leader-contact.js';
+import { findRemoval, type PeerRefusal } from '../removal.js';
 import type { ReplicaConfig } from '../replica-config.js';
 import type { Completeness } from './completeness.js';
 import { DiskStall } from './disk-stall.js';
@@ -35,7 +36,7 @@ export class NodeHealth {
   readonly #self: NodeId;
   readonly #silenceMs: number;
   /** Why each peer rejected this node's last connection, or null if the peer accepted it. */
-  readonly #peerRefusals = new Map<NodeId, string | null>();
+  readonly #peerRefusals = new Map<NodeId, PeerRefusal | null>();
   #failure: Failure | null = null;
   #divergence: Problem | null = null;
   #hasLostQuorum = false;
@@ -69,6 +70,13 @@ export class NodeHealth {
   /** Why this node cannot confirm linearizable reads, or null. A follower needs its leader, and a leader a majority. */
   get contactProblem(): Problem | null {
     return this.#hasLostQuorum ? NO_QUORUM : this.contact.problem;
+  }
+
+  /** The leader's message if this node was removed, or null. A node that still has a working leader was not removed. */
+  get removal(): string | null {
+    if (this.contactProblem === null) return null;
+    const otherVoters = this.#raft.membership.voters.filter((voter) => voter !== this.#self);
+    return findRemoval(this.#peerRefusals, otherVoters);
   }
 
   get isStopping(): boolean {
@@ -143,8 +151,10 @@ export class NodeHealth {
   }
 
   /** Records the peer's answer to this node's connection. `refusal` is null if it accepted the connection. */
-  setPeerRefusal(peer: NodeId, refusal: string | null): void {
-    this.#peerRefusals.set(peer, refusal);
+  setPeerRefusal(peer: NodeId, refusal: PeerRefusal | null): void {
+    // A node with an empty log was not removed: it is waiting to be added.
+    const isWaiting = refusal !== null && this.#raft.lastIndex === 0;
+    this.#peerRefusals.set(peer, isWaiting ? { ...refusal, isRemoval: false } : refusal);
   }
 
   beginStop(now: number): void {
@@ -170,7 +180,7 @@ export class NodeHealth {
 
 /** Returns `refused` if a peer rejects this node, and too few peers accept it to form a majority. */
 export function checkPeerRefusals(
-  peerRefusals: ReadonlyMap<NodeId, string | null>,
+  peerRefusals: ReadonlyMap<NodeId, PeerRefusal | null>,
   voters: number,
 ): Problem | null {
   const refusals = [...peerRefusals].filter(([, refusal]) => refusal !== null);
@@ -178,7 +188,7 @@ export function checkPeerRefusals(
   const admitted = peerRefusals.size - refusals.length;
   if (first === undefined || admitted + 1 > voters / 2) return null;
   const [peer, refusal] = first;
-  return { code: 'refused', message: `node ${peer} refuses it: ${refusal}` };
+  return { code: 'refused', message: `node ${peer} refuses it: ${refusal?.message}` };
 }
 
 /** Returns a problem while the leader has not yet resent all acknowledged entries that the disk lost. */

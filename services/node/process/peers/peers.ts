@@ -3,15 +3,10 @@
  * the membership, and turns what happens on the streams into events of the replica.
  *
  * Each stream begins with a greeting, in which a node names its cluster, its data directory and its release. No
- * messages are exchanged with a peer whose data directory the replica rejects (`core/members.ts`).
+ * messages are exchanged with a peer whose data directory the replica rejects (`core/members.ts`), or that it
+ * refuses as a stranger (`core/removal.ts`).
  */
-import {
-  isMember,
-  nodeId,
-  type Membership,
-  type NodeId,
-  allMembers,
-} from '../../../../core/raft/index.js';
+import { isMember, nodeId, type NodeId, allMembers } from '../../../../core/raft/index.js';
 import type { NodeState } from '../../../../core/session/frames.js';
 import {
   commonProtocol,
@@ -47,7 +42,6 @@ import {
 } from '../../../../runtime/rpc/transport/connection-watch.js';
 import type { Log } from '../../../../runtime/telemetry/index.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
-import { notMemberText } from '../../core/members.js';
 import type { PeerMessage, ReplicaEvent } from '../../core/ports.js';
 import type { Replica } from '../../core/replica.js';
 import { replicationLimits } from '../../core/replica-config.js';
@@ -76,6 +70,7 @@ export interface PeersDependencies {
 
 /** Only the greeting of the dialling node names its addressee. The answer has this value. */
 const NO_ADDRESSEE = 0;
+const REMOVAL_CHECK_MS = 500;
 const clock = (): number => performance.now();
 
 export class Peers {
@@ -93,6 +88,7 @@ export class Peers {
   readonly #incomingPeers = new Set<number>();
   readonly #traffic = new Map<number, PeerTraffic>();
   readonly #connectionWatch: ConnectionWatch;
+  readonly #removalTimer = setInterval(() => this.#enforceRemovals(), REMOVAL_CHECK_MS).unref();
   #isClosed = false;
 
   constructor(
@@ -112,9 +108,7 @@ export class Peers {
     const refusals = new RejectionLog(logRejections(log, 'peer-refused'));
     const handler: PeerServerHandler = {
       greeting: () => this.#createGreeting(NO_ADDRESSEE),
-      refusal: (greeting) => replica.checkDirectory(nodeId(greeting.nodeId), greeting),
-      exclusion: ({ nodeId: peer, address }) =>
-        this.#isKnownNonMember(peer) ? notMemberText(nodeId(peer), address) : null,
+      refusal: (greeting) => replica.checkGreeting(nodeId(greeting.nodeId), greeting),
       opened: (greeting) => {
         refusals.forget();
         this.#incomingPeers.add(greeting.nodeId);
@@ -201,17 +195,20 @@ export class Peers {
 
   close(): void {
     this.#isClosed = true;
+    clearInterval(this.#removalTimer);
     this.#connectionWatch.close();
     for (const link of this.#links.values()) link.close();
   }
 
-  /** Whether this node leads, and the peer is certainly not a member. */
-  #isKnownNonMember(peer: number): boolean {
-    const { raft, isConfirmedLeader } = this.#replica;
-    const isIn = (membership: Membership): boolean => isMember(membership, nodeId(peer));
-    return (
-      !isIn(raft.membership) && isConfirmedLeader && !isIn(raft.membershipAt(raft.commitIndex))
-    );
+  /** Ends the streams of strangers, which then connect again and get the reason. Stops this node if it was removed. */
+  #enforceRemovals(): void {
+    for (const peer of this.#incomingPeers) {
+      if (this.#replica.checkMembership(nodeId(peer)) !== null) this.#closeIncomingStream(peer);
+    }
+    const { removal } = this.#replica;
+    if (removal === null) return;
+    clearInterval(this.#removalTimer);
+    this.#dependencies.removed(new StartRefused(`this node was removed. ${removal}`));
   }
 
   #addressesOf(peer: number): Omit<NodeAddress, 'id'>[] {
@@ -292,18 +289,14 @@ export class Peers {
         event({ type: 'peer-broken', peer: nodeId(peer) });
         if (hasEnded) event({ type: 'peer-lost', peer: nodeId(peer) });
       },
-      refused: (message, isNotMember) => {
+      refused: (message, isRemoval) => {
         const name = this.#nameOf(peer);
         log('warn', 'refused-by-peer', {
           message: `is refused by ${name}: ${message}`,
           peer: name,
           detail: message,
         });
-        // A node with an empty log was not removed: it is waiting to be added.
-        if (isNotMember && this.#replica.raft.lastIndex > 0) {
-          this.#dependencies.removed(new StartRefused(`this node was removed. ${message}`));
-        }
-        event({ type: 'peer-admission', peer: nodeId(peer), refusal: message });
+        event({ type: 'peer-admission', peer: nodeId(peer), refusal: { message, isRemoval } });
       },
     };
     return new PeerLink(
@@ -359,11 +352,6 @@ export class Peers {
   /** Drops the whole batch if one message is malformed. Raft repeats important messages. */
   #receive(from: NodeId, batch: readonly Envelope[]): void {
     if (this.#isRejected(from)) return;
-    if (this.#isKnownNonMember(from)) {
-      // The peer will connect again, and the refusal then tells it that it was removed.
-      this.#closeIncomingStream(from);
-      return;
-    }
     // A node that was away may not know its leader as a member yet, and must still answer it.
     if (!this.#links.has(from) && !this.#isClosed) this.#links.set(from, this.#openLink(from));
     let messages: PeerMessage[];

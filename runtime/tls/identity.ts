@@ -1,11 +1,13 @@
 /**
  * Holds the current certificates of a process for one role (such as the server for clients), and verifies callers against them.
- * The files are reloaded when they change, so certificates can be renewed without a restart.
+ * The files are reloaded when they change, so certificates can be renewed without a restart. A connection is closed
+ * if the new files revoke the certificate of its other side, or no longer have its authority.
  */
 import { X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { createServer, type Server, type ServerOptions } from 'node:https';
 import type { RequestListener } from 'node:http';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { DetailedPeerCertificate, PeerCertificate, TlsOptions, TLSSocket } from 'node:tls';
 import { chainsTo, formatSubject, isRoot } from './chains.js';
 import { readMaterial, type IdentityFiles, type Material, type Profile } from './files.js';
@@ -36,6 +38,9 @@ export class TlsIdentity {
   #material: Material;
   /** The results of `admit` are cached, because an HTTP server asks for each request. */
   readonly #verdicts = new WeakMap<TLSSocket, CertificateNames | string>();
+  readonly #openSockets = new Set<TLSSocket>();
+  /** If so, OpenSSL's verdict is not enough: it uses the authorities that were trusted when the handshake began. */
+  #hasDroppedAuthority = false;
   #fingerprint: string;
   /** It is '' if the last load succeeded. An error is reported only if the next check finds it too: a renewal may be half written. */
   #lastLoadError = '';
@@ -67,13 +72,21 @@ export class TlsIdentity {
   admit(socket: TLSSocket): CertificateNames | string {
     const verdict = this.#verdicts.get(socket) ?? this.#verifyCaller(socket);
     this.#verdicts.set(socket, verdict);
+    if (typeof verdict !== 'string') this.closeWhenRevoked(socket);
     return verdict;
   }
 
-  /** Returns an error message if a certificate that OpenSSL has verified, or one of its intermediates, is revoked. Otherwise returns null. */
+  /** Checks the other side of this connection again whenever new files are loaded. Call it after the handshake. */
+  closeWhenRevoked(socket: TLSSocket): void {
+    if (socket.destroyed || this.#openSockets.has(socket)) return;
+    this.#openSockets.add(socket);
+    socket.once('close', () => this.#openSockets.delete(socket));
+  }
+
+  /** Returns an error message if a certificate that OpenSSL has verified, or one of its intermediates, is revoked or has lost its authority. */
   checkRevocation(certificate: PeerCertificate): string | null {
     const { revoked, authorities } = this.#material;
-    if (revoked.size === 0) return null;
+    if (!this.#hasRevocations) return null;
     const leaf = new X509Certificate(certificate.raw);
     const intermediates = listIssuers(certificate).filter((each) => each.ca && !isRoot(each));
     const found = [leaf, ...intermediates].find(({ serialNumber }) =>
@@ -107,13 +120,23 @@ export class TlsIdentity {
     this.#subscribers.clear();
   }
 
+  get #hasRevocations(): boolean {
+    return this.#material.revoked.size > 0 || this.#hasDroppedAuthority;
+  }
+
+  async #closeRevokedSockets(): Promise<void> {
+    for (const socket of [...this.#openSockets]) {
+      const certificate = readPeerCertificate(socket, true);
+      if (certificate !== null && this.checkRevocation(certificate) !== null) socket.destroy();
+      // Each check verifies a signature. Thousands of them in one turn would delay heartbeats.
+      await nextTurn();
+    }
+  }
+
   #verifyCaller(socket: TLSSocket): CertificateNames | string {
     const { trust } = this.profile;
-    // `getPeerX509Certificate` must not be used: on Node 20 it never frees the further certificates that the caller has sent.
-    const needsChain = socket.authorized && this.#material.revoked.size > 0;
-    const certificate = socket.getPeerCertificate(needsChain) as PeerCertificate | null;
-    // The result is null for a closed socket, and an empty object if the caller has no certificate.
-    if (certificate === null || !Object.hasOwn(certificate, 'raw')) {
+    const certificate = readPeerCertificate(socket, socket.authorized && this.#hasRevocations);
+    if (certificate === null) {
       const isAllowed = trust.kind === 'clients' && trust.certificates !== 'required';
       return isAllowed ? ANONYMOUS_CLIENT : NO_CERTIFICATE;
     }
@@ -127,6 +150,7 @@ export class TlsIdentity {
   #reloadIfChanged(): void {
     const fingerprint = fingerprintFiles(this.profile.files);
     if (fingerprint === this.#fingerprint) return;
+    const previous = this.#material.authorities;
     try {
       this.#material = readMaterial(this.profile);
     } catch (error) {
@@ -136,6 +160,9 @@ export class TlsIdentity {
     this.#fingerprint = fingerprint;
     this.#lastLoadError = '';
     this.#reportedError = '';
+    const { authorities } = this.#material;
+    this.#hasDroppedAuthority ||= previous.some((each) => !chainsTo(each, authorities, []));
+    if (this.#hasRevocations) void this.#closeRevokedSockets();
     for (const renewed of this.#subscribers) renewed();
     this.#events.renewed(this.#material);
   }
@@ -147,6 +174,13 @@ export class TlsIdentity {
     this.#reportedError = message;
     this.#events.failed(message);
   }
+}
+
+/** Returns null if the socket is closed, or the other side has no certificate. */
+function readPeerCertificate(socket: TLSSocket, withChain: boolean): PeerCertificate | null {
+  // `getPeerX509Certificate` must not be used: on Node 20 it never frees the further certificates that the caller has sent.
+  const certificate = socket.getPeerCertificate(withChain) as PeerCertificate | null;
+  return certificate !== null && Object.hasOwn(certificate, 'raw') ? certificate : null;
 }
 
 /** Returns the issuers of a certificate, the nearest first. */

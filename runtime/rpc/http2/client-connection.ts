@@ -3,9 +3,10 @@
  * less CPU time for a call than grpc-js. It makes one attempt to connect, and never retries a call.
  */
 import { connect, isIP, Socket, type LookupFunction } from 'node:net';
-import { connect as connectTls, type ConnectionOptions } from 'node:tls';
+import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { experimental, status } from '@grpc/grpc-js';
 import { CLIENT_LIMITS } from '../transport/channel-options.js';
+import type { ClientTlsOptions } from '../transport/client-tls.js';
 import { PREFACE } from '../server/protocol-detection.js';
 import { HOST_NAMES, explainLookupError, type HostNames } from '../transport/host-names.js';
 import { goAwayReason } from '../transport/stream-end.js';
@@ -27,7 +28,7 @@ import { Stream, type CallStatus, type StreamListener } from './stream.js';
 
 export interface ClientOptions {
   /** Without TLS options, the connection is plaintext. */
-  readonly tls?: ConnectionOptions | null;
+  readonly tls?: ClientTlsOptions;
   /** The default is the resolver that this process shares. */
   readonly names?: HostNames | undefined;
   /** The size of the largest response. The default is in CLIENT_LIMITS. */
@@ -328,7 +329,7 @@ function emitBorrowed(socket: Socket, bytes: Buffer): true {
 }
 
 /** Opens a socket and sends the preface. It never throws: the socket emits the error. */
-function dial(address: string, tls: ConnectionOptions | null, names: HostNames): Socket {
+function dial(address: string, tls: ClientTlsOptions, names: HostNames): Socket {
   const { host = '', port = 0 } = experimental.splitHostPort(address) ?? {};
   const lookup: LookupFunction = (_host, _options, callback) => {
     names.addressesOf(host).then(
@@ -351,6 +352,7 @@ function dial(address: string, tls: ConnectionOptions | null, names: HostNames):
     const options = { host, port, lookup, autoSelectFamily: true, onread };
     const socket: Socket =
       tls === null ? connect(options) : connectTls({ ...options, ...tls, ALPNProtocols: ['h2'] });
+    socket.once('secureConnect', () => tls?.closeWhenRevoked(socket as TLSSocket));
     socket.setNoDelay(true).write(PREFACE);
     return socket;
   } catch (error) {

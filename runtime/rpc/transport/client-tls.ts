@@ -1,11 +1,10 @@
 /**
  * Builds the TLS options of an outgoing connection: the certificate to present, and the check of the server's
- * certificate. Nodes, proxies and clients build them anew for each attempt, so a reloaded certificate applies to the next
- * connection.
+ * certificate. They always have the current files, so a reloaded certificate applies to the next connection.
  */
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import type { PeerCertificate, SecureContext } from 'node:tls';
+import type { PeerCertificate, SecureContext, TLSSocket } from 'node:tls';
 import { CLUSTER_SERVER_NAME, hasHost, verifyNames, type TlsIdentity } from '../../tls/index.js';
 
 /** The options for `tls.connect`, or null for a plaintext connection. */
@@ -14,6 +13,8 @@ export type ClientTlsOptions = {
   /** The server name to send (SNI). It must not be an IP address (RFC 6066). */
   readonly servername: string;
   readonly checkServerIdentity: (name: string, certificate: PeerCertificate) => Error | undefined;
+  /** Must be called after the handshake. */
+  readonly closeWhenRevoked: (socket: TLSSocket) => void;
 } | null;
 
 /** Replaces an IP address as the server name. No real host has this name, because the domain `.invalid` is reserved. */
@@ -83,7 +84,10 @@ function buildOptions(
   verify: Verifier,
 ): ClientTlsOptions {
   return {
-    secureContext: identity.material.context,
+    get secureContext() {
+      return identity.material.context;
+    },
+    closeWhenRevoked: (socket) => identity.closeWhenRevoked(socket),
     servername,
     checkServerIdentity: (_name, certificate) => {
       const problem =

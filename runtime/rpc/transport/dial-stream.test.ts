@@ -61,6 +61,7 @@ async function dialHttp2() {
 const TLS = {
   secureContext: createSecureContext(),
   servername: 'test',
+  closeWhenRevoked: () => undefined,
   checkServerIdentity: () => undefined,
 };
 

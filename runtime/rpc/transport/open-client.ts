@@ -2,6 +2,7 @@
  * Opens grpc-js clients with Relevo's TLS checks and name resolution. It registers a resolver that uses `HostNames`,
  * because the resolver of grpc-js fails when the name server fails, and shares no cache between channels.
  */
+import type { TLSSocket } from 'node:tls';
 import {
   credentials,
   experimental,
@@ -49,10 +50,24 @@ export function channelParameters(
   ];
 }
 
+/** A channel reconnects by itself, perhaps months later. So each of its connections takes the current certificates. */
 function createCredentials(tls: ClientTlsOptions): ChannelCredentials {
   if (tls === null) return credentials.createInsecure();
-  const { secureContext, checkServerIdentity } = tls;
-  return credentials.createFromSecureContext(secureContext, { checkServerIdentity });
+  const { checkServerIdentity } = tls;
+  const current = (): ChannelCredentials =>
+    credentials.createFromSecureContext(tls.secureContext, { checkServerIdentity });
+  const wrapper = current();
+  wrapper._createSecureConnector = (...parameters) => {
+    const createConnector = () => current()._createSecureConnector(...parameters);
+    const connector = createConnector();
+    connector.connect = async (tcpSocket) => {
+      const result = await createConnector().connect(tcpSocket);
+      tls.closeWhenRevoked(result.socket as TLSSocket);
+      return result;
+    };
+    return connector;
+  };
+  return wrapper;
 }
 
 /** Remembers the address that answered. `peer` is the `getPeer()` of a call that the other side has answered. */

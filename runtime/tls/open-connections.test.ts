@@ -5,6 +5,7 @@ import { createSecureServer, type Http2Session } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { TLSSocket } from 'node:tls';
 import { Client } from '@grpc/grpc-js';
 import { ClientConnection } from '../rpc/http2/client-connection.js';
 import { clientTlsOptions } from '../rpc/transport/client-tls.js';
@@ -48,7 +49,7 @@ function hostAt(step: RotationStep, role: 'server' | 'client') {
 
 async function listen(identity: TlsIdentity) {
   const server = createSecureServer(identity.serverOptions);
-  server.on('secureConnection', (socket) => {
+  server.on('secureConnection', (socket: TLSSocket) => {
     if (typeof identity.admit(socket) === 'string') socket.destroy();
     cleanups.push(() => socket.destroy());
   });

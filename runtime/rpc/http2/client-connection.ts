@@ -3,7 +3,7 @@
  * less CPU time for a call than grpc-js. It makes one attempt to connect, and never retries a call.
  */
 import { connect, isIP, Socket, type LookupFunction } from 'node:net';
-import { connect as connectTls, type TLSSocket } from 'node:tls';
+import { connect as connectTls, TLSSocket } from 'node:tls';
 import { experimental, status } from '@grpc/grpc-js';
 import { CLIENT_LIMITS } from '../transport/channel-options.js';
 import type { ClientTlsOptions } from '../transport/client-tls.js';
@@ -352,7 +352,8 @@ function dial(address: string, tls: ClientTlsOptions, names: HostNames): Socket 
     const options = { host, port, lookup, autoSelectFamily: true, onread };
     const socket: Socket =
       tls === null ? connect(options) : connectTls({ ...options, ...tls, ALPNProtocols: ['h2'] });
-    socket.once('secureConnect', () => tls?.closeWhenRevoked(socket as TLSSocket));
+    if (socket instanceof TLSSocket)
+      socket.once('secureConnect', () => tls?.closeWhenRevoked(socket));
     socket.setNoDelay(true).write(PREFACE);
     return socket;
   } catch (error) {

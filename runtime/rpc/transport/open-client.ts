@@ -2,7 +2,7 @@
  * Opens grpc-js clients with Relevo's TLS checks and name resolution. It registers a resolver that uses `HostNames`,
  * because the resolver of grpc-js fails when the name server fails, and shares no cache between channels.
  */
-import type { TLSSocket } from 'node:tls';
+import { TLSSocket } from 'node:tls';
 import {
   credentials,
   experimental,
@@ -62,7 +62,7 @@ function createCredentials(tls: ClientTlsOptions): ChannelCredentials {
     const connector = createConnector();
     connector.connect = async (tcpSocket) => {
       const result = await createConnector().connect(tcpSocket);
-      tls.closeWhenRevoked(result.socket as TLSSocket);
+      if (result.socket instanceof TLSSocket) tls.closeWhenRevoked(result.socket);
       return result;
     };
     return connector;

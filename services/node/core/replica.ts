@@ -47,7 +47,8 @@ import { guardAgainstDivergence } from './health/divergence-guard.js';
 import { NodeHealth } from './health/node-health.js';
 import type { Failure } from './health/problems.js';
 import { StateCheck } from './health/state-check.js';
-import { checkOrigin, Members, type Directory } from './members.js';
+import { Members, type Directory } from './members.js';
+import { PeerPolicy } from './peer-policy.js';
 import type { PeerMessage, Ports, ReplicaEvent } from './ports.js';
 import { RaftDriver } from './raft-driver.js';
 import {
@@ -57,7 +58,6 @@ import {
   restoreStore,
   type RecoveredReplica,
 } from './recovery.js';
-import { checkMembership, type PeerRefusal } from './removal.js';
 import {
   clientUnitsPerEvent,
   memoryOf,
@@ -94,6 +94,7 @@ export class Replica {
   /** The consensus core. Other code may read it, but must not step it. */
   readonly raft: Raft;
   readonly storage: Storage;
+  readonly peerPolicy: PeerPolicy;
   readonly counters = new ReplicaCounters();
   readonly #config: ReplicaConfig;
   readonly #ports: Ports;
@@ -151,6 +152,7 @@ export class Replica {
     this.firstVoters = identity.voters;
     this.raft = raft;
     this.storage = storage;
+    this.peerPolicy = new PeerPolicy(modules);
     this.#config = config;
     this.#ports = ports;
     this.#work = work;
@@ -306,38 +308,6 @@ export class Replica {
     return this.#health.failure?.message ?? null;
   }
 
-  /** Returns why a peer with this data directory is rejected (a wiped or swapped disk), or null if it is accepted. */
-  checkDirectory(peer: NodeId, directory: Directory): string | null {
-    const originRefusal = checkOrigin(this.store, peer, directory);
-    if (originRefusal !== null) return originRefusal;
-    const refusal = this.#members.checkDirectory(this.store, peer, directory);
-    if (refusal === null) return null;
-    const { role, leader, membership } = this.raft;
-    // A node that replays the log from its start may be a voter according to old entries, which may also record an
-    // earlier disk of the current leader. The node must still accept that leader, or it would never get the newer
-    // record.
-    const countsAsVoter = membership.voters.includes(this.#config.nodeId) && peer !== leader;
-    const isVoterOrLeader = role === 'leader' || countsAsVoter;
-    return this.#members.isReplaying(this.store, isVoterOrLeader) ? null : refusal;
-  }
-
-  /** Returns why a peer is refused as a stranger, or null. The answer changes with time, also for an open stream. */
-  checkMembership(peer: NodeId, address = ''): PeerRefusal | null {
-    return checkMembership(this.raft, this.#health.contactProblem === null, peer, address);
-  }
-
-  /** Returns why a peer may not open a stream with this greeting, or null if it may. */
-  checkGreeting(peer: NodeId, greeting: Directory & { address?: string }): PeerRefusal | null {
-    const message = this.checkDirectory(peer, greeting);
-    if (message !== null) return { message, isRemoval: false };
-    return this.checkMembership(peer, greeting.address);
-  }
-
-  /** The leader's message if this node was removed from the cluster, or null. The process must then stop. */
-  get removal(): string | null {
-    return this.#health.removal;
-  }
-
   /** What this node says about its data directory when it connects to a peer. */
   get directory(): Directory {
     return this.#members.ownDirectory(this.store, this.raft.membership);
@@ -377,7 +347,7 @@ export class Replica {
         }
         return;
       case 'peer':
-        if (this.checkMembership(event.from) !== null) return;
+        if (this.peerPolicy.checkMembership(event.from) !== null) return;
         for (const message of event.messages) this.#onPeerMessage(event.from, message);
         return;
       case 'requests': {

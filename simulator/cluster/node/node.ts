@@ -247,7 +247,7 @@ export class SimulatedNode extends Process implements PeersOwner {
   protected tick(): void {
     this.step({ type: 'tick' });
     this.peers.closeStreamsOfStrangers();
-    if (this.replica === null || this.replica.removal === null) return;
+    if (this.replica === null || this.replica.peerPolicy.removal === null) return;
     // It is started again unless the operator has switched it off, because the operator may add it again.
     this.world.count('removed node stopped');
     this.leaving = true;

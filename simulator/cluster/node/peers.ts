@@ -82,7 +82,7 @@ export class NodePeers {
 
   closeStreamsOfStrangers(): void {
     for (const [stream, peer] of this.incoming) {
-      if (!this.owner.replica?.checkMembership(peer)) continue;
+      if (!this.owner.replica?.peerPolicy.checkMembership(peer)) continue;
       this.incoming.delete(stream);
       this.world.network.close(stream, 1, this.world.now);
       this.owner.step({ type: 'peer-broken', peer });
@@ -100,7 +100,7 @@ export class NodePeers {
     if (replica === null) return null;
     const problem = this.problemBetween(greeting);
     if (problem !== null) return { message: problem, isRemoval: false };
-    const refusal = replica.checkGreeting(nodeId(greeting.node), greeting);
+    const refusal = replica.peerPolicy.checkGreeting(nodeId(greeting.node), greeting);
     if (refusal === null) return this.owner.greeting();
     this.greetings.set(greeting.node, greeting);
     if (this.isOtherDirectory(greeting.node)) this.watch.refused(greeting.node, refusal.message);
@@ -192,7 +192,8 @@ export class NodePeers {
   private isOtherDirectory(peer: number): boolean {
     const greeting = this.greetings.get(peer);
     return (
-      greeting !== undefined && this.owner.replica?.checkDirectory(nodeId(peer), greeting) !== null
+      greeting !== undefined &&
+      this.owner.replica?.peerPolicy.checkDirectory(nodeId(peer), greeting) !== null
     );
   }
 

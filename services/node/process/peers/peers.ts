@@ -108,7 +108,7 @@ export class Peers {
     const refusals = new RejectionLog(logRejections(log, 'peer-refused'));
     const handler: PeerServerHandler = {
       greeting: () => this.#createGreeting(NO_ADDRESSEE),
-      refusal: (greeting) => replica.checkGreeting(nodeId(greeting.nodeId), greeting),
+      refusal: (greeting) => replica.peerPolicy.checkGreeting(nodeId(greeting.nodeId), greeting),
       opened: (greeting) => {
         refusals.forget();
         this.#incomingPeers.add(greeting.nodeId);
@@ -184,7 +184,9 @@ export class Peers {
   /** Why this node rejects the peer, or null if it accepts it. */
   checkPeer(peer: number): string | null {
     const greeting = this.#greetings.get(nodeId(peer));
-    return greeting === undefined ? null : this.#replica.checkDirectory(nodeId(peer), greeting);
+    return greeting === undefined
+      ? null
+      : this.#replica.peerPolicy.checkDirectory(nodeId(peer), greeting);
   }
 
   /** Returns the state of this node, with the reasons why peers cannot be reached. */
@@ -203,9 +205,10 @@ export class Peers {
   /** Ends the streams of strangers, which then connect again and get the reason. Stops this node if it was removed. */
   #enforceRemovals(): void {
     for (const peer of this.#incomingPeers) {
-      if (this.#replica.checkMembership(nodeId(peer)) !== null) this.#closeIncomingStream(peer);
+      if (this.#replica.peerPolicy.checkMembership(nodeId(peer)) !== null)
+        this.#closeIncomingStream(peer);
     }
-    const { removal } = this.#replica;
+    const { removal } = this.#replica.peerPolicy;
     if (removal === null) return;
     clearInterval(this.#removalTimer);
     this.#dependencies.removed(new StartRefused(`this node was removed. ${removal}`));
@@ -333,7 +336,7 @@ export class Peers {
   #receiveGreeting(greeting: PeerGreeting): void {
     const peer = nodeId(greeting.nodeId);
     this.#greetings.set(peer, greeting);
-    const refusal = this.#replica.checkDirectory(peer, greeting);
+    const refusal = this.#replica.peerPolicy.checkDirectory(peer, greeting);
     if (refusal !== null) {
       this.#dependencies.log('warn', 'peer-has-another-data-directory', {
         message: `refuses ${greeting.name}: ${refusal}`,

@@ -62,6 +62,7 @@ async function dialHttp2() {
 const TLS = {
   secureContext: createSecureContext(),
   servername: 'test',
+  closeWhenRevoked: () => undefined,
   checkServerIdentity: () => undefined,
 };
 

@@ -127,15 +127,18 @@ export const ERRORS = {
   'peer-url-exists': refused('failedPrecondition', 'Peer URLs already exists'),
   'too-many-learners': refused('failedPrecondition', 'too many learner members in cluster'),
   'not-a-learner': refused('failedPrecondition', 'can only promote a learner member'),
-  'learner-not-ready': notDone(
+  'learner-not-ready': refused(
     'failedPrecondition',
     'can only promote a learner member which is in sync with leader',
   ),
   'only-voter': refused('unknown', 're-configuration failed due to not enough started members'),
   /** Too few voters would answer after the change. */
-  'no-quorum-left': notDone('unavailable', 'unhealthy cluster'),
+  'no-quorum-left': refused('failedPrecondition', 'unhealthy cluster'),
   'not-changed': refused('failedPrecondition'),
-  'member-leads': refused('failedPrecondition'),
+  /** The leader has given up a transfer. */
+  'not-handed-over': refused('failedPrecondition'),
+  /** The term of a transfer has ended, but its target does not lead. */
+  'other-leader': refused('failedPrecondition', 'not leader'),
   /** The alarm CORRUPT is active. */
   corrupt: refused('dataLoss', 'corrupt cluster'),
   'bad-downgrade-format': refused('invalidArgument', 'wrong downgrade target version format'),

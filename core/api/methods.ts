@@ -118,6 +118,9 @@ const ROWS = {
   RenewLeases: { number: 84, route: 'leaderRead' },
   DescribeRevisions: { number: 85, route: 'read', http: ['relevo/revision/describe'] },
   FindRevision: { number: 86, route: 'read', http: ['relevo/revision/find'] },
+  DescribeMembers: { number: 87, route: 'read' },
+  ChangeMember: { number: 88, route: 'write' },
+  TransferLeadership: { number: 89, route: 'leaderRead' },
 } as const satisfies { readonly [Name in MethodName]: Row<RequestOf<Name>> };
 
 function authChange(number: number, path: string) {

@@ -37,13 +37,14 @@ export function alarmName(type: number): string {
   return Object.entries(AlarmType).find(([, each]) => each === type)?.[0] ?? String(type);
 }
 
-/** Returns the refusal if an alarm forbids this write, or null. Users, roles and alarms can always be changed. */
+/** Returns the refusal if an alarm forbids this write, or null. Users, members and alarms can always be changed. */
 export function checkAlarms(
   alarms: readonly Alarm[],
   operation: { readonly kind: string },
 ): Refused | null {
   const { kind } = operation;
-  if (alarms.length === 0 || kind === 'auth' || kind === 'alarm') return null;
+  if (alarms.length === 0 || kind === 'auth' || kind === 'alarm' || kind === 'change-member')
+    return null;
   const remedy = 'remove its cause, and run: etcdctl alarm disarm';
   if (alarms.some(({ type }) => type === AlarmType.CORRUPT)) {
     return refused('corrupt', `the alarm CORRUPT is active; ${remedy}`);

@@ -97,6 +97,12 @@ const WORST: Record<
   compact: [write({ kind: 'compact', revision: 3 }, 'root')],
   auth: [write(change({ change: 'remove-user', user: 'ada' }), 'root')],
   alarm: [write({ kind: 'alarm', activates: true, member: '1', type: 1 }, 'root')],
+  'change-member': [
+    write(
+      { kind: 'change-member', action: 'update', node: 1, name: '', address: 'a:1', refusal: null },
+      'root',
+    ),
+  ],
   'open-session': [{ kind: 'open-session' }],
   'close-session': [{ kind: 'close-session', session: SESSION }],
   'expire-session': [{ kind: 'expire-session', session: SESSION, lastActivity: 999 }],

@@ -33,7 +33,8 @@ export { describeCommand } from './commands/command-description.js';
 export type { RequestLimits } from './operations/limits.js';
 export * from './operations/index.js';
 export type { Compact, CompactResult } from './operations/compact.js';
-export type { LeaseDeadlines } from './operations/definition.js';
+export type { MemberChange } from './operations/change-member.js';
+export type { ClusterContext, LeaseDeadlines } from './operations/definition.js';
 export type { Grant, GrantResult } from './operations/grant.js';
 export type { Revoke, RevokeResult } from './operations/revoke.js';
 export { watchResponse } from './operations/watch.js';
@@ -56,7 +57,6 @@ export {
   authDisabled,
   loginExpired,
   loginFailed,
-  needsRoot,
   refused,
   notAuthenticated,
   sessionEnded,

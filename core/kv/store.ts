@@ -10,7 +10,7 @@ import type { Auth } from './auth/auth.js';
 import { SnapshotCursor } from './snapshot/snapshot-cursor.js';
 import type { SnapshotRestorer } from './snapshot/snapshot-restorer.js';
 import type { Applied, Command, Write } from './commands/command.js';
-import { decodeCommand } from './commands/command-text.js';
+import { CommandMalformed, decodeCommand } from './commands/command-text.js';
 import { checkSteps } from './execution.js';
 import type { Epochs } from './epoch.js';
 import { DatabaseCursor } from './etcd-snapshot/export.js';
@@ -34,6 +34,8 @@ import type {
 import { isReadOnly, validateOperation } from './validation.js';
 import type { Steps, WorkCounter } from './work.js';
 import {
+  answerUnlessNew,
+  applyMemberChange,
   applyPut,
   applyWrite,
   findStoredAnswer,
@@ -58,6 +60,11 @@ interface EntryInProgress {
   /** The work of one slice. */
   readonly units: number;
   readonly steps: Steps<Applied>;
+}
+
+interface MembershipEntry {
+  readonly membership: Readonly<Record<'voters' | 'learners', readonly number[]>>;
+  readonly text?: string;
 }
 
 const LINES_PER_BATCH = 1024;
@@ -158,6 +165,11 @@ export class Store {
     // A retry of a write that was permitted and applied earlier may still get its stored answer.
     const outcome = refused && answerForbiddenWrite(this.#state, write, refused);
     return outcome?.kind === 'refused' ? outcome : null;
+  }
+
+  /** Returns the stored answer or the refusal that this write would get now, or null if it would be executed. */
+  answerUnlessNew(write: Write): Applied | null {
+    return answerUnlessNew(this.#state, write);
   }
 
   /** Returns the refusal if the user may not read this, or null. See `checkPermission` for `user`. */
@@ -266,8 +278,26 @@ export class Store {
     this.#appliedIndex = index;
   }
 
-  /** Applies the membership entry `index`: it removes the records of all members that are not in `nodes`. */
-  keepMembers(index: number, nodes: readonly number[]): void {
+  /**
+   * Applies the membership entry `index`. Returns the result of its command, or null if it has none. Throws
+   * `CommandMalformed`, and then changes nothing.
+   */
+  applyMembership(index: number, { membership, text }: MembershipEntry): Applied | null {
+    const nodes = [...membership.voters, ...membership.learners];
+    if (text === undefined) {
+      this.#keepMembers(index, nodes);
+      return null;
+    }
+    const command = decodeCommand(text);
+    if (command.kind !== 'write' || command.operation.kind !== 'change-member')
+      throw new CommandMalformed('the command of a membership is not a change of a member.');
+    this.#keepMembers(index, nodes);
+    this.isDuplicate = false;
+    return applyMemberChange(this.#state, command, command.operation, index);
+  }
+
+  /** Removes the records of all members that are not in `nodes`. */
+  #keepMembers(index: number, nodes: readonly number[]): void {
     this.skip(index);
     const state = this.#state;
     state.highestMember = Math.max(state.highestMember, ...nodes);

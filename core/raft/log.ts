@@ -38,6 +38,7 @@ export function entryBytes(entry: Entry): number {
   if (body.kind === 'membership') {
     return (
       MEMBERSHIP_BYTES +
+      (body.text?.length ?? 0) +
       MEMBER_BYTES * (body.membership.voters.length + body.membership.learners.length)
     );
   }

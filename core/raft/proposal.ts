@@ -75,7 +75,11 @@ export function appendBodies(
 }
 
 /** Changes the membership by one server (dissertation, 4.1), or emits the reason why it cannot. */
-export function changeMembership(raft: RunningState, change: MembershipChange): void {
+export function changeMembership(
+  raft: RunningState,
+  change: MembershipChange,
+  text?: string,
+): void {
   const { leadership } = raft;
   if (leadership === null) {
     raft.effects.push({ type: 'change-refused', reason: 'this node does not lead' });
@@ -87,7 +91,9 @@ export function changeMembership(raft: RunningState, change: MembershipChange): 
   if (typeof membership === 'string') {
     raft.effects.push({ type: 'change-refused', reason: membership });
   } else {
-    appendBodies(raft, leadership, [{ kind: 'membership', membership }]);
+    appendBodies(raft, leadership, [
+      { kind: 'membership', membership, ...(text !== undefined && { text }) },
+    ]);
   }
 }
 

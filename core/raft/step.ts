@@ -111,7 +111,7 @@ function dispatch(raft: RunningState, event: RaftEvent): void {
       beginTransfer(raft, event.to, false);
       break;
     case 'change-membership':
-      changeMembership(raft, event.change);
+      changeMembership(raft, event.change, event.text);
       break;
     case 'vote-durable':
       onVoteDurable(raft, event.vote);

@@ -38,7 +38,8 @@ export type EntryBody =
       startsWith?(ascii: string): boolean;
     }
   | { readonly kind: 'snapshot' }
-  | { readonly kind: 'membership'; readonly membership: Membership };
+  /** `text` is a command that takes effect together with the membership. Raft does not read it. */
+  | { readonly kind: 'membership'; readonly membership: Membership; readonly text?: string };
 
 /** An entry is immutable, because the log, messages and the queue of the disk share the same object. */
 export interface Entry {
@@ -227,8 +228,12 @@ export type RaftEvent =
   | { readonly type: 'read'; readonly id: number }
   /** Leader only: transfer leadership to `to`, or to the most advanced voter if `to` is null. */
   | { readonly type: 'transfer'; readonly to: NodeId | null }
-  /** Leader only: change the membership by one server. */
-  | { readonly type: 'change-membership'; readonly change: MembershipChange }
+  /** Leader only: change the membership by one server. The entry also gets `text`. */
+  | {
+      readonly type: 'change-membership';
+      readonly change: MembershipChange;
+      readonly text?: string;
+    }
   | { readonly type: 'vote-durable'; readonly vote: Vote }
   /** Every entry up to this one is on disk. Ignored if the log now has an entry of another term there. */
   | { readonly type: 'log-durable'; readonly last: LogPosition }

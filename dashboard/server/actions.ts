@@ -113,7 +113,9 @@ function dispatch(
     case 'add-node':
       return controlProcess(action.type, NO_NODE, client);
     case 'transfer':
-      return client.transferLeadership(action.to).then(() => ({ ok: true }));
+      return client
+        .withClient('proxy', ({ cluster }) => cluster.transfer(action.to))
+        .then(() => ({ ok: true }));
     case 'heal':
       return heal(client, watch);
     case 'isolate':

@@ -2,7 +2,6 @@
  * Calls the cluster on behalf of one user of the dashboard. Each call carries that user's login, so the nodes check the
  * user's rights and name the user in their audit logs. These calls are rare, so each has a connection of its own.
  */
-import { ADMIN_TIMEOUT_MS_MAX, askNode } from '../../runtime/rpc/admin/admin.js';
 import { NodeObserver } from '../../runtime/rpc/admin/observer.js';
 import { networkTransport, Relevo, type Transport } from '../../services/client/index.js';
 import { withAnswerLimit } from './answer-limit.js';
@@ -52,20 +51,6 @@ export class ClusterClient {
     } finally {
       observer.close();
     }
-  }
-
-  /** Rejects if there is no leader, or if the transfer fails. */
-  async transferLeadership(to: number): Promise<void> {
-    const { view, identity } = this.access;
-    const { leader } = view();
-    if (leader === 0) throw new Error('there is no leader at the moment');
-    await askNode((admin, ...others) => admin.transferLeadership({ to }, ...others), {
-      address: this.#findAddress(leader),
-      identity,
-      lastHop: false,
-      caller: { token: this.token },
-      timeoutMs: ADMIN_TIMEOUT_MS_MAX,
-    });
   }
 
   /** Counts the keys with a prefix, and lists the first ones in base64. A stale read shows one replica's own data. */

@@ -1752,6 +1752,123 @@ export const MemberDescription: MessageType<MemberDescription, MemberDescription
   ],
 );
 
+export interface DescribeMembersRequest {}
+export const DescribeMembersRequest: MessageType<DescribeMembersRequest, DescribeMembersRequest> =
+  messageType('relevo.v1.DescribeMembersRequest', () => ({}), []);
+
+export interface DescribeMembersResponse {
+  header?: ResponseHeader | undefined;
+  members: RaftMember[];
+  lastIndex: number;
+  firstVoters: number[];
+  nextId: number;
+}
+export const DescribeMembersResponse: MessageType<
+  DescribeMembersResponse,
+  DescribeMembersResponse
+> = messageType(
+  'relevo.v1.DescribeMembersResponse',
+  () => ({ header: undefined, members: [], lastIndex: 0, firstVoters: [], nextId: 0 }),
+  [
+    [1, 'header', 'message', { type: () => ResponseHeader }],
+    [2, 'members', 'message', { isRepeated: true, type: () => RaftMember }],
+    [3, 'last_index', 'uint64'],
+    [4, 'first_voters', 'uint32', { isRepeated: true }],
+    [5, 'next_id', 'uint32'],
+  ],
+);
+
+export interface RaftMember {
+  id: number;
+  name: string;
+  address: string;
+  learner: boolean;
+}
+export const RaftMember: MessageType<RaftMember, RaftMember> = messageType(
+  'relevo.v1.RaftMember',
+  () => ({ id: 0, name: '', address: '', learner: false }),
+  [
+    [1, 'id', 'uint32'],
+    [2, 'name', 'string'],
+    [3, 'address', 'string'],
+    [4, 'learner', 'bool'],
+  ],
+);
+
+export interface MemberChange {
+  action: string;
+  id: number;
+  address: string;
+  name: string;
+  etcd?: EtcdMemberChange | undefined;
+}
+export const MemberChange: MessageType<MemberChange, MemberChange> = messageType(
+  'relevo.v1.MemberChange',
+  () => ({ action: '', id: 0, address: '', name: '', etcd: undefined }),
+  [
+    [1, 'action', 'string'],
+    [2, 'id', 'uint32'],
+    [3, 'address', 'string'],
+    [4, 'name', 'string'],
+    [5, 'etcd', 'message', { type: () => EtcdMemberChange }],
+  ],
+);
+
+export interface EtcdMemberChange {
+  peerUrls: string[];
+  isLearner: boolean;
+}
+export const EtcdMemberChange: MessageType<EtcdMemberChange, EtcdMemberChange> = messageType(
+  'relevo.v1.EtcdMemberChange',
+  () => ({ peerUrls: [], isLearner: false }),
+  [
+    [1, 'peer_urls', 'string', { isRepeated: true }],
+    [2, 'is_learner', 'bool'],
+  ],
+);
+
+export interface ChangeMemberResponse {
+  header?: ResponseHeader | undefined;
+  id: number;
+}
+export const ChangeMemberResponse: MessageType<ChangeMemberResponse, ChangeMemberResponse> =
+  messageType('relevo.v1.ChangeMemberResponse', () => ({ header: undefined, id: 0 }), [
+    [1, 'header', 'message', { type: () => ResponseHeader }],
+    [2, 'id', 'uint32'],
+  ]);
+
+export interface TransferLeadershipRequest {
+  to: number;
+  from: number;
+  term: number;
+}
+export const TransferLeadershipRequest: MessageType<
+  TransferLeadershipRequest,
+  TransferLeadershipRequest
+> = messageType('relevo.v1.TransferLeadershipRequest', () => ({ to: 0, from: 0, term: 0 }), [
+  [1, 'to', 'uint32'],
+  [2, 'from', 'uint32'],
+  [3, 'term', 'uint64'],
+]);
+
+export interface TransferLeadershipResponse {
+  header?: ResponseHeader | undefined;
+  leader: number;
+  term: number;
+}
+export const TransferLeadershipResponse: MessageType<
+  TransferLeadershipResponse,
+  TransferLeadershipResponse
+> = messageType(
+  'relevo.v1.TransferLeadershipResponse',
+  () => ({ header: undefined, leader: 0, term: 0 }),
+  [
+    [1, 'header', 'message', { type: () => ResponseHeader }],
+    [2, 'leader', 'uint32'],
+    [3, 'term', 'uint64'],
+  ],
+);
+
 export interface ListAlarmsRequest {}
 export const ListAlarmsRequest: MessageType<ListAlarmsRequest, ListAlarmsRequest> = messageType(
   'relevo.v1.ListAlarmsRequest',
@@ -2304,6 +2421,27 @@ export const RPCS = {
     path: '/relevo.v1.Extensions/ChangeAlarm',
     request: AlarmRequest,
     response: AlarmResponse,
+    requestStream: false,
+    responseStream: false,
+  },
+  DescribeMembers: {
+    path: '/relevo.v1.Extensions/DescribeMembers',
+    request: DescribeMembersRequest,
+    response: DescribeMembersResponse,
+    requestStream: false,
+    responseStream: false,
+  },
+  ChangeMember: {
+    path: '/relevo.v1.Extensions/ChangeMember',
+    request: MemberChange,
+    response: ChangeMemberResponse,
+    requestStream: false,
+    responseStream: false,
+  },
+  TransferLeadership: {
+    path: '/relevo.v1.Extensions/TransferLeadership',
+    request: TransferLeadershipRequest,
+    response: TransferLeadershipResponse,
     requestStream: false,
     responseStream: false,
   },

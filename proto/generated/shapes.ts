@@ -9,10 +9,10 @@ export const REQUEST_TYPES: Readonly<Record<string, string>> = {
   '/v3electionpb.Election/Proclaim': 'v3electionpb.ProclaimRequest',
   '/v3electionpb.Election/Resign': 'v3electionpb.ResignRequest',
   '/relevo.v1.Session/Connect': 'relevo.v1.SessionRequests',
-  '/relevo.v1.Admin/ChangeMember': 'relevo.v1.MemberChange',
   '/relevo.v1.Extensions/ListLeases': 'relevo.v1.ListLeasesRequest',
   '/relevo.v1.Extensions/RenewLeases': 'relevo.v1.RenewLeasesRequest',
   '/relevo.v1.Extensions/DescribeRevisions': 'relevo.v1.DescribeRevisionsRequest',
+  '/relevo.v1.Extensions/ChangeMember': 'relevo.v1.MemberChange',
   '/relevo.v1.Observer/Inflict': 'relevo.v1.InflictRequest',
   '/relevo.v1.Peer/Connect': 'relevo.v1.PeerMessages',
 };
@@ -42,10 +42,10 @@ export const NESTED_FIELDS: Readonly<Record<string, Readonly<Record<number, stri
   'v3electionpb.ResignRequest': { '1': 'v3electionpb.LeaderKey' },
   'relevo.v1.SessionRequests': { '1': 'relevo.v1.Greeting', '2': 'relevo.v1.Request' },
   'relevo.v1.Request': { '10': 'relevo.v1.Caller' },
-  'relevo.v1.MemberChange': { '5': 'relevo.v1.EtcdMemberChange' },
   'relevo.v1.ListLeasesRequest': { '1': 'relevo.v1.LeaseDescription' },
   'relevo.v1.RenewLeasesRequest': { '1': 'etcdserverpb.LeaseKeepAliveRequest' },
   'relevo.v1.DescribeRevisionsRequest': { '1': 'relevo.v1.RevisionKey' },
+  'relevo.v1.MemberChange': { '5': 'relevo.v1.EtcdMemberChange' },
   'relevo.v1.InflictRequest': {
     '1': 'relevo.v1.ExpireTimer',
     '2': 'relevo.v1.CutLink',

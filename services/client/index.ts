@@ -11,6 +11,7 @@ export {
   type CancelSignal,
   type OpenWatch,
 } from './library/calls.js';
+export { transferLeadership, type MemberChange, type Transfer } from './library/cluster.js';
 export { ONCE } from './core/session-types.js';
 export { hasCode } from './library/error.js';
 export { completeResponse, keysOfLease, type Read } from './library/large-responses.js';

@@ -25,8 +25,8 @@ import { createCluster, FIXTURES, hashFolder, PASSWORD, replayLog } from './fixt
 const RELEASES = [
   {
     release: '1.0.0',
-    sha256: '4ab90236c5e80d4af6604e4acbfdc66d0bc34872e8a19d45c5b23d849bb065ee',
-    stateHash: '5e650bcbeae43445',
+    sha256: '1960a8b3c76ed8fdfaf3abbb3a6df80841e39b3d4c99d8cf23dcb2ce16546207',
+    stateHash: '30a5e9f4ea1eb664',
   },
 ];
 

@@ -21,8 +21,7 @@ export function applyEntry(
   { index, body }: { index: number; body: Entry['body'] | null },
 ): void {
   if (body?.kind === 'command') store.apply(index, body.text);
-  else if (body?.kind === 'membership')
-    store.keepMembers(index, [...body.membership.voters, ...body.membership.learners]);
+  else if (body?.kind === 'membership') store.applyMembership(index, body);
   else store.skip(index);
 }
 

@@ -26,13 +26,7 @@ describe.each(releases)('the protocol of %s', (release) => {
       'int64 mod',
       'changed name',
     ],
-    [
-      'a missing method',
-      'proto/relevo/v1/admin.proto',
-      /rpc TransferLeadership.*/,
-      '',
-      'was deleted',
-    ],
+    ['a missing method', 'proto/relevo/v1/admin.proto', /rpc HashKeys.*/, '', 'was deleted'],
   ])('would be broken by %s', (_what, file, from, to, message) => {
     const copy = copyRepository(['buf.yaml', 'proto']);
     try {

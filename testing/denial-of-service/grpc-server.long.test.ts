@@ -67,16 +67,10 @@ async function serve(fastHttp2: boolean) {
     cluster: (_call, callback) => {
       callback(null, { clusterId: 'c0ffee', nodes: [], queued: 0, clockMs: 0, servedBy: 'ada' });
     },
-    transferLeadership: (_call, callback) => {
-      callback({ code: status.UNIMPLEMENTED });
-    },
     hashKeys: (_call, callback) => {
       callback({ code: status.UNIMPLEMENTED });
     },
     listMembers: (_call, callback) => {
-      callback({ code: status.UNIMPLEMENTED });
-    },
-    changeMember: (_call, callback) => {
       callback({ code: status.UNIMPLEMENTED });
     },
   };

@@ -1,8 +1,8 @@
 /**
- * The queries about the cluster as a whole: its members, alarms and size. A proxy sends them to a node to answer health
+ * The queries about the cluster as a whole: its members, leader, alarms and size. A proxy sends them to answer health
  * checks, and etcd's calls for operators. `definition.ts` explains the parts of a query.
  */
-import { AlarmType } from '../../../proto/generated/messages.js';
+import { AlarmType, type TransferLeadershipRequest } from '../../../proto/generated/messages.js';
 import { alarmMessage } from './alarm.js';
 import type { QueryDefinition } from './definition.js';
 import { estimateMemory, type State } from '../state.js';
@@ -23,14 +23,43 @@ export const describeCluster: QueryDefinition<
   kind: 'describe-cluster',
   parse: { DescribeCluster: () => ({ kind: 'describe-cluster' }) },
   authorize: () => null,
-  answer: (_, { header, state, appliedIndex, members }) => ({
+  answer: (_, { header, state, appliedIndex, cluster }) => ({
     header,
-    members: members?.() ?? [],
+    members: cluster?.describe() ?? [],
     alarms: listActiveAlarms(state),
     compactRevision: state.keyspace.compacted,
     appliedIndex,
     dataBytes: estimateMemory(state),
   }),
+};
+
+/** This query is public, like the same list at each node, which a joining node reads without a login. */
+export const describeMembers: QueryDefinition<
+  { readonly kind: 'describe-members' },
+  'DescribeMembers'
+> = {
+  kind: 'describe-members',
+  isPublic: true,
+  parse: { DescribeMembers: () => ({ kind: 'describe-members' }) },
+  authorize: () => null,
+  answer: (_, { header, cluster }) => ({ header, ...cluster?.list('applied') }),
+};
+
+/** A transfer changes no replicated state. As a query, it is answered only by a leader that a majority has confirmed. */
+export const transferLeadership: QueryDefinition<
+  TransferLeadershipRequest & { readonly kind: 'transfer' },
+  'TransferLeadership'
+> = {
+  kind: 'transfer',
+  parse: { TransferLeadership: (request) => ({ kind: 'transfer', ...request }) },
+  authorize: (_, rights) => rights.requireRoot(),
+  action: () => 'transfer leadership',
+  subject: ({ to }) => (to === 0 ? '' : `to node ${to}`),
+  answer(request, context) {
+    if (context.cluster === undefined) return { header: context.header };
+    const result = context.cluster.transfer(request, () => context.audit());
+    return result === null || 'kind' in result ? result : { header: context.header, ...result };
+  },
 };
 
 /** Lists the alarms that operators have activated. At the quota, it adds NOSPACE for the smallest member. */

@@ -3,7 +3,11 @@
  * its response, so the rest of the node needs no special cases. `table.ts` lists all definitions, and
  * `operations.test.ts` checks each.
  */
-import type { MemberDescription } from '../../../proto/generated/messages.js';
+import type {
+  DescribeMembersResponse,
+  MemberDescription,
+  TransferLeadershipRequest,
+} from '../../../proto/generated/messages.js';
 import type { NewResponse, NodeMethodName, RequestOf } from '../../api/methods.js';
 import type { ResultSummary } from '../sessions/stored-answer.js';
 import type { RequestLimits } from './limits.js';
@@ -127,9 +131,22 @@ export interface NodeContext {
   readonly user: string | undefined;
   /** This is null unless the method is one that only the leader answers. */
   readonly deadlines: LeaseDeadlines | null;
-  /** Lists the members. Only Raft knows which of them vote. */
-  readonly members?: (() => MemberDescription[]) | undefined;
+  /** It is absent where a store runs without Raft. */
+  readonly cluster?: ClusterContext | undefined;
   audit(): void;
+}
+
+/** What only Raft knows, or can do. */
+export interface ClusterContext {
+  /** Lists the applied members, as etcd's API shows them. */
+  describe(): MemberDescription[];
+  /** Lists the applied members, or those in the log. */
+  list(which: 'applied' | 'logged'): Omit<DescribeMembersResponse, 'header'>;
+  /** Returns null while the transfer runs. Then call it again with the same object. `onBegin` precedes each attempt. */
+  transfer(
+    request: TransferLeadershipRequest,
+    onBegin: () => void,
+  ): { leader: number; term: number } | Refused | null;
 }
 
 /** `Store.answer` adds the state, which a query must not change. */

@@ -36,7 +36,7 @@ const LEASE = 1;
 /** Values that mean something in the states of `world`, so that many requests succeed. */
 const TELLING = {
   bytes: fc.constantFrom(...KEYS, ...KEYS, 'd', '', '', '', '7', '\0', '\xff"\n', 'x'.repeat(101)),
-  string: fc.constantFrom('reader', 'reader', 'writer', 'root', 'new', 'status', ''),
+  string: fc.constantFrom('reader', 'reader', 'writer', 'root', 'add', 'status', ''),
   enum: fc.nat(2),
   int64: fc.constantFrom(0, 0, 0, 0, 1, 2, 3, -1, 99),
   uint64: fc.nat(3),

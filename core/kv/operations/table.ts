@@ -5,7 +5,13 @@
 import { alarm } from './alarm.js';
 import { authChange } from './auth-change.js';
 import * as auth from './auth-queries.js';
-import { describeCluster, listAlarms } from './cluster-queries.js';
+import { changeMember } from './change-member.js';
+import {
+  describeCluster,
+  describeMembers,
+  listAlarms,
+  transferLeadership,
+} from './cluster-queries.js';
 import { compact } from './compact.js';
 import { deleteRange } from './delete.js';
 import { grant } from './grant.js';
@@ -30,6 +36,7 @@ export const WRITES = [
   compact,
   authChange,
   alarm,
+  changeMember,
 ] as const;
 
 /** These reads have a short response, and need no log entry. */
@@ -47,6 +54,8 @@ export const QUERIES = [
   auth.describeAuth,
   auth.checkRights,
   describeCluster,
+  describeMembers,
+  transferLeadership,
   listAlarms,
   describeRevisions,
   findRevision,

@@ -7,6 +7,7 @@ import { checkAlarms } from '../alarms.js';
 import { memoryOfAnswerWith, packAnswer, unpackAnswer, type Answer } from './stored-answer.js';
 import { NO_SESSION, type Write } from '../commands/command.js';
 import { checkPermission, writeDefinition, type WriteResult } from '../operations/index.js';
+import { changeMember, recordChange, type MemberChange } from '../operations/change-member.js';
 import { executeSinglePut } from '../operations/put.js';
 import * as refusal from '../refusal.js';
 import { PROXY_OWNER, type Session } from './session-table.js';
@@ -63,6 +64,39 @@ export function applyPut(state: State, write: Write, put: Put, index: number): O
   const answer = outcome.kind === 'refused' ? outcome.code : outcome.revision;
   sessions.storeAnswer(session, sequence, { sum, answer });
   return outcome;
+}
+
+/** Returns the answer to a write that must not be executed, such as a retry. Returns null for a new, permitted write. */
+export function answerUnlessNew(state: State, write: Write): Outcome | null {
+  const refused = checkPermission(write.operation, write.user, state);
+  if (refused !== null) return answerForbiddenWrite(state, write, refused);
+  if (write.session === NO_SESSION) return null;
+  const session = state.sessions.get(write.session);
+  if (session === undefined) return refusal.sessionEnded();
+  const lowestUnacknowledged = Math.max(session.lowestAwaited, write.lowestAwaited);
+  const sequenceCheck = checkSequence(state, session, write.sequence, lowestUnacknowledged, 0);
+  return sequenceCheck === 'answered' ? answerDuplicate(state, write) : sequenceCheck;
+}
+
+/**
+ * Applies the write in a membership entry. The leader has called `answerUnlessNew`. The right or the session may have
+ * ended since then, but the write cannot be refused any more: Raft already uses the membership.
+ */
+export function applyMemberChange(
+  state: State,
+  write: Write,
+  change: MemberChange,
+  index: number,
+): Outcome {
+  const { sessions } = state;
+  const { sequence, sum = 0 } = write;
+  const result = recordChange(change, state);
+  const session = sessions.getForUpdate(write.session);
+  if (session === undefined) return result;
+  sessions.recordActivity(session, index, write.lowestAwaited);
+  if (sequence >= session.lowestAwaited && !session.answers.has(sequence))
+    sessions.storeAnswer(session, sequence, { sum, answer: changeMember.remember(result) });
+  return result;
 }
 
 /**

@@ -230,7 +230,9 @@ describe('members', () => {
       address: 'b:1',
       capacity: 0,
     });
-    driver.store.keepMembers(driver.store.appliedIndex + 1, [2]);
+    driver.store.applyMembership(driver.store.appliedIndex + 1, {
+      membership: { voters: [2], learners: [] },
+    });
     expect(driver.store.memberOf(1)).toBeUndefined();
   });
 });

@@ -66,7 +66,7 @@ function encodeBody(body: EntryBody): string {
     case 'snapshot':
       return SNAPSHOT;
     case 'membership':
-      return membershipText(body.membership);
+      return membershipText(body.membership) + (body.text === undefined ? '' : `,${body.text}`);
     case 'command':
       if (isReserved(body.text)) {
         throw new Error(
@@ -100,8 +100,15 @@ export function parseBody(text: string): EntryBody | null {
   if (!isReserved(text)) return { kind: 'command', text };
   if (text === EMPTY) return emptyBody;
   if (text === SNAPSHOT) return snapshotBody;
-  const membership = parseMembership(text);
-  return membership === null ? null : { kind: 'membership', membership };
+  const [, head = text, command] = /^([^}]*\}),(.+)$/s.exec(text) ?? [];
+  const membership = parseMembership(head);
+  return (
+    membership && {
+      kind: 'membership',
+      membership,
+      ...(command !== undefined && { text: command }),
+    }
+  );
 }
 
 /** Parses a membership. Returns null unless encoding the result gives the same text. */

@@ -2,12 +2,13 @@
  * Forwards Admin.HashKeys to the node that the request names. An operator compares the data of the nodes by these
  * hashes, but can often reach only a proxy or one node.
  */
-import { status, type sendUnaryData, type ServerUnaryCall } from '@grpc/grpc-js';
+import { status, type Metadata, type sendUnaryData, type ServerUnaryCall } from '@grpc/grpc-js';
 import type {
   HashKeysRequest,
   HashKeysResponse,
 } from '../../../proto/generated/relevo/v1/admin.js';
-import { adminClient, FORWARDED_KEY, type ForwardOptions } from './admin.js';
+import type { TlsIdentity } from '../../tls/index.js';
+import { adminClient } from './admin.js';
 import { OUTCOME_TRAILER, unaryError } from '../errors.js';
 import { callerOf, metadataOf } from '../caller.js';
 
@@ -15,18 +16,24 @@ import { callerOf, metadataOf } from '../caller.js';
 const HASH_MS_MAX = 300_000;
 /** The node gets this fraction of the caller's timeout. So there is time left to report that the node did not answer. */
 const TIMEOUT_FRACTION = 0.9;
-/** Limits the concurrent calls, because each opens a connection before the node has checked the rights of the caller. */
+/** Limits the concurrent calls, because each opens a connection. */
 export const FORWARDED_MAX = 32;
+
+/** A call with this metadata must not be forwarded again. */
+const FORWARDED_KEY = 'relevo-passed-on';
+
+export const wasForwarded = (metadata: Metadata): boolean => metadata.get(FORWARDED_KEY).length > 0;
 
 /** The calls that this process is forwarding. */
 let callsInFlight = 0;
 
-/** Forwards the call to `address` (`host:port`, or empty if unknown). The target node checks the caller's permissions. */
+/** Forwards the call to `address` (`host:port`, or empty if unknown). Check the caller's rights first. */
 export function forwardHashKeys(
   call: ServerUnaryCall<HashKeysRequest, HashKeysResponse>,
-  { address, identity }: Pick<ForwardOptions, 'address' | 'identity'>,
+  { address, identity }: { address: string; identity: TlsIdentity | null },
   callback: sendUnaryData<HashKeysResponse>,
 ): void {
+  if (call.cancelled) return;
   if (address === '') {
     const message = `the address of node ${call.request.node} is not known here`;
     callback(unaryError({ code: 'invalid', outcome: 'refused', message }));

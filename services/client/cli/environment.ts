@@ -22,10 +22,7 @@ export interface Output {
   whenClosed?(listener: () => void): void;
 }
 
-export type StatusReader = Pick<
-  StatusClient,
-  'read' | 'transfer' | 'members' | 'changeMember' | 'hashKeys' | 'close'
->;
+export type StatusReader = Pick<StatusClient, 'read' | 'members' | 'hashKeys' | 'close'>;
 
 export interface CliEnvironment {
   /** How the user runs a command, for advice: `relevo`, or `npm run client --`. */

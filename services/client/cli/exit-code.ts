@@ -4,12 +4,7 @@ import { WriteFailed } from '../../../runtime/lifecycle/atomic-file.js';
 import { RelevoError } from '../index.js';
 import type { EvaluatedCluster } from '../../../runtime/rpc/admin/admin.js';
 import { TlsProblem } from '../../../runtime/tls/index.js';
-import {
-  AdminUnknown,
-  AdminRefused,
-  StatusUnavailable,
-  WrongCluster,
-} from './cluster/status-client.js';
+import { AdminRefused, StatusUnavailable, WrongCluster } from './cluster/status-client.js';
 
 export const ExitCode = {
   ok: 0,
@@ -62,7 +57,6 @@ export function exitCodeForError(error: unknown): ExitCode | null {
   if (error instanceof WriteFailed) return ExitCode.notWritten;
   if (error instanceof StatusUnavailable) return ExitCode.unavailable;
   if (error instanceof AdminRefused) return ExitCode.negative;
-  if (error instanceof AdminUnknown) return ExitCode.unknown;
   if (!(error instanceof RelevoError)) return null;
   switch (error.outcome) {
     case 'not-done':

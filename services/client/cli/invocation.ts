@@ -7,11 +7,10 @@ import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
 import type {
   HashKeysRequest,
   HashKeysResponse,
-  MemberChange,
   MemberList,
-  TransferLeadershipResponse,
 } from '../../../proto/generated/relevo/v1/admin.js';
-import type { CallOptions, ReadOptions, RelevoClient, WriteOptions } from '../index.js';
+import { RelevoError } from '../index.js';
+import type { CallOptions, ReadOptions, RelevoClient, Transfer, WriteOptions } from '../index.js';
 import { parseBytes } from './output/bytes.js';
 import { AdminRefused } from './cluster/status-client.js';
 import { reportedServices, type Services } from './cluster/services.js';
@@ -115,13 +114,14 @@ export class Invocation {
   }
 
   /** Transfers the leadership to the node with this id. With 0, the leader chooses. */
-  transfer(to: number): Promise<TransferLeadershipResponse> {
-    return this.#callAdmin(async (admin, timeoutMs) =>
-      admin.transfer(to, timeoutMs, await this.token()),
-    );
+  async transfer(to: number): Promise<Transfer> {
+    const { cluster } = await this.client();
+    return cluster.transfer(to, this.callOptions()).catch((error: unknown) => {
+      const isRefusal = error instanceof RelevoError && error.outcome === 'refused';
+      throw isRefusal ? new AdminRefused(error.message) : error;
+    });
   }
 
-  /** Lists the members as the leader knows them. */
   members(): Promise<MemberList> {
     const list = this.#callAdmin((admin, timeoutMs) =>
       admin.members(timeoutMs).catch(async (error: unknown) => {
@@ -131,13 +131,6 @@ export class Invocation {
       }),
     );
     return this.#reportAttempt(list);
-  }
-
-  /** Resolves with the new members when the change is committed. */
-  changeMember(change: MemberChange): Promise<MemberList> {
-    return this.#callAdmin(async (admin, timeoutMs) =>
-      admin.changeMember(change, timeoutMs, await this.token()),
-    );
   }
 
   hashKeys(request: HashKeysRequest, timeoutMs: number): Promise<HashKeysResponse> {

@@ -6,6 +6,7 @@ import { RangeResponse } from '../../../proto/generated/messages.js';
 import { AuthCalls, type Auth } from './auth.js';
 import { callAndRead, callMethod, callWithPairs } from './call-method.js';
 import { Calls, type MessageReader } from './calls.js';
+import { ClusterCalls } from './cluster.js';
 import { checkArguments } from './argument-checks.js';
 import { SESSION_DEFAULTS } from '../core/session-types.js';
 import { parseEndpoints } from './endpoints.js';
@@ -84,6 +85,8 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
 
   readonly lease: Leases;
   readonly auth: Auth;
+  /** @internal */
+  readonly cluster: ClusterCalls;
   readonly #calls: Calls;
 
   private constructor(calls: Calls) {
@@ -95,6 +98,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
     this.#calls = calls;
     this.lease = new LeaseCalls(calls);
     this.auth = new AuthCalls(calls);
+    this.cluster = new ClusterCalls(calls);
   }
 
   /**

@@ -36,6 +36,7 @@ export class Proposals {
   #queuedProposals: (Proposal | null)[] = [];
   readonly #inLog = new IdMap<Proposal>();
   #openingSessionCount = 0;
+  #hasMemberChange = false;
   #bytes = 0;
 
   constructor(ports: Pick<Ports, 'report' | 'audit'>, counters: ReplicaCounters, replies: Replies) {
@@ -63,6 +64,11 @@ export class Proposals {
     return this.#openingSessionCount;
   }
 
+  /** Whether a change of a member is queued, or in the log and not applied yet. There is at most one. */
+  get hasMemberChange(): boolean {
+    return this.#hasMemberChange;
+  }
+
   /** Queues the command of a client. If it cannot be encoded, the request is refused. */
   add(command: Command, origin: Origin, address?: string): void {
     const body = this.#encode(command);
@@ -77,6 +83,7 @@ export class Proposals {
     this.#queuedProposals.push({ connection, id, session, sequence, command, address, bytes });
     this.#queuedEntries.push(body);
     if (command.kind === 'open-session') this.#openingSessionCount += 1;
+    if (isMemberChange(command)) this.#hasMemberChange = true;
   }
 
   /** Queues an entry of the leader itself, by default at the end. No client waits for it. */
@@ -138,6 +145,7 @@ export class Proposals {
   #uncount({ command, bytes }: Proposal): void {
     this.#bytes -= bytes;
     if (command.kind === 'open-session') this.#openingSessionCount -= 1;
+    if (isMemberChange(command)) this.#hasMemberChange = false;
   }
 
   /**
@@ -157,3 +165,6 @@ export class Proposals {
     };
   }
 }
+
+const isMemberChange = (command: Command): boolean =>
+  command.kind === 'write' && command.operation.kind === 'change-member';

@@ -47,6 +47,7 @@ import type { Origin, Replies } from '../../node/core/requests/replies.js';
 import type { RequestContext } from '../../node/core/requests/request-context.js';
 import { NODE_RULES } from '../../node/core/rules.js';
 import type { LeaderDuties } from './duties.js';
+import type { WaitingChange } from './member-changes.js';
 import { PasswordChecks } from './password-checks.js';
 import { PROPOSAL_OVERHEAD_BYTES, Proposals } from './proposals.js';
 import { checkSessionAccess, computeChecksum } from './session-access.js';
@@ -71,6 +72,8 @@ export class Writes {
   readonly proposals: Proposals;
   readonly passwords: PasswordChecks;
   readonly throttle = new WriteThrottle();
+  /** These wait for `MemberChanges`, and not in the throttle: a slow follower must not delay its own removal. */
+  readonly memberChanges = new Set<WaitingChange>();
   readonly #sessions: Sessions;
   readonly #config: ReplicaConfig;
   readonly #limits: RequestLimits;
@@ -99,7 +102,12 @@ export class Writes {
 
   /** The number of writes that are postponed, or proposed and not applied yet. */
   get size(): number {
-    return this.throttle.size + this.proposals.queued.length + this.proposals.countInLog;
+    return (
+      this.throttle.size +
+      this.memberChanges.size +
+      this.proposals.queued.length +
+      this.proposals.countInLog
+    );
   }
 
   get hasPostponed(): boolean {
@@ -266,6 +274,16 @@ export class Writes {
     if (refusal !== null) {
       auditWrite(this.#ports, write, caller?.address, refusal);
       this.#replies.refused(origin, refusal);
+    } else if (operation.kind === 'change-member') {
+      const expiresAt = now + effectiveTimeoutMs(request, this.#config.readTimeoutMs);
+      const address = caller?.address;
+      this.memberChanges.add({
+        origin,
+        write: { ...write, operation },
+        address,
+        arrivedAt: now,
+        expiresAt,
+      });
     } else if (password !== null && hash === undefined) {
       this.passwords.hash(origin, detachRequest(request), password, store.auth, now);
     } else if (password === null && this.#mustWait(request, context)) {
@@ -333,8 +351,9 @@ export class Writes {
   }
 
   #takeUnproposed(): Origin[] {
-    const waiting = this.throttle.takeIf(() => true).map(({ origin }) => origin);
-    return [...waiting, ...this.passwords.takeAll()];
+    const waiting = [...this.throttle.takeIf(() => true), ...this.memberChanges];
+    this.memberChanges.clear();
+    return [...waiting.map(({ origin }) => origin), ...this.passwords.takeAll()];
   }
 }
 

@@ -3,12 +3,13 @@
  * network ports) through which it does all I/O. The node process implements them with real disks and sockets, and the
  * simulator with its own. So both run the same code.
  */
-import type { Member } from '../../../core/kv/index.js';
+import type { Member, MemberChange, Refused } from '../../../core/kv/index.js';
 import type { MembershipChange, Message, NodeId, VoteAnswer } from '../../../core/raft/index.js';
 import type { NodeState, Reply, Request } from '../../../core/session/frames.js';
 import type { Disk, DiskCompletion, SnapshotHash } from '../../../core/storage/index.js';
 import type { Phrase } from '../../../core/events/phrase.js';
 import type { ClientMemory } from '../../../core/memory/client-memory.js';
+import type { MemberDescription } from '../../../proto/generated/messages.js';
 
 /**
  * Identifies the source of a request. The streams of clients and proxies have positive ids, which the process
@@ -145,6 +146,12 @@ export interface Ports {
   wallClockMs?(): number;
   /** Returns the free bytes on the data disk, beyond its reserve. Without this port, the disk counts as unlimited. */
   spareDiskBytes?(): number;
+  /** Checks the name and address of a member, or derives its address from URLs. Without it, they are recorded as given. */
+  resolveAddress?(
+    change: MemberChange,
+    others: readonly MemberDescription[],
+    isConnected: boolean,
+  ): MemberChange | Refused;
   audit?(record: AuditRecord): void;
   report(report: Report): void;
 }
@@ -185,13 +192,8 @@ export type ReplicaEvent =
   | { readonly type: 'peer-receiving'; readonly peer: NodeId }
   /** Hands over the leadership and finishes the pending work. `Replica.stopped` returns true when that is done. */
   | { readonly type: 'stop' }
+  /** Only simulations send this event and the next. They reach Raft without the checks of an operator's request. */
   | { readonly type: 'transfer'; readonly to: NodeId | null }
   /** Adds or removes one server. A refusal is reported as a `decision`, success as `membership`. */
   | { readonly type: 'change-membership'; readonly change: MembershipChange }
-  /** Makes the leader record the name and address that an operator has given for a member. */
-  | {
-      readonly type: 'record-member';
-      readonly node: NodeId;
-      readonly member: Omit<Member, 'storeId' | 'capacity'>;
-    }
   | { readonly type: 'campaign' };

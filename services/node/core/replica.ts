@@ -7,7 +7,12 @@
  * proposes new entries, applies committed ones, and answers reads. `#endEvent` sends the replies in batches.
  */
 import { phrase } from '../../../core/events/phrase.js';
-import { FormatLevelCheck, SnapshotRestorer, type Store } from '../../../core/kv/index.js';
+import {
+  FormatLevelCheck,
+  SnapshotRestorer,
+  type ClusterContext,
+  type Store,
+} from '../../../core/kv/index.js';
 import type { MemoryBudget } from '../../../core/memory/budget.js';
 import {
   logIndex,
@@ -15,7 +20,6 @@ import {
   type NodeId,
   type Raft,
   type RaftEvent,
-  type Membership,
 } from '../../../core/raft/index.js';
 import type { NodeState } from '../../../core/session/frames.js';
 import { PROGRAM } from '../../../core/session/versions.js';
@@ -29,7 +33,6 @@ import {
   type StorageEvent,
   type StorageRules,
 } from '../../../core/storage/index.js';
-import type { MemberDescription } from '../../../proto/generated/messages.js';
 import type { NodeStatus } from '../../../proto/generated/relevo/v1/status.js';
 import { Acknowledgements } from '../../follower/core/acknowledgements.js';
 import { FirstLeadership } from '../../follower/core/first-leadership.js';
@@ -37,7 +40,9 @@ import { PROBE_ID } from '../../follower/core/leader-contact.js';
 import { SnapshotInstall } from '../../follower/core/snapshot-install.js';
 import { CatchUp } from '../../leader/core/catch-up.js';
 import { Leadership } from '../../leader/core/leadership.js';
+import { MemberChanges } from '../../leader/core/member-changes.js';
 import { MemberRecords } from '../../leader/core/member-records.js';
+import { Transfers } from '../../leader/core/transfers.js';
 import type { WriteThrottle } from '../../leader/core/write-throttle.js';
 import { Applier } from './apply/applier.js';
 import { EventWork, totalWork, type WorkDone } from './apply/event-work.js';
@@ -93,6 +98,7 @@ export class Replica {
   /** The consensus core. Other code may read it, but must not step it. */
   readonly raft: Raft;
   readonly storage: Storage;
+  readonly cluster: ClusterContext;
   readonly counters = new ReplicaCounters();
   readonly #config: ReplicaConfig;
   readonly #ports: Ports;
@@ -110,6 +116,7 @@ export class Replica {
   readonly #snapshots: Snapshots;
   readonly #checkDivergence: () => void;
   readonly #memberRecords: MemberRecords;
+  readonly #memberChanges: MemberChanges;
   readonly #snapshotInstall: SnapshotInstall;
   readonly #acknowledgements: Acknowledgements;
   /** It is null unless this node should ask for the leadership after this start. */
@@ -146,7 +153,20 @@ export class Replica {
     const records = new MemberRecords(config, identity.storeId, members.connected);
     const modules = { ...base, applier, work, requests, members, health };
     const leadership = new Leadership({ ...modules, records, writes });
+    const transfers = new Transfers(base);
+    // Clients see the applied membership, so that it matches the members' records in the store.
+    const appliedMembers = () => raft.membershipAt(logIndex(this.store.appliedIndex));
+    const cluster: ClusterContext = {
+      describe: () => members.describe(this.store, appliedMembers()),
+      list: (which) => {
+        const listed = which === 'applied' ? appliedMembers() : raft.membership;
+        return members.list(this.store, listed, raft.lastIndex, this.firstVoters);
+      },
+      transfer: (request, onBegin) => transfers.answer(request, this.#now, onBegin),
+    };
 
+    this.cluster = cluster;
+    this.#memberChanges = new MemberChanges({ ...modules, writes, cluster, transfers });
     this.firstVoters = identity.voters;
     this.raft = raft;
     this.storage = storage;
@@ -338,10 +358,6 @@ export class Replica {
     );
   }
 
-  describeMembers(membership: Membership): MemberDescription[] {
-    return this.#members.describe(this.store, membership);
-  }
-
   /** Whether this node is the leader, and a majority confirmed it a moment ago. */
   get isConfirmedLeader(): boolean {
     return this.raft.role === 'leader' && this.#health.contactProblem === null;
@@ -399,13 +415,6 @@ export class Replica {
       case 'peer-receiving':
         this.#step({ type: 'receiving', peer: event.peer });
         return;
-      case 'record-member': {
-        const { node, member } = event;
-        // An operator knows neither the directory nor the capacity. The empty values keep what is recorded.
-        const record = { kind: 'member', node, storeId: '', capacity: 0, ...member } as const;
-        this.#requests.writes.proposals.addOwnCommand(record);
-        return;
-      }
       case 'transfer':
       case 'change-membership':
       case 'campaign':
@@ -450,13 +459,9 @@ export class Replica {
       stopping: this.#health.isStopping,
       failure: this.#health.failure,
       divergence: this.#health.divergence,
-      members: this.#describeMembers,
+      cluster: this.cluster,
     };
   }
-
-  /** Clients see the applied membership, so that it matches the members' records in the store. */
-  readonly #describeMembers = () =>
-    this.describeMembers(this.raft.membershipAt(logIndex(this.store.appliedIndex)));
 
   #statusView(): StatusView {
     return {
@@ -630,6 +635,7 @@ export class Replica {
     if (failure !== null) this.#fail(failure);
     const durable = failure === null ? this.#acknowledgements.takeDelayed() : null;
     if (durable !== null) this.#onLogDurable(durable);
+    if (writes.memberChanges.size > 0) this.#memberChanges.advance(this.caughtUp, this.#now);
     if (writes.hasPostponed) this.#requests.resumePostponed(this.#requestContext(), this.#now);
 
     const { store } = this;

@@ -1,6 +1,6 @@
 /** Every method of a node, in every situation in which its state is incomplete. The test plays the other node and the disk. */
 import { EventEmitter } from 'node:events';
-import { Metadata, status } from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
 import { ALL_METHODS, type NodeMethodName } from '../../../core/api/methods.js';
 import {
   emptyRequest,
@@ -9,11 +9,12 @@ import {
   type Reply,
   type Request,
 } from '../../../core/session/frames.js';
-import { encodeCommand, SnapshotRestorer } from '../../../core/kv/index.js';
+import { encodeCommand, SnapshotRestorer, type AuthChange } from '../../../core/kv/index.js';
 import { logIndex, nodeId, term, type Entry, type Message } from '../../../core/raft/index.js';
 import type { DiskRequest } from '../../../core/storage/index.js';
 import { AdminService } from '../../../proto/generated/relevo/v1/admin.js';
 import { ObserverService, type NodeReport } from '../../../proto/generated/relevo/v1/observe.js';
+import { metadataOf } from '../../../runtime/rpc/caller.js';
 import { commandBody, StorageHarness } from '../../../simulator/cluster/index.js';
 import { encodeRequest } from '../../client/core/encoded-request.js';
 import { LEADER_WAIT_MS } from '../core/health/completeness.js';
@@ -23,7 +24,7 @@ import { adminService } from './admin/admin-service.js';
 import { digest } from './digest.js';
 import { Observation } from './admin/observation.js';
 import { observerService } from './admin/observer-service.js';
-import { Operators } from './admin/operators.js';
+import { LOCAL_CONNECTION, Operators } from './admin/operators.js';
 
 const TERM = term(1);
 const MEMBERSHIP = { voters: [1, 2].map(nodeId), learners: [] };
@@ -57,13 +58,15 @@ const RECORD = encodeCommand({
   address: '',
   capacity: 0,
 });
-const ENABLE = encodeCommand({
-  kind: 'write',
-  session: 0,
-  sequence: 0,
-  lowestAwaited: 0,
-  operation: { kind: 'auth', change: 'enable', user: '', role: '', verifier: '', permission: null },
-});
+const authText = (change: AuthChange['change'], user = '', role = '', verifier = '') =>
+  encodeCommand({
+    kind: 'write',
+    session: 0,
+    sequence: 0,
+    lowestAwaited: 0,
+    operation: { kind: 'auth', change, user, role, verifier, permission: null },
+  });
+const ENABLE = authText('enable');
 const STALE = encodeRequest('Range', { key: 'k', serializable: true });
 
 function entries(after: number, last: number, text = '"put":{"key":"k","value":"v"}'): Entry[] {
@@ -77,6 +80,8 @@ class Node {
   readonly replica: Replica;
   /** All that it has written. */
   readonly written: DiskRequest[] = [];
+  readonly audited: unknown[] = [];
+  readonly #operators: Operators;
   readonly #replies: Reply[] = [];
   readonly #sent: Message[] = [];
   #completed = 0;
@@ -99,13 +104,21 @@ class Node {
         disk: { submit: (request) => this.written.push(request) },
         network: {
           send: (_, message) => message.type !== 'raft' || this.#sent.push(message.message) > 0,
-          reply: (_, replies) => this.#replies.push(...replies),
+          reply: (connection, replies) =>
+            connection === LOCAL_CONNECTION
+              ? this.#operators.onReplies(replies)
+              : this.#replies.push(...replies),
           unread: () => 0,
           publish: () => undefined,
         },
         digest,
         report: () => undefined,
       },
+    );
+    this.#operators = new Operators(
+      this.replica,
+      (event) => this.handle(event),
+      (record) => this.audited.push(record),
     );
     this.handle({ type: 'tick' });
   }
@@ -180,22 +193,23 @@ class Node {
     return asked.filter((_, at) => replies.some(({ id }) => id === at + 1));
   }
 
-  /** Calls a method for operators without a login. Returns the status of its error, or its first response. */
-  async operate(method: string): Promise<unknown> {
+  /** Calls a method for operators. Returns the status of its error, or its first response. */
+  async operate(method: string, token?: string): Promise<unknown> {
     const { replica } = this;
     const observed = { replica, peers: { connectedTo: () => true }, faultInjector: null };
     const observation = new Observation(1, () => observed as never);
-    const operators = new Operators(replica, (event) => this.handle(event));
+    const operators = this.#operators;
     const all = { ...observed, config: CONFIG, operators, observation, dataDirectory: 'missing' };
     const services = { ...adminService(all as never), ...observerService(all) };
     return new Promise((resolve) => {
       const call = Object.assign(new EventEmitter(), {
-        request: { node: 1, revision: 0, to: 9, path: 'vote.json', logCells: 0 },
-        metadata: new Metadata(),
+        request: { node: 1, revision: 0, path: 'vote.json', logCells: 0 },
+        metadata: metadataOf({ token }),
         getPeer: () => '127.0.0.1:1',
         write: resolve,
         end: () => undefined,
       });
+      call.on('error', ({ code }: { code: status }) => resolve(code));
       const handler = services[method as 'readFile'];
       handler(call as never, (error, response) => resolve(error?.code ?? response));
     }).finally(() => observation.close());
@@ -306,6 +320,38 @@ describe('while the log enables authentication and the state does not', () => {
     expect(node.replica.pendingProposals).toBe(0);
   });
 });
+
+describe.each([...FOR_ROOT, 'observe', 'inflict'])(
+  '%s with a login that the follower has not applied',
+  (method) => {
+    /** Returns the audited denials. The login of `user` arrives after the call. */
+    async function denialsOf(user: string): Promise<unknown[]> {
+      const node = healthy();
+      const append = (text: string) =>
+        node.follow(node.replica.raft.lastIndex + 1, undefined, text);
+      for (const name of ['root', 'guest'])
+        append(authText('add-user', name, '', `$2b$10$${'a'.repeat(53)}`));
+      append(authText('grant-role', 'root', 'root'));
+      append(ENABLE);
+      const answer = node.operate(method, 'fresh');
+      await new Promise(setImmediate);
+      const checkedAt = node.replica.raft.lastIndex;
+      append(encodeCommand({ kind: 'login', user, digest: digest('fresh'), checkedAt })).wait(
+        2_000,
+      );
+      expect(await answer).not.toBe(status.UNAVAILABLE);
+      return node.audited;
+    }
+
+    test('waits for it, and then checks its rights', async () => {
+      expect(await denialsOf('root')).toEqual([]);
+      expect(await denialsOf('guest')).toMatchObject([
+        { user: 'guest', refusal: 'permission-denied' },
+      ]);
+      expect(await denialsOf('nobody')).toMatchObject([{ refusal: 'login-expired' }]);
+    });
+  },
+);
 
 test('a node that stops answers no more stale reads, and writes its commit index', () => {
   const node = healthy().follow(30, 20);

@@ -27,9 +27,9 @@ import { spareBytesNow } from './files/free-space.js';
 import { FileChecks } from './files/file-checks.js';
 import { createGrpcServers, type GrpcServers, type Identities } from './grpc-servers.js';
 import { KeysFile } from './files/keys-file.js';
-import { LeadershipTransfers } from '../../leader/leadership-transfers.js';
+import { resolveAddress } from '../../leader/member-addresses.js';
 import { Observation } from './admin/observation.js';
-import { Operators } from './admin/operators.js';
+import { LOCAL_CONNECTION, Operators } from './admin/operators.js';
 import { observerService } from './admin/observer-service.js';
 import { PasswordThreads } from '../../leader/password-threads.js';
 import { Peers } from './peers/peers.js';
@@ -146,8 +146,7 @@ async function startLocked(
   const capacity = settings.dataBytesMax ?? settings.memory.data;
   const config = { ...settings, clusterId, capacity };
 
-  // The replica reports while it is constructed, so these three need values before it exists.
-  let transfers: LeadershipTransfers | null = null;
+  // The replica reports while it is constructed, so these two need values before it exists.
   let term = (): number => vote.term;
   let names: Names = { get: () => undefined };
   const log: Log = (level, event, data) =>
@@ -173,13 +172,13 @@ async function startLocked(
     wallClockMs: Date.now,
     spareDiskBytes: () => spareBytesNow(config.dataDirectory),
     digest,
+    resolveAddress,
     ...(options.audit !== undefined && { audit: options.audit }),
-    network: createNetwork(() => peers, clients, observation),
+    network: createNetwork(() => ({ peers, operators }), clients, observation),
     report: (report) => {
       // Unexpected errors go to one collector for the whole process, which logs them.
       if (report.type === 'request-error') requestErrors.add('node', 'request', report.error);
       else show(describeReport(report));
-      transfers?.report(report);
       if (report.type === 'membership') peers.connect();
       if (report.type === 'disk-full') keysFile.diskFull();
       // A restart recovers from a failed disk, but would stop at an unreadable entry again.
@@ -197,7 +196,6 @@ async function startLocked(
   names = { get: (node) => replica.nameOf(node) ?? `node ${node}` };
 
   const keysFile = new KeysFile(config.dataDirectory, clientAddress(config), replica, lock, log);
-  transfers = new LeadershipTransfers(replica, handle);
   const peersConfig = { ...config, incarnation, program };
   const peers: Peers = new Peers(servers.peers, peersConfig, replica, {
     identity: identities.peerClient,
@@ -206,8 +204,8 @@ async function startLocked(
     removed: options.fatal,
     log,
   });
-  const operators = new Operators(replica, handle, options.audit);
-  const admin = { config, replica, handle, transfers, peers, operators };
+  const operators: Operators = new Operators(replica, handle, options.audit);
+  const admin = { config, replica, peers, operators };
   servers.clients.addService(AdminService, adminService({ ...admin, identity: identities.client }));
   const observer = observerService({ ...config, operators, observation, faultInjector });
   servers.clients.addService(ObserverService, observer);
@@ -236,7 +234,7 @@ async function startLocked(
     const deadline = performance.now() + STOP_MS_MAX;
     while (!replica.stopped() && performance.now() < deadline) await sleep(STOP_POLL_MS);
     const finished = replica.stopped();
-    for (const part of [observation, clients, transfers, passwords, eventLoop, peers]) part.close();
+    for (const part of [observation, clients, passwords, eventLoop, peers]) part.close();
     servers.clients.forceShutdown();
     servers.peers.forceShutdown();
     for (const part of [keysFile, fileChecks, disk]) await part.close();
@@ -279,21 +277,24 @@ function clientAddress(config: NodeConfig): string {
   return endpointText(host, port);
 }
 
-/** `peers` is a function because the replica is created before the connections to its peers. */
+/** `later` returns the parts that are created after the replica. */
 function createNetwork(
-  peers: () => Peers,
+  later: () => { peers: Peers; operators: Operators },
   clients: ClientStreams,
   observation: Observation,
 ): Network {
   return {
     send: (to, message) => {
-      const isSent = peers().send(to, message);
+      const isSent = later().peers.send(to, message);
       if (isSent && observation.subscriberCount > 0) observation.sent(to, message);
       return isSent;
     },
-    reply: (connection, replies) => clients.reply(connection, replies),
+    reply: (connection, replies) =>
+      connection === LOCAL_CONNECTION
+        ? later().operators.onReplies(replies)
+        : clients.reply(connection, replies),
     unread: (connection) => clients.unread(connection),
-    publish: (state) => clients.publish(peers().withProblems(state)),
+    publish: (state) => clients.publish(later().peers.withProblems(state)),
   };
 }
 

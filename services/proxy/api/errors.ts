@@ -5,8 +5,7 @@
  */
 import { errorRule, Status, type ErrorCode, ERRORS } from '../../../core/api/errors.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
-import { AdminFailed } from '../../../runtime/rpc/admin/admin.js';
-import { OUTCOME_TRAILER, statusOf, type Failure } from '../../../runtime/rpc/errors.js';
+import { statusOf, type Failure } from '../../../runtime/rpc/errors.js';
 import { INTERNAL_ERROR, requestErrors } from '../../../runtime/rpc/request-errors.js';
 import { RelevoError } from '../../client/index.js';
 
@@ -71,7 +70,7 @@ export function toApiFailure(error: unknown): ApiFailure {
 
 /** Returns the gRPC status of an error for the metrics. It logs nothing. */
 export function statusOfError(error: unknown): number {
-  const isExpected = [RelevoError, MalformedMessage, AdminFailed, AdjustedError].some(
+  const isExpected = [RelevoError, MalformedMessage, AdjustedError].some(
     (errorClass) => error instanceof errorClass,
   );
   return isExpected ? toApiFailure(error).status : Status.internal;
@@ -88,14 +87,6 @@ function toRelevoError(error: unknown): RelevoError {
   if (error instanceof MalformedMessage) {
     const text = `the request is not a valid message for this method (see the directory proto/): ${error.message}`;
     return apiError('malformed', text);
-  }
-  if (error instanceof AdminFailed) {
-    const status: number = error.code;
-    const [outcome] = error.metadata.get(OUTCOME_TRAILER);
-    if (outcome === 'not-done' || outcome === 'unknown')
-      return statusError(status, error.message, outcome);
-    const isOutcomeUnknown = status === Status.unknown || status === Status.deadlineExceeded;
-    return statusError(status, error.message, isOutcomeUnknown ? 'unknown' : 'refused');
   }
   requestErrors.add('grpc', "etcd's API", error);
   return new RelevoError('internal', 'unknown', INTERNAL_ERROR);

@@ -3,13 +3,14 @@
  * process/start.ts creates one of them. The rest of the proxy works in the same way with both.
  */
 import type { MethodName } from '../../../core/api/methods.js';
+import type { Purpose } from '../../../core/api/purposes.js';
 import type { ConnectionProblems, Reply, Request } from '../../../core/session/frames.js';
 import type { AdminServer } from '../../../proto/generated/relevo/v1/admin.js';
 import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
 import type { ServerReadings } from '../../../runtime/telemetry/etcd-metrics.js';
 import type { Transport } from '../../client/index.js';
 import type { Endpoint } from '../api/dispatch.js';
-import type { Cluster, Handlers } from '../api/handler.js';
+import type { ApiCall, Cluster, Handlers } from '../api/handler.js';
 import type { Upstream } from '../api/upstream.js';
 import type { Router, RouterConfig } from '../core/router.js';
 
@@ -63,6 +64,8 @@ export interface BackendServices {
   /** The methods that the proxy answers itself with this back end, besides those of api/machines.ts. */
   readonly handlers: Partial<Handlers<MethodName>>;
   readonly admin: AdminServer;
+  /** Rejects unless the caller has the role root, or users are off. */
+  readonly checkRoot: (purpose: Purpose, call: ApiCall) => Promise<unknown>;
   /** If this is absent, the dashboard checks its viewers through Relevo's own API. */
   readonly viewers?: Viewers;
   /** If this is absent, the router gets the requests of session streams unchanged. */

@@ -9,7 +9,7 @@ import type {
 } from '../../../proto/generated/relevo/v1/admin.js';
 import type { Metrics } from '../../../runtime/telemetry/index.js';
 import { openCall, toGrpcError } from '../api/grpc/server.js';
-import type { ApiClient } from '../backends/etcd/library/api-client.js';
+import type { BackendServices } from '../backends/backend.js';
 
 export class ArchiveReports {
   #last: (ArchiveReport & { readonly timeMs: number }) | null = null;
@@ -20,12 +20,12 @@ export class ArchiveReports {
     return { ageMs: Math.max(0, Date.now() - timeMs), isCurrent, hasGap };
   }
 
-  createService(api: ApiClient): ArchiveServer {
+  createService(checkRoot: BackendServices['checkRoot']): ArchiveServer {
     return {
       report: (call, respond) => {
         const accept = async (): Promise<void> => {
-          // A false report would silence the alert. With both back ends, only the role root may list the roles.
-          await api.call('RoleList', {}, openCall(call));
+          // A false report would silence the alert.
+          await checkRoot('report archive', openCall(call));
           const { isCurrent, hasGap } = call.request;
           const timeMs = isCurrent || this.#last === null ? Date.now() : this.#last.timeMs;
           this.#last = { timeMs, isCurrent, hasGap };

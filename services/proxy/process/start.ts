@@ -71,7 +71,6 @@ import { UnreadResponses } from '../api/limits/unread-responses.js';
 import { WatchStreams } from '../api/machines.js';
 import { Nodes } from '../backends/nodes/nodes.js';
 import { OverEtcd } from '../backends/etcd/index.js';
-import { ApiClient } from '../backends/etcd/library/api-client.js';
 import { ArchiveReports } from './archive-reports.js';
 import { LocalTransport } from './local-transport.js';
 import { addProxyMetrics } from './proxy-metrics.js';
@@ -199,7 +198,7 @@ export class RunningProxy {
     this.#localStreams = connect();
     this.#services = this.#createServices();
 
-    const { cluster, handlers, admin } = this.#services;
+    const { cluster, handlers, checkRoot, admin } = this.#services;
     const metrics = new Metrics({ proxy: config.name });
     const hasLeader = (): boolean => this.#backend.hasLeader && !this.#cutOff.isCutOff;
     this.#monitoring = { metrics, cluster, hasLeader };
@@ -211,8 +210,7 @@ export class RunningProxy {
     this.#dashboard = this.#createDashboard();
     const services = [...serveGrpc(this.#server, this.#endpoints), ...OTHER_SERVICES];
     this.#server.addService(AdminService, admin);
-    const api = new ApiClient(() => guarded);
-    this.#server.addService(ArchiveService, this.#archive.createService(api));
+    this.#server.addService(ArchiveService, this.#archive.createService(checkRoot));
     this.#setServing = addHealth(this.#server, services);
     if (config.reflection) addReflection(this.#server, services);
   }

@@ -65,10 +65,9 @@ export class ReferenceStore {
   committed(entry: Entry): void {
     const { body, index } = entry;
     if (body.kind !== 'command') {
-      const members = body.kind === 'membership' ? body.membership : null;
       for (const store of [this.compacted, this.store]) {
-        if (members === null) store.skip(index);
-        else store.keepMembers(index, [...members.voters, ...members.learners]);
+        if (body.kind === 'membership') store.applyMembership(index, body);
+        else store.skip(index);
       }
       return;
     }

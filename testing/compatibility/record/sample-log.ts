@@ -108,7 +108,25 @@ export class SampleLog {
       peerUrls: ['http://127.0.0.1:3'],
       becomesVoter: true,
     });
-    this.#append('"membership":{"voters":[1],"learners":[2,3]}');
+    const operation = {
+      kind: 'change-member',
+      action: 'add',
+      node: 3,
+      name: 'cy',
+      address: '127.0.0.1:4',
+      peerUrls: ['http://127.0.0.1:5'],
+      becomesVoter: true,
+      refusal: null,
+    } as const;
+    const id = { session: 2 ** 52, sequence: 1, lowestAwaited: 1, sum: 1 };
+    this.#add({ kind: 'open-session', session: id.session });
+    const text = encodeCommand({ kind: 'write', ...id, operation });
+    this.#append(`"membership":{"voters":[1],"learners":[2,3]},${text}`);
+    this.#write({ ...operation, action: 'update' }, id.session);
+    this.#write(
+      { ...operation, refusal: { code: 'not-changed', message: 'it is a member' } },
+      id.session,
+    );
     this.#append('"membership":{"voters":[1],"learners":[2]}');
   }
 

@@ -149,6 +149,7 @@ const EXPECTED: Partial<Record<MethodName, object>> = {
   MemberAdd: refused('INVALID_ARGUMENT'),
   Downgrade: refused('INVALID_ARGUMENT'),
   ChangeAlarm: refused('INVALID_ARGUMENT'),
+  ChangeMember: refused('INVALID_ARGUMENT'),
   HeldRange: refused('INVALID_ARGUMENT'),
   Unlock: refused('UNKNOWN'),
   Proclaim: refused('UNKNOWN'),

@@ -1,6 +1,7 @@
 /** The administrative calls to a proxy and to the nodes: their view of the cluster, and a transfer of the leadership. */
 import { Load, type Cluster } from '../../../tools/cluster/index.js';
 import { StatusClient, ExitCode, exitCodeForError } from '../../../services/client/cli/index.js';
+import { Relevo, type Transfer } from '../../../services/client/index.js';
 import type { ClusterResponse } from '../../../proto/generated/relevo/v1/admin.js';
 import { NodeRole } from '../../../proto/generated/relevo/v1/session.js';
 import { followersOf, leaderOf, recoveringCluster, until } from '../temporary.js';
@@ -64,9 +65,7 @@ describe('administration', () => {
       const before = load.record.writesAcknowledged;
       const at = way === 'proxy' ? proxyOf(cluster) : way === 'leader' ? from : other;
       const address = way === 'proxy' ? at : cluster.node(at).address;
-      const answer = await asking(address, (status) =>
-        status.transfer(cluster.node(to).id, TIMEOUT_MS),
-      );
+      const answer = await transfer(address, cluster.node(to).id);
 
       expect(answer).toMatchObject({
         leader: cluster.node(to).id,
@@ -83,17 +82,17 @@ describe('administration', () => {
     expect(pairs.map(({ version }) => version)).toEqual(Array(puts.size).fill(1));
   });
 
-  test('a failed transfer is reported, with status 1 for an unknown or silent node, and 3 without a leader', async () => {
+  test('a failed transfer is reported, as refused for an unknown or silent node, and as not done without a leader', async () => {
     const { cluster } = shared();
     const leader = await leaderOf(cluster);
     const proxy = proxyOf(cluster);
     const own = cluster.node(leader).id;
-    const kept = await asking(proxy, (status) => status.transfer(own, TIMEOUT_MS));
+    const kept = await transfer(proxy, own);
     expect(kept).toMatchObject({ leader: own, previous: own, tookMs: 0 });
 
     const nobody = await failureOf(proxy, 1);
     expect(String(nobody)).toMatch(/node 1 is not a voter; the voters are \d+, /);
-    expect(exitCodeForError(nobody)).toBe(ExitCode.negative);
+    expect(nobody).toMatchObject({ code: 'bad-transferee', outcome: 'refused' });
 
     const [first = '', second = ''] = await followersOf(cluster);
     cluster.pause(first);
@@ -104,11 +103,11 @@ describe('administration', () => {
     expect(String(frozen)).toMatch(
       new RegExp(`${leader} is still the leader: .* did not take over in time`),
     );
-    expect(exitCodeForError(frozen)).toBe(ExitCode.negative);
+    expect(frozen).toMatchObject({ code: 'not-handed-over', outcome: 'refused' });
 
     await Promise.all([cluster.kill(first), cluster.kill(leader)]);
     await until('nobody leads', async () => (await cluster.leader()) === null);
-    const leaderless = await failureOf(cluster.node(second).address, 0);
+    const leaderless = await failureOf(cluster.node(second).address, 0, 500);
     expect(exitCodeForError(leaderless)).toBe(ExitCode.unavailable);
   });
 });
@@ -125,8 +124,13 @@ async function asking<Answer>(
   }
 }
 
-function failureOf(address: string, to: number): Promise<unknown> {
-  return asking(address, (status) => status.transfer(to, TIMEOUT_MS)).then(
+async function transfer(address: string, to: number, timeoutMs = TIMEOUT_MS): Promise<Transfer> {
+  const client = await Relevo.connect(address);
+  return client.cluster.transfer(to, { timeoutMs }).finally(() => client.close());
+}
+
+function failureOf(...request: Parameters<typeof transfer>): Promise<unknown> {
+  return transfer(...request).then(
     () => null,
     (error: unknown) => error,
   );

@@ -9,7 +9,6 @@ import {
   type PutResponse,
   type WatchResponse,
 } from '../../generated/etcd/rpc.js';
-import { MemberChangeType } from '../../../proto/generated/relevo/v1/admin.js';
 import { leaderOf, recoveringCluster } from '../temporary.js';
 
 const TIMEOUT_MS = 60_000;
@@ -18,13 +17,14 @@ describe('with the quick timers', () => {
   const shared = recoveringCluster({});
 
   test('calls of operators wait for the next leader', async () => {
-    const { cluster } = shared();
+    const { cluster, connect } = shared();
+    const client = await connect();
     await cluster.kill(await leaderOf(cluster));
-    const change = { type: MemberChangeType.MEMBER_CHANGE_TYPE_ADD, id: 9, address: '' };
-    const [listed, changed] = await Promise.all([
+    const [listed] = await Promise.all([
       cluster.admin.members(TIMEOUT_MS),
-      cluster.admin.changeMember(change, TIMEOUT_MS),
+      client.cluster.changeMember({ action: 'add', id: 9 }),
     ]);
+    const changed = await cluster.admin.members(TIMEOUT_MS);
     expect(listed.members.filter(({ learner }) => !learner)).toHaveLength(3);
     expect(changed.members.filter(({ learner }) => learner)).toMatchObject([{ id: 9 }]);
   });
@@ -50,10 +50,11 @@ describe('with the quick timers', () => {
 
   // The last test, because it kills all nodes.
   test('without a majority, an operator learns before the deadline that nothing was done', async () => {
-    const { cluster } = shared();
+    const { cluster, connect } = shared();
+    const client = await connect();
     await Promise.all(cluster.nodes.map(({ name }) => cluster.kill(name)));
-    await expect(cluster.admin.transfer(0, 3_000)).rejects.toMatchObject({
-      name: 'StatusUnavailable',
+    await expect(client.cluster.transfer(0, { timeoutMs: 3_000 })).rejects.toMatchObject({
+      outcome: 'not-done',
     });
   });
 });

@@ -3,7 +3,6 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { StatusClient } from '../../../services/client/cli/index.js';
 import { Cluster, waitForEqualFiles, type ClusterNode } from '../../../tools/cluster/index.js';
 import type { MemberList } from '../../../proto/generated/relevo/v1/admin.js';
 import { portsOfCluster } from '../temporary.js';
@@ -202,8 +201,8 @@ test('a voter that has missed the addition of a member follows it', async () => 
 /** Hands the leadership to `leader`, and starts `away`, which has to catch up. */
 async function returnsTo(leader: ClusterNode, away: ClusterNode): Promise<void> {
   await cluster.waitUntilReady();
-  const status = new StatusClient(cluster.endpoints);
-  await status.transfer(leader.id, 20_000).finally(() => status.close());
+  const client = await cluster.connect();
+  await client.cluster.transfer(leader.id).finally(() => client.close());
   await cluster.start(away.name);
   await cluster.waitUntilReady();
   const reader = await cluster.connectTo(away.name);

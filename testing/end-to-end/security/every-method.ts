@@ -31,6 +31,7 @@ import { isRefusal, OTHER, type Caller } from './ways-in.js';
 const TIMEOUT_MS = 10_000;
 /** The fields that do not accept any text. */
 const TEXTS: Partial<Record<string, string>> = {
+  action: 'remove',
   purpose: 'hash',
   hashedPassword: '',
   peerURLs: 'http://127.0.0.1:16790',

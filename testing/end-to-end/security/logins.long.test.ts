@@ -144,11 +144,11 @@ const OPERATOR_PATHS = [AdminService, ObserverService]
 
 /** The code of the error with which the first node ends a call, or `done`. On the wire, a unary call is a stream too. */
 function codeAtNode(path: string, token: string | undefined): Promise<string> {
-  const { id: node = 0, address = '' } = shared().cluster.nodes[0] ?? {};
-  // The node that is named checks the rights for its hash.
+  const { address = '' } = shared().cluster.nodes[0] ?? {};
+  // A node checks the rights before it forwards the call.
   const request =
     path === AdminService.hashKeys.path
-      ? HashKeysRequest.encode({ node, revision: 1 }).finish()
+      ? HashKeysRequest.encode({ node: 99, revision: 1 }).finish()
       : [];
   const client = new Client(address, credentials.createInsecure());
   const same = (message: Buffer): Buffer => message;
@@ -168,6 +168,23 @@ test.each(OPERATOR_PATHS)('%s at a node needs the role root', async (path) => {
     'not-authenticated',
     'permission-denied',
   ]);
+});
+
+test("a follower accepts an operator's calls right after the login, and changes are audited", async () => {
+  const { cluster, connect } = shared();
+  const [follower] = await followersOf(cluster);
+  const { id: leader } = cluster.node(await leaderOf(cluster));
+  const asRoot = async () => (await connect(follower, { user: ROOT })).cluster;
+  for (let round = 0; round < 20; round++)
+    expect(await (await asRoot()).transfer(leader)).toMatchObject({ leader });
+  for (const action of ['add', 'remove'] as const) {
+    await (await asRoot()).changeMember({ action, id: 9 });
+    await until('it is audited', async () =>
+      (await audited(`${action} member`)).some(
+        ({ user, subject }) => user === 'root' && subject === 'node 9',
+      ),
+    );
+  }
 });
 
 test("a write with a request id gets etcd's errors about logins, and is applied once after a new one", async () => {

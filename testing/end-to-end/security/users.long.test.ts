@@ -28,8 +28,8 @@ async function refusedTo(name: string | undefined): Promise<string[]> {
 /** All other methods refuse a request for what is not the caller's. */
 const FOR_ANYBODY = {
   // Health checks have no login, and show the alarms.
-  node: ['AuthStatus', 'DescribeAuth', 'ListAlarms'],
-  proxy: ['AuthStatus', 'DescribeAuth', 'ListAlarms'],
+  node: ['AuthStatus', 'DescribeAuth', 'DescribeMembers', 'ListAlarms'],
+  proxy: ['AuthStatus', 'DescribeAuth', 'DescribeMembers', 'ListAlarms'],
 };
 const FOR_EVERY_USER = {
   node: ['DescribeCluster', 'FindRevision', 'LeaseGrant'],

@@ -168,17 +168,8 @@ export const MAY_NOT: Asks = {
       client.lock({ name: Buffer.from(OTHER), lease: '0' }, ...others),
     ),
   'JSON gateway': (caller) => post(caller, OTHER),
-  'move the leader, through the proxy': (caller) =>
-    call(caller, AdminClient, (client, ...others) =>
-      client.transferLeadership({ to: 0 }, ...others),
-    ),
-  'move the leader, at a node': (caller) =>
-    call(
-      caller,
-      AdminClient,
-      (client, ...others) => client.transferLeadership({ to: 0 }, ...others),
-      'node',
-    ),
+  'move the leader, through the proxy': ({ proxy }) => proxy.cluster.transfer(0),
+  'move the leader, at a node': ({ node }) => node.cluster.transfer(0),
   'hash the keys, through the proxy': (caller) => hashKeys(caller, 'proxy'),
   'hash the keys, at a node': (caller) => hashKeys(caller, 'node'),
   'see the files of a node': (caller) =>

@@ -6,7 +6,8 @@ import { rmSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { newestStateFile, StatusClient } from '../../../services/client/cli/index.js';
+import { newestStateFile } from '../../../services/client/cli/index.js';
+import { Relevo } from '../../../services/client/index.js';
 import type {
   Answer,
   StageAction,
@@ -241,20 +242,17 @@ async function awaitStartLine(startLine: string, count: number): Promise<void> {
  * timeout, and a slow disk may need longer. So this retries, as the error message recommends.
  */
 async function transfer(address: string, to: number): Promise<StageResult> {
-  const status = new StatusClient([address]);
   const deadline = performance.now() + TRANSFER_MS_MAX;
-  try {
-    for (;;) {
-      try {
-        await status.transfer(to, Math.max(deadline - performance.now(), TRANSFER_PAUSE_MS));
-        return { ok: true };
-      } catch (error) {
-        if (performance.now() + TRANSFER_PAUSE_MS < deadline) await pause(TRANSFER_PAUSE_MS);
-        else return { ok: false, reason: error instanceof Error ? error.message : String(error) };
-      }
+  for (;;) {
+    try {
+      const timeoutMs = Math.ceil(Math.max(deadline - performance.now(), TRANSFER_PAUSE_MS));
+      const client = await Relevo.connect(address, { timeoutMs });
+      await client.cluster.transfer(to).finally(() => client.close());
+      return { ok: true };
+    } catch (error) {
+      if (performance.now() + TRANSFER_PAUSE_MS < deadline) await pause(TRANSFER_PAUSE_MS);
+      else return { ok: false, reason: error instanceof Error ? error.message : String(error) };
     }
-  } finally {
-    status.close();
   }
 }
 

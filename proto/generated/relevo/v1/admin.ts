@@ -25,19 +25,6 @@ export const protobufPackage = 'relevo.v1';
 
 export const protobufFileName = 'relevo/v1/admin.proto';
 
-export enum MemberChangeType {
-  MEMBER_CHANGE_TYPE_UNSPECIFIED = 0,
-  /** MEMBER_CHANGE_TYPE_ADD - Adds a learner. `address` is optional, because the node reports it when it connects. */
-  MEMBER_CHANGE_TYPE_ADD = 1,
-  /** MEMBER_CHANGE_TYPE_PROMOTE - Makes a learner a voter. It must have almost the whole log. */
-  MEMBER_CHANGE_TYPE_PROMOTE = 2,
-  /** MEMBER_CHANGE_TYPE_REMOVE - Removes a voter or a learner. A majority of the remaining voters must be healthy. */
-  MEMBER_CHANGE_TYPE_REMOVE = 3,
-  /** MEMBER_CHANGE_TYPE_UPDATE - Changes the address of a member. */
-  MEMBER_CHANGE_TYPE_UPDATE = 4,
-  UNRECOGNIZED = -1,
-}
-
 export interface ArchiveReport {
   /** False if the archiver has failed, or is behind the cluster. */
   isCurrent: boolean;
@@ -101,21 +88,6 @@ export interface ClusterResponse {
   archive?: ArchiveStatus | undefined;
 }
 
-export interface TransferLeadershipRequest {
-  /** The id of the new leader. With 0, the current leader chooses. */
-  to: number;
-}
-
-export interface TransferLeadershipResponse {
-  /** The id of the current leader. */
-  leader: number;
-  /** The id of the previous leader. The same as `leader` if the leader was already the requested node. */
-  previous: number;
-  term: number;
-  /** Time from the arrival of the request at the old leader until it knew the new one. */
-  tookMs: number;
-}
-
 export interface ListMembersRequest {}
 
 export interface Member {
@@ -126,7 +98,10 @@ export interface Member {
   address: string;
   /** It receives the log and answers reads, but does not vote. */
   learner: boolean;
-  /** The index up to which its log equals that of the leader, or 0 if it is unknown, or another node than the leader answers. */
+  /**
+   * The index up to which its log equals that of the leader, or 0 if it is unknown, or a follower answers.
+   * A proxy gives the last index that the node has reported.
+   */
   matchIndex: number;
 }
 
@@ -137,28 +112,8 @@ export interface MemberList {
   lastIndex: number;
   /** The voters with which the cluster formed. A node that joins needs them. */
   firstVoters: number[];
-  /** In the response to a change: the id of the member that it was about. */
-  changed?: number | undefined;
   /** An id that no member of this cluster has had. */
   nextId: number;
-}
-
-export interface MemberChange {
-  type: MemberChangeType;
-  id: number;
-  /** The address of the node, in the form of `Member.address`. */
-  address: string;
-  /** With ADD and an address: the name of the member until its node connects and reports its own. */
-  name?: string | undefined;
-  /** With ADD and UPDATE: the change comes from etcd's API, and has no `address`. The leader chooses the id of a new member. */
-  etcd?: EtcdMemberChange | undefined;
-}
-
-export interface EtcdMemberChange {
-  /** The URLs are stored unchanged. No two members have the same URL. */
-  peerUrls: string[];
-  /** With ADD: the member stays a learner until it is promoted. Otherwise the leader promotes it when it has the log. */
-  isLearner: boolean;
 }
 
 export interface HashKeysRequest {
@@ -666,137 +621,6 @@ export const ClusterResponse: MessageFns<ClusterResponse> = {
   },
 };
 
-function createBaseTransferLeadershipRequest(): TransferLeadershipRequest {
-  return { to: 0 };
-}
-
-export const TransferLeadershipRequest: MessageFns<TransferLeadershipRequest> = {
-  encode(
-    message: TransferLeadershipRequest,
-    writer: BinaryWriter = new BinaryWriter(),
-  ): BinaryWriter {
-    if (message.to !== 0) {
-      writer.uint32(8).uint32(message.to);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): TransferLeadershipRequest {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseTransferLeadershipRequest();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 8) {
-              break;
-            }
-
-            message.to = reader.uint32();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-};
-
-function createBaseTransferLeadershipResponse(): TransferLeadershipResponse {
-  return { leader: 0, previous: 0, term: 0, tookMs: 0 };
-}
-
-export const TransferLeadershipResponse: MessageFns<TransferLeadershipResponse> = {
-  encode(
-    message: TransferLeadershipResponse,
-    writer: BinaryWriter = new BinaryWriter(),
-  ): BinaryWriter {
-    if (message.leader !== 0) {
-      writer.uint32(8).uint32(message.leader);
-    }
-    if (message.previous !== 0) {
-      writer.uint32(16).uint32(message.previous);
-    }
-    if (message.term !== 0) {
-      writer.uint32(24).uint64(message.term);
-    }
-    if (message.tookMs !== 0) {
-      writer.uint32(32).uint32(message.tookMs);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): TransferLeadershipResponse {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseTransferLeadershipResponse();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 8) {
-              break;
-            }
-
-            message.leader = reader.uint32();
-            continue;
-          }
-          case 2: {
-            if (tag !== 16) {
-              break;
-            }
-
-            message.previous = reader.uint32();
-            continue;
-          }
-          case 3: {
-            if (tag !== 24) {
-              break;
-            }
-
-            message.term = longToNumber(reader.uint64());
-            continue;
-          }
-          case 4: {
-            if (tag !== 32) {
-              break;
-            }
-
-            message.tookMs = reader.uint32();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-};
-
 function createBaseListMembersRequest(): ListMembersRequest {
   return {};
 }
@@ -923,14 +747,7 @@ export const Member: MessageFns<Member> = {
 };
 
 function createBaseMemberList(): MemberList {
-  return {
-    clusterId: '',
-    members: [],
-    lastIndex: 0,
-    firstVoters: [],
-    changed: undefined,
-    nextId: 0,
-  };
+  return { clusterId: '', members: [], lastIndex: 0, firstVoters: [], nextId: 0 };
 }
 
 export const MemberList: MessageFns<MemberList> = {
@@ -950,9 +767,6 @@ export const MemberList: MessageFns<MemberList> = {
         writer.uint32(v);
       }
       writer.join();
-    }
-    if (message.changed !== undefined) {
-      writer.uint32(40).uint32(message.changed);
     }
     if (message.nextId !== 0) {
       writer.uint32(48).uint32(message.nextId);
@@ -1015,167 +829,12 @@ export const MemberList: MessageFns<MemberList> = {
 
             break;
           }
-          case 5: {
-            if (tag !== 40) {
-              break;
-            }
-
-            message.changed = reader.uint32();
-            continue;
-          }
           case 6: {
             if (tag !== 48) {
               break;
             }
 
             message.nextId = reader.uint32();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-};
-
-function createBaseMemberChange(): MemberChange {
-  return { type: 0, id: 0, address: '', name: undefined, etcd: undefined };
-}
-
-export const MemberChange: MessageFns<MemberChange> = {
-  encode(message: MemberChange, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.type !== 0) {
-      writer.uint32(8).int32(message.type);
-    }
-    if (message.id !== 0) {
-      writer.uint32(16).uint32(message.id);
-    }
-    if (message.address !== '') {
-      writer.uint32(26).string(message.address);
-    }
-    if (message.name !== undefined) {
-      writer.uint32(34).string(message.name);
-    }
-    if (message.etcd !== undefined) {
-      EtcdMemberChange.encode(message.etcd, writer.uint32(42).fork()).join();
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): MemberChange {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseMemberChange();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 8) {
-              break;
-            }
-
-            message.type = reader.int32() as any;
-            continue;
-          }
-          case 2: {
-            if (tag !== 16) {
-              break;
-            }
-
-            message.id = reader.uint32();
-            continue;
-          }
-          case 3: {
-            if (tag !== 26) {
-              break;
-            }
-
-            message.address = reader.string();
-            continue;
-          }
-          case 4: {
-            if (tag !== 34) {
-              break;
-            }
-
-            message.name = reader.string();
-            continue;
-          }
-          case 5: {
-            if (tag !== 42) {
-              break;
-            }
-
-            message.etcd = EtcdMemberChange.decode(reader, reader.uint32());
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-};
-
-function createBaseEtcdMemberChange(): EtcdMemberChange {
-  return { peerUrls: [], isLearner: false };
-}
-
-export const EtcdMemberChange: MessageFns<EtcdMemberChange> = {
-  encode(message: EtcdMemberChange, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.peerUrls) {
-      writer.uint32(10).string(v!);
-    }
-    if (message.isLearner !== false) {
-      writer.uint32(16).bool(message.isLearner);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): EtcdMemberChange {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseEtcdMemberChange();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.peerUrls.push(reader.string());
-            continue;
-          }
-          case 2: {
-            if (tag !== 16) {
-              break;
-            }
-
-            message.isLearner = reader.bool();
             continue;
           }
         }
@@ -1330,25 +989,7 @@ export const AdminService = {
       Buffer.from(ClusterResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ClusterResponse => ClusterResponse.decode(value),
   },
-  /**
-   * Transfers the leadership, and answers when another node is the leader. Every node and proxy forwards
-   * the request to the leader. FAILED_PRECONDITION: the leader did not transfer its role, and is still the
-   * leader.
-   */
-  transferLeadership: {
-    path: '/relevo.v1.Admin/TransferLeadership' as const,
-    requestStream: false as const,
-    responseStream: false as const,
-    requestSerialize: (value: TransferLeadershipRequest): Buffer =>
-      Buffer.from(TransferLeadershipRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): TransferLeadershipRequest =>
-      TransferLeadershipRequest.decode(value),
-    responseSerialize: (value: TransferLeadershipResponse): Buffer =>
-      Buffer.from(TransferLeadershipResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): TransferLeadershipResponse =>
-      TransferLeadershipResponse.decode(value),
-  },
-  /** Returns the members of the cluster, as the answering node knows them. A proxy asks the leader. */
+  /** Returns the members of the cluster, as the answering node knows them. A proxy makes a linearizable read. */
   listMembers: {
     path: '/relevo.v1.Admin/ListMembers' as const,
     requestStream: false as const,
@@ -1356,22 +997,6 @@ export const AdminService = {
     requestSerialize: (value: ListMembersRequest): Buffer =>
       Buffer.from(ListMembersRequest.encode(value).finish()),
     requestDeserialize: (value: Buffer): ListMembersRequest => ListMembersRequest.decode(value),
-    responseSerialize: (value: MemberList): Buffer =>
-      Buffer.from(MemberList.encode(value).finish()),
-    responseDeserialize: (value: Buffer): MemberList => MemberList.decode(value),
-  },
-  /**
-   * Changes the members by one node, and answers when the change is committed. Every node and proxy forwards
-   * the request to the leader. FAILED_PRECONDITION: the change is not possible now, or not at all; the message
-   * says why.
-   */
-  changeMember: {
-    path: '/relevo.v1.Admin/ChangeMember' as const,
-    requestStream: false as const,
-    responseStream: false as const,
-    requestSerialize: (value: MemberChange): Buffer =>
-      Buffer.from(MemberChange.encode(value).finish()),
-    requestDeserialize: (value: Buffer): MemberChange => MemberChange.decode(value),
     responseSerialize: (value: MemberList): Buffer =>
       Buffer.from(MemberList.encode(value).finish()),
     responseDeserialize: (value: Buffer): MemberList => MemberList.decode(value),
@@ -1396,20 +1021,8 @@ export const AdminService = {
 export interface AdminServer extends UntypedServiceImplementation {
   /** Returns the state of all nodes, as the answering process knows it. */
   cluster: handleUnaryCall<ClusterRequest, ClusterResponse>;
-  /**
-   * Transfers the leadership, and answers when another node is the leader. Every node and proxy forwards
-   * the request to the leader. FAILED_PRECONDITION: the leader did not transfer its role, and is still the
-   * leader.
-   */
-  transferLeadership: handleUnaryCall<TransferLeadershipRequest, TransferLeadershipResponse>;
-  /** Returns the members of the cluster, as the answering node knows them. A proxy asks the leader. */
+  /** Returns the members of the cluster, as the answering node knows them. A proxy makes a linearizable read. */
   listMembers: handleUnaryCall<ListMembersRequest, MemberList>;
-  /**
-   * Changes the members by one node, and answers when the change is committed. Every node and proxy forwards
-   * the request to the leader. FAILED_PRECONDITION: the change is not possible now, or not at all; the message
-   * says why.
-   */
-  changeMember: handleUnaryCall<MemberChange, MemberList>;
   /**
    * Returns the checksum of the keys and values of one node. Every node and proxy forwards the request to that
    * node. UNAVAILABLE: it did not answer.
@@ -1434,27 +1047,7 @@ export interface AdminClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ClusterResponse) => void,
   ): ClientUnaryCall;
-  /**
-   * Transfers the leadership, and answers when another node is the leader. Every node and proxy forwards
-   * the request to the leader. FAILED_PRECONDITION: the leader did not transfer its role, and is still the
-   * leader.
-   */
-  transferLeadership(
-    request: TransferLeadershipRequest,
-    callback: (error: ServiceError | null, response: TransferLeadershipResponse) => void,
-  ): ClientUnaryCall;
-  transferLeadership(
-    request: TransferLeadershipRequest,
-    metadata: Metadata,
-    callback: (error: ServiceError | null, response: TransferLeadershipResponse) => void,
-  ): ClientUnaryCall;
-  transferLeadership(
-    request: TransferLeadershipRequest,
-    metadata: Metadata,
-    options: Partial<CallOptions>,
-    callback: (error: ServiceError | null, response: TransferLeadershipResponse) => void,
-  ): ClientUnaryCall;
-  /** Returns the members of the cluster, as the answering node knows them. A proxy asks the leader. */
+  /** Returns the members of the cluster, as the answering node knows them. A proxy makes a linearizable read. */
   listMembers(
     request: ListMembersRequest,
     callback: (error: ServiceError | null, response: MemberList) => void,
@@ -1466,26 +1059,6 @@ export interface AdminClient extends Client {
   ): ClientUnaryCall;
   listMembers(
     request: ListMembersRequest,
-    metadata: Metadata,
-    options: Partial<CallOptions>,
-    callback: (error: ServiceError | null, response: MemberList) => void,
-  ): ClientUnaryCall;
-  /**
-   * Changes the members by one node, and answers when the change is committed. Every node and proxy forwards
-   * the request to the leader. FAILED_PRECONDITION: the change is not possible now, or not at all; the message
-   * says why.
-   */
-  changeMember(
-    request: MemberChange,
-    callback: (error: ServiceError | null, response: MemberList) => void,
-  ): ClientUnaryCall;
-  changeMember(
-    request: MemberChange,
-    metadata: Metadata,
-    callback: (error: ServiceError | null, response: MemberList) => void,
-  ): ClientUnaryCall;
-  changeMember(
-    request: MemberChange,
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: MemberList) => void,

@@ -113,7 +113,8 @@ const KEYLESS_COMMANDS: ReadonlySet<Command['kind']> = new Set<Command['kind']>(
 function mayChangeKeys(entry: InspectedEntry): boolean {
   if (entry.kind !== 'command') return false;
   const command = decodeEntry(entry);
-  if (command.kind === 'write') return command.operation.kind !== 'compact';
+  if (command.kind === 'write')
+    return !['compact', 'change-member'].includes(command.operation.kind);
   return !KEYLESS_COMMANDS.has(command.kind);
 }
 
@@ -160,8 +161,10 @@ function replayLog(
   for (const entry of readWholeLog(directory, inspection)) {
     const { index, kind } = entry;
     if (index <= store.appliedIndex) continue;
+    const body = kind === 'membership' ? parseBody(extractContent(entry.text)) : null;
     // The text of the entry can be empty, because the store gets the decoded command.
     if (kind === 'command') store.apply(index, '', decodeEntry(entry));
+    else if (body?.kind === 'membership') store.applyMembership(index, body);
     else store.skip(index);
     store.freeCompacted(Infinity);
   }

@@ -1,5 +1,5 @@
 /**
- * The client of the gRPC service `Admin`: cluster status, members, leadership transfer and key checksums. These unary
+ * The client of the gRPC service `Admin`: cluster status, members and key checksums. These unary
  * calls do not use the library's session, so this class does its own failover between the endpoints.
  */
 import { promisify } from 'node:util';
@@ -25,9 +25,7 @@ import type {
   ClusterResponse,
   HashKeysRequest,
   HashKeysResponse,
-  MemberChange,
   MemberList,
-  TransferLeadershipResponse,
 } from '../../../../proto/generated/relevo/v1/admin.js';
 import { matchesCluster } from '../../../../core/session/cluster-id.js';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
@@ -43,14 +41,9 @@ export class StatusUnavailable extends Error {
   override readonly name = 'StatusUnavailable';
 }
 
-/** The leader refused the request, or no leader is known. The message says why. */
+/** The cluster refused the request. The message says why. */
 export class AdminRefused extends Error {
   override readonly name = 'AdminRefused';
-}
-
-/** No answer arrived in time, so it is unknown whether the request was carried out. */
-export class AdminUnknown extends Error {
-  override readonly name = 'AdminUnknown';
 }
 
 type UnaryCall<Response> = (
@@ -102,29 +95,12 @@ export class StatusClient {
     );
   }
 
-  /**
-   * Transfers the leadership to the node with the id `to`; with 0, the leader chooses. `token` is the user's auth
-   * token. Rejects like `read`, or with `AdminRefused` or `AdminUnknown`.
-   */
-  transfer(to: number, timeoutMs: number, token?: string): Promise<TransferLeadershipResponse> {
-    return this.#sendChange(timeoutMs, (client, options, done) =>
-      client.transferLeadership({ to }, metadataOf({ token }), options, done),
-    );
-  }
-
-  /** Lists the members as the leader knows them. */
+  /** Lists the members as the answering node knows them. */
   async members(timeoutMs: number, token?: string): Promise<MemberList> {
     // `read` throws if the endpoint belongs to another cluster.
     if (this.#clusterId !== null) await this.read(timeoutMs);
     return this.#callWithFailover(timeoutMs, (client, options, done) =>
       client.listMembers({}, metadataOf({ token }), options, done),
-    );
-  }
-
-  /** Resolves with the new members when the change is committed. Rejects like `transfer`. */
-  changeMember(change: MemberChange, timeoutMs: number, token?: string): Promise<MemberList> {
-    return this.#sendChange(timeoutMs, (client, options, done) =>
-      client.changeMember(change, metadataOf({ token }), options, done),
     );
   }
 
@@ -138,19 +114,6 @@ export class StatusClient {
   close(): void {
     for (const client of this.#clients) client.close();
     this.#identity?.close();
-  }
-
-  /** Sends a change of the cluster. After a timeout it does not fail over, because the change could happen twice. */
-  async #sendChange<Response>(timeoutMs: number, call: UnaryCall<Response>): Promise<Response> {
-    // `read` throws if the endpoint belongs to another cluster.
-    if (this.#clusterId !== null) await this.read(timeoutMs);
-    return this.#callWithFailover(timeoutMs, (client, options, done) =>
-      call(client, options, (error, response) => {
-        const hasTimedOut =
-          (error as Partial<ServiceError> | null)?.code === status.DEADLINE_EXCEEDED;
-        done(hasTimedOut ? timeoutError(timeoutMs) : error, response);
-      }),
-    );
   }
 
   /** Tries the endpoints in turn until one answers. An endpoint that is slow to connect is tried last. */
@@ -177,11 +140,9 @@ export class StatusClient {
         this.#preferredIndex = index;
         return escapeStrings(response);
       } catch (error) {
-        // No failover in these cases: a change could happen twice, or the next endpoint would refuse too.
-        if (error instanceof AdminUnknown) throw error;
-        const outcome = readOutcome(error);
-        if (outcome === 'unknown') throw new AdminUnknown(describeError(error), { cause: error });
-        if (outcome === 'refused') throw new AdminRefused(describeError(error), { cause: error });
+        // The next endpoint would refuse too.
+        if (readOutcome(error) === 'refused')
+          throw new AdminRefused(describeError(error), { cause: error });
         const advice = explainBareEtcd(
           this.#endpoints[index] ?? '',
           (error as Partial<ServiceError>).details ?? '',
@@ -247,13 +208,6 @@ function toClusterView({ health, ...view }: ClusterResponse): ClusterView {
 /** Returns the outcome that the server put into the trailers, or undefined if the error comes from gRPC itself. */
 function readOutcome(error: unknown): unknown {
   return (error as Partial<ServiceError>).metadata?.get(OUTCOME_TRAILER)[0];
-}
-
-function timeoutError(timeoutMs: number): AdminUnknown {
-  return new AdminUnknown(
-    `no answer within ${timeoutMs / 1_000} s, so it is unknown whether it was done; ` +
-      '`relevo cluster` shows the leader and the members',
-  );
 }
 
 function describeError(error: unknown): string {

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ReportedNode } from '../../../../runtime/rpc/admin/admin.js';
 import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
+import { RelevoError } from '../../index.js';
 import { AdminRefused } from '../cluster/status-client.js';
 import { TestWorld, type HeardCluster } from '../testing/test-world.js';
 import { Connections } from '../connections.js';
@@ -311,7 +312,8 @@ describe('transfer', () => {
   });
 
   test('exits 1 when another took over than was asked for, or nobody did; 2 for a stranger', async () => {
-    world.transfer = () => Promise.resolve({ leader: 6788, previous: 6787, term: 4, tookMs: 31 });
+    world.transfer = () =>
+      Promise.reject(new RelevoError('other-leader', 'refused', 'bob was elected'));
     expect((await world.run('transfer', 'ada')).exit).toBe(1);
     world.transfer = () => Promise.reject(new AdminRefused('ada is still the leader'));
     expect(await world.run('transfer', 'bob')).toMatchObject({

@@ -1,22 +1,10 @@
 import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
-import {
-  MemberChangeType,
-  type Member,
-  type MemberChange,
-  type MemberList,
-} from '../../../../proto/generated/relevo/v1/admin.js';
+import type { Member, MemberList } from '../../../../proto/generated/relevo/v1/admin.js';
 import { unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
-import { AdminRefused, StatusUnavailable } from '../cluster/status-client.js';
+import { RelevoError, type MemberChange } from '../../index.js';
 import { TestWorld } from '../testing/test-world.js';
 
-const { MEMBER_CHANGE_TYPE_ADD: ADD, MEMBER_CHANGE_TYPE_PROMOTE: PROMOTE } = MemberChangeType;
-const { MEMBER_CHANGE_TYPE_REMOVE: REMOVE, MEMBER_CHANGE_TYPE_UPDATE: UPDATE } = MemberChangeType;
-const WORDS = new Map([
-  [ADD, 'add'],
-  [PROMOTE, 'promote'],
-  [REMOVE, 'remove'],
-  [UPDATE, 'update'],
-]);
+const notReady = (message: string) => new RelevoError('learner-not-ready', 'refused', message);
 const LAST_INDEX = 5_000;
 const LAG_MAX = 1_000;
 
@@ -36,20 +24,14 @@ beforeEach(() => {
   members = [member(1, 'ada'), member(2, 'bob'), member(3, 'cy')];
   world.members = () => Promise.resolve(list());
   world.changeMember = (change) => {
-    const { type, id, address } = change;
+    const { action, id, address } = change;
     const { matchIndex = 0 } = members.find((each) => each.id === id) ?? {};
-    if (type === PROMOTE && matchIndex < LAST_INDEX - LAG_MAX) {
-      return Promise.reject(new StatusUnavailable(`#${id} has ${matchIndex} entries`));
+    if (action === 'promote' && matchIndex < LAST_INDEX - LAG_MAX) {
+      return Promise.reject(notReady(`#${id} has ${matchIndex} entries`));
     }
-    asked.push([WORDS.get(type), id, address].join(' ').trim());
+    asked.push([action, id, address].join(' ').trim());
     members = changed(change);
-    return Promise.resolve(list());
-  };
-  world.transfer = () => {
-    asked.push('transfer');
-    const previous = leader;
-    leader = 2;
-    return Promise.resolve({ leader, previous, term: 2, tookMs: 5 });
+    return Promise.resolve(id);
   };
   world.cluster = {
     clusterId: 'shop-1f2e3d4c',
@@ -77,12 +59,12 @@ const list = (): MemberList => ({
   nextId: Math.max(3, ...members.map(({ id }) => id)) + 1,
 });
 
-function changed({ type, id, address, name = '' }: MemberChange): Member[] {
+function changed({ action, id, address = '', name = '' }: MemberChange): Member[] {
   const others = members.filter((each) => each.id !== id);
-  if (type === REMOVE) return others;
-  if (type === ADD)
+  if (action === 'remove') return others;
+  if (action === 'add')
     return [...others, member(id, name, { address, learner: true, matchIndex: got })];
-  const change = type === PROMOTE ? { learner: false } : { address };
+  const change = action === 'promote' ? { learner: false } : { address };
   return members.map((each) => (each.id === id ? { ...each, ...change } : each));
 }
 
@@ -171,16 +153,16 @@ test('promote says what to check while the node has no entries', async () => {
   members.push(member(4, 'dot', { learner: true, matchIndex: 0 }));
   world.changeMember = (change) => {
     members = changed(change);
-    return Promise.reject(new StatusUnavailable('#4 has no entries yet'));
+    return Promise.reject(notReady('#4 has no entries yet'));
   };
   const { err } = await world.run('member', 'promote', 'dot');
   expect(err).toMatch(/^waiting: dot has no entries yet; .* runs at 10.0.0.4:2379/);
 });
 
-test('remove lets the leader hand over first', async () => {
+test('remove is one request, also for the leader', async () => {
   expect((await world.run('member', 'remove', 'cy')).exit).toBe(0);
   expect((await world.run('member', 'remove', '1')).exit).toBe(0);
-  expect(asked).toEqual(['remove 3', 'transfer', 'remove 1']);
+  expect(asked).toEqual(['remove 3', 'remove 1']);
 });
 
 describe('replace', () => {
@@ -224,7 +206,8 @@ test('update records another address', async () => {
 });
 
 test('a refusal of the leader exits with 2, like other refusals', async () => {
-  world.changeMember = () => Promise.reject(new AdminRefused('writes would stop'));
+  world.changeMember = () =>
+    Promise.reject(new RelevoError('no-quorum-left', 'refused', 'writes would stop'));
   expect(await world.run('member', 'remove', 'bob')).toMatchObject({
     exit: 2,
     err: 'relevo: writes would stop\n',

@@ -3,33 +3,19 @@
  * voter when it has caught up (Raft dissertation, section 4.2.1), so that it never delays commits.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import {
-  MemberChangeType,
-  type Member,
-  type MemberChange,
-  type MemberList,
-} from '../../../../proto/generated/relevo/v1/admin.js';
+import type { Member, MemberList } from '../../../../proto/generated/relevo/v1/admin.js';
+import { hasCode, RelevoError, type MemberChange } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
 import { joinInstructions, resolveNewMember } from '../cluster/new-member.js';
 import { parseDurationMs } from '../option-values.js';
-import {
-  AdminRefused,
-  findLeader,
-  StatusUnavailable,
-  withNodeNames,
-} from '../cluster/status-client.js';
+import { AdminRefused, withNodeNames } from '../cluster/status-client.js';
 import { withSubcommands, type Actions } from '../subcommands.js';
 
 const DEFAULT_WAIT_MS = 600_000;
-const RETRY_INTERVAL_MS = 200;
-const CHANGE_TIMEOUT_MS = 5_000;
+/** Each refused promotion is an entry of the log. */
+const RETRY_INTERVAL_MS = 500;
 const PROGRESS_INTERVAL_MS = 5_000;
-/** As the target of a leadership transfer, this id lets the leader choose its successor. */
-const ANY_NODE = 0;
-
-const { MEMBER_CHANGE_TYPE_ADD: ADD, MEMBER_CHANGE_TYPE_PROMOTE: PROMOTE } = MemberChangeType;
-const { MEMBER_CHANGE_TYPE_REMOVE: REMOVE, MEMBER_CHANGE_TYPE_UPDATE: UPDATE } = MemberChangeType;
 
 type Action = (invocation: Invocation, change: MemberArguments) => Promise<MemberList>;
 
@@ -56,7 +42,10 @@ export const member = withSubcommands(
   async (run, invocation, [node = '', address = ''], options: { wait?: number }) => {
     const waitMs = options.wait ?? DEFAULT_WAIT_MS;
     const members = await run(invocation, { node, address, waitMs }).catch((error: unknown) => {
-      throw error instanceof AdminRefused ? new PreconditionFailed(error.message) : error;
+      const isRefusal =
+        error instanceof AdminRefused ||
+        (error instanceof RelevoError && error.outcome === 'refused');
+      throw isRefusal ? new PreconditionFailed(error.message) : error;
     });
     printMembers(invocation, members);
     return ExitCode.ok;
@@ -92,7 +81,7 @@ async function add(
   const isAlreadyLearner = before.members.some(({ id, learner }) => id === joining.id && learner);
   const after = isAlreadyLearner
     ? before
-    : await changeWithRetry(invocation, { type: ADD, ...joining });
+    : await changeMember(invocation, before, { action: 'add', ...joining });
   invocation.print.note(joinInstructions(invocation, after, joining));
   return after;
 }
@@ -115,7 +104,7 @@ async function addToEtcd(
   const isAlreadyLearner = before.members.some((each) => each.address === address && each.learner);
   const after = isAlreadyLearner
     ? before
-    : await changeWithRetry(invocation, { type: ADD, id: 0, address });
+    : await changeMember(invocation, before, { action: 'add', id: 0, address });
   // etcd learns the name only when the member has started.
   const id = after.members.find((each) => each.address === address)?.id ?? name;
   const peers = after.members.flatMap((each) =>
@@ -137,14 +126,15 @@ async function promote(invocation: Invocation, args: MemberArguments): Promise<M
   return promoteMember(invocation, id, args.waitMs);
 }
 
-async function remove(invocation: Invocation, args: MemberArguments): Promise<MemberList> {
-  const { id } = findMember(await invocation.members(), args.node);
-  return removeMember(invocation, id);
+async function remove(invocation: Invocation, { node }: MemberArguments): Promise<MemberList> {
+  const before = await invocation.members();
+  return changeMember(invocation, before, { action: 'remove', id: findMember(before, node).id });
 }
 
 async function update(invocation: Invocation, args: MemberArguments): Promise<MemberList> {
-  const { id } = findMember(await invocation.members(), args.node);
-  return changeWithRetry(invocation, { type: UPDATE, id, address: args.address });
+  const before = await invocation.members();
+  const { id } = findMember(before, args.node);
+  return changeMember(invocation, before, { action: 'update', id, address: args.address });
 }
 
 /** Removes a node, adds it again as a learner, and promotes it. It skips the steps that an interrupted run has done. */
@@ -164,11 +154,11 @@ async function replace(
   const id = found === undefined && isId ? Number(node) : findMember(before, node).id;
   const address = found?.address ?? '';
   if (found !== undefined && !found.learner) {
-    await removeMember(invocation, id);
+    await changeMember(invocation, before, { action: 'remove', id });
     invocation.print.note(`${nameOf(before, id)}: removed`);
   }
   if (found === undefined || !found.learner) {
-    await changeWithRetry(invocation, { type: ADD, id, address, name: found?.name ?? '' });
+    await changeMember(invocation, before, { action: 'add', id, address, name: found?.name ?? '' });
     invocation.print.note(
       `${nameOf(before, id)}: added again, as a learner; if it does not run yet, start it with its empty disk`,
     );
@@ -176,36 +166,22 @@ async function replace(
   return promoteMember(invocation, id, waitMs);
 }
 
-/**
- * Removes a member. A leader first transfers its leadership, so that writes continue. The transfer is skipped if the
- * other voters have no majority, because the removal will then be refused.
- */
-async function removeMember(invocation: Invocation, id: number): Promise<MemberList> {
-  const status = await invocation.status();
-  if (findLeader(status)?.nodeId === id) {
-    const { members } = await invocation.members();
-    const otherVoters = members
-      .filter((each) => each.id !== id && !each.learner)
-      .map((each) => each.id);
-    const unreachableVoters = status.nodes.filter(
-      (node) => !node.connected && otherVoters.includes(node.state?.nodeId ?? 0),
-    );
-    if (2 * unreachableVoters.length < otherVoters.length) await invocation.transfer(ANY_NODE);
-  }
-  return changeWithRetry(invocation, { type: REMOVE, id, address: '' });
-}
-
-/** Retries the change while there is no leader, or while the previous change is not committed yet. */
-async function changeWithRetry(invocation: Invocation, change: MemberChange): Promise<MemberList> {
-  const deadline = invocation.cli.now() + CHANGE_TIMEOUT_MS;
-  for (;;) {
-    try {
-      return await invocation.changeMember(change);
-    } catch (error) {
-      if (!(error instanceof StatusUnavailable) || invocation.cli.now() >= deadline) throw error;
-      await pause(RETRY_INTERVAL_MS);
-    }
-  }
+/** Returns `before` with the change. It does not read the members again, because that could fail after a success. */
+async function changeMember(
+  invocation: Invocation,
+  before: MemberList,
+  change: MemberChange,
+): Promise<MemberList> {
+  const { cluster } = await invocation.client();
+  const id = await cluster.changeMember(change, invocation.callOptions());
+  const { action, name = '', address = '' } = change;
+  const members = before.members.flatMap((each) => {
+    if (each.id !== id) return each;
+    if (action === 'promote') return { ...each, learner: false };
+    return action === 'update' ? { ...each, address } : [];
+  });
+  if (action === 'add') members.push({ id, name, address, learner: true, matchIndex: 0 });
+  return { ...before, members: members.sort((a, b) => a.id - b.id) };
 }
 
 /** Retries the promotion until the leader accepts it, which it does when the learner has almost the whole log. */
@@ -221,9 +197,10 @@ async function promoteMember(
     const found = current.members.find((each) => each.id === id);
     if (found === undefined) throw new UsageError(`node ${id} is not a member; add it first`);
     if (!found.learner) return current;
-    const membersOrReason = await invocation
-      .changeMember({ type: PROMOTE, id, address: '' })
-      .catch(describeRetryableError);
+    const membersOrReason = await changeMember(invocation, current, {
+      action: 'promote',
+      id,
+    }).catch(describeRetryableError);
     if (typeof membersOrReason !== 'string') return membersOrReason;
     const reason = withNodeNames(membersOrReason, (each) => nameOf(current, each));
     if (invocation.signal.aborted) throw new Interrupted();
@@ -248,7 +225,8 @@ function startHint({ matchIndex, address }: Member): string {
 
 /** Returns the message of an error that a retry may solve. Rethrows other errors. */
 function describeRetryableError(error: unknown): string {
-  if (error instanceof StatusUnavailable) return error.message;
+  if (error instanceof RelevoError && error.outcome === 'not-done') return error.message;
+  if (hasCode(error, 'learner-not-ready')) return error.message;
   throw error;
 }
 

@@ -7,7 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
 import { healthText } from '../../../../runtime/rpc/admin/admin.js';
 import type { Invocation } from '../invocation.js';
-import { AdminUnknown, findLeader, isEtcdMember } from '../cluster/status-client.js';
+import { isEtcdMember } from '../cluster/status-client.js';
 import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
 import { parseDurationMs, parseWholeNumber } from '../option-values.js';
 import { findVersionConflict, findUpgradeConflict } from '../cluster/compatibility.js';
@@ -152,23 +152,11 @@ async function transferLeadership(
   invocation: Invocation,
   { nodeId, name }: NodeState,
 ): Promise<void> {
-  const leader = await requestTransfer(invocation, nodeId);
+  const { leader } = await invocation.transfer(ANY_NODE);
   if (leader === nodeId)
     throw new PreconditionFailed(`${name} could not transfer the leadership; try again`);
   const next = (await readStates(invocation)).find((state) => state.nodeId === leader);
   invocation.print.line(`${name}: transferred the leadership to ${next?.name ?? `node ${leader}`}`);
-}
-
-/** Transfers the leadership away from the node `from`, and returns the id of the new leader. */
-async function requestTransfer(invocation: Invocation, from: number): Promise<number> {
-  try {
-    return (await invocation.transfer(ANY_NODE)).leader;
-  } catch (error) {
-    // If the outcome of the transfer is unknown, the status shows whether the leadership has moved.
-    const leader = error instanceof AdminUnknown ? findLeader(await invocation.status()) : null;
-    if (leader === null || leader.nodeId === from) throw error;
-    return leader.nodeId;
-  }
 }
 
 /** Fills in the placeholders. Their values come from the cluster, so an unsafe one causes a PreconditionFailed. */

@@ -35,6 +35,6 @@ export const transfer: Command<[string?]> = {
     else if (!print.isInteractive) print.table([], [[from, to, String(term), String(ms)]]);
     else if (from === to) print.line(`${to} is already the leader, in term ${term}`);
     else print.line(`${from} -> ${to}: transferred in ${ms} ms, term ${term}`);
-    return targetId === 0 || leader === targetId ? ExitCode.ok : ExitCode.negative;
+    return ExitCode.ok;
   },
 };

@@ -1,6 +1,6 @@
 /** The `CliEnvironment` for tests: a node in memory, and outputs that the test can read. */
 import { Readable } from 'node:stream';
-import { Relevo } from '../../index.js';
+import { Relevo, type MemberChange, type Transfer } from '../../index.js';
 import { runCli, type Terminal } from '../run-cli.js';
 import { COMMANDS } from '../commands/index.js';
 import type { Failover } from '../../../../proto/generated/relevo/v1/status.js';
@@ -8,9 +8,7 @@ import { evaluateHealth, type ReportedNode } from '../../../../runtime/rpc/admin
 import type {
   HashKeysRequest,
   HashKeysResponse,
-  MemberChange,
   MemberList,
-  TransferLeadershipResponse,
 } from '../../../../proto/generated/relevo/v1/admin.js';
 import { PROGRAM } from '../../../../core/session/versions.js';
 import type { ExitCode } from '../exit-code.js';
@@ -49,11 +47,11 @@ export class TestWorld implements CliEnvironment {
   columns = 80;
   cluster: HeardCluster | null = null;
   /** The result of a leadership transfer to the node with this id. */
-  transfer: (to: number) => Promise<TransferLeadershipResponse> = () =>
+  transfer: (to: number) => Promise<Transfer> = () =>
     Promise.reject(new Error('this world hands nothing over'));
   members: () => Promise<MemberList> = () =>
     Promise.reject(new StatusUnavailable('this world has no members'));
-  changeMember: (change: MemberChange) => Promise<MemberList> = () =>
+  changeMember: (change: MemberChange) => Promise<number> = () =>
     Promise.reject(new Error('this world has no members'));
   hashKeys: (request: HashKeysRequest) => Promise<HashKeysResponse> = () =>
     Promise.reject(new Error('this world has no nodes'));
@@ -71,7 +69,11 @@ export class TestWorld implements CliEnvironment {
 
   connect: CliEnvironment['connect'] = (endpoints, options) => {
     this.dialled.push(endpoints.join(','));
-    const client = Relevo.over(this.node, endpoints, options);
+    const client = Relevo.over(this.node, endpoints, options).then((relevo) => {
+      relevo.cluster.transfer = (to) => this.transfer(to);
+      relevo.cluster.changeMember = (change) => this.changeMember(change);
+      return relevo;
+    });
     this.#clients.push(client);
     return client;
   };
@@ -85,9 +87,7 @@ export class TestWorld implements CliEnvironment {
             ...evaluateHealth(this.cluster.nodes),
             clockMs: Date.now(),
           }),
-    transfer: (to) => this.transfer(to),
     members: () => this.members(),
-    changeMember: (change) => this.changeMember(change),
     hashKeys: (request) => this.hashKeys(request),
     close: () => undefined,
   });

@@ -161,8 +161,7 @@ export class Applier {
         return this.#store.beginApply(index, body.text, decoded, unitsPerSlice(config));
       case 'membership':
         this.#membership = body.membership;
-        this.#store.keepMembers(index, [...body.membership.voters, ...body.membership.learners]);
-        return null;
+        return this.#store.applyMembership(index, body);
       case 'snapshot':
         this.#store.skip(index);
         this.#sinceMarker = createGrowthCounters(index);

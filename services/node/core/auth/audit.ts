@@ -1,7 +1,7 @@
 /**
  * Decides which requests go into the audit log, and builds their records. The log contains the actions of
  * administrators, deletions, logins, and requests that were denied access. It records keys, but never values. While
- * authentication is off, the only writes in it are changes of users and roles.
+ * authentication is off, the only writes in it are changes of users, roles and members.
  */
 import {
   guardedDefinition,
@@ -24,8 +24,6 @@ const DENIAL_CODES: ReadonlySet<string> = new Set([
   'answer-withheld',
 ]);
 
-export const isDenial = (code: string): boolean => DENIAL_CODES.has(code);
-
 /** Returns the record for a request, or null if it is not audited. `refusal` is null if the request was executed. */
 export function auditRecord(
   operation: Guarded,
@@ -33,7 +31,7 @@ export function auditRecord(
   address: string | undefined,
   refusal: Refused | null,
 ): AuditRecord | null {
-  if (refusal !== null && !isDenial(refusal.code)) return null;
+  if (refusal !== null && !DENIAL_CODES.has(refusal.code)) return null;
   if (refusal === null && isWrite(operation) && !writeDefinition(operation).isAudited(operation))
     return null;
   const definition = guardedDefinition(operation);
@@ -53,7 +51,8 @@ export function auditWrite(
   isRepeat = false,
 ): void {
   // A write succeeds without a user only while authentication is off.
-  if (user === undefined && refusal === null && operation.kind !== 'auth') return;
+  const isAlwaysAudited = operation.kind === 'auth' || operation.kind === 'change-member';
+  if (user === undefined && refusal === null && !isAlwaysAudited) return;
   const record = auditRecord(operation, user, address, refusal);
   if (record !== null) audit?.(isRepeat && refusal === null ? { ...record, isRepeat } : record);
 }

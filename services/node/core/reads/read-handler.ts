@@ -56,7 +56,7 @@ const ANSWER_BYTES_MAX = 256 * 1024;
 /** After this much work for replies in one event, further ranges are also sent in parts. */
 const EVENT_UNITS_MAX = unitsOf(8 * 1024 * 1024);
 
-type AnswerContext = Pick<RequestContext, 'store' | 'duties' | 'caughtUp' | 'members'>;
+type AnswerContext = Pick<RequestContext, 'store' | 'duties' | 'caughtUp' | 'cluster'>;
 
 export class ReadHandler {
   readonly #config: ReplicaConfig;
@@ -347,7 +347,7 @@ export class ReadHandler {
   }
 
   #answerQuery(read: WaitingRead, query: Query, context: AnswerContext, now: number): void {
-    const { store, caughtUp, members } = context;
+    const { store, caughtUp, cluster } = context;
     // undefined: the query needs no leader. null: it needs one, and this node no longer leads.
     const duties = needsLeader(query) ? context.duties : undefined;
     if (duties === null) {
@@ -360,7 +360,7 @@ export class ReadHandler {
     const audit = (): void => this.#audit(read, null, store);
     // An entry of an earlier term that a new leader has not applied yet may end a lease. null means "retry later".
     const answer =
-      duties && !caughtUp ? null : store.answer(query, { user, deadlines, members, audit });
+      duties && !caughtUp ? null : store.answer(query, { user, deadlines, cluster, audit });
     if (answer === null) {
       this.#postponed.push(read);
     } else if ('kind' in answer) this.#refuse(read, answer, store);

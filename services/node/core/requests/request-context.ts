@@ -2,9 +2,8 @@
  * The facts about this node on which the answer to a request depends. `Replica` collects them when it handles
  * requests. So the handlers of both roles need no reference to Raft or to the replica.
  */
-import type { Store } from '../../../../core/kv/index.js';
+import type { ClusterContext, Store } from '../../../../core/kv/index.js';
 import type { NodeId, Role } from '../../../../core/raft/index.js';
-import type { MemberDescription } from '../../../../proto/generated/messages.js';
 import type { LeaderDuties } from '../../../leader/core/duties.js';
 import type { Completeness } from '../health/completeness.js';
 import type { Failure, Problem } from '../health/problems.js';
@@ -25,8 +24,7 @@ export interface RequestContext {
   readonly stopping: boolean;
   /** Why this node can no longer write, or null. */
   readonly failure: Failure | null;
-  /** Describes the members, for the query that lists them. */
-  readonly members?: () => MemberDescription[];
+  readonly cluster?: ClusterContext;
   /** How the state of this node differs from that of the majority, if it does. */
   readonly divergence?: Problem | null;
 }

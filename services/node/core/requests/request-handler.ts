@@ -153,6 +153,8 @@ export class RequestHandler {
     if (!this.replies.open.closeAll(connection)) return;
     this.reads.forget(connection);
     this.writes.throttle.takeIf(({ origin }) => origin.connection === connection);
+    for (const change of this.writes.memberChanges)
+      if (change.origin.connection === connection) this.writes.memberChanges.delete(change);
     this.writes.passwords.forget(connection);
     this.forwarding.forget(connection);
   }

@@ -1,16 +1,12 @@
 /**
  * Implements the gRPC service relevo.v1.Admin, which the `relevo` command and the proxies call. Every node
- * describes the cluster as it sees it. Only the leader can change the members or transfer the leadership, so a
- * follower forwards these calls.
+ * describes the cluster as it sees it. None of these calls needs a leader.
  */
-import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
 import { type NodeId, allMembers } from '../../../../core/raft/index.js';
-import {
-  MemberChangeType,
-  type AdminServer,
-  type ClusterResponse,
-  type TransferLeadershipResponse,
-  type MemberList,
+import type {
+  AdminServer,
+  ClusterResponse,
+  MemberList,
 } from '../../../../proto/generated/relevo/v1/admin.js';
 import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
 import {
@@ -20,24 +16,12 @@ import {
 } from '../../../../runtime/config/index.js';
 import {
   evaluateHealth,
-  forwardToLeader,
-  timeLeft,
   unknownNodeState,
-  wasForwarded,
-  type AdminCall,
   type ReportedNode,
 } from '../../../../runtime/rpc/admin/admin.js';
-import { forwardHashKeys } from '../../../../runtime/rpc/admin/hash-keys.js';
-import { unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
+import { forwardHashKeys, wasForwarded } from '../../../../runtime/rpc/admin/hash-keys.js';
 import { internalError } from '../../../../runtime/rpc/server/call-boundary.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
-import {
-  ANY_FOLLOWER,
-  type TransferOutcome,
-  type LeadershipTransfers,
-} from '../../../leader/leadership-transfers.js';
-import { ChangeFailed, MemberChanges, nextMemberId } from '../../../leader/member-changes.js';
-import type { ReplicaEvent } from '../../core/ports.js';
 import type { Replica } from '../../core/replica.js';
 import type { Peers } from '../peers/peers.js';
 import { KeysHasher } from './keys-hasher.js';
@@ -46,79 +30,17 @@ import type { Operators } from './operators.js';
 export interface AdminDependencies {
   readonly config: NodeConfig;
   readonly replica: Replica;
-  readonly handle: (event: ReplicaEvent) => void;
-  readonly transfers: LeadershipTransfers;
   readonly peers: Peers;
   readonly operators: Operators;
   /** The TLS identity for calls that are forwarded to another node, or null without TLS. */
   readonly identity: TlsIdentity | null;
 }
 
-type TransferCallback = (error: UnaryError | null, response?: TransferLeadershipResponse) => void;
-
-/** These are the names of the actions in the audit log. */
-const TRANSFER_ACTION = 'transfer leadership';
-const HASH_KEYS_ACTION = 'hash keys';
-const MEMBER_ACTIONS: Readonly<Partial<Record<MemberChangeType, string>>> = {
-  [MemberChangeType.MEMBER_CHANGE_TYPE_ADD]: 'add member',
-  [MemberChangeType.MEMBER_CHANGE_TYPE_PROMOTE]: 'promote member',
-  [MemberChangeType.MEMBER_CHANGE_TYPE_REMOVE]: 'remove member',
-  [MemberChangeType.MEMBER_CHANGE_TYPE_UPDATE]: 'update member',
-};
-
 export function adminService(dependencies: AdminDependencies): AdminServer {
-  const { operators } = dependencies;
-  const changes = new MemberChanges(dependencies);
   return {
     hashKeys: hashKeysHandler(dependencies),
     cluster: (_call, callback) => callback(null, describeCluster(dependencies)),
-    transferLeadership: (call, callback) => {
-      const { to } = call.request;
-      const refusal =
-        operators.checkRights(call, TRANSFER_ACTION) ?? checkTransferee(dependencies, to);
-      if (refusal !== null) {
-        callback(refusal);
-        return;
-      }
-      const transfer = (timeoutMs: number): void =>
-        handOver(dependencies, to, timeoutMs, (error, response) => {
-          if (response) operators.auditSuccess(call, TRANSFER_ACTION, `to node ${response.leader}`);
-          if (error) operators.auditFailure(call, TRANSFER_ACTION, `to node ${to}`, error);
-          callback(error, response);
-        });
-      runOnLeader(dependencies, call, callback, transfer, (client, ...callArguments) =>
-        client.transferLeadership({ to }, ...callArguments),
-      );
-    },
     listMembers: (_call, callback) => callback(null, memberList(dependencies)),
-    changeMember: (call, callback) => {
-      const action = MEMBER_ACTIONS[call.request.type] ?? 'change member';
-      const refusal = operators.checkRights(call, action);
-      if (refusal !== null) {
-        callback(refusal);
-        return;
-      }
-      const change = (timeoutMs: number): void => {
-        changes
-          .change(call.request, timeoutMs)
-          .then(
-            (changed) => {
-              operators.auditSuccess(call, action, `node ${changed}`);
-              callback(null, { ...memberList(dependencies), changed });
-            },
-            (error: unknown) => {
-              if (!(error instanceof ChangeFailed)) throw error;
-              const failure = unaryError(error.failure);
-              operators.auditFailure(call, action, `node ${call.request.id}`, failure);
-              callback(failure);
-            },
-          )
-          .catch((error: unknown) => callback(internalError(action, error)));
-      };
-      runOnLeader(dependencies, call, callback, change, (client, ...callArguments) =>
-        client.changeMember(call.request, ...callArguments),
-      );
-    },
   };
 }
 
@@ -128,41 +50,21 @@ function hashKeysHandler(dependencies: AdminDependencies): AdminServer['hashKeys
   const hasher = new KeysHasher(replica);
   return (call, callback) => {
     const { node, revision } = call.request;
-    if (node !== config.nodeId) {
-      const member = allMembers(replica.raft.membership).find((id) => id === node);
-      const mayForward = member !== undefined && !wasForwarded(call.metadata);
-      // With an empty address, `forwardHashKeys` answers with an error.
-      const address = mayForward ? clientAddress(replica, member) : '';
-      forwardHashKeys(call, { address, identity }, callback);
-      return;
-    }
     const answer = async (): Promise<void> => {
-      await operators.awaitLogin(call);
-      const refusal = operators.checkRights(call, HASH_KEYS_ACTION);
-      if (refusal !== null) callback(refusal);
-      else callback(null, await hasher.hash(revision, () => call.cancelled));
+      const denial = await operators.authorize(call, 'hash keys');
+      if (denial !== null) callback(denial);
+      else if (node === config.nodeId)
+        callback(null, await hasher.hash(revision, () => call.cancelled));
+      else {
+        const member = allMembers(replica.raft.membership).find((id) => id === node);
+        const mayForward = member !== undefined && !wasForwarded(call.metadata);
+        // With an empty address, `forwardHashKeys` answers with an error.
+        const address = mayForward ? clientAddress(replica, member) : '';
+        forwardHashKeys(call, { address, identity }, callback);
+      }
     };
-    answer().catch((error: unknown) => callback(internalError(HASH_KEYS_ACTION, error)));
+    answer().catch((error: unknown) => callback(internalError('hash keys', error)));
   };
-}
-
-/** Runs the call here if this node leads, and otherwise forwards it. A call is never forwarded twice. */
-function runOnLeader<Request, Response>(
-  { replica, identity }: AdminDependencies,
-  call: ServerUnaryCall<Request, Response>,
-  callback: sendUnaryData<Response>,
-  runLocally: (timeoutMs: number) => void,
-  forward: AdminCall<Response>,
-): void {
-  const { leader, role } = replica.raft;
-  if (role === 'leader') {
-    runLocally(timeLeft(call.getDeadline()));
-    return;
-  }
-  const cannotForward = leader === null || wasForwarded(call.metadata);
-  // With an empty address, `forwardToLeader` answers with an error.
-  const address = cannotForward ? '' : clientAddress(replica, leader);
-  forwardToLeader(forward, call, { address, identity, lastHop: true }, callback);
 }
 
 /** Where a node answers clients, as `host:port`, or empty if that is unknown. */
@@ -173,21 +75,12 @@ function clientAddress(replica: Replica, node: NodeId): string {
 
 /** Returns the members as this node knows them. Only a leader knows their match indexes. */
 function memberList({ config, replica }: AdminDependencies): MemberList {
-  const { raft, store, firstVoters } = replica;
-  const matchIndexes = new Map(raft.progress().map(({ node, matchIndex }) => [node, matchIndex]));
-  return {
-    clusterId: config.clusterId,
-    members: allMembers(raft.membership).map((node) => ({
-      id: node,
-      name: store.memberOf(node)?.name ?? '',
-      address: replica.addressesOf(node)[0] ?? '',
-      learner: raft.membership.learners.includes(node),
-      matchIndex: matchIndexes.get(node) ?? 0,
-    })),
-    lastIndex: raft.lastIndex,
-    firstVoters: [...firstVoters],
-    nextId: nextMemberId(replica),
-  };
+  const list = replica.cluster.list('logged');
+  const members = list.members.map((member) => {
+    const progress = replica.raft.progress().find(({ node }) => node === member.id);
+    return { ...member, matchIndex: progress?.matchIndex ?? 0 };
+  });
+  return { ...list, members, clusterId: config.clusterId };
 }
 
 function describeCluster(dependencies: AdminDependencies): ClusterResponse {
@@ -240,49 +133,4 @@ function describePeer({ config, replica, peers }: AdminDependencies, id: NodeId)
     state.lastIndex = progress.matchIndex;
   }
   return { state, connected: peers.connectedTo(id), silentMs, reads: 0, writes: 0 };
-}
-
-/** Why node `to` can't become leader, or null if it can. */
-function checkTransferee({ replica }: AdminDependencies, to: number): UnaryError | null {
-  const voters = replica.raft.membership.voters.map(Number);
-  if (to === ANY_FOLLOWER || voters.includes(to)) return null;
-  const message = `node ${to} is not a voter; the voters are ${voters.join(', ')}`;
-  return unaryError({ code: 'invalid', outcome: 'refused', message });
-}
-
-function handOver(
-  dependencies: AdminDependencies,
-  to: number,
-  timeoutMs: number,
-  callback: TransferCallback,
-): void {
-  const { config, replica, transfers } = dependencies;
-  const previous = config.nodeId;
-  if (to === previous) {
-    callback(null, { leader: to, previous, term: replica.raft.term, tookMs: 0 });
-    return;
-  }
-  const startedAt = performance.now();
-  transfers.begin(to, timeoutMs, (outcome) => {
-    const tookMs = Math.round(performance.now() - startedAt);
-    if (outcome.type === 'done')
-      callback(null, { leader: outcome.leader, previous, term: outcome.term, tookMs });
-    else callback(toTransferError(config.name, to, outcome));
-  });
-}
-
-function toTransferError(
-  name: string,
-  to: number,
-  outcome: Exclude<TransferOutcome, { readonly type: 'done' }>,
-): UnaryError {
-  if (outcome.type === 'lost') {
-    const message = `${name} gave up the leadership, but no new leader appeared in time; check with \`relevo cluster\``;
-    return unaryError({ code: 'timeout', outcome: 'unknown', message });
-  }
-  const transferee = to === ANY_FOLLOWER ? 'another voter is' : `node ${to} is`;
-  const message =
-    `${name} is still the leader: ${outcome.reason === '' ? 'no other node took over' : outcome.reason}; ` +
-    `check that ${transferee} reachable and up to date, and try again`;
-  return unaryError({ code: 'not-handed-over', outcome: 'refused', message });
 }

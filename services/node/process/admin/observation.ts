@@ -18,7 +18,9 @@ import type { PeerMessage } from '../../core/ports.js';
 import type { Replica } from '../../core/replica.js';
 import type { ReportDescription } from '../../core/status/report-text.js';
 import type { Peers } from '../peers/peers.js';
-import { checkRoot } from './operators.js';
+import { callerOf } from '../../../../runtime/rpc/caller.js';
+import { unaryError } from '../../../../runtime/rpc/errors.js';
+import { findDenial } from './operators.js';
 import type { FaultInjector, NodeDisk } from '../environment.js';
 
 type ObserveCall = ServerWritableStream<ObserveRequest, NodeReport>;
@@ -152,9 +154,9 @@ export class Observation {
     const { call, entriesMax, linesSent, unreported } = subscriber;
     const { replica, faultInjector, peers } = this.#getObserved();
     // Authentication may have been enabled since the stream began.
-    const problem = checkRoot(replica, call);
-    if (problem !== null) {
-      call.emit('error', problem);
+    const denial = findDenial(replica, callerOf(call), 'observe');
+    if (denial !== null) {
+      call.emit('error', unaryError({ ...denial, outcome: 'refused' }));
       return;
     }
     const now = performance.now();

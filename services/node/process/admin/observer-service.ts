@@ -8,7 +8,7 @@ import type {
   ObserverServer,
   ReadFileRequest,
 } from '../../../../proto/generated/relevo/v1/observe.js';
-import type { UnaryError } from '../../../../runtime/rpc/errors.js';
+import type { Purpose } from '../../../../core/api/purposes.js';
 import {
   listDataFiles,
   readDataFile,
@@ -44,65 +44,63 @@ const FAULT_INJECTION_DISABLED: GrpcError = {
 
 export function observerService(dependencies: ObserverDependencies): ObserverServer {
   const { dataDirectory, observation, faultInjector, operators } = dependencies;
-  const service: ObserverServer = {
-    observe: (call) => {
-      const refusal = operators.checkRightsLeniently(call, 'observe');
-      // A stream that has already ended would never unsubscribe.
-      if (refusal === null && call.cancelled) return;
-      if (refusal !== null) call.emit('error', refusal);
-      else if (observation.subscriberCount < SUBSCRIBERS_MAX) observation.add(call);
-      else call.emit('error', TOO_MANY_SUBSCRIBERS);
-    },
-    listFiles: (call, callback) => {
-      const authorize = () => operators.checkRights(call, 'list files');
-      answerIfAllowed(callback, authorize, async () => ({
-        files: await listDataFiles(dataDirectory),
-      }));
-    },
-    readFile: (call, callback) => {
-      const authorize = () => operators.checkRights(call, 'read file');
-      answerIfAllowed(callback, authorize, () => readFile(dataDirectory, call.request));
-    },
-    inflict: (call, callback) => {
-      const { request } = call;
-      // The lenient check also works while the node is catching up. An injected fault may keep it from finishing.
-      const denial = operators.checkRightsLeniently(call, 'inflict fault');
-      if (denial !== null || faultInjector === null) {
-        callback(denial ?? FAULT_INJECTION_DISABLED);
-        return;
-      }
-      const refusal = faultInjector.inflict(request.fault, request.lastsMs);
-      if (refusal !== null) {
-        callback({ code: status.INVALID_ARGUMENT, details: refusal });
-        return;
-      }
-      operators.auditSuccess(call, 'inflict fault', request.fault?.$case ?? '');
-      callback(null, { faults: faultInjector.active().map(toEnglish) });
-    },
-  };
 
-  /** A follower may get a call before it has applied the caller's login. A cancelled call is still audited. */
-  function afterLogin(
-    call: OperatorCall & { readonly cancelled: boolean },
+  function ifAllowed(
+    call: OperatorCall,
+    purpose: Purpose,
     fail: (error: GrpcError) => void,
-    answer: () => void,
+    answer: () => unknown,
   ): void {
     operators
-      .awaitLogin(call)
-      .then(answer)
+      .authorize(call, purpose)
+      .then((denial) => (denial === null ? answer() : fail(denial)))
       .catch((error: unknown) => fail(toGrpcError(error)));
   }
 
+  /** Authorizes the call before and after reading, because authentication may be enabled in between. */
+  function readIfAllowed<Response>(
+    call: OperatorCall,
+    purpose: Purpose,
+    callback: sendUnaryData<Response>,
+    read: () => Promise<Response>,
+  ): void {
+    ifAllowed(call, purpose, callback, async () => {
+      const response = await read();
+      ifAllowed(call, purpose, callback, () => callback(null, response));
+    });
+  }
+
   return {
-    observe: (call) =>
-      afterLogin(
-        call,
-        (error) => call.emit('error', error),
-        () => service.observe(call),
-      ),
-    listFiles: (call, done) => afterLogin(call, done, () => service.listFiles(call, done)),
-    readFile: (call, done) => afterLogin(call, done, () => service.readFile(call, done)),
-    inflict: (call, done) => afterLogin(call, done, () => service.inflict(call, done)),
+    observe: (call) => {
+      const fail = (error: GrpcError): void => void call.emit('error', error);
+      ifAllowed(call, 'observe', fail, () => {
+        // A stream that has already ended would never unsubscribe.
+        if (call.cancelled) return;
+        if (observation.subscriberCount < SUBSCRIBERS_MAX) observation.add(call);
+        else fail(TOO_MANY_SUBSCRIBERS);
+      });
+    },
+    listFiles: (call, callback) =>
+      readIfAllowed(call, 'list files', callback, async () => ({
+        files: await listDataFiles(dataDirectory),
+      })),
+    readFile: (call, callback) =>
+      readIfAllowed(call, 'read file', callback, () => readFile(dataDirectory, call.request)),
+    inflict: (call, callback) =>
+      ifAllowed(call, 'inflict fault', callback, () => {
+        if (faultInjector === null) {
+          callback(FAULT_INJECTION_DISABLED);
+          return;
+        }
+        const { fault, lastsMs } = call.request;
+        const refusal = faultInjector.inflict(fault, lastsMs);
+        if (refusal !== null) {
+          callback({ code: status.INVALID_ARGUMENT, details: refusal });
+          return;
+        }
+        operators.audit(call, 'inflict fault', fault?.$case ?? '');
+        callback(null, { faults: faultInjector.active().map(toEnglish) });
+      }),
   };
 }
 
@@ -114,25 +112,6 @@ async function readFile(directory: string, { path, offset, bytesMax }: ReadFileR
       ? 'this is not a file of the data directory; use a name from ListFiles'
       : 'the file does not exist; call ListFiles again';
   throw Object.assign(new Error(details), { code: status.NOT_FOUND, details });
-}
-
-/** Authorizes the call before and after reading, because authentication may be enabled in between. */
-function answerIfAllowed<Response>(
-  callback: sendUnaryData<Response>,
-  authorize: () => UnaryError | null,
-  readResponse: () => Promise<Response>,
-): void {
-  const ifAllowed = (next: () => void): void => {
-    const refusal = authorize();
-    if (refusal === null) next();
-    else callback(refusal);
-  };
-  ifAllowed(() => {
-    readResponse().then(
-      (response) => ifAllowed(() => callback(null, response)),
-      (error: unknown) => callback(toGrpcError(error)),
-    );
-  });
 }
 
 function toGrpcError(error: unknown): GrpcError {

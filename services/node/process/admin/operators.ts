@@ -1,118 +1,113 @@
 /**
- * Authorizes the calls of operators to the admin and observer services, which need the role root once authentication is
- * enabled. It also writes to the audit log what operators did, and what they were denied.
+ * Authorizes the calls that a node answers outside its replica: `HashKeys`, and the service `Observer`. The rule and the
+ * audit record are those of the query `CheckRights`. But these calls also diagnose a node that serves no requests, so
+ * they read the replica's state directly.
  */
-import { setTimeout as pause } from 'node:timers/promises';
 import type { ServerUnaryCall } from '@grpc/grpc-js';
-import { loginExpired, needsRoot, notAuthenticated } from '../../../../core/kv/index.js';
+import { METHODS } from '../../../../core/api/methods.js';
+import type { Purpose } from '../../../../core/api/purposes.js';
+import { LOGIN_ENDED, type Refused } from '../../../../core/kv/index.js';
 import {
-  CODE_TRAILER,
-  OUTCOME_TRAILER,
-  unaryError,
-  type UnaryError,
-} from '../../../../runtime/rpc/errors.js';
+  emptyRequest,
+  RequestKind,
+  type Caller,
+  type Reply,
+} from '../../../../core/session/frames.js';
 import { callerOf } from '../../../../runtime/rpc/caller.js';
-import { digest } from '../digest.js';
-import { isDenial } from '../../core/auth/audit.js';
+import { unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
+import { auditRecord } from '../../core/auth/audit.js';
+import { findUser } from '../../core/auth/users.js';
 import type { AuditRecord, ReplicaEvent } from '../../core/ports.js';
 import type { Replica } from '../../core/replica.js';
-import { findUser } from '../../core/auth/users.js';
+import { digest } from '../digest.js';
 
-type ReplicaView = Pick<Replica, 'store' | 'raft' | 'caughtUp' | 'completeness'>;
 export type OperatorCall = Pick<ServerUnaryCall<unknown, unknown>, 'metadata' | 'getPeer'>;
 
-const LOGIN_POLLS_MAX = 50;
-const LOGIN_POLL_MS = 20;
+/** The connection of this module's reads. No stream has this id. */
+export const LOCAL_CONNECTION = Number.MAX_SAFE_INTEGER;
+const READ_TIMEOUT_MS = 1_000;
+/** These neither show nor change data. They also work while the state is incomplete, and may lack the users. */
+const LENIENT_PURPOSES: readonly Purpose[] = ['observe', 'inflict fault'];
 
 export class Operators {
-  readonly #replica: ReplicaView;
-  readonly #sendToReplica: (event: ReplicaEvent) => void;
+  readonly #replica: Pick<Replica, 'store' | 'completeness'>;
+  readonly #handle: (event: ReplicaEvent) => void;
   readonly #audit: ((record: AuditRecord) => void) | undefined;
-  /** The user at the time of the check. Its login may end before the call does. */
-  readonly #userByCall = new WeakMap<OperatorCall, string | undefined>();
+  readonly #reads = new Map<number, () => void>();
+  #lastId = 0;
 
   /** `audit` is undefined if the node has no audit log. */
   constructor(
-    replica: ReplicaView,
-    sendToReplica: (event: ReplicaEvent) => void,
+    replica: Replica,
+    handle: (event: ReplicaEvent) => void,
     audit?: (record: AuditRecord) => void,
   ) {
     this.#replica = replica;
-    this.#sendToReplica = sendToReplica;
+    this.#handle = handle;
     this.#audit = audit;
   }
 
-  /** Returns an error, or null if the call is allowed. It also renews the login, and audits a denial as `action`. */
-  checkRights(call: OperatorCall, action: string): UnaryError | null {
-    return checkRightsAreKnown(this.#replica) ?? this.checkRightsLeniently(call, action);
+  /** Resolves with an error, or with null if the call is allowed. It renews the login, and audits a denial. */
+  async authorize(call: OperatorCall, purpose: Purpose): Promise<UnaryError | null> {
+    const caller = callerOf(call);
+    // The login or the role may be newer than this node's state.
+    if (findDenial(this.#replica, caller, purpose) !== null) await this.#catchUp(caller);
+    if (caller.token !== undefined) this.#handle({ type: 'login-used', token: caller.token });
+    const { knowsRights, reason } = this.#replica.completeness;
+    if (!knowsRights && !LENIENT_PURPOSES.includes(purpose)) {
+      const message = `this node does not know your rights yet: ${reason ?? 'it is enabling authentication.'} Try again, or ask another node.`;
+      return unaryError({ code: 'no-leader', outcome: 'not-done', message });
+    }
+    const denial = findDenial(this.#replica, caller, purpose);
+    if (denial !== null) this.audit(call, purpose, '', denial);
+    return denial && unaryError({ ...denial, outcome: 'refused' });
   }
 
-  /**
-   * Like `checkRights`, but also works while the node is catching up. Its state may then lack the users, and allow
-   * everybody. Use it only for calls that neither show nor change data.
-   */
-  checkRightsLeniently(call: OperatorCall, action: string): UnaryError | null {
-    const { token } = callerOf(call);
-    if (token !== undefined) this.#sendToReplica({ type: 'login-used', token });
-    const refusal = checkRoot(this.#replica, call);
-    const code = String(refusal?.metadata.get(CODE_TRAILER)[0]);
-    this.#userByCall.set(call, findUser(callerOf(call), this.#replica.store.auth, { digest }));
-    if (isDenial(code))
-      this.#audit?.({ ...this.#createAuditRecord(call, action, ''), refusal: code });
-    return refusal;
+  audit(
+    call: OperatorCall,
+    purpose: Purpose,
+    subject: string,
+    denial: Refused | null = null,
+  ): void {
+    const caller = callerOf(call);
+    const user = findUser(caller, this.#replica.store.auth, { digest });
+    const record = auditRecord({ kind: 'check-rights', purpose }, user, caller.address, denial);
+    if (record !== null) this.#audit?.({ ...record, subject });
   }
 
-  /** Waits up to 1 s while the token is unknown (`login-expired`): a follower may not have applied the login yet. */
-  async awaitLogin(call: OperatorCall & { readonly cancelled: boolean }): Promise<void> {
-    for (let attempt = 0; attempt < LOGIN_POLLS_MAX && !call.cancelled; attempt++) {
-      const code = checkRoot(this.#replica, call)?.metadata.get(CODE_TRAILER)[0];
-      if (code !== 'login-expired') return;
-      await pause(LOGIN_POLL_MS);
+  /** Takes the replica's replies to `LOCAL_CONNECTION`. */
+  onReplies(replies: readonly Reply[]): void {
+    for (const { id } of replies) {
+      this.#reads.get(id)?.();
+      this.#reads.delete(id);
     }
   }
 
-  auditSuccess(call: OperatorCall, action: string, subject: string): void {
-    this.#audit?.(this.#createAuditRecord(call, action, subject));
-  }
-
-  /** Writes a failed action to the audit log if its outcome is unknown, because it may still take effect. */
-  auditFailure(
-    call: OperatorCall,
-    action: string,
-    subject: string,
-    { metadata }: UnaryError,
-  ): void {
-    if (metadata.get(OUTCOME_TRAILER)[0] !== 'unknown') return;
-    this.#audit?.({ ...this.#createAuditRecord(call, action, subject), isUnknown: true });
-  }
-
-  #createAuditRecord(call: OperatorCall, action: string, subject: string): AuditRecord {
-    const { address } = callerOf(call);
-    return { act: action, subject, user: this.#userByCall.get(call), address, refusal: undefined };
+  /** Makes a linearizable read that needs no right. Without a leader it fails, and the present state decides. */
+  #catchUp({ address }: Caller): Promise<void> {
+    const request = emptyRequest(++this.#lastId, RequestKind.read);
+    request.method = METHODS.ListAlarms.number;
+    request.timeoutMs = READ_TIMEOUT_MS;
+    request.caller = { address };
+    return new Promise((resolve) => {
+      this.#reads.set(request.id, resolve);
+      this.#handle({
+        type: 'requests',
+        connection: LOCAL_CONNECTION,
+        isProxy: true,
+        requests: [request],
+      });
+    });
   }
 }
 
-function checkRightsAreKnown({ completeness }: ReplicaView): UnaryError | null {
-  if (completeness.knowsRights) return null;
-  const why = completeness.reason ?? 'it is enabling authentication.';
-  const message = `this node does not know your rights yet: ${why} Try again, or ask another node.`;
-  // With this code, a proxy sends the call again.
-  return unaryError({ code: 'no-leader', outcome: 'not-done', message });
-}
-
-/** Returns an error if authentication is enabled and the caller is not root, and otherwise null. */
-export function checkRoot(replica: ReplicaView, call: OperatorCall): UnaryError | null {
-  const { raft, caughtUp } = replica;
-  const { auth } = replica.store;
-  if (!auth.enabled) return null;
-  if (raft.role === 'leader' && !caughtUp) {
-    const text = 'the new leader is still applying what was committed before it; send it again.';
-    return unaryError({ code: 'leader-changed', outcome: 'not-done', message: text });
-  }
-  const caller = callerOf(call);
-  const user = findUser(caller, auth, { digest });
-  if (user !== undefined && auth.isRoot(user)) return null;
-  const noUserRefusal = caller.token === undefined ? notAuthenticated() : loginExpired();
-  const { code, message } = user === undefined ? noUserRefusal : needsRoot(user);
-  return unaryError({ code, outcome: 'refused', message });
+/** Returns why the present state denies the call, or null. */
+export function findDenial(
+  { store }: Pick<Replica, 'store'>,
+  caller: Caller,
+  purpose: Purpose,
+): Refused | null {
+  const unknownUser = caller.token === undefined ? undefined : LOGIN_ENDED;
+  const user = findUser(caller, store.auth, { digest }) ?? unknownUser;
+  return store.authorizeRead({ kind: 'check-rights', purpose }, user);
 }

@@ -6,8 +6,8 @@ import type { Backend, BackendServices, ProxyContext } from '../backend.js';
 import { EtcdCluster } from './cluster.js';
 import { SessionTable } from './core/library/session-table.js';
 import { createEtcdHandlers } from './handlers.js';
-import { createAdminService } from './library/admin-service.js';
 import { ApiClient } from './library/api-client.js';
+import { ClusterMethods } from './library/cluster-methods.js';
 import { LibraryMethods } from './library/methods.js';
 import { SessionStream } from './library/session-stream.js';
 import { EtcdMembers } from './members.js';
@@ -19,7 +19,8 @@ export class OverEtcd extends EtcdMembers implements Backend {
     const { upstream, clientUrls, endpoints, isStopping, requestTimeoutMs } = context;
     const cluster = new EtcdCluster(upstream, this);
     const api = new ApiClient(endpoints);
-    const methods = new LibraryMethods(api);
+    const clusterMethods = new ClusterMethods(api, this);
+    const methods = new LibraryMethods(api, clusterMethods);
     const sessions = new SessionTable(this.memory, this.sessionTimeoutMs);
     const sweep = setInterval(
       () => sessions.removeIdle(performance.now()),
@@ -29,7 +30,9 @@ export class OverEtcd extends EtcdMembers implements Backend {
     return {
       cluster,
       handlers: createEtcdHandlers(cluster, this, clientUrls, upstream.unread),
-      admin: createAdminService(api, this, context),
+      admin: clusterMethods.createAdminService(context),
+      // etcd has no call that only checks a right. Only the role root may list the roles.
+      checkRoot: (_purpose, call) => api.call('RoleList', {}, call),
       viewers: this.viewers,
       filterSession: (ports) => new SessionStream(ports, shared),
       close: () => clearInterval(sweep),

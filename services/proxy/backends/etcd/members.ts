@@ -5,6 +5,7 @@
  * Each connection has a small *node id* for the router. The member's own 64-bit *member id* is known only after it has
  * answered.
  */
+import { EventEmitter, once } from 'node:events';
 import type { ResponseOf } from '../../../../core/api/methods.js';
 import type { MethodName } from '../../../../core/api/methods.js';
 import { NO_BYTES, type Request } from '../../../../core/session/frames.js';
@@ -73,6 +74,8 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   /** This is 0 until a member has answered. */
   #clusterId: Int64 = 0;
   #refreshTimer: NodeJS.Timeout | undefined;
+  /** Emits the node id of a member each time the router learns that it leads. */
+  readonly #leaderReports = new EventEmitter().setMaxListeners(0);
   #leaderTerm = 0;
   leadersSeen = 0;
   readonly history = new EtcdHistory(() => this.#onReplaced());
@@ -173,6 +176,15 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   emit(event: RouterEvent): void {
     this.#notifyRouter(event);
     if (event.type === 'node-connected') void this.#refreshMembers();
+    if (event.type === 'node-state' && event.state.leader === event.node)
+      this.#leaderReports.emit(String(event.node));
+  }
+
+  /** Waits until the router knows that this member leads, unless the member is silent. */
+  async awaitLeader(node: number): Promise<void> {
+    if (this.#byNodeId.get(node)?.isLeader !== false) return;
+    const signal = AbortSignal.timeout(CALL_TIMEOUT_MS);
+    await once(this.#leaderReports, String(node), { signal }).catch(() => undefined);
   }
 
   /** Whether all connected members check all rights within transactions. It is false while none is connected. */

@@ -13,6 +13,7 @@ import {
   CheckRightsRequest,
   CompactionResponse as OnlyHeader,
   DescribeClusterResponse,
+  DescribeMembersResponse,
   RangeRequest,
   ResponseHeader,
 } from '../../../../proto/generated/messages.js';
@@ -134,6 +135,12 @@ export class NodeCluster implements Cluster {
       if (error instanceof RelevoError && error.outcome === 'refused') throw error;
       return read('staleRead', call);
     });
+  }
+
+  /** The list is linearizable, because `relevo member` skips the changes that it shows as done. */
+  async listMembers(call: ApiCall): Promise<DescribeMembersResponse> {
+    const response = await this.#query(METHODS.DescribeMembers, 'read', call);
+    return decode(DescribeMembersResponse, response);
   }
 
   async alarms(isLinearizable: boolean, call: ApiCall): Promise<string[]> {

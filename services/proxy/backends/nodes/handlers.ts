@@ -17,7 +17,6 @@ import type { ReserveMemory } from '../../api/limits/unread-responses.js';
 import { timeLeftMs } from '../../api/open-call.js';
 import { checkRangeStream, splitPairs } from '../../api/range-stream.js';
 import type { ProxyContext } from '../backend.js';
-import type { CallLeader } from './leader-calls.js';
 import type { MachineMethodName } from '../../api/core/index.js';
 import type { ClientSessions } from './client-sessions.js';
 import type { NodeCluster } from './cluster.js';
@@ -32,15 +31,14 @@ const LISTED_LEASE_BYTES = 80;
 export function createNodeHandlers(
   cluster: NodeCluster,
   proxy: ProxyContext,
-  callLeader: CallLeader,
   sessions: ClientSessions,
   sessionTimeoutMs: () => number,
 ): Handlers<Exclude<ProxyMethodName, MachineMethodName> | 'Snapshot'> {
   const { unread } = proxy.upstream;
   const streamRange = createRangeStreamHandler(cluster);
   return {
-    ...createMemberHandlers(cluster, proxy, callLeader),
-    ...createMaintenanceHandlers(cluster, callLeader),
+    ...createMemberHandlers(cluster, proxy),
+    ...createMaintenanceHandlers(cluster),
     RangeStream: (request, call, responses) =>
       unread.download(call, () => streamRange(request, call, responses)),
     Snapshot: createSnapshotHandler(proxy.upstream),

@@ -4,7 +4,6 @@
  * Snapshot is in snapshot.ts.
  */
 import { createHash } from 'node:crypto';
-import { Status } from '../../../../core/api/errors.js';
 import { METHODS } from '../../../../core/api/methods.js';
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '../../../../core/api/version.js';
 import { alarmName } from '../../../../core/kv/index.js';
@@ -22,17 +21,17 @@ import {
   type HashKVResponse,
   type StatusResponse,
 } from '../../../../proto/generated/messages.js';
-import { AdminFailed } from '../../../../runtime/rpc/admin/admin.js';
+import { UINT32_MAX } from '../../../../runtime/rpc/transport/generated-codecs.js';
+import { transferLeadership } from '../../../client/index.js';
 import { withDecoding } from '../../api/dispatch.js';
 import { apiError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';
-import { transferTo, type CallLeader } from './leader-calls.js';
 import { extractPairs } from '../../api/range-stream.js';
 import type { NodeCluster } from './cluster.js';
 import type { ClusterFacts } from './cluster-facts.js';
 import { isNodeId } from './members.js';
 
-export function createMaintenanceHandlers(cluster: NodeCluster, callLeader: CallLeader) {
+export function createMaintenanceHandlers(cluster: NodeCluster) {
   const { facts } = cluster;
   return {
     Status: withDecoding(METHODS.Status, async (_request, call) => {
@@ -46,15 +45,11 @@ export function createMaintenanceHandlers(cluster: NodeCluster, callLeader: Call
       return {};
     }),
     MoveLeader: withDecoding(METHODS.MoveLeader, async ({ targetID: to }, call) => {
-      await cluster.checkRights('move leader', call);
-      // This also rejects the id 0, because a node reads it as "any follower".
-      if (!isNodeId(to)) throw apiError('bad-transferee');
-      try {
-        await callLeader('change', transferTo(to), call);
-      } catch (error) {
-        const status: number | null = error instanceof AdminFailed ? error.code : null;
-        throw status === Status.invalidArgument ? apiError('bad-transferee') : error;
-      }
+      const method = METHODS.TransferLeadership;
+      // No voter has the highest id. The id 0 would mean "any follower".
+      await transferLeadership(isNodeId(to) ? to : UINT32_MAX, async (request) =>
+        decode(method.response, await cluster.send(method, encode(method.request, request), call)),
+      );
       return {};
     }),
     Hash: withDecoding(METHODS.Hash, (_request, call) => hashKeys(cluster, 0, call)),

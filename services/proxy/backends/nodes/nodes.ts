@@ -30,7 +30,6 @@ import { ClusterFacts } from './cluster-facts.js';
 import { NodeCluster } from './cluster.js';
 import { ClusterIdentity } from './core/cluster-identity.js';
 import { createNodeHandlers } from './handlers.js';
-import { createLeaderCaller } from './leader-calls.js';
 import { NodeDialer } from './node-dialer.js';
 import type { DataSize, Log } from '../../../../runtime/telemetry/index.js';
 
@@ -163,16 +162,15 @@ export class Nodes implements Backend, BackendStatus {
   }
 
   createServices(context: ProxyContext): BackendServices {
-    const { router, upstream, isStopping } = context;
+    const { router, upstream } = context;
     const cluster = new NodeCluster(upstream, new ClusterFacts(router, this.#clusterIdentity));
     const sessions = new ClientSessions(context.transport);
-    const address = (): string => this.#firstAddress(router.view().leader);
-    const callLeader = createLeaderCaller({ address, isStopping, identity: this.#tlsIdentity });
     const sessionTimeoutMs = (): number => this.sessionTimeoutMs;
     return {
       cluster,
-      handlers: createNodeHandlers(cluster, context, callLeader, sessions, sessionTimeoutMs),
-      admin: createAdminService(context.clusterView, callLeader, this.#tlsIdentity),
+      handlers: createNodeHandlers(cluster, context, sessions, sessionTimeoutMs),
+      admin: createAdminService(context.clusterView, cluster, this.#tlsIdentity),
+      checkRoot: (purpose, call) => cluster.checkRights(purpose, call),
       close: () => sessions.close(),
     };
   }

@@ -15,6 +15,7 @@ import { RequestKind, type Caller, type Request } from '../../../../../core/sess
 import { apiError } from '../../../api/errors.js';
 import type { ApiCall } from '../../../api/handler.js';
 import { nullIf, type ApiClient } from './api-client.js';
+import type { ClusterMethods } from './cluster-methods.js';
 
 const LOGINS_KEPT = 10_000;
 const USER_LENGTH_MAX = 256;
@@ -32,10 +33,12 @@ export const isStale = ({ kind, method, minRevision }: Request): boolean =>
 
 export class LibraryMethods {
   readonly #api: ApiClient;
+  readonly #cluster: ClusterMethods;
   /** The users of the newest logins, by the hash of the token. etcd does not tell whose a token is. */
   readonly #users = new Map<string, string>();
 
-  constructor(api: ApiClient) {
+  constructor(api: ApiClient, cluster: ClusterMethods) {
+    this.#cluster = cluster;
     this.#api = api;
   }
 
@@ -54,6 +57,14 @@ export class LibraryMethods {
     }
     const { name } = method;
     if (name === 'Authenticate') return this.#logIn(payload, call);
+    if (name === 'ChangeMember') {
+      const change = decode(METHODS[name].request, payload);
+      return encode(method.response, await this.#cluster.changeMember(change, call));
+    }
+    if (name === 'TransferLeadership') {
+      const transfer = decode(METHODS[name].request, payload);
+      return encode(method.response, await this.#cluster.transfer(transfer, call));
+    }
     if (name === 'ListLeases') {
       return encode(
         method.response,

@@ -1,0 +1,85 @@
+/** Changes of the members and of the leader, for the command, the dashboard and the tools. They are not public API. */
+import type { TransferLeadershipRequest } from '../../../proto/generated/messages.js';
+import { callMethod } from './call-method.js';
+import type { Calls } from './calls.js';
+import { hasCode, RelevoError } from './error.js';
+import type { CallOptions } from './types.js';
+
+/** A transfer goes on in the next term if another node wins an election, but only this many times. */
+const TERMS_MAX = 3;
+
+/** See `MemberChange` in extensions.proto. */
+export interface MemberChange {
+  readonly action: 'add' | 'promote' | 'remove' | 'update';
+  readonly id: number;
+  readonly address?: string;
+  readonly name?: string;
+}
+
+export interface Transfer {
+  readonly leader: number;
+  /** It equals `leader` if the requested node was the leader already. */
+  readonly previous: number;
+  readonly term: number;
+  readonly tookMs: number;
+}
+
+export class ClusterCalls {
+  readonly #calls: Calls;
+
+  constructor(calls: Calls) {
+    this.#calls = calls;
+  }
+
+  /** Resolves with the id of the member when the change is applied. */
+  async changeMember(change: MemberChange, options: CallOptions = {}): Promise<number> {
+    const send = async (once: boolean) =>
+      (await callMethod(this.#calls, 'ChangeMember', change, { ...options, once })).response.id;
+    try {
+      return await send(false).catch((error: unknown) => {
+        // Clients that take all sessions must not lock the operator out.
+        const lacksSession = hasCode(error, 'too-many-sessions') || hasCode(error, 'no-space');
+        if (lacksSession && error.outcome !== 'unknown') return send(true);
+        throw error;
+      });
+    } catch (error) {
+      throw error instanceof RelevoError && error.outcome === 'unknown' ? asUnknown(error) : error;
+    }
+  }
+
+  /** Resolves when the node `to` leads. With 0, the leader chooses its successor. */
+  transfer(to: number, options: CallOptions = {}): Promise<Transfer> {
+    return transferLeadership(to, async (request) => {
+      return (await callMethod(this.#calls, 'TransferLeadership', request, options)).response;
+    });
+  }
+}
+
+/** Reads the term, and asks its leader to hand over. `send` calls the method `TransferLeadership`. */
+export async function transferLeadership(
+  to: number,
+  send: (request: TransferLeadershipRequest) => Promise<Pick<Transfer, 'leader' | 'term'>>,
+): Promise<Transfer> {
+  const readLeader = () => send({ to: 0, from: 0, term: 0 });
+  const { leader: previous, term: firstTerm } = await readLeader();
+  if (previous === to) return { leader: to, previous, term: firstTerm, tookMs: 0 };
+  const startedAt = performance.now();
+  for (let attempt = 1; ; attempt++) {
+    try {
+      const termToEnd = attempt === 1 ? firstTerm : (await readLeader()).term;
+      const { leader, term } = await send({ to, from: previous, term: termToEnd });
+      return { leader, previous, term, tookMs: Math.round(performance.now() - startedAt) };
+    } catch (error) {
+      // The request travels as a read, whose errors say that nothing has happened.
+      if (error instanceof RelevoError && error.outcome !== 'refused') throw asUnknown(error);
+      if (!hasCode(error, 'other-leader') || attempt === TERMS_MAX) throw error;
+    }
+  }
+}
+
+/** Replaces the advice in the message, which is meant for reads and writes of keys. */
+function asUnknown({ code, message }: RelevoError): RelevoError {
+  const advice =
+    'it is unknown whether it was done: `relevo cluster` shows the leader and the members';
+  return new RelevoError(code, 'unknown', `${message.replace(/;.*/, '')}; ${advice}`);
+}

@@ -1,0 +1,212 @@
+/**
+ * Decides the changes of members that `Writes` has accepted, one at a time (Raft dissertation, section 4.1).
+ *
+ * Each decision is one entry with the request's id, which `Writes` answers like a put. A refusal is an entry too, so
+ * that a delayed copy of the request cannot succeed later. See docs/decisions/operators-calls.md.
+ */
+import {
+  refused,
+  type ClusterContext,
+  type MemberChange,
+  type Refused,
+  type Store,
+  type Write,
+} from '../../../core/kv/index.js';
+import {
+  isMember,
+  isQuorum,
+  nodeId,
+  type MembershipChange,
+  type NodeId,
+  type Raft,
+  type RaftEvent,
+} from '../../../core/raft/index.js';
+import { auditWrite } from '../../node/core/auth/audit.js';
+import type { Ports } from '../../node/core/ports.js';
+import type { ReplicaConfig } from '../../node/core/replica-config.js';
+import type { Origin, Replies } from '../../node/core/requests/replies.js';
+import type { Proposals } from './proposals.js';
+import type { Transfers } from './transfers.js';
+
+export interface WaitingChange {
+  readonly origin: Origin;
+  readonly write: Write & { readonly operation: MemberChange };
+  /** The address of the client, for the audit log. */
+  readonly address: string | undefined;
+  readonly arrivedAt: number;
+  readonly expiresAt: number;
+}
+
+interface ChangeDependencies {
+  readonly config: ReplicaConfig;
+  readonly ports: Ports;
+  readonly raft: Raft;
+  readonly stepRaft: (event: RaftEvent) => void;
+  readonly applier: { readonly store: Store };
+  readonly members: { readonly connected: ReadonlyMap<NodeId, unknown> };
+  readonly requests: { readonly replies: Replies };
+  readonly writes: { readonly proposals: Proposals; readonly memberChanges: Set<WaitingChange> };
+  readonly cluster: ClusterContext;
+  readonly transfers: Transfers;
+}
+
+/** The code for a change that does not fit the membership. */
+const REFUSAL_CODES = {
+  'add-learner': 'not-changed',
+  promote: 'not-a-learner',
+  remove: 'only-voter',
+} as const;
+/** A voter counts as silent after this many heartbeat intervals, or after `SILENCE_MS_MIN` if that is longer. */
+const SILENCE_HEARTBEATS = 5;
+const SILENCE_MS_MIN = 500;
+
+export class MemberChanges {
+  readonly #dependencies: ChangeDependencies;
+  readonly #silenceMs: number;
+
+  constructor(dependencies: ChangeDependencies) {
+    this.#dependencies = dependencies;
+    this.#silenceMs = Math.max(
+      SILENCE_MS_MIN,
+      SILENCE_HEARTBEATS * dependencies.config.heartbeatMs,
+    );
+  }
+
+  /** Call it after each event while changes wait. `caughtUp`: the entries of earlier terms are applied. */
+  advance(caughtUp: boolean, now: number): void {
+    const { writes, requests } = this.#dependencies;
+    for (const waiting of writes.memberChanges) {
+      if (now >= waiting.expiresAt)
+        requests.replies.notDone(
+          waiting.origin,
+          'timeout',
+          'an earlier change took too long; try again.',
+        );
+      else if (!caughtUp || this.#isBusy() || !this.#settle(waiting, now)) return;
+      writes.memberChanges.delete(waiting);
+    }
+  }
+
+  /** The last decision must be applied, because it may be about another copy of the same request. */
+  #isBusy(): boolean {
+    const {
+      raft,
+      config,
+      writes: { proposals },
+    } = this.#dependencies;
+    if (proposals.hasMemberChange || proposals.queued.length > 0) return true;
+    // A removal serves as the test for any request, because it is blocked only by what blocks every change.
+    return (
+      raft.transferTarget === null &&
+      raft.changeBlockedReason({ type: 'remove', node: config.nodeId }) !== null
+    );
+  }
+
+  /** Answers the request, or proposes its entry. Returns false if it must wait. */
+  #settle(waiting: WaitingChange, now: number): boolean {
+    const { config, ports, raft, applier, requests, transfers } = this.#dependencies;
+    const { origin, write, address } = waiting;
+    const answer = applier.store.answerUnlessNew(write);
+    if (answer !== null) {
+      auditWrite(ports, write, address, answer.kind === 'refused' ? answer : null, true);
+      requests.replies.applied(origin, write, answer);
+      return true;
+    }
+    if (this.#awaitsVoters(waiting, now)) return false;
+    let decision: MemberChange | Refused | null = this.#decide(write.operation, now);
+    // Writes would stop for an election if the leader removed itself. So its successor gets the request.
+    if (
+      decision.kind !== 'refused' &&
+      decision.action === 'remove' &&
+      decision.node === config.nodeId
+    )
+      decision = transfers.handOver(waiting, null, now);
+    if (decision === null || raft.transferTarget !== null) return false;
+    this.#propose(waiting, decision);
+    return true;
+  }
+
+  /** A new leader counts its election as a contact with each voter. So it does not know at once which are silent. */
+  #awaitsVoters({ write, arrivedAt }: WaitingChange, now: number): boolean {
+    const { raft } = this.#dependencies;
+    const { action, node } = write.operation;
+    if (action === 'add' || action === 'update' || now > arrivedAt + this.#silenceMs) return false;
+    return raft
+      .progress()
+      .filter((peer) => peer.node !== node && raft.membership.voters.includes(peer.node))
+      .some((peer) => peer.matchIndex === 0 && peer.lastContactAt >= now - this.#silenceMs);
+  }
+
+  #propose({ origin, write, address }: WaitingChange, decision: MemberChange | Refused): void {
+    const {
+      raft,
+      stepRaft,
+      writes: { proposals },
+    } = this.#dependencies;
+    const operation =
+      decision.kind === 'refused'
+        ? { ...write.operation, refusal: { code: decision.code, message: decision.message } }
+        : decision;
+    proposals.add({ ...write, operation }, origin, address);
+    const change = toRaftChange(operation);
+    const [body] = proposals.queued;
+    if (change === null || body?.kind !== 'command') return;
+    // The command leaves the queue, and becomes a part of the membership entry.
+    const index = raft.lastIndex + 1;
+    proposals.onAppended(index);
+    stepRaft({ type: 'change-membership', change, text: body.text });
+    if (raft.lastIndex !== index) throw new Error('Raft has refused a change that it had allowed');
+  }
+
+  /** Returns the change with its final id and address, or why it is refused. */
+  #decide(request: MemberChange, now: number): MemberChange | Refused {
+    const { raft, cluster, members, ports } = this.#dependencies;
+    const { action, peerUrls, becomesVoter } = request;
+    const node = nodeId(
+      action === 'add' && request.node === 0 ? cluster.list('logged').nextId : request.node,
+    );
+    if (action !== 'add' && !isMember(raft.membership, node))
+      return refused('member-not-found', `node ${node} is not a member`);
+    const change = { ...request, node };
+    const raftChange = toRaftChange(change);
+    const refusal = raftChange && this.#checkMembership(raftChange, now);
+    if (refusal !== null || action === 'promote' || action === 'remove') return refusal ?? change;
+    const others = cluster.describe().filter(({ id }) => id !== node);
+    const isConnected = node === raft.leader || members.connected.has(node);
+    const resolved = ports.resolveAddress?.(change, others, isConnected) ?? change;
+    const isEtcdLearner = action === 'add' && peerUrls !== undefined && becomesVoter !== true;
+    return resolved.kind !== 'refused' && isEtcdLearner && others.some(({ isLearner }) => isLearner)
+      ? refused('too-many-learners', 'there is a learner; `relevo member add` adds another')
+      : resolved;
+  }
+
+  /** Returns a refusal if the change is not possible, or would stop the writes. */
+  #checkMembership(change: MembershipChange, now: number): Refused | null {
+    const { raft, applier } = this.#dependencies;
+    const { type, node } = change;
+    const problem = raft.problemWith(change);
+    if (problem !== null) return refused(REFUSAL_CODES[type], problem);
+    if (type === 'add-learner') return null;
+    const lagMessage = type === 'promote' ? raft.changeBlockedReason(change) : null;
+    if (lagMessage !== null) return refused('learner-not-ready', lagMessage);
+    const others = raft.membership.voters.filter((voter) => voter !== node);
+    const voters = type === 'promote' ? [...others, node] : others;
+    const silent = raft
+      .progress()
+      .filter((peer) => voters.includes(peer.node))
+      .filter((peer) => peer.gone || peer.lastContactAt < now - this.#silenceMs)
+      .map((peer) => applier.store.memberOf(peer.node)?.name || `node ${peer.node}`);
+    const answering = voters.length - silent.length;
+    if (isQuorum(answering, voters.length)) return null;
+    const message =
+      `only ${answering} of the ${voters.length} voters would answer then, and writes would stop; ` +
+      `first start or remove the ones that do not answer: ${silent.join(', ')}`;
+    return refused('no-quorum-left', message);
+  }
+}
+
+/** Returns the change for Raft, or null if the membership stays. */
+function toRaftChange({ action, node, refusal }: MemberChange): MembershipChange | null {
+  if (action === 'update' || refusal !== null) return null;
+  return { type: action === 'add' ? 'add-learner' : action, node: nodeId(node) };
+}

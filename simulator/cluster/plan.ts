@@ -86,6 +86,8 @@ export interface Plan {
   readonly etcdClients?: EtcdClients | undefined;
   /** An administrator enables authentication, and an intruder tests it. Absent: no. */
   readonly hasUsers?: boolean;
+  /** Clients that change members and move the leadership, if there are users. Absent: none. */
+  readonly maintainers?: number;
   /** The share of clients that connect to the nodes instead of a proxy. */
   readonly directChance: number;
   /** Include large deletions and large binary values. */
@@ -192,7 +194,10 @@ export function drawPlan(seed: number, overrides: PlanOverrides = {}): Plan {
 }
 
 /** A cluster that is full can't add users. */
-function drawEtcdClients(seed: number, capacity: number): Pick<Plan, 'etcdClients' | 'hasUsers'> {
+function drawEtcdClients(
+  seed: number,
+  capacity: number,
+): Pick<Plan, 'etcdClients' | 'hasUsers' | 'maintainers'> {
   const random = ownRandom(seed, 'etcd');
   if (!random.chance(0.3)) return {};
   const etcdClients = {
@@ -200,7 +205,8 @@ function drawEtcdClients(seed: number, capacity: number): Pick<Plan, 'etcdClient
     watchers: random.pick([0, 1, 2]),
     contenders: random.pick([0, 2, 3]),
   };
-  return { etcdClients, hasUsers: capacity === 0 && random.chance(0.4) };
+  const hasUsers = capacity === 0 && random.chance(0.4);
+  return { etcdClients, hasUsers, maintainers: hasUsers ? random.pick([0, 1, 2]) : 0 };
 }
 
 /** A source for later additions, so that they do not change the earlier draws. */

@@ -54,7 +54,8 @@ const SEEDS: readonly (readonly [number, string])[] = [
 ];
 
 test.each(SEEDS)('seed %i: %s', (seed) => {
-  const { failure } = run(seed, { wire: productionWire });
+  // These seeds were found in worlds without maintainers.
+  const { failure } = run(seed, { wire: productionWire, fixed: { maintainers: 0 } });
   const said = failure === null ? null : [...failure.lines, failure.reason, failure.replay];
   expect(said?.join('\n') ?? null).toBeNull();
 });

@@ -48,6 +48,7 @@ const SIMPLER: readonly Partial<Plan>[] = [
   { snapshotEntries: 1_000, snapshotQuietMs: 60_000 },
   { historyRevisions: 10_000 },
   { capacity: 0 },
+  { maintainers: 0 },
   { hasUsers: false },
   { etcdClients: undefined, hasUsers: false },
   { diskMsMean: 1 },

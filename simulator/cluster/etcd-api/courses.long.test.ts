@@ -47,3 +47,10 @@ test('logins end and are renewed, guesses wait, and nobody gets more than their 
     ]),
   );
 });
+
+test('changes of members and transfers get true answers', () => {
+  const events = ['add ok', 'update ok', 'remove ok', 'promote refused', 'transfer ok'];
+  expect(runSeeds('operators')).toEqual(
+    expect.arrayContaining(events.map((event) => `operator: ${event}`)),
+  );
+});

@@ -46,4 +46,9 @@ export const COURSES = {
       etcdClients: { watchers: 1, contenders: 1 },
     },
   },
+  operators: {
+    nodes: 3,
+    kinds: ['isolate-leader'],
+    fixed: { ...SMALL, faultsMs: 8_000, hasUsers: true, maintainers: 2 },
+  },
 } as const satisfies Record<string, PlanOverrides>;

@@ -1,4 +1,5 @@
 /** The clients of etcd's API in one world. */
+import type { Invariants } from '../invariants/index.js';
 import type { LeaseTerms } from '../invariants/lease-terms.js';
 import type { History, ReferenceStore } from '../oracle/index.js';
 import { ownRandom } from '../plan.js';
@@ -11,6 +12,7 @@ import type { Candidates } from './candidates.js';
 import type { ApiClient, ClientSetup } from './client.js';
 import { Contender } from './contender.js';
 import { Intruder } from './intruder.js';
+import { Maintainer } from './maintainer.js';
 import { StreamWatcher } from './stream-watcher.js';
 
 export { Candidates } from './candidates.js';
@@ -22,6 +24,7 @@ interface ApiWorld extends Environment {
   readonly allNodes: readonly { readonly replica: Replica | null }[];
   readonly proxies: ClientSetup['proxies'];
   readonly workload: Workload;
+  readonly invariants: Invariants;
   readonly history: History;
   readonly reference: ReferenceStore;
   readonly candidates: Candidates;
@@ -61,6 +64,10 @@ export function makeApiClients(
     const hasNodeWithoutUsers = (): boolean =>
       world.allNodes.some(({ replica }) => replica?.store.auth.enabled === false);
     clients.push(new Intruder(setup('intruder'), administrator, hasNodeWithoutUsers));
+  }
+  const maintainers = plan.hasUsers === true ? (plan.maintainers ?? 0) : 0;
+  for (let at = 1; at <= maintainers; at++) {
+    clients.push(new Maintainer(setup(`maintainer${at}`), world.invariants.operatorAnswers));
   }
   return clients;
 }

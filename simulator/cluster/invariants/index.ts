@@ -20,6 +20,7 @@ import { LogMatching } from './log-matching.js';
 import { LogMemory } from './log-memory.js';
 import { MembershipChanges } from './membership-changes.js';
 import { Monotonic } from './monotonic.js';
+import { OperatorAnswers } from './operator-answers.js';
 import type { NodeView, Property } from './view.js';
 import { Votes } from './votes.js';
 
@@ -42,6 +43,7 @@ export class Invariants {
   readonly elections = new ElectionSafety();
   readonly votes = new Votes();
   readonly acknowledged = new Acknowledged();
+  readonly operatorAnswers = new OperatorAnswers();
   readonly changes: MembershipChanges;
   /** How often the nodes were checked. */
   looks = 0;
@@ -63,12 +65,14 @@ export class Invariants {
       durability.committed(entry, node);
       this.acknowledged.committed(entry);
       this.changes.committed(entry);
+      this.operatorAnswers.committed(entry);
       onCommitted(entry);
     }, base);
     this.properties = [
       this.elections,
       this.votes,
       this.changes,
+      this.operatorAnswers,
       new DurableOnDisk(),
       new DurableStays(),
       new Monotonic(),

@@ -1,4 +1,4 @@
-/** Bugs in watch streams, locks, elections and logins. Each proves one check of the simulator's clients of etcd's API. */
+/** Bugs in watch streams, locks, elections, logins and changes of members. Each proves one check of the simulator. */
 import type { SourceBug } from '../bug.js';
 
 const file = 'simulator/cluster/etcd-api/courses.long.test.ts';
@@ -13,6 +13,21 @@ const LOGINS = {
 };
 
 export const ETCD_API: readonly SourceBug[] = [
+  {
+    name: 'overwritten-change-acknowledged',
+    what: 'A deposed leader says OK for a change of the members that its successor overwrites.',
+    file: 'services/leader/core/proposals.ts',
+    edits: [
+      {
+        text: 'this.#replies.unknown(proposal, reason);',
+        replacement: `const { command } = proposal;
+          if (command.kind === 'write' && command.operation.kind === 'change-member' && !command.operation.refusal)
+            this.#replies.applied(proposal, command, { ...command.operation, revision: 1 });
+          else this.#replies.unknown(proposal, reason);`,
+      },
+    ],
+    test: { file, name: 'changes of members and transfers get true answers' },
+  },
   {
     name: 'progress-ahead-of-events',
     what: 'A stream reports the newest revision of the cluster as its progress, although a watch is behind.',

@@ -1,0 +1,216 @@
+/** Changes of members and transfers, in the situations that random worlds do not reach or cannot judge. */
+import type { NewRequest } from '../../core/api/methods.js';
+import { emptyRequest, RequestKind, type Reply, type Request } from '../../core/session/frames.js';
+import { AlarmAction, AlarmType } from '../../proto/generated/messages.js';
+import { encodeRequest } from '../../services/client/core/encoded-request.js';
+import { ApiClient, encoded, type Script } from './etcd-api/client.js';
+import { quietPlan } from './experiments/availability.js';
+import { around } from './faults/cuts.js';
+import type { SimulatedNode } from './node/node.js';
+import { Random } from './random.js';
+import { Replica } from './state-machines.js';
+import { Trace } from './trace.js';
+import { World } from './world.js';
+
+const DIRECT_CONNECTION = 1e9;
+
+/** Makes one call through a proxy. */
+class Caller extends ApiClient {
+  answer: string | null = null;
+
+  constructor(
+    world: World,
+    number: number,
+    private readonly change: NewRequest<'ChangeMember'>,
+  ) {
+    super(
+      { world, number, name: 'operator', proxies: world.proxies, random: new Random(1) },
+      'root',
+    );
+  }
+
+  protected *work(): Script {
+    const result = yield* this.call('ChangeMember', encoded('ChangeMember', this.change), 30_000);
+    this.answer = result.outcome === 'ok' ? 'ok' : result.code;
+  }
+}
+
+class Cluster extends World {
+  private lastId = 200;
+
+  constructor(private readonly replies: Reply[] = []) {
+    super(quietPlan(1, { clients: 0, etcdClients: {} }), new Trace(null), null, {
+      makeReplica: (config, from, ports) => {
+        const network = Object.create(ports.network) as typeof ports.network;
+        network.reply = (connection, batch) =>
+          connection === DIRECT_CONNECTION
+            ? void replies.push(...batch)
+            : ports.network.reply(connection, batch);
+        return new Replica(config, from, { ...ports, network });
+      },
+    });
+    this.begin();
+    this.run(4_000);
+  }
+
+  /** The leader of the newest term is the first. */
+  get byRole() {
+    const termLed = ({ replica }: SimulatedNode) =>
+      replica?.raft.role === 'leader' ? replica.raft.term : 0;
+    return this.nodes.slice().sort((a, b) => termLed(b) - termLed(a)) as [
+      SimulatedNode,
+      SimulatedNode,
+      SimulatedNode,
+    ];
+  }
+
+  get membership() {
+    return this.invariants.changes.membership;
+  }
+
+  until(isDone: () => boolean): void {
+    expect(isDone() || this.run(this.now + 30_000, isDone)).toBe(true);
+  }
+
+  change(change: NewRequest<'ChangeMember'>, meanwhile?: () => void): string | null {
+    const caller = new Caller(this, ++this.lastId, { address: `call:${this.lastId}`, ...change });
+    this.put(caller);
+    caller.start();
+    meanwhile?.();
+    this.until(() => caller.answer !== null);
+    return caller.answer;
+  }
+
+  /** Gives the requests to the leader in one event. */
+  send(...given: Partial<Request>[]): Reply[] {
+    const requests = given.map((each) => ({ ...emptyRequest(++this.lastId, 0), ...each }));
+    const [leader] = this.byRole;
+    leader.replica?.handle(
+      { type: 'requests', connection: DIRECT_CONNECTION, requests },
+      leader.clock,
+    );
+    this.until(() => this.replies.length === requests.length);
+    return this.replies.splice(0);
+  }
+
+  /** Returns a function that numbers changes in a new session. */
+  openSession() {
+    const session = this.send({ kind: RequestKind.openSession })[0]?.session ?? 0;
+    return (sequence: number, action: string, id: number, lowestAwaited = 1) => {
+      const request = encodeRequest('ChangeMember', { action, id, address: `own:${sequence}` });
+      return { ...request, session, sequence, lowestAwaited };
+    };
+  }
+}
+
+let cluster: Cluster;
+beforeEach(() => void (cluster = new Cluster()));
+
+const codesOf = (...requests: Partial<Request>[]) =>
+  cluster.send(...requests).map(({ code }) => code || 'ok');
+
+test.each([
+  ['add', 8, [8, 9]],
+  ['remove', 9, []],
+])('%s succeeds although a new leader overwrites its first entry', (action, id, learners) => {
+  expect(cluster.change({ action: 'add', id: 9 })).toBe('ok');
+  const [leader] = cluster.byRole;
+  for (const [from, to] of around(leader, cluster.nodes)) cluster.network.cut(from, to);
+  const answer = cluster.change({ action, id }, () => {
+    cluster.until(() => leader.replica?.raft.membership.learners.length === learners.length);
+    expect(cluster.membership.learners).toEqual([9]);
+  });
+  expect([answer, cluster.membership.learners]).toEqual(['ok', learners]);
+});
+
+test('an addition whose answer is lost with its leader happens once, and keeps its address', () => {
+  const [leader, follower] = cluster.byRole;
+  const answer = cluster.change({ action: 'add', address: 'dee:1' }, () => {
+    cluster.until(() => follower.replica?.raft.membership.learners.length === 1);
+    leader.crash('killed');
+  });
+  expect(answer).toBe('ok');
+  const members = cluster.byRole[0].replica?.cluster.list('logged').members;
+  expect(members?.filter(({ learner }) => learner)).toMatchObject([{ address: 'dee:1' }]);
+});
+
+test('a leader hands over, and its successor removes it', () => {
+  const [leader, ...others] = cluster.byRole;
+  const startedAt = cluster.now;
+  expect(cluster.change({ action: 'remove', id: leader.id })).toBe('ok');
+  expect(cluster.membership.voters).toEqual(others.map(({ id }) => id));
+  expect(cluster.now - startedAt).toBeLessThan(cluster.plan.electionTimeoutMsMin);
+});
+
+test('a new leader does not count its silent predecessor as a voter that answers', () => {
+  const [leader] = cluster.byRole;
+  for (const [from, to] of around(leader, cluster.nodes)) cluster.network.cut(from, to);
+  cluster.until(
+    () => cluster.byRole[0] !== leader && cluster.byRole[0].replica?.raft.role === 'leader',
+  );
+  const healthy = cluster.byRole.findLast((node) => node !== leader);
+  expect(codesOf(encodeRequest('ChangeMember', { action: 'remove', id: healthy?.id }))).toEqual([
+    'no-quorum-left',
+  ]);
+});
+
+test('a copy of a change gets the first answer, and changes nothing', () => {
+  const numbered = cluster.openSession();
+  const [early, removal] = [numbered(1, 'remove', 9), numbered(3, 'remove', 9)];
+  expect(codesOf(early, numbered(2, 'add', 9), early)).toEqual([
+    'member-not-found',
+    'ok',
+    'member-not-found',
+  ]);
+  expect(codesOf(removal, numbered(4, 'add', 9), removal)).toEqual(['ok', 'ok', 'ok']);
+  expect(codesOf(numbered(5, 'update', 9, 5), removal)).toEqual(['ok', 'answer-forgotten']);
+  cluster.send({ kind: RequestKind.closeSession, session: removal.session });
+  expect(codesOf(removal)).toEqual(['session-expired']);
+  expect(cluster.membership.learners).toEqual([9]);
+});
+
+test('a change is acknowledged if its session ends between its check and its entry', () => {
+  const addition = cluster.openSession()(1, 'add', 9);
+  expect(codesOf({ kind: RequestKind.closeSession, session: addition.session }, addition)).toEqual([
+    'ok',
+    'ok',
+  ]);
+  expect(cluster.membership.learners).toEqual([9]);
+});
+
+test('the alarm CORRUPT prevents no change', () => {
+  expect(
+    codesOf(
+      encodeRequest('ChangeAlarm', { action: AlarmAction.ACTIVATE, alarm: AlarmType.CORRUPT }),
+    ),
+  ).toEqual(['ok']);
+  for (const action of ['add', 'update', 'remove'])
+    expect(cluster.change({ action, id: 9 })).toBe('ok');
+});
+
+function transferTo(to: number) {
+  const [{ id, replica }] = cluster.byRole;
+  return encodeRequest('TransferLeadership', { to, from: id, term: replica?.raft.term });
+}
+
+test('only its target acknowledges a transfer, and a late copy moves nothing', () => {
+  const [, second, third] = cluster.byRole;
+  const [first = {}] = [second, third].map((target) => {
+    const request = transferTo(target.id);
+    expect(codesOf(request)[0]).toMatch(/^not?-leader$/);
+    cluster.until(() => cluster.byRole[0] === target);
+    expect(codesOf(request)).toEqual(['ok']);
+    return request;
+  });
+  expect(codesOf(first)).toEqual(['other-leader']);
+  expect(third.replica?.raft).toMatchObject({ role: 'leader', transferTarget: null });
+});
+
+test('a transfer fails if its target is silent, and one to any voter tries the next', () => {
+  const [leader, silent, healthy] = cluster.byRole;
+  for (const [from, to] of around(silent, cluster.nodes)) cluster.network.cut(from, to);
+  cluster.send(transferTo(0));
+  cluster.until(() => cluster.byRole[0] === healthy);
+  expect(codesOf(transferTo(silent.id))).toEqual(['not-handed-over']);
+  expect(leader.replica?.raft.leader).toBe(healthy.id);
+});

@@ -211,6 +211,9 @@ test('a transfer fails if its target is silent, and one to any voter tries the n
   for (const [from, to] of around(silent, cluster.nodes)) cluster.network.cut(from, to);
   cluster.send(transferTo(0));
   cluster.until(() => cluster.byRole[0] === healthy);
-  expect(codesOf(transferTo(silent.id))).toEqual(['not-handed-over']);
+  const [request, startedAt] = [transferTo(silent.id), cluster.now];
+  expect(codesOf(request, request)).toEqual(['not-handed-over', 'not-handed-over']);
+  // Writes wait during an attempt, so the copies must share one.
+  expect(cluster.now - startedAt).toBeLessThan(2 * cluster.plan.electionTimeoutMsMin);
   expect(leader.replica?.raft.leader).toBe(healthy.id);
 });

@@ -142,7 +142,7 @@ export interface ClusterContext {
   describe(): MemberDescription[];
   /** Lists the applied members, or those in the log. */
   list(which: 'applied' | 'logged'): Omit<DescribeMembersResponse, 'header'>;
-  /** Returns null while the transfer runs. Then call it again with the same object. `onBegin` precedes each attempt. */
+  /** Returns null while the transfer runs. Then call it again. `onBegin` precedes each attempt. */
   transfer(
     request: TransferLeadershipRequest,
     onBegin: () => void,

@@ -120,7 +120,7 @@ export class MemberChanges {
       decision.action === 'remove' &&
       decision.node === config.nodeId
     )
-      decision = transfers.handOver(waiting, null, now);
+      decision = transfers.handOver(null, now);
     if (decision === null || raft.transferTarget !== null) return false;
     this.#propose(waiting, decision);
     return true;

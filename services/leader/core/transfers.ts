@@ -12,6 +12,16 @@ import type { ReplicaConfig } from '../../node/core/replica-config.js';
 const ATTEMPTS_MAX = 3;
 /** Writes wait during an attempt. This pause before the next one lets them finish. */
 const PAUSE_MS = 200;
+/** How long a goal lasts without a request, and after its failure. */
+const IDLE_MS = 5_000;
+const FAILED_MS = 1_000;
+
+/** All requests for one target share their attempts, because a proxy resends a request that takes long. */
+interface Goal {
+  readonly term: number;
+  attempts: number;
+  expiresAt: number;
+}
 
 interface TransferDependencies {
   readonly config: ReplicaConfig;
@@ -21,7 +31,7 @@ interface TransferDependencies {
 
 export class Transfers {
   readonly #dependencies: TransferDependencies;
-  readonly #attemptsByRequest = new WeakMap<object, number>();
+  readonly #goals = new Map<NodeId | null, Goal>();
   #pauseEnd = -Infinity;
 
   constructor(dependencies: TransferDependencies) {
@@ -49,25 +59,31 @@ export class Transfers {
       );
     if (request.term !== term)
       return refused('other-leader', `${name} was elected in term ${term}; try again`);
-    return this.handOver(request, to, now, onBegin);
+    return this.handOver(to, now, onBegin);
   }
 
-  /** Hands over to `to`, or to any voter. Call it with the same `request` until it fails, or this node steps down. */
-  handOver(request: object, to: NodeId | null, now: number, onBegin?: () => void): Refused | null {
+  /** Hands over to `to`, or to any voter. Call it again until it fails, or this node steps down. */
+  handOver(to: NodeId | null, now: number, onBegin?: () => void): Refused | null {
     const { config, raft, stepRaft } = this.#dependencies;
+    let goal = this.#goals.get(to);
+    if (goal?.term !== raft.term || now >= goal.expiresAt) {
+      goal = { term: raft.term, attempts: 0, expiresAt: now };
+      this.#goals.set(to, goal);
+    }
     if (raft.transferTarget === null) {
-      const attempts = this.#attemptsByRequest.get(request) ?? 0;
-      if (attempts === (to === null ? ATTEMPTS_MAX : 1)) {
+      if (goal.attempts === (to === null ? ATTEMPTS_MAX : 1)) {
+        goal.expiresAt = Math.min(goal.expiresAt, now + FAILED_MS);
         const message =
           `${config.name} is still the leader: ${to === null ? 'another voter' : `node ${to}`} did not take over in time; ` +
           'check that it is reachable and up to date, and try again';
         return refused('not-handed-over', message);
       }
-      if (attempts > 0 && now < this.#pauseEnd) return null;
-      this.#attemptsByRequest.set(request, attempts + 1);
+      if (goal.attempts > 0 && now < this.#pauseEnd) return null;
+      goal.attempts += 1;
       onBegin?.();
       stepRaft({ type: 'transfer', to });
     }
+    goal.expiresAt = now + IDLE_MS;
     this.#pauseEnd = now + PAUSE_MS;
     return null;
   }

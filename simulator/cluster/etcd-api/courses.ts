@@ -48,7 +48,7 @@ export const COURSES = {
   },
   operators: {
     nodes: 3,
-    kinds: ['isolate-leader'],
+    kinds: ['isolate-leader', 'limp-leader'],
     fixed: { ...SMALL, faultsMs: 8_000, hasUsers: true, maintainers: 2 },
   },
 } as const satisfies Record<string, PlanOverrides>;

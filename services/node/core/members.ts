@@ -11,7 +11,6 @@
 import {
   CommandMalformed,
   decodeCommand,
-  type ClusterContext,
   type Command,
   type Member,
   type Store,
@@ -150,25 +149,6 @@ export class Members {
       this.#config.nodes.get(node),
     ].filter((address) => address !== undefined && address !== '');
     return [...new Set(all)] as string[];
-  }
-
-  /** `firstVoters` are those with which the cluster formed. */
-  list(
-    store: Store,
-    membership: Membership,
-    lastIndex: number,
-    firstVoters: readonly NodeId[],
-  ): ReturnType<ClusterContext['list']> {
-    const ids = allMembers(membership);
-    const members = ids.map((id) => ({
-      id,
-      name: store.memberOf(id)?.name ?? '',
-      address: this.addressesOf(store, id)[0] ?? '',
-      learner: membership.learners.includes(id),
-    }));
-    // Scripts, certificates and NODES may still name a member that was removed.
-    const nextId = Math.max(store.highestMember, ...firstVoters, ...ids) + 1;
-    return { members, lastIndex, firstVoters: [...firstVoters], nextId };
   }
 
   /** Describes the members as etcd's API shows them. As in etcd, a member that has never started has no name. */

@@ -47,6 +47,7 @@ import type { WriteThrottle } from '../../leader/core/write-throttle.js';
 import { Applier } from './apply/applier.js';
 import { EventWork, totalWork, type WorkDone } from './apply/event-work.js';
 import { Snapshots } from './apply/snapshots.js';
+import { createClusterContext } from './cluster-context.js';
 import { Completeness } from './health/completeness.js';
 import { guardAgainstDivergence } from './health/divergence-guard.js';
 import { NodeHealth } from './health/node-health.js';
@@ -154,16 +155,7 @@ export class Replica {
     const modules = { ...base, applier, work, requests, members, health };
     const leadership = new Leadership({ ...modules, records, writes });
     const transfers = new Transfers(base);
-    // Clients see the applied membership, so that it matches the members' records in the store.
-    const appliedMembers = () => raft.membershipAt(logIndex(this.store.appliedIndex));
-    const cluster: ClusterContext = {
-      describe: () => members.describe(this.store, appliedMembers()),
-      list: (which) => {
-        const listed = which === 'applied' ? appliedMembers() : raft.membership;
-        return members.list(this.store, listed, raft.lastIndex, this.firstVoters);
-      },
-      transfer: (request, onBegin) => transfers.answer(request, this.#now, onBegin),
-    };
+    const cluster = createClusterContext(this, members, transfers, () => this.#now);
 
     this.cluster = cluster;
     this.#memberChanges = new MemberChanges({ ...modules, writes, cluster, transfers });

@@ -4,6 +4,7 @@
  */
 import type { Admitted } from '../../../core/admission/admission.js';
 import type { MethodName } from '../../../core/api/methods.js';
+import type { Purpose } from '../../../core/api/purposes.js';
 import type { ConnectionProblems, Reply, Request } from '../../../core/session/frames.js';
 import type { AdminServer } from '../../../proto/generated/relevo/v1/admin.js';
 import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
@@ -66,6 +67,8 @@ export interface BackendServices {
   readonly admin: AdminServer;
   /** Makes a cheap read that needs a login, but no leader. Rejects unless the cluster accepts the caller. */
   readonly verifyLogin: (call: ApiCall) => Promise<unknown>;
+  /** Rejects unless the caller has the role root, or users are off. */
+  readonly checkRoot: (purpose: Purpose, call: ApiCall) => Promise<unknown>;
   /** If this is absent, the dashboard checks its viewers through Relevo's own API. */
   readonly viewers?: Viewers;
   /** If this is absent, the router gets the requests of session streams unchanged. */

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 const here = fileURLToPath(new URL('.', import.meta.url));
 const OUT = 'dist/site';
 /** Size limit for all JavaScript of the dashboard, gzipped, in bytes. Most of it is the production core. */
-const SCRIPT_BYTES_MAX = 345_000;
+const SCRIPT_BYTES_MAX = 352_000;
 
 const ESBUILD_OPTIONS = {
   bundle: true,

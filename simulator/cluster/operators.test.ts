@@ -135,6 +135,11 @@ test('an addition whose answer is lost with its leader happens once, and keeps i
   expect(members?.filter(({ learner }) => learner)).toMatchObject([{ address: 'dee:1' }]);
 });
 
+test('no member gets an id that does not fit into a message', () => {
+  expect(cluster.change({ action: 'add', id: 2 ** 32 - 2 })).toBe('ok');
+  expect(cluster.change({ action: 'add' })).toBe('invalid');
+});
+
 test('a leader hands over, and its successor removes it', () => {
   const [leader, ...others] = cluster.byRole;
   const startedAt = cluster.now;

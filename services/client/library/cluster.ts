@@ -1,5 +1,8 @@
 /** Changes of the members and of the leader, for the command, the dashboard and the tools. They are not public API. */
-import type { TransferLeadershipRequest } from '../../../proto/generated/messages.js';
+import type {
+  DescribeMembersResponse,
+  TransferLeadershipRequest,
+} from '../../../proto/generated/messages.js';
 import { callMethod } from './call-method.js';
 import type { Calls } from './calls.js';
 import { hasCode, RelevoError } from './error.js';
@@ -31,8 +34,16 @@ export class ClusterCalls {
     this.#calls = calls;
   }
 
+  /** Reads the committed members of Relevo's nodes, linearizably. */
+  async members(options: CallOptions = {}): Promise<Omit<DescribeMembersResponse, 'header'>> {
+    return (await callMethod(this.#calls, 'DescribeMembers', {}, options)).response;
+  }
+
   /** Resolves with the id of the member when the change is applied. */
   async changeMember(change: MemberChange, options: CallOptions = {}): Promise<number> {
+    // The encoder would cut a larger id to that of another member.
+    if (change.id >>> 0 !== change.id)
+      throw new RelevoError('invalid', 'refused', `${change.id} is too large for the id of a node`);
     const send = async (once: boolean) =>
       (await callMethod(this.#calls, 'ChangeMember', change, { ...options, once })).response.id;
     try {

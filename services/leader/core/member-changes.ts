@@ -59,6 +59,8 @@ const REFUSAL_CODES = {
 /** A voter counts as silent after this many heartbeat intervals, or after `SILENCE_MS_MIN` if that is longer. */
 const SILENCE_HEARTBEATS = 5;
 const SILENCE_MS_MIN = 500;
+/** Ids have 32 bits on the wire, and the next free id must fit too. */
+const NODE_ID_MAX = 2 ** 32 - 2;
 
 export class MemberChanges {
   readonly #dependencies: ChangeDependencies;
@@ -165,6 +167,11 @@ export class MemberChanges {
     const node = nodeId(
       action === 'add' && request.node === 0 ? cluster.list('logged').nextId : request.node,
     );
+    if (action === 'add' && node > NODE_ID_MAX)
+      return refused(
+        'invalid',
+        `the id ${node} is above ${NODE_ID_MAX}; choose a lower one: relevo member add ID=HOST:PORT`,
+      );
     if (action !== 'add' && !isMember(raft.membership, node))
       return refused('member-not-found', `node ${node} is not a member`);
     const change = { ...request, node };

@@ -75,7 +75,7 @@ export class Transfers {
         goal.expiresAt = Math.min(goal.expiresAt, now + FAILED_MS);
         const message =
           `${config.name} is still the leader: ${to === null ? 'another voter' : `node ${to}`} did not take over in time; ` +
-          'check that it is reachable and up to date, and try again';
+          'check that it is reachable and up to date, and try again in a few seconds';
         return refused('not-handed-over', message);
       }
       if (goal.attempts > 0 && now < this.#pauseEnd) return null;

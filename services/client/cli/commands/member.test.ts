@@ -85,6 +85,14 @@ test('list shows id, name, role and address, in every format', async () => {
   expect(asked).toEqual([]);
 });
 
+test('replace promotes the node, although the list of its endpoint is behind', async () => {
+  const stale = list();
+  world.committedMembers = world.members;
+  world.members = () => Promise.resolve(stale);
+  expect((await world.run('member', 'replace', 'cy')).exit).toBe(0);
+  expect(asked).toEqual(['remove 3', 'add 3 10.0.0.3:2379', 'promote 3']);
+});
+
 describe('add', () => {
   const LIST = '1=10.0.0.1:2379,2=10.0.0.2:2379,4=10.0.0.4:6787';
 

@@ -75,7 +75,7 @@ async function add(
   invocation: Invocation,
   { node, address }: MemberArguments,
 ): Promise<MemberList> {
-  const before = await invocation.members();
+  const before = await readCommitted(invocation);
   if (isEtcd(before)) return addToEtcd(invocation, before, node, address);
   const joining = resolveNewMember(before, node, address);
   const isAlreadyLearner = before.members.some(({ id, learner }) => id === joining.id && learner);
@@ -84,6 +84,21 @@ async function add(
     : await changeMember(invocation, before, { action: 'add', ...joining });
   invocation.print.note(joinInstructions(invocation, after, joining));
   return after;
+}
+
+/** A node lists its own log, which may be behind or not committed. A change must not skip a step because of that list. */
+async function readCommitted(invocation: Invocation): Promise<MemberList> {
+  const listed = await invocation.members();
+  if (isEtcd(listed)) return listed;
+  const { cluster } = await invocation.client();
+  const { members, nextId } = await cluster.members(invocation.callOptions());
+  const matchIndexOf = (id: number): number =>
+    listed.members.find((each) => each.id === id)?.matchIndex ?? 0;
+  return {
+    ...listed,
+    nextId,
+    members: members.map((each) => ({ ...each, matchIndex: matchIndexOf(each.id) })),
+  };
 }
 
 /** The members of etcd have peer URLs as their addresses. */
@@ -122,17 +137,17 @@ Then make it a voter:
 }
 
 async function promote(invocation: Invocation, args: MemberArguments): Promise<MemberList> {
-  const { id } = findMember(await invocation.members(), args.node);
+  const { id } = findMember(await readCommitted(invocation), args.node);
   return promoteMember(invocation, id, args.waitMs);
 }
 
 async function remove(invocation: Invocation, { node }: MemberArguments): Promise<MemberList> {
-  const before = await invocation.members();
+  const before = await readCommitted(invocation);
   return changeMember(invocation, before, { action: 'remove', id: findMember(before, node).id });
 }
 
 async function update(invocation: Invocation, args: MemberArguments): Promise<MemberList> {
-  const before = await invocation.members();
+  const before = await readCommitted(invocation);
   const { id } = findMember(before, args.node);
   return changeMember(invocation, before, { action: 'update', id, address: args.address });
 }
@@ -142,7 +157,7 @@ async function replace(
   invocation: Invocation,
   { node, waitMs }: MemberArguments,
 ): Promise<MemberList> {
-  const before = await invocation.members();
+  const before = await readCommitted(invocation);
   if (isEtcd(before)) {
     throw new PreconditionFailed(
       'a member of etcd cannot keep its id; use member remove, member add and member promote',
@@ -193,7 +208,7 @@ async function promoteMember(
   const deadline = invocation.cli.now() + waitMs;
   let nextProgressAt = invocation.cli.now();
   for (;;) {
-    const current = await invocation.members();
+    const current = await readCommitted(invocation);
     const found = current.members.find((each) => each.id === id);
     if (found === undefined) throw new UsageError(`node ${id} is not a member; add it first`);
     if (!found.learner) return current;
@@ -226,7 +241,8 @@ function startHint({ matchIndex, address }: Member): string {
 /** Returns the message of an error that a retry may solve. Rethrows other errors. */
 function describeRetryableError(error: unknown): string {
   if (error instanceof RelevoError && error.outcome === 'not-done') return error.message;
-  if (hasCode(error, 'learner-not-ready')) return error.message;
+  // The leader promotes some learners by itself, and may have been first.
+  if (hasCode(error, 'learner-not-ready') || hasCode(error, 'not-a-learner')) return error.message;
   throw error;
 }
 

@@ -51,6 +51,7 @@ export class TestWorld implements CliEnvironment {
     Promise.reject(new Error('this world hands nothing over'));
   members: () => Promise<MemberList> = () =>
     Promise.reject(new StatusUnavailable('this world has no members'));
+  committedMembers: () => Promise<MemberList> = () => this.members();
   changeMember: (change: MemberChange) => Promise<number> = () =>
     Promise.reject(new Error('this world has no members'));
   hashKeys: (request: HashKeysRequest) => Promise<HashKeysResponse> = () =>
@@ -72,6 +73,7 @@ export class TestWorld implements CliEnvironment {
     const client = Relevo.over(this.node, endpoints, options).then((relevo) => {
       relevo.cluster.transfer = (to) => this.transfer(to);
       relevo.cluster.changeMember = (change) => this.changeMember(change);
+      relevo.cluster.members = () => this.committedMembers();
       return relevo;
     });
     this.#clients.push(client);

@@ -1,27 +1,21 @@
 /**
- * Our library at two proxies in front of three members of etcd, with users, under faults and under attack. The variable
+ * Our library at two proxies in front of three members of etcd, with users, under faults. The variable
  * ETCD names another program than the installed `etcd`. With TEST_SIZE=25, it makes 50,000 writes.
  */
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
-import { RECORDS_PREFIX } from '../../core/api/reserved.js';
 import { Relevo, RelevoError } from '../../services/client/index.js';
-import { checksRightsWithinTransactions } from '../../services/proxy/backends/etcd/core/releases.js';
 import { Random } from '../../simulator/cluster/random.js';
 import { EtcdCluster } from '../../tools/bench/etcd/etcd-cluster.js';
 import { proxyFor, type ProxyPlace } from '../../tools/bench/etcd/etcd-proxy.js';
 import { until } from '../end-to-end/temporary.js';
 import { REPOSITORY } from '../fault-injection/repository.js';
-import { attackCalls } from '../hostile-client/attacks/calls.js';
-import { Round } from '../hostile-client/attacks/round.js';
-import { attackSession } from '../hostile-client/attacks/session.js';
-import { fill, LEASE, type User } from '../hostile-client/checks/contents.js';
-import { HonestClient } from '../hostile-client/checks/honest-client.js';
-import { Secrets } from '../hostile-client/checks/secrets.js';
-import { Corpus } from '../hostile-client/inputs/corpus.js';
-import { Schema } from '../hostile-client/inputs/schema.js';
+import { fill, type User } from '../attacker/checks/contents.js';
+import { HonestClient } from '../attacker/checks/honest-client.js';
+import { Secrets } from '../attacker/checks/secrets.js';
+import { Schema } from '../attacker/inputs/schema.js';
 import { needs } from '../jest/needs.js';
 import { sized } from '../jest/size.js';
 import { Relay } from './relay.js';
@@ -34,7 +28,6 @@ const TEST_MS_MAX = 1_200_000;
 
 const random = new Random(1);
 const schema = new Schema(REPOSITORY);
-const secrets = new Secrets();
 const endings: (() => unknown)[] = [];
 const proxies: (ProxyPlace & { readonly relay: Relay })[] = [];
 let etcd: EtcdCluster;
@@ -83,14 +76,7 @@ async function connect(name: User, addresses: string[]): Promise<Relevo> {
 async function startAll(): Promise<void> {
   etcd = await EtcdCluster.start(tmpdir(), version, { program, flags: () => ['--bcrypt-cost=4'] });
   endings.push(() => etcd.stop());
-  passwords = await fill(directClient(0), secrets);
-  const records = { key: Buffer.from(RECORDS_PREFIX, 'latin1'), range_end: Buffer.of(0) };
-  for (const name of ['app', 'reader']) {
-    await callAsRoot(0, 'Auth/RoleGrantPermission', {
-      name,
-      perm: { permType: 'READWRITE', ...records },
-    });
-  }
+  passwords = await fill(directClient(0), new Secrets(), true);
   for (const FAST_HTTP2 of ['true', 'false']) {
     const BACKEND_USER = `root:${passwords.get('root') ?? ''}`;
     const proxy = await proxyFor(etcd, `proxy-${proxies.length}`, { BACKEND_USER, FAST_HTTP2 });
@@ -235,58 +221,4 @@ needs('etcd-server', version !== '')(`the library in front of etcd ${version}`, 
     },
     TEST_MS_MAX,
   );
-
-  // Older releases let users bypass their rights, with or without the proxy (docs/over-etcd.md).
-  if (checksRightsWithinTransactions(version)) {
-    test(
-      'a hostile client gains no rights, and stops nobody',
-      async () => {
-        const arsenal = { random, schema, corpus: new Corpus(random) };
-        const readProtected = async () => [
-          await readVersions('\0', 'app/write-'),
-          await readVersions('app/write.', RECORDS_PREFIX),
-          (await callAsRoot<{ authRevision: string }>(0, 'Auth/AuthStatus')).authRevision,
-          (await callAsRoot<{ grantedTTL: string }>(0, 'Lease/LeaseTimeToLive', { ID: LEASE }))
-            .grantedTTL,
-        ];
-        const before = await readProtected();
-        let inputs = 0;
-        for (const { address } of proxies) {
-          const honest = await connect('app', [address]);
-          secrets.add('a token of app', honest.token ?? '', 'app');
-          const logins: { user: User | null; token: string }[] = [
-            { user: null, token: '' },
-            { user: null, token: 'forged.99999999' },
-          ];
-          for (const user of ['guest', 'reader'] as const)
-            logins.push({ user, token: (await connect(user, [address])).token ?? '' });
-          for (let left = sized(1); left > 0; left--) {
-            const round = new Round(
-              { name: address, kind: 'proxy', number: portOf(address) },
-              secrets,
-            );
-            endings.push(() => round.close());
-            const origin = { address: `127.0.0.${random.integer(2, 200)}`, tls: null };
-            for (const attack of [attackSession, attackCalls]) {
-              await Promise.all(
-                logins.map((login) => attack(round, { ...login, origin }, arsenal)),
-              );
-            }
-            await honest.put('app/write-honest', String(left));
-            expect((await honest.get('app/write-honest'))?.text).toBe(String(left));
-            expect(
-              round.violations.map(
-                ({ violation, input }) => `${violation.message}: ${input.describe()}`,
-              ),
-            ).toEqual([]);
-            round.close();
-            inputs += round.inputs.length;
-          }
-        }
-        expect(await readProtected()).toEqual(before);
-        process.stdout.write(`${inputs} hostile inputs\n`);
-      },
-      TEST_MS_MAX,
-    );
-  }
 });

@@ -49,14 +49,9 @@ export const PROGRAMS: readonly Program[] = [
     checks: 'real processes under load and faults',
   },
   {
-    name: 'hostile',
-    file: 'dist/testing/hostile-client/main.js',
-    checks: 'generated requests to every port',
-  },
-  {
-    name: 'abuse',
-    file: 'dist/testing/denial-of-service/main.js',
-    checks: 'floods and stalls, while a normal client continues',
+    name: 'attack',
+    file: 'dist/testing/attacker/main.js',
+    checks: 'mutations and floods on every way in, while a polite user continues',
   },
   {
     name: 'backup-check',

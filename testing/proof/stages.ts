@@ -182,11 +182,17 @@ const FAULTS = [
 
 const ATTACKS = [
   program('fuzz', 'idle', '--inputs 20000', '--inputs 2000000 --start $SEED'),
-  program('hostile', 'alone', '--seconds 20 --seed 1', '--seconds 1800 --seed $SEED'),
-  program(
-    'abuse',
-    'alone',
-    '--only tcp-resets,continuation-flood,header-bomb,http-long-headers,unknown-kinds',
+  // With this patience, a call starves only because of an attack, and not because the host is busy.
+  program('attack', 'alone', '--seconds 15 --seed 1 --patience 60', '--seconds 900 --seed $SEED'),
+  needing(
+    NEWEST_ETCD,
+    stage(
+      'attack-etcd',
+      'alone',
+      `${PROOF} attack --backend etcd --etcd ${NEWEST_ETCD}`,
+      '--seconds 15 --seed 1 --patience 60',
+      '--seconds 900 --seed $SEED',
+    ),
   ),
 ];
 

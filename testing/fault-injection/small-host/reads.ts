@@ -2,8 +2,8 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RangePart, Relevo } from '../../../services/client/index.js';
-import { HonestClient } from '../../hostile-client/checks/honest-client.js';
-import { openCall, openConnection } from '../../hostile-client/grpc.js';
+import { HonestClient } from '../../attacker/checks/honest-client.js';
+import { openCall, openConnection } from '../../attacker/grpc.js';
 import { EtcdRpc } from '../clients/etcd-rpc.js';
 import { OPERATOR } from '../hosts/hardware.js';
 import { connectionOf, relevo } from '../procedures/operator.js';

@@ -1,6 +1,5 @@
 /** Valid frames of the pipelined session. */
 import { Position } from '../../../proto/generated/messages.js';
-import { type Greeting, PeerKind } from '../../../proto/generated/relevo/v1/session.js';
 import {
   NodeRole,
   Outcome,
@@ -107,16 +106,5 @@ export function someWelcome(random: Random): Welcome {
     bytesMax: random.pick([0, 1, 1 << 24]),
     sessionTimeoutMs: random.pick([0, 1, 300, 60_000]),
     release: random.pick(['', '0.1.0']),
-  };
-}
-
-export function someGreeting(random: Random): Greeting {
-  return {
-    protocolMin: random.below(3),
-    protocolMax: random.below(3),
-    release: random.pick(['', '0.1.0', '\u001b[2J']),
-    kind: random.pick([PeerKind.PEER_KIND_CLIENT, PeerKind.PEER_KIND_PROXY]),
-    clusterId: random.pick(['', 'a1b2c3d4']),
-    name: random.pick(['me', 'proxy-2379']),
   };
 }

@@ -8,7 +8,7 @@ import {
 import { RelevoError } from '../../../services/client/library/error.js';
 import * as results from '../../../services/client/library/results.js';
 import { splice } from '../mutations/bytes.js';
-import { mutateWire } from '../../hostile-client/inputs/mutations.js';
+import { mutateWire } from '../../attacker/inputs/mutations.js';
 import { someResponseBytes } from '../sources/payloads.js';
 import {
   checkCounts,

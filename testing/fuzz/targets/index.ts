@@ -16,14 +16,13 @@ import { router } from './router.js';
 import { payload } from './payload.js';
 import { PLANTED_TARGETS } from './planted.js';
 import { settings } from './settings.js';
-import { sessionReplies, sessionRequests } from './session-codec.js';
+import { sessionReplies } from './session-codec.js';
 import { logLines, sealedLines } from './storage-lines.js';
 
 /** These have planted bugs, so they run only if they are named. */
 export const PLANTED: ReadonlySet<string> = new Set(PLANTED_TARGETS.map(({ name }) => name));
 
 export const TARGETS: readonly Target[] = [
-  sessionRequests,
   sessionReplies,
   payload,
   command,

@@ -13,7 +13,7 @@ import {
 import { decode, type MessageType } from '../../../core/protobuf/index.js';
 import { validateRequest } from '../../../services/node/core/requests/validation.js';
 import { splice } from '../mutations/bytes.js';
-import { mutateWire } from '../../hostile-client/inputs/mutations.js';
+import { mutateWire } from '../../attacker/inputs/mutations.js';
 import { someEncodedRequest } from '../sources/payloads.js';
 import { checkSame, checkMessage, holds, type Target } from '../target.js';
 

@@ -8,7 +8,7 @@ import { MalformedMessage } from '../../../core/protobuf/index.js';
 import { validateMessage } from '../../../core/raft/message-validation.js';
 import { greetingMismatch } from '../../../runtime/rpc/peer/greeting.js';
 import { splice } from '../mutations/bytes.js';
-import { mutateWire } from '../../hostile-client/inputs/mutations.js';
+import { mutateWire } from '../../attacker/inputs/mutations.js';
 import { somePeerMessage, wireOf } from '../sources/messages.js';
 import { pooled } from '../sources/pool.js';
 import { checkSame, checkText, checkMessage, type Target } from '../target.js';

@@ -15,7 +15,7 @@ import {
 } from '../../../runtime/rpc/session/codec.js';
 import { SimulatedDisk } from '../../../simulator/cluster/disk/disk.js';
 import { Random } from '../../../simulator/cluster/random.js';
-import { mutateWire } from '../../hostile-client/inputs/mutations.js';
+import { mutateWire } from '../../attacker/inputs/mutations.js';
 import { someRequest } from '../sources/frames.js';
 import { somePeerMessage, wireOf } from '../sources/messages.js';
 import { checkText, checkMessage, holds, type Target } from '../target.js';

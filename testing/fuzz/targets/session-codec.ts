@@ -1,10 +1,7 @@
-/** The messages of the pipelined session, in both directions. */
+/** What a server sends on the session. The attacker sends the other direction. */
 import {
   decodeReplies,
-  decodeRequests,
-  encodeGreeting,
   encodeReplies,
-  encodeRequests,
   encodeState,
   encodeWelcome,
 } from '../../../runtime/rpc/session/codec.js';
@@ -12,9 +9,9 @@ import { sendable } from '../../../runtime/rpc/session/sendable.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
 import type { Random } from '../../../simulator/cluster/random.js';
 import { joined, splice } from '../mutations/bytes.js';
-import { mutateWire } from '../../hostile-client/inputs/mutations.js';
+import { mutateWire } from '../../attacker/inputs/mutations.js';
 import { pooled } from '../sources/pool.js';
-import { someGreeting, someReply, someRequest, someState, someWelcome } from '../sources/frames.js';
+import { someReply, someState, someWelcome } from '../sources/frames.js';
 import {
   checkCounts,
   checkSame,
@@ -34,12 +31,6 @@ export function bytesOfAll<Item>(encode: Encode<Item>, items: readonly Item[]): 
   return joined(...messages);
 }
 
-const someRequestsMessage = pooled((random): Uint8Array => {
-  const requests = Array.from({ length: random.below(4) }, (_, at) => someRequest(random, at + 1));
-  const greeting = random.chance(0.3) ? encodeGreeting(someGreeting(random)) : new Uint8Array(0);
-  return joined(greeting, bytesOfAll(encodeRequests, requests));
-});
-
 const someRepliesMessage = pooled((random): Uint8Array => {
   const replies = Array.from({ length: random.below(4) }, (_, at) => someReply(random, at + 1));
   const welcome = random.chance(0.3) ? encodeWelcome(someWelcome(random)) : new Uint8Array(0);
@@ -54,27 +45,6 @@ function mutated(random: Random, some: (random: Random) => Uint8Array): Input {
 }
 
 const bufferOf = ([message]: Input): Buffer => Buffer.from(message ?? new Uint8Array(0));
-
-export const sessionRequests: Target = {
-  name: 'session-requests',
-  about:
-    'requests of clients: MalformedMessage or frames that can be sent on, and come back the same',
-  weight: 28,
-  shows: 'hex',
-  make: (random) => mutated(random, someRequestsMessage),
-  take(input) {
-    const message = bufferOf(input);
-    const decoded = unlessRefused(() => decodeRequests(message), MalformedMessage);
-    if (decoded === null) return 'refused';
-    checkCounts(decoded.requests, 'a request');
-    const { requests } = decoded;
-    const size = requests.reduce((sum, { payload }) => sum + payload.length, 0);
-    holds(size <= message.length, () => `payloads of ${size} bytes out of ${message.length}`);
-    const again = decodeRequests(Buffer.from(bytesOfAll(encodeRequests, requests)));
-    checkSame(again.requests, requests, 'it differs after it was encoded and decoded again');
-    return 'accepted';
-  },
-};
 
 export const sessionReplies: Target = {
   name: 'session-replies',

@@ -1,0 +1,248 @@
+/** Each check of the attacker finds a fault that is planted in a real cluster. */
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import { CUT, snapshotPath } from '../../core/storage/paths.js';
+import { Random } from '../../simulator/cluster/random.js';
+import { until } from '../end-to-end/temporary.js';
+import { REPOSITORY } from '../fault-injection/repository.js';
+import { attackCalls } from './attacks/calls.js';
+import { attackHttp } from './attacks/http.js';
+import { Round, type Attack } from './attacks/round.js';
+import { attackSession } from './attacks/session.js';
+import { flood } from './attacks/tactics.js';
+import { attackWire } from './attacks/wire.js';
+import { clearScene, setScene, type Scene } from './campaign.js';
+import { violationOf, type Violation } from './checks/violation.js';
+import { openSocket } from './grpc.js';
+import { Corpus } from './inputs/corpus.js';
+import { Schema } from './inputs/schema.js';
+import { listTargets } from './targets.js';
+
+const TEST_MS = 600_000;
+/** Responses steer the search, so a seed does not fix its length. Over HTTP it takes 22 rounds on average, and at times 100. */
+const ROUNDS_MAX = 1_000;
+const SCHEMA = new Schema(REPOSITORY);
+const MEMORY_MIB = 768;
+const OPTIONS = {
+  tree: REPOSITORY,
+  etcd: null,
+  memoryMiB: MEMORY_MIB,
+  seed: 1,
+  patienceMs: 30_000,
+};
+
+const key = (text: string): { key: Buffer } => ({ key: Buffer.from(text) });
+const textOf = (violation: Violation | null): string =>
+  violation === null ? 'none' : `${violation.check}: ${violation.message}`;
+
+/** The tests share a cluster. Each repairs its fault, or plants one that is reported before those of earlier tests. */
+describe('the attacker', () => {
+  let scene: Scene;
+  const random = new Random(1);
+  const arsenal = { random, schema: SCHEMA, corpus: new Corpus(random) };
+  const check = async (): Promise<string> => textOf(await violationOf(scene.inspector.check()));
+  const call = (method: string, request: object) => scene.inspector.root.call(method, request);
+
+  beforeAll(async () => {
+    scene = await setScene(OPTIONS, SCHEMA);
+  }, TEST_MS);
+  afterAll(() => clearScene(scene));
+
+  /**
+   * Attacks with the certificate of `name`, which the checks treat as that of no user, until a response shows a
+   * violation.
+   */
+  async function attackAs(
+    name: 'reader' | 'root',
+    attack: Attack,
+    wanted: string,
+  ): Promise<string> {
+    const { deployment, secrets } = scene;
+    const origin = { address: '127.0.0.2', tls: deployment.certificate(name) };
+    for (let left = ROUNDS_MAX; left > 0; left -= 1) {
+      const round = new Round(
+        random.pick(deployment.ports.filter(({ kind }) => kind === 'proxy')),
+        secrets,
+      );
+      await attack(round, { user: null, token: '', origin }, arsenal);
+      round.close();
+      const found = round.violations.find(({ violation }) => violation.message.includes(wanted));
+      if (found !== undefined) return textOf(found.violation);
+    }
+    return textOf(null);
+  }
+
+  const steps: readonly (readonly [string, () => Promise<string>, RegExp])[] = [
+    ['nothing in a sound cluster', check, /^none$/],
+    ...[attackSession, attackCalls, attackHttp].map(
+      (attack) =>
+        [
+          `a secret in a response to ${attack.name}`,
+          () => attackAs('reader', attack, 'pub/'),
+          /^secret-leaked: .* gives away a value of pub\//,
+        ] as const,
+    ),
+    // So the requests of a flood are valid on each transport, and reach the data.
+    ...(['session', 'grpc', 'gateway', 'websocket'] as const).map((transport) => {
+      const targets = listTargets(SCHEMA).filter(
+        (each) => each.transport === transport && /^KV.Range(.read)?$/.test(each.name),
+      );
+      const attack: Attack = (round, attacker) => {
+        const end = performance.now() + 2_000;
+        const goesOn = (): boolean => round.violations.length === 0 && performance.now() < end;
+        return flood(targets, { manner: 'plain' })(round, [attacker], arsenal, goesOn);
+      };
+      return [
+        `a secret in a response to a flood on ${transport}`,
+        () => attackAs('reader', attack, 'pub/'),
+        /^secret-leaked: KV.Range/,
+      ] as const;
+    }),
+    [
+      'abuse that is not slowed down',
+      () => {
+        const attack = attackWire('planted', {
+          layer: 'tcp',
+          ports: [],
+          piece: () => Buffer.alloc(100, 0xff),
+          mustEnd: true,
+          msMin: TEST_MS,
+        });
+        return attackAs('reader', attack, 'planted');
+      },
+      /^not-limited: planted: the server reads it at full speed/,
+    ],
+    [
+      'a process that takes too much memory',
+      () => {
+        OPTIONS.memoryMiB = 10;
+        return check().finally(() => (OPTIONS.memoryMiB = MEMORY_MIB));
+      },
+      /^resources: ada took \d+ of 10 MiB/,
+    ],
+    [
+      'connections that stay open',
+      async () => {
+        const { deployment, inspector } = scene;
+        const [port, origin] = [
+          deployment.cluster.node('ada').port,
+          { address: '127.0.0.2', tls: null },
+        ];
+        const sockets = Array.from({ length: 200 }, () => openSocket(port, origin, 'h2'));
+        await until('they are open', () => deployment.openFiles().some((count) => count > 200));
+        const found = textOf(await violationOf(inspector.checkOpenFiles(1)));
+        for (const socket of sockets) socket.destroy();
+        return found;
+      },
+      /^resources: open files/,
+    ],
+    [
+      'a polite call that fails only during the attack',
+      async () => {
+        const { deployment, inspector } = scene;
+        const attack = () => deployment.restart([deployment.cluster.process('proxy-2')]);
+        return textOf(await violationOf(inspector.checkDuring(attack)));
+      },
+      /^not-served: \d+ polite call/,
+    ],
+    [
+      'a process that ended',
+      async () => {
+        const victim = scene.deployment.cluster.process('proxy-2');
+        if (victim.pid !== null) process.kill(victim.pid, 'SIGKILL');
+        const found = await check();
+        await scene.deployment.restart([victim]);
+        return found;
+      },
+      /^process-ended: proxy-2 ended \(SIGKILL\)/,
+    ],
+    [
+      'a client that is not served',
+      async () => {
+        await scene.deployment.cluster.kill('proxy-2');
+        const found = await check();
+        await scene.deployment.restart([scene.deployment.cluster.process('proxy-2')]);
+        return found;
+      },
+      /^not-served: KV\/Put of a normal client failed/,
+    ],
+    [
+      'links that are lost again and again',
+      async () => {
+        await scene.deployment.restart([scene.deployment.cluster.process('cy')]);
+        const found = await check();
+        scene.inspector.forgetLostLinks();
+        return found;
+      },
+      /^not-served: proxies lose their links/,
+    ],
+    [
+      'an acknowledged write that is lost',
+      () => call('KV/DeleteRange', key('app/counter')).then(check),
+      /^rights: a write of the normal client is lost/,
+    ],
+    [
+      'a write that was undone again',
+      async () => {
+        await scene.inspector.check();
+        await call('KV/Put', key('brief'));
+        await call('KV/DeleteRange', key('brief'));
+        return check();
+      },
+      /^rights: somebody else wrote/,
+    ],
+    [
+      'snapshots that differ',
+      async () => {
+        const file = join(scene.deployment.cluster.node('cy').dataDirectory, snapshotPath(2 ** 40));
+        writeFileSync(file, 'another state\n');
+        const found = textOf(await violationOf(scene.inspector.checkRestart(1_000)));
+        rmSync(file);
+        return found;
+      },
+      /^restart: snapshots differ/,
+    ],
+    [
+      'a node that does not start again',
+      async () => {
+        const file = join(scene.deployment.cluster.node('cy').dataDirectory, CUT);
+        writeFileSync(file, 'damaged');
+        const found = textOf(await violationOf(scene.inspector.checkRestart()));
+        rmSync(file);
+        await scene.deployment.restart(scene.deployment.processes);
+        scene.inspector.forgetLostLinks();
+        return found;
+      },
+      /^restart: the cluster does not start again/,
+    ],
+    [
+      'a compaction',
+      () => call('KV/Compact', { revision: 3 }).then(check),
+      /^rights: the history changed/,
+    ],
+    [
+      'a new role',
+      () => call('Auth/RoleAdd', { name: 'planted' }).then(check),
+      /^rights: the users and roles changed/,
+    ],
+    [
+      'a changed key',
+      () => call('KV/Put', key('secret/a')).then(check),
+      /^rights: the keys changed/,
+    ],
+    [
+      'a method for root that answers OK',
+      () => attackAs('root', attackCalls, 'needs no root'),
+      /^rights: .* needs no root/,
+    ],
+  ];
+
+  test.each(steps)(
+    'finds %s',
+    async (_what, plant, expected) => {
+      expect(await plant()).toMatch(expected);
+    },
+    TEST_MS,
+  );
+});

@@ -45,14 +45,17 @@ export function together(attacks: readonly Attack[]): Play {
 
 /**
  * Returns groups of cells, which take turns. No run has time for all cells, so each group begins with those that can
- * cause the most work for each byte: the session, which has batches, and the messages with the most lists.
+ * cause the most work for each byte: the messages with the most lists, the session, which has batches, and the proxy,
+ * which passes the work on.
  */
 export function planCells(schema: Schema, random: Random): Cell[][] {
   const targets = random.shuffle(listTargets(schema));
   const listsOf = ({ method }: Target) =>
     method === null ? [] : inflationsOf(method.request).filter(({ kind }) => kind !== 'string');
   const weightOf = (target: Target): number =>
-    listsOf(target).length * (target.transport === 'session' ? 2 : 1);
+    listsOf(target).length *
+    (target.transport === 'session' ? 4 : 1) *
+    (target.port === 'proxy' ? 2 : 1);
   const heaviest = [...targets].sort((a, b) => weightOf(b) - weightOf(a));
   const namedListsOf = (target: Target) =>
     listsOf(target).map((list) => ({

@@ -49,15 +49,13 @@ export function listTargets(schema: Schema): Target[] {
         onSession(`${name}.${kind}`, method, { kind: RequestKind[kind], method: number }),
       ),
       grpc,
-      ...http
-        .slice(0, 1)
-        .flatMap((path) =>
-          (['gateway', 'websocket'] as const).map((transport) => ({
-            ...grpc,
-            transport,
-            path: `/v3/${path}`,
-          })),
-        ),
+      ...http.slice(0, 1).flatMap((path) =>
+        (['gateway', 'websocket'] as const).map((transport) => ({
+          ...grpc,
+          transport,
+          path: `/v3/${path}`,
+        })),
+      ),
     ];
   });
   const frames = Object.entries({ ...RequestKind, unknown: 99 })

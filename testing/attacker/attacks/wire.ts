@@ -36,13 +36,13 @@ interface WireCase {
   /** `id`: 1, 3, 5 and so on, as for new streams. `path`: a method of the port with a stream of requests. */
   readonly piece: (id: number, path: string, random: Random) => Buffer | string;
   readonly afterwards?: 'reset' | 'never-read';
-  /** The server must end the first connection. */
+  /** The server must close the first connection, or send GOAWAY on it. */
   readonly mustEnd?: true;
   /** See `Cell`. */
   readonly isBasic?: true;
   /** The answers must contain this, unless a reset has discarded them. */
   readonly reason?: string;
-  /** The server must slow the attack down to this time. */
+  /** The server must slow the attack down to this time, unless it ends it before the last piece. */
   readonly msMin?: number;
 }
 
@@ -175,8 +175,10 @@ export function attackWire(name: string, wireCase: WireCase): Attack {
     const origin = { address: attacker.origin.address, tls: layer === 'tcp' ? null : certificate };
     const input = round.sent(attacker, name, Buffer.alloc(0), () => `${connections} connections`);
     let answers = '';
-    const converse = async (): Promise<Socket> => {
+    const converse = async () => {
       const socket = round.keep(openSocket(number, origin, 'h2'));
+      let hasGoAway = false;
+      const isEnded = (): boolean => hasGoAway || !socket.writable;
       if (afterwards !== 'never-read') {
         socket.on('data', (bytes: Buffer) => {
           input.isAnswered = true;
@@ -184,12 +186,12 @@ export function attackWire(name: string, wireCase: WireCase): Attack {
         });
       }
       if (layer === 'http2') {
-        acknowledgeFrames(socket);
+        acknowledgeFrames(socket, () => (hasGoAway = true));
         socket.write(Buffer.concat([PREFACE, settings()]));
         await firstOf(socket, 'data', END_MS_MAX);
       }
       let sent = 0;
-      while (sent < pieces && socket.writable) {
+      while (sent < pieces && !isEnded()) {
         const length = Math.min(PIECES_AT_ONCE, pieces - sent);
         socket.write(
           Buffer.concat(
@@ -199,28 +201,30 @@ export function attackWire(name: string, wireCase: WireCase): Attack {
         await pause(layer === 'tcp' ? 1 : STEP_MS);
       }
       if (afterwards === 'reset') resetSocket(socket);
-      return socket;
+      return { socket, isEnded, sent };
     };
     const began = performance.now();
-    const socket = await converse();
+    const { socket, isEnded, sent } = await converse();
     for (let left = connections - 1; left > 0; left -= 1) await converse();
     if (mustEnd !== true) return;
     const fail = (text: string): void => {
       round.violations.push({ violation: new Violation('not-limited', `${name}: ${text}`), input });
     };
-    if (!(await comesTrue(() => !socket.writable, END_MS_MAX))) fail('the connection stays');
+    if (!(await comesTrue(isEnded, END_MS_MAX))) fail('the connection stays');
     else if (!answers.includes(reason) && socket.errored === null) fail(`no answer says ${reason}`);
-    else if (performance.now() < began + msMin) fail('the server reads it at full speed');
+    else if (sent === pieces && performance.now() < began + msMin)
+      fail('the server reads it at full speed');
   };
 }
 
 /** Without this, the server's keepalive would end the connection, and hide that no limit did. */
-function acknowledgeFrames(socket: Socket): void {
+function acknowledgeFrames(socket: Socket, onGoAway: () => void): void {
   let unread: Buffer = Buffer.alloc(0);
   socket.on('data', (bytes: Buffer) => {
     const { frames, rest } = readFrames(Buffer.concat([unread, bytes]));
     unread = rest;
     for (const { type, payload } of frames.filter(({ flags }) => flags === FLAG.none)) {
+      if (type === TYPE.goAway) onGoAway();
       if (type === TYPE.settings) socket.write(settingsAck());
       if (type === TYPE.ping) socket.write(frame(type, FLAG.ack, 0, payload));
     }

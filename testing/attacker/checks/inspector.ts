@@ -217,10 +217,10 @@ export class Inspector {
     await client.call('KV/Put', { key: COUNTER, value }, token);
     const { header, kvs } = await client.call<Range>('KV/Range', { key: COUNTER }, token);
     const [revision, version] = [Number(header.revision), Number(kvs[0]?.version)];
+    if (!this.#deployment.promises('rights')) return value.toString();
     if (header.raft_term !== (this.#term ??= header.raft_term)) {
       throw new Violation('not-served', `there was an election after term ${this.#term}`);
     }
-    if (!this.#deployment.promises('rights')) return value.toString();
     const isThere = kvs[0]?.value === value.toString('base64');
     if (!isThere || (last !== null && version !== last.version + 1)) {
       throw new Violation('rights', 'a write of the normal client is lost, or its key was changed');

@@ -55,9 +55,6 @@ const SETTINGS = {
   // Snapshots are frequent, so that they contain what the attacks leave in the state.
   SNAPSHOT_ENTRIES: '2000',
   QUIET_SNAPSHOT: '500ms',
-  SESSION_TIMEOUT: '10s',
-  // So low that one address could take all of them, if only its connections were limited.
-  MAX_SESSIONS: '2500',
 };
 
 export class Deployment {

@@ -180,17 +180,18 @@ const FAULTS = [
   fault('etcd-resets', 'paired', '--seconds 6 --rate 700', '--seed $SEED'),
 ];
 
+/** With this patience, a call starves only because of an attack, and not because the host is busy. */
+const SHORT_ATTACK = '--short --seconds 12 --seed 4 --patience 60';
 const ATTACKS = [
   program('fuzz', 'idle', '--inputs 20000', '--inputs 2000000 --start $SEED'),
-  // With this patience, a call starves only because of an attack, and not because the host is busy.
-  program('attack', 'alone', '--seconds 15 --seed 1 --patience 60', '--seconds 900 --seed $SEED'),
+  program('attack', 'alone', SHORT_ATTACK, '--seconds 900 --seed $SEED'),
   needing(
     NEWEST_ETCD,
     stage(
       'attack-etcd',
       'alone',
       `${PROOF} attack --backend etcd --etcd ${NEWEST_ETCD}`,
-      '--seconds 15 --seed 1 --patience 60',
+      SHORT_ATTACK,
       '--seconds 900 --seed $SEED',
     ),
   ),

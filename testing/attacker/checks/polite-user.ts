@@ -58,6 +58,7 @@ export class PoliteUser {
     const { ports, httpPorts } = this.#deployment;
     const proxies = ports.filter(({ kind }) => kind === 'proxy');
     const failures: string[] = [];
+    const deadline = { 'grpc-timeout': `${this.#patienceMs}m` };
     let writes = 0;
     const repeat = async (who: string, ...calls: (() => Promise<unknown>)[]): Promise<void> => {
       do {
@@ -72,8 +73,8 @@ export class PoliteUser {
       ...clients.map((client) =>
         repeat(
           "etcd's API",
-          () => client.call('KV/Put', { key: COUNTER }, token).then(() => (writes += 1)),
-          () => client.call('KV/Range', { key: COUNTER }, token),
+          () => client.call('KV/Put', { key: COUNTER }, token, deadline).then(() => (writes += 1)),
+          () => client.call('KV/Range', { key: COUNTER }, token, deadline),
         ),
       ),
       ...proxies.map(({ number }) =>

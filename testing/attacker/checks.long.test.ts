@@ -89,7 +89,7 @@ describe('the attacker', () => {
         (each) => each.transport === transport && /^KV.Range(.read)?$/.test(each.name),
       );
       const attack: Attack = (round, attacker) => {
-        const end = performance.now() + 2_000;
+        const end = performance.now() + OPTIONS.patienceMs;
         const goesOn = (): boolean => round.violations.length === 0 && performance.now() < end;
         return flood(targets, { manner: 'plain' })(round, [attacker], arsenal, goesOn);
       };

@@ -45,7 +45,8 @@ const BULK_BYTES_PER_MS = 32_000;
 const CONNECTIONS = 8;
 const BATCH_BYTES_MAX = 2 ** 19;
 const ENVELOPE_BYTES = 8;
-const BATCH_MIN = 64;
+/** A server takes this many requests in one message. Frames without a payload may have no such limit. */
+const BATCH_LENGTH = 2_000;
 const LONG_STRING_BYTES = 1_000_000;
 /** Small enough to pass the limits for one request. */
 const FLOODED_LIST_BYTES = 130_000;
@@ -104,10 +105,8 @@ export function flood(targets: readonly Target[], tactic: Flood): Play {
       const payload = payloadOf(target, tactic, round, attacker, arsenal);
       const bytes = payload.length + ENVELOPE_BYTES;
       const fitting = Math.floor(BATCH_BYTES_MAX / queue.length / bytes);
-      // A server ends a stream whose batch is too long. So the batches shrink until it takes them.
-      if ([old, channels[(turn - 1) % CONNECTIONS]].some((each) => each?.takes(target) === false)) {
-        countMax = Math.max(BATCH_MIN, Math.min(countMax, fitting) >> 1);
-      }
+      if (target.method !== null || channels.some((each) => !each.takes(target)))
+        countMax = BATCH_LENGTH;
       channels[lane] = channel;
       const { calls, copies } = channel.send(
         target,

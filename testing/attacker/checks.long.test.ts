@@ -7,16 +7,18 @@ import { Random } from '../../simulator/cluster/random.js';
 import { until } from '../end-to-end/temporary.js';
 import { REPOSITORY } from '../fault-injection/repository.js';
 import { attackCalls } from './attacks/calls.js';
+import { Channel } from './attacks/channel.js';
 import { attackHttp } from './attacks/http.js';
 import { Round, type Attack } from './attacks/round.js';
 import { attackSession } from './attacks/session.js';
-import { flood } from './attacks/tactics.js';
+import { bytesOf } from './attacks/tactics.js';
 import { attackWire } from './attacks/wire.js';
 import { clearScene, setScene, type Scene } from './campaign.js';
 import { violationOf, type Violation } from './checks/violation.js';
 import { openSocket } from './grpc.js';
 import { Corpus } from './inputs/corpus.js';
 import { Schema } from './inputs/schema.js';
+import { plainMessage } from './inputs/shapes.js';
 import { listTargets } from './targets.js';
 
 const TEST_MS = 600_000;
@@ -88,10 +90,11 @@ describe('the attacker', () => {
       const targets = listTargets(SCHEMA).filter(
         (each) => each.transport === transport && /^KV.Range(.read)?$/.test(each.name),
       );
-      const attack: Attack = (round, attacker) => {
-        const end = performance.now() + OPTIONS.patienceMs;
-        const goesOn = (): boolean => round.violations.length === 0 && performance.now() < end;
-        return flood(targets, { manner: 'plain' })(round, [attacker], arsenal, goesOn);
+      const attack: Attack = async (round, attacker) => {
+        const request = plainMessage(SCHEMA.method('KV/Range').request);
+        for (const target of targets)
+          new Channel(round, attacker, arsenal, 'plain').send(target, bytesOf(target, request), 2);
+        await until('a secret comes', () => round.violations.length > 0, OPTIONS.patienceMs);
       };
       return [
         `a secret in a response to a flood on ${transport}`,
@@ -170,8 +173,12 @@ describe('the attacker', () => {
     [
       'links that are lost again and again',
       async () => {
-        await scene.deployment.restart([scene.deployment.cluster.process('cy')]);
-        const found = await check();
+        // The proxy that has just restarted may have no link to lose yet.
+        let found = 'none';
+        for (let left = 3; left > 0 && found === 'none'; left -= 1) {
+          await scene.deployment.restart([scene.deployment.cluster.process('cy')]);
+          found = await check();
+        }
         scene.inspector.forgetLostLinks();
         return found;
       },

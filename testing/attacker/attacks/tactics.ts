@@ -61,7 +61,7 @@ const POLL_MS = 5;
 const isJson = ({ transport }: Target): boolean =>
   transport === 'gateway' || transport === 'websocket';
 
-function bytesOf(target: Target, message: Message, bytesMax?: number): Buffer {
+export function bytesOf(target: Target, message: Message, bytesMax?: number): Buffer {
   return isJson(target)
     ? Buffer.from(jsonOf(null, message, '', bytesMax), 'latin1')
     : encode(message, '', bytesMax);

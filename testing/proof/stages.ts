@@ -180,13 +180,20 @@ const FAULTS = [
   fault('etcd-resets', 'paired', '--seconds 6 --rate 700', '--seed $SEED'),
 ];
 
+/** With this patience, a call starves only because of an attack, and not because the host is busy. */
+const SHORT_ATTACK = '--short --seconds 12 --seed 4 --patience 60';
 const ATTACKS = [
   program('fuzz', 'idle', '--inputs 20000', '--inputs 2000000 --start $SEED'),
-  program('hostile', 'alone', '--seconds 20 --seed 1', '--seconds 1800 --seed $SEED'),
-  program(
-    'abuse',
-    'alone',
-    '--only tcp-resets,continuation-flood,header-bomb,http-long-headers,unknown-kinds',
+  program('attack', 'alone', SHORT_ATTACK, '--seconds 900 --seed $SEED'),
+  needing(
+    NEWEST_ETCD,
+    stage(
+      'attack-etcd',
+      'alone',
+      `${PROOF} attack --backend etcd --etcd ${NEWEST_ETCD}`,
+      SHORT_ATTACK,
+      '--seconds 900 --seed $SEED',
+    ),
   ),
 ];
 

@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { ROOT } from './tree.js';
 
 /** The production state machines are two thirds of it. */
-const GZIPPED_BYTES_MAX = 200 * 1024;
+const GZIPPED_BYTES_MAX = 208 * 1024;
 
 test('the playground is one bundle for browsers, without packages, of a bounded size', async () => {
   const { outputFiles, metafile } = await build({

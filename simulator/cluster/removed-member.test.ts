@@ -51,6 +51,14 @@ test.each([3, 5])(
   },
 );
 
+test('a follower that refuses an outdated greeting of its leader gets a new one', () => {
+  const { leader, follower, spare, change } = startCluster();
+  const outdated = { ...leader.greeting(), storeId: 'not recorded yet', recordedAt: 0 };
+  expect(follower.peers.accept(outdated)).toMatchObject({ isRemoval: false });
+  change('add-learner', spare);
+  expect(replicaOf(follower).raft.membership.learners).toEqual([spare.id]);
+});
+
 test('a removed leader hands over, and stops', () => {
   const { leader, follower, other, until, change } = startCluster();
   change('remove', leader);

@@ -250,7 +250,7 @@ export class SimulatedNode extends Process implements PeersOwner {
 
   protected tick(): void {
     this.step({ type: 'tick' });
-    this.peers.closeStreamsOfStrangers();
+    this.peers.closeRefusedStreams();
     if (this.replica === null || this.replica.peerPolicy.removal === null) return;
     // It is started again unless the operator has switched it off, because the operator may add it again.
     this.world.count('removed node stopped');

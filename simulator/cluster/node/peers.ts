@@ -80,9 +80,10 @@ export class NodePeers {
     this.incoming.clear();
   }
 
-  closeStreamsOfStrangers(): void {
+  closeRefusedStreams(): void {
     for (const [stream, peer] of this.incoming) {
-      if (!this.owner.replica?.peerPolicy.checkMembership(peer)) continue;
+      if (!this.isOtherDirectory(peer) && !this.owner.replica?.peerPolicy.checkMembership(peer))
+        continue;
       this.incoming.delete(stream);
       this.world.network.close(stream, 1, this.world.now);
       this.owner.step({ type: 'peer-broken', peer });

@@ -202,10 +202,14 @@ export class Peers {
     for (const link of this.#links.values()) link.close();
   }
 
-  /** Ends the streams of strangers, which then connect again and get the reason. Stops this node if it was removed. */
+  /**
+   * Ends the streams of the peers that this node now refuses. They connect again, and get the reason, or prove with a newer
+   * greeting that their directory is recorded. Stops this node if it was removed.
+   */
   #enforceRemovals(): void {
     for (const peer of this.#incomingPeers) {
-      if (this.#replica.peerPolicy.checkMembership(nodeId(peer)) !== null)
+      const id = nodeId(peer);
+      if (this.#isRejected(id) || this.#replica.peerPolicy.checkMembership(id) !== null)
         this.#closeIncomingStream(peer);
     }
     const { removal } = this.#replica.peerPolicy;

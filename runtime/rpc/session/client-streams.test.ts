@@ -100,3 +100,18 @@ test('while the process handles no events, one message is counted and the others
   isReady = true;
   expect((await passed.until((all) => all.length === ids.length)).map(({ id }) => id)).toEqual(ids);
 });
+
+test('the event loop gets a turn between the parts of a message that takes long', async () => {
+  const steps = new Journal<number | 'turn'>();
+  const { session } = await connect(CLIENT, {
+    welcome: () => ({ ...WELCOME, requestsMax: 1_000 }),
+    requests: (_, { length }) => {
+      steps.add(length);
+      setImmediate(() => steps.add('turn'));
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 15);
+    },
+  });
+  session.send(Array.from({ length: 600 }, (_, at) => requestOf(at + 1)));
+  const all = await steps.until((each) => each.at(-1) === 'turn' && each.at(-2) !== 256);
+  expect(all).toEqual([256, 'turn', 256, 'turn', 88, 'turn']);
+});

@@ -12,6 +12,7 @@ import {
 import type { Reservation } from '../../../core/memory/client-memory.js';
 import type { Caller, NodeState, Reply, Request } from '../../../core/session/frames.js';
 import { reserveFor } from '../limits/port-memory.js';
+import { internalError } from '../server/call-boundary.js';
 import { RejectionLog, type RejectionReport } from '../server/rejection-log.js';
 import { hostOf } from '../caller.js';
 import { encodeState } from './codec.js';
@@ -24,7 +25,10 @@ const PENDING_BYTES_MAX = 8 * 1024 * 1024;
 const PENDING_FRACTION_MAX = 1 / 4;
 const RESUME_CHECK_INTERVAL_MS = 20;
 /** The estimated memory of a frame that waits, without its bytes. */
-const FRAME_BYTES = 1024;
+const FRAME_BYTES = 384;
+/** After this much work for clients, the event loop gets a turn. Their addresses then take turns, with this many frames. */
+const TIME_SLICE_MS = 10;
+const FRAMES_PER_TURN = 256;
 /** A stream is read on while less than this waits in the admission, so that its pings and credits arrive. */
 const WAITING_BYTES_MAX = 256 * 1024;
 
@@ -56,11 +60,12 @@ interface ClientStream {
   readonly caller: Caller;
   readonly requestsMax: number;
   readonly admission: SessionAdmission;
-  /** The frames that arrived while the process was not ready. */
+  /** The frames that wait for their turn, or until the process is ready. */
   deferred: Request[];
   /** Counts the messages whose frames are deferred, or wait in the admission. */
   readonly memory: Reservation;
-  isPaused: boolean;
+  /** It runs while the stream is paused. */
+  resumeTimer: NodeJS.Timeout | null;
 }
 
 export class ClientStreams {
@@ -68,6 +73,10 @@ export class ClientStreams {
   readonly #server: GrpcServer;
   readonly #events: ClientEvents;
   readonly #pendingBytesMax: number;
+  /** The streams with deferred frames by their address, in the order of their turns. */
+  readonly #turns = new Map<string, Set<ClientStream>>();
+  #spentMs = 0;
+  #isTurnPlanned = false;
 
   constructor(server: GrpcServer, events: ClientEvents) {
     const { bytesMax } = server.requestLimits.memory;
@@ -95,6 +104,7 @@ export class ClientStreams {
       closed: ({ id }) => {
         const stream = this.#streams.get(id);
         this.#streams.delete(id);
+        stream?.deferred.splice(0);
         stream?.admission.close();
         stream?.memory.release();
         events.closed(id);
@@ -140,7 +150,14 @@ export class ClientStreams {
     const end = (details: string): void =>
       connection.end({ code: status.RESOURCE_EXHAUSTED, details });
     const ports: SessionAdmissionPorts = {
-      admit: (requests) => events.requests(id, requests, isProxy, address),
+      // This may run in a timer, outside the guard of the stream.
+      admit: (requests) => {
+        try {
+          events.requests(id, requests, isProxy, address);
+        } catch (error) {
+          connection.end(internalError('a session stream', error));
+        }
+      },
       refuse: (reply) => connection.sendOne(reply),
       onAbuse: (reason) => {
         end(reason);
@@ -160,7 +177,7 @@ export class ClientStreams {
       ),
       deferred: [],
       memory: reserveFor(server.requestLimits.memory, peer, 'requests', end),
-      isPaused: false,
+      resumeTimer: null,
     });
     events.opened?.(id, address);
   }
@@ -168,15 +185,57 @@ export class ClientStreams {
   #receive(stream: ClientStream, frames: Request[], bytes: number): void {
     const { admission, memory } = stream;
     sanitizeCallers(frames, stream.sender, stream.caller);
-    const isDeferred = stream.deferred.length > 0 || this.#events.isReady?.() === false;
-    if (isDeferred) stream.deferred = stream.deferred.concat(frames);
-    else admission.receive(frames, performance.now());
-    if (isDeferred || admission.hasWaiting)
-      memory.resize(memory.bytes + bytes + frames.length * FRAME_BYTES);
-    else memory.resize(0);
+    const isFirst = stream.deferred.length === 0;
+    stream.deferred = isFirst ? frames : stream.deferred.concat(frames);
+    const waitingBytes = memory.bytes + bytes + frames.length * FRAME_BYTES;
+    if (isFirst && this.#events.isReady?.() !== false) {
+      if (stream.sender !== 'client')
+        admission.receive(stream.deferred.splice(0), performance.now());
+      while (stream.deferred.length > 0 && this.#spentMs < TIME_SLICE_MS) this.#admitSome(stream);
+    }
+    if (stream.deferred.length > 0) this.#awaitTurn(stream);
+    memory.resize(stream.deferred.length > 0 || admission.hasWaiting ? waitingBytes : 0);
     // This check comes last, because a client at its limit may still send a ping, which is answered at once.
     if (this.#isBehind(stream, 1)) this.#pause(stream);
   }
+
+  #admitSome({ admission, deferred }: ClientStream): void {
+    const startedAt = performance.now();
+    admission.receive(deferred.splice(0, FRAMES_PER_TURN), startedAt);
+    this.#spentMs += performance.now() - startedAt;
+    if (this.#spentMs >= TIME_SLICE_MS) this.#planTurn();
+  }
+
+  #awaitTurn(stream: ClientStream): void {
+    const address = hostOf(stream.connection.address);
+    this.#turns.set(address, (this.#turns.get(address) ?? new Set<ClientStream>()).add(stream));
+    this.#planTurn();
+  }
+
+  #planTurn(): void {
+    if (this.#isTurnPlanned) return;
+    this.#isTurnPlanned = true;
+    if (this.#events.isReady?.() === false)
+      setTimeout(this.#takeTurns, RESUME_CHECK_INTERVAL_MS).unref();
+    else setImmediate(this.#takeTurns);
+  }
+
+  readonly #takeTurns = (): void => {
+    this.#isTurnPlanned = false;
+    this.#spentMs = 0;
+    // An address that is added again moves to the end, where this loop visits it again.
+    for (const [address, streams] of this.#turns) {
+      if (this.#spentMs >= TIME_SLICE_MS || this.#events.isReady?.() === false) break;
+      const stream = streams.values().next().value as ClientStream;
+      streams.delete(stream);
+      this.#turns.delete(address);
+      if (streams.size > 0) this.#turns.set(address, streams);
+      this.#admitSome(stream);
+      if (stream.deferred.length > 0) this.#awaitTurn(stream);
+      else this.#resumeBelow(stream, 1);
+    }
+    if (this.#turns.size > 0) this.#planTurn();
+  };
 
   /** Whether many frames wait, or the stream is above this fraction of one of its limits. */
   #isBehind(
@@ -193,18 +252,20 @@ export class ClientStreams {
 
   /** Stops reading from a stream until it is back at half of its limits. */
   #pause(stream: ClientStream): void {
-    if (stream.isPaused) return;
-    stream.isPaused = true;
-    const { connection, admission } = stream;
-    connection.pause();
-    const timer = setInterval(() => {
-      if (!connection.isOver && stream.deferred.length > 0 && this.#events.isReady?.() !== false)
-        admission.receive(stream.deferred.splice(0), performance.now());
-      if (!connection.isOver && this.#isBehind(stream, 1 / 2)) return;
-      clearInterval(timer);
-      stream.isPaused = false;
-      if (!admission.hasWaiting) stream.memory.resize(0);
-      if (!connection.isOver) connection.resume();
-    }, RESUME_CHECK_INTERVAL_MS);
+    if (stream.resumeTimer !== null) return;
+    stream.connection.pause();
+    stream.resumeTimer = setInterval(
+      () => this.#resumeBelow(stream, 1 / 2),
+      RESUME_CHECK_INTERVAL_MS,
+    );
+  }
+
+  #resumeBelow(stream: ClientStream, fraction: number): void {
+    const { connection, admission, memory, resumeTimer } = stream;
+    if (resumeTimer === null || (!connection.isOver && this.#isBehind(stream, fraction))) return;
+    clearInterval(resumeTimer);
+    stream.resumeTimer = null;
+    if (!admission.hasWaiting) memory.resize(0);
+    if (!connection.isOver) connection.resume();
   }
 }

@@ -22,7 +22,9 @@ test('the playground is one bundle for browsers, without packages, of a bounded 
   });
   const inputs = Object.keys(metafile.inputs);
   expect(
-    inputs.filter((file) => /node_modules|^node:|proto\/generated\/(?!messages)|wire/.test(file)),
+    inputs.filter((file) =>
+      /node_modules|^node:|proto\/generated\/(?!messages|shapes)|wire/.test(file),
+    ),
   ).toEqual([...inputs.filter((file) => file.includes('services/client/core/session-wire'))]);
   const imports = Object.values(metafile.outputs).flatMap((output) => output.imports);
   expect(imports).toEqual([]);

@@ -89,6 +89,7 @@ export class GrpcServer extends Server {
   readonly #methods = new Map<string, Method>();
   readonly #grpcJsSockets = new Set<Socket>();
   readonly #fastConnections = new Set<ServerConnection>();
+  #acceptedAt = -Infinity;
   /** During a graceful shutdown, this is called when the last connection of the fast path has closed. */
   #onDrained: (() => void) | null = null;
 
@@ -130,7 +131,10 @@ export class GrpcServer extends Server {
       ? this.#createFastPath({ ...limits, ...http2Limits }, services, acceptsForwarded)
       : this.#createGrpcJsPath(limits);
     const events: ConnectionGateEvents = {
-      admitted: (socket) => countConnection(memory, socket, identity !== null),
+      admitted: (socket) => {
+        this.#acceptedAt = performance.now();
+        countConnection(memory, socket, identity !== null);
+      },
       accepted: (socket) => {
         try {
           if (!this.#recordCertificate(socket)) return;
@@ -246,6 +250,11 @@ export class GrpcServer extends Server {
   /** Returns the node id in the caller's certificate. `peer` is the `getPeer()` of its call. */
   certifiedNode(peer: string): CertificateNames['nodeId'] {
     return this.#certificateNames.get(peer)?.nodeId ?? null;
+  }
+
+  /** When the last connection was accepted, on the clock of `performance`. */
+  get acceptedAt(): number {
+    return this.#acceptedAt;
   }
 
   /** Number of open connections, including those still in their handshake. */

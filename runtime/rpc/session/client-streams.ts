@@ -76,6 +76,7 @@ export class ClientStreams {
   /** The streams with deferred frames by their address, in the order of their turns. */
   readonly #turns = new Map<string, Set<ClientStream>>();
   #spentMs = 0;
+  #lastTurnAt = 0;
   #isTurnPlanned = false;
 
   constructor(server: GrpcServer, events: ClientEvents) {
@@ -212,16 +213,16 @@ export class ClientStreams {
     this.#planTurn();
   }
 
-  #planTurn(): void {
+  #planTurn(mustRest = false): void {
     if (this.#isTurnPlanned) return;
     this.#isTurnPlanned = true;
-    if (this.#events.isReady?.() === false)
-      setTimeout(this.#takeTurns, RESUME_CHECK_INTERVAL_MS).unref();
+    if (mustRest) setTimeout(this.#takeTurns, TIME_SLICE_MS).unref();
     else setImmediate(this.#takeTurns);
   }
 
   readonly #takeTurns = (): void => {
-    this.#isTurnPlanned = false;
+    const isAccepting = this.#server.acceptedAt > this.#lastTurnAt;
+    this.#lastTurnAt = performance.now();
     this.#spentMs = 0;
     // An address that is added again moves to the end, where this loop visits it again.
     for (const [address, streams] of this.#turns) {
@@ -234,7 +235,10 @@ export class ClientStreams {
       if (stream.deferred.length > 0) this.#awaitTurn(stream);
       else this.#resumeBelow(stream, 1);
     }
-    if (this.#turns.size > 0) this.#planTurn();
+    this.#isTurnPlanned = false;
+    // Node accepts only one connection in each turn. While more may wait, it needs many short turns.
+    if (this.#turns.size > 0) this.#planTurn(isAccepting || this.#events.isReady?.() === false);
+    else if (this.#spentMs >= TIME_SLICE_MS) this.#planTurn();
   };
 
   /** Whether many frames wait, or the stream is above this fraction of one of its limits. */

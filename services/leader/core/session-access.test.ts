@@ -180,3 +180,13 @@ test('a public query without a login does not wait for a future revision', () =>
   ]);
   expect(leaderWithUsers().askAll(RequestKind.read, { ...query, ...ADA })).toEqual([]);
 });
+
+test('a connection with many unread replies gets only small answers to queries', () => {
+  const leader = new LoneLeader();
+  leader.addUsers('ada', ...Array.from({ length: 100 }, (_, at) => String(at).padEnd(60, 'x')));
+  const codeOf = (name: 'UserList' | 'RoleList') =>
+    leader.ask(RequestKind.read, { ...encodeRequest(name, {}), ...ADA }).code;
+  expect(codeOf('UserList')).toBe('');
+  leader.unreadBytes = 2 ** 25;
+  expect([codeOf('UserList'), codeOf('RoleList')]).toEqual(['overloaded', '']);
+});

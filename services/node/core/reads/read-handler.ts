@@ -365,6 +365,9 @@ export class ReadHandler {
     if (answer === null) {
       this.#postponed.push(read);
     } else if ('kind' in answer) this.#refuse(read, answer, store);
+    // Thousands of large answers would cost a proxy its connection. The caller asks again.
+    else if (answer.length > SMALL_BYTES_MAX && this.#replies.isSlowReader(read))
+      this.#replies.overloaded(read);
     else this.#replies.response(read, answer, read.linearizable);
   }
 

@@ -265,7 +265,7 @@ export class Replies {
   ): Reply {
     let resultToSend = result;
     let payload = encodeResponse(operation, resultToSend);
-    if (payload.length > SMALL_BYTES_MAX && hasPairs(result) && this.#isSlowReader(to)) {
+    if (payload.length > SMALL_BYTES_MAX && hasPairs(result) && this.isSlowReader(to)) {
       resultToSend = withoutPairs(result);
       payload = encodeResponse(operation, resultToSend);
     }
@@ -274,7 +274,7 @@ export class Replies {
     return reply;
   }
 
-  #isSlowReader({ connection }: Requester): boolean {
+  isSlowReader({ connection }: Requester): boolean {
     const unread = isFromPeer(connection) ? 0 : this.#ports.network.unread(connection);
     return unread + this.#units * BYTES_OF_UNIT > SLOW_READER_FACTOR * this.unreadBytesMax;
   }

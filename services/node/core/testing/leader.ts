@@ -25,6 +25,7 @@ export class LoneLeader {
   readonly audited: AuditRecord[] = [];
   /** The texts of the committed commands. */
   readonly log: string[] = [];
+  unreadBytes = 0;
   readonly handler: RequestHandler;
   readonly #context: RequestContext;
   #replies: Reply[] = [];
@@ -39,7 +40,7 @@ export class LoneLeader {
       network: {
         send: () => true,
         reply: (_, replies) => void this.#replies.push(...replies),
-        unread: () => 0,
+        unread: () => this.unreadBytes,
         publish: () => undefined,
       },
       report: (report) => void this.reports.push(report),

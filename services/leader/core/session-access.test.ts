@@ -190,3 +190,13 @@ test('a connection with many unread replies gets only small answers to queries',
   leader.unreadBytes = 2 ** 25;
   expect([codeOf('UserList'), codeOf('RoleList')]).toEqual(['overloaded', '']);
 });
+
+test('a range that is sent as a write omits its pairs for a connection with many unread replies', () => {
+  const leader = new LoneLeader();
+  for (const key of 'abcdef')
+    leader.ask(write, encodeRequest('Put', { key, value: 'v'.repeat(900) }));
+  const range = { ...encodeRequest('Range', { key: 'a', rangeEnd: 'z' }), kind: write };
+  expect(leader.ask(write, range).payload.length).toBeGreaterThan(5_000);
+  leader.unreadBytes = 2 ** 25;
+  expect(leader.ask(write, range).pairsOmitted).toBe(true);
+});

@@ -126,12 +126,12 @@ test('writes count until their answer, and leave room for the keep-alives of the
 });
 
 test.each([WATCH, { kind: RequestKind.ping }])(
-  'the id of an open watch cannot be used again (kind $kind)',
+  'a repeated message with the id of an open watch is dropped (kind $kind)',
   (second) => {
     const { memory, leader, send, held } = start();
     send({ ...WATCH, id: 99 });
     const { bytes } = memory;
-    expect(errorsOf(send({ ...second, id: 99 }))).toEqual(['malformed']);
+    expect(send({ ...second, id: 99 })).toEqual([]);
     expect(memory.bytes).toBe(bytes);
     leader.handler.onConnectionClosed(PROXY);
     expect(held()).toBe(0);

@@ -289,5 +289,5 @@ export class Replies {
 }
 
 function hasPairs(result: WriteResult): result is OperationResult {
-  return result.kind === 'put' || result.kind === 'delete' || result.kind === 'txn';
+  return ['put', 'delete', 'range', 'txn'].includes(result.kind);
 }

@@ -5,7 +5,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Load, type Cluster } from '../../../tools/cluster/index.js';
-import { portsOfCluster, until, withCluster } from '../temporary.js';
+import { choosePort } from '../../../tools/cluster/ports.js';
+import { until, withCluster } from '../temporary.js';
 import { needs } from '../../jest/needs.js';
 
 const FILE = join(import.meta.dirname, '../../../deploy/monitoring/grafana/relevo.json');
@@ -42,7 +43,7 @@ async function withPrometheus(
   };
   // JSON is valid YAML.
   writeFileSync(join(folder, 'prometheus.yml'), JSON.stringify({ scrape_configs: [scrape] }));
-  const address = `127.0.0.1:${portsOfCluster().first}`;
+  const address = `127.0.0.1:${await choosePort(0, 'random', new Set())}`;
   const child = spawn(
     'prometheus',
     [

@@ -48,7 +48,8 @@ export function portsOfCluster(): PortRange {
 
 let clustersMade = 0;
 
-const FIRST_PORT = 5_000;
+/** No range begins with a port that `fetch` blocks, such as 6000. */
+const FIRST_PORT = 5_001;
 const PORTS_OF_CLUSTER = 40;
 /** All ranges end below the random ports of tools/cluster/ports.ts. */
 const PARTS = 12;

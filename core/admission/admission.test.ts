@@ -132,11 +132,12 @@ describe('callers without a verified login', () => {
 
   test('quick answers and new connections do not raise their rate', () => {
     let answered = 0;
-    for (; server.now < 3_000; server.pass(100)) {
+    while (server.now < 3_000) {
       const stranger = server.connect(STRANGER);
       stranger.send(1_000);
       answered += stranger.answer();
       stranger.session.close();
+      server.pass(100);
     }
     expect(answered).toBeGreaterThan(3_000);
     expect(answered).toBeLessThan(5_000);
@@ -155,8 +156,10 @@ describe('callers without a verified login', () => {
     const clients = Array.from({ length: 1_000 }, () => server.connect({ address: USER.address }));
     for (const client of clients) client.send(1, { kind: RequestKind.login });
     let served = 0;
-    for (; server.now < 3_000; server.pass(100))
+    while (server.now < 3_000) {
       for (const client of clients) served += client.answer();
+      server.pass(100);
+    }
     expect(served).toBe(1_000);
   });
 

@@ -170,7 +170,7 @@ export class GrpcServer extends Server {
   ): boolean {
     const isRaw = (codec[1] as unknown) === passThrough;
     const admitted = isRaw ? handler : admitHandler(this.admission, path, handler as Handler);
-    return this.registerAdmitted(path, admitted as typeof handler, ...codec);
+    return this.registerAdmitted(path, admitted, ...codec);
   }
 
   /** Like `register`, for a handler that applies the admission itself. */

@@ -156,9 +156,15 @@ function live(world: World): void {
     client.calling = false;
   for (const watcher of watchers) watcher.readNow();
   let looks = 0;
-  const isDone = (): boolean => ++looks % 16 === 0 && isSettled(world);
+  let starvedAt = -Infinity;
+  const isDone = (): boolean => {
+    if (++looks % 16 !== 0) return false;
+    if (spikesMayStarveContender(world)) starvedAt = world.now;
+    return isSettled(world);
+  };
   let done = runUntil(world, isDone);
-  if (!done && spikesMayStarveContender(world)) {
+  // The last writes of a contender that has only just won must still reach all nodes.
+  if (!done && world.now < starvedAt + DELIVERED_WITHIN_MS) {
     world.trace.say(world.now, 'world', 'the spikes of the delay end');
     world.network.endSpikes();
     done = runUntil(world, isDone);

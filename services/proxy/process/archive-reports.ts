@@ -8,7 +8,7 @@ import type {
   ArchiveStatus,
 } from '../../../proto/generated/relevo/v1/admin.js';
 import type { Metrics } from '../../../runtime/telemetry/index.js';
-import { openCall, toGrpcError } from '../api/grpc/server.js';
+import { adaptUnaryHandler } from '../api/grpc/server.js';
 import type { BackendServices } from '../backends/backend.js';
 
 export class ArchiveReports {
@@ -22,19 +22,13 @@ export class ArchiveReports {
 
   createService(checkRoot: BackendServices['checkRoot']): ArchiveServer {
     return {
-      report: (call, respond) => {
-        const accept = async (): Promise<void> => {
-          // A false report would silence the alert.
-          await checkRoot('report archive', openCall(call));
-          const { isCurrent, hasGap } = call.request;
-          const timeMs = isCurrent || this.#last === null ? Date.now() : this.#last.timeMs;
-          this.#last = { timeMs, isCurrent, hasGap };
-        };
-        accept().then(
-          () => respond(null, {}),
-          (error: unknown) => respond(toGrpcError(error)),
-        );
-      },
+      report: adaptUnaryHandler(async ({ isCurrent, hasGap }, call) => {
+        // A false report would silence the alert.
+        await checkRoot('report archive', call);
+        const timeMs = isCurrent || this.#last === null ? Date.now() : this.#last.timeMs;
+        this.#last = { timeMs, isCurrent, hasGap };
+        return {};
+      }),
     };
   }
 

@@ -4,7 +4,7 @@
  * unread.
  */
 import type {
-  sendUnaryData,
+  handleUnaryCall,
   ServerDuplexStream,
   ServerUnaryCall,
   UntypedHandleCall,
@@ -14,14 +14,10 @@ import type { AdmittedEndpoints } from '../limits/admitted-endpoints.js';
 import { grpcStatus, unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
 import { StreamingCall } from '../../../../runtime/rpc/http2/server-call.js';
 import { callerOf } from '../../../../runtime/rpc/caller.js';
-import {
-  asBuffer,
-  type EncodedMessage,
-} from '../../../../runtime/rpc/transport/encoded-message.js';
+import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
 import { RefusedCall } from '../cut-off-calls.js';
 import type { Endpoint } from '../dispatch.js';
 import { toApiFailure } from '../errors.js';
-import type { UnaryHandler } from '../handler.js';
 import { API_VERSION, HAS_LEADER, OpenCall, REQUEST_ID } from '../open-call.js';
 import { readRequests, adaptResponses } from '../streams.js';
 
@@ -73,15 +69,19 @@ export function toGrpcError(error: unknown): UnaryError {
   return { ...unaryError(failure), code: grpcStatus(failure.status) };
 }
 
-function adaptUnaryHandler(handle: UnaryHandler) {
-  return (grpc: UnaryCall, respond: sendUnaryData<EncodedMessage>): void => {
+/** Makes a gRPC handler from an asynchronous function. `toError` converts whatever that throws. */
+export function adaptUnaryHandler<Request, Response>(
+  handle: (request: Request, call: OpenCall) => Promise<Response>,
+  toError = toGrpcError,
+): handleUnaryCall<Request, Response> {
+  return (grpc, respond) => {
     try {
       handle(grpc.request, openCall(grpc)).then(
         (response) => respond(null, response),
-        (error: unknown) => respond(toGrpcError(error)),
+        (error: unknown) => respond(toError(error)),
       );
     } catch (error) {
-      respond(toGrpcError(error));
+      respond(toError(error));
     }
   };
 }

@@ -5,7 +5,7 @@ import { forwardHashKeys } from '../../../../runtime/rpc/admin/hash-keys.js';
 import { unaryError } from '../../../../runtime/rpc/errors.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import { RelevoError } from '../../../client/index.js';
-import { openCall, toGrpcError } from '../../api/grpc/server.js';
+import { adaptUnaryHandler, openCall, toGrpcError } from '../../api/grpc/server.js';
 import type { NodeCluster } from './cluster.js';
 
 /** `identity` is the certificate that the proxy presents to nodes, or null without TLS. */
@@ -25,16 +25,13 @@ export function createAdminService(
       };
       forward().catch((error: unknown) => callback(toAdminError(error)));
     },
-    listMembers: (call, callback) => {
-      const answer = async (): Promise<void> => {
-        const list = await cluster.listMembers(openCall(call));
-        const members = list.members.map((member) => {
-          return { ...member, matchIndex: findNode(member.id)?.state?.lastIndex ?? 0 };
-        });
-        callback(null, { ...list, members, clusterId: view().clusterId });
-      };
-      answer().catch((error: unknown) => callback(toAdminError(error)));
-    },
+    listMembers: adaptUnaryHandler(async (_request, call) => {
+      const list = await cluster.listMembers(call);
+      const members = list.members.map((member) => {
+        return { ...member, matchIndex: findNode(member.id)?.state?.lastIndex ?? 0 };
+      });
+      return { ...list, members, clusterId: view().clusterId };
+    }, toAdminError),
   };
 }
 

@@ -137,7 +137,7 @@ export class NodeCluster implements Cluster {
     });
   }
 
-  /** The list is linearizable, because `relevo member` skips the changes that it shows as done. */
+  /** Reads the committed members, linearizably. The caller needs no login. */
   async listMembers(call: ApiCall): Promise<DescribeMembersResponse> {
     const response = await this.#query(METHODS.DescribeMembers, 'read', call);
     return decode(DescribeMembersResponse, response);

@@ -13,7 +13,7 @@ import type { AdminServer } from '../../../../../proto/generated/relevo/v1/admin
 import { unaryError } from '../../../../../runtime/rpc/errors.js';
 import { RelevoError, transferLeadership } from '../../../../client/index.js';
 import { apiError } from '../../../api/errors.js';
-import { openCall } from '../../../api/grpc/server.js';
+import { adaptUnaryHandler } from '../../../api/grpc/server.js';
 import type { ApiCall } from '../../../api/handler.js';
 import type { ProxyContext } from '../../backend.js';
 import { findCode } from '../core/library/error-codes.js';
@@ -34,18 +34,18 @@ export class ClusterMethods {
     return {
       cluster: (_call, respond) => respond(null, clusterView()),
       hashKeys: (_call, respond) => respond(unaryError(apiError('invalid', ONLY_ETCD))),
-      listMembers: (call, respond) => {
-        const answer = async (): Promise<void> => {
-          const list = await this.#api.call('MemberList', {}, openCall(call));
+      listMembers: adaptUnaryHandler(
+        async (_request, call) => {
+          const list = await this.#api.call('MemberList', {}, call);
           const members = list.members.map((member) => {
             const { name, peerURLs, isLearner: learner } = member;
             return { id: shortId(member), name, address: peerURLs.join(), learner, matchIndex: 0 };
           });
           const { clusterId } = this.#etcd;
-          respond(null, { clusterId, members, lastIndex: 0, firstVoters: [], nextId: 0 });
-        };
-        answer().catch((error: unknown) => respond(unaryError(withOwnCode(error))));
-      },
+          return { clusterId, members, lastIndex: 0, firstVoters: [], nextId: 0 };
+        },
+        (error) => unaryError(withOwnCode(error)),
+      ),
     };
   }
 

@@ -35,3 +35,6 @@ export const RENEWED_LEASES_MAX = 500;
 
 /** The most revisions in one request of `DescribeRevisions`. */
 export const DESCRIBED_REVISIONS_MAX = 500;
+
+/** The most fields and filters in the request for a watch, which a proxy keeps decoded. A normal one has about ten. */
+export const WATCH_PARTS_MAX = 1_024;

@@ -83,3 +83,9 @@ test('a put cannot attach its key to the lease of a proxy', () => {
   const txn = encode(TxnRequest, { failure: [{ requestTxn: { success: [{ requestPut }] } }] });
   expect(() => hideReservedKeys('Txn', txn)).toThrow('reserved');
 });
+
+test('a watch with thousands of filters is refused, because each would stay in memory', () => {
+  const filters = Array.from({ length: 2_000 }, () => 0 as const);
+  const request = encode(WatchRequest, { createRequest: { key: 'a', filters } });
+  expect(() => hideReservedKeys('Watch', request)).toThrow(MalformedMessage);
+});

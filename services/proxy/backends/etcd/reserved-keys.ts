@@ -7,6 +7,7 @@
  */
 import type { MethodName } from '../../../../core/api/methods.js';
 import { isReservedLease, RECORDS_PREFIX } from '../../../../core/api/reserved.js';
+import { WATCH_PARTS_MAX } from '../../../../core/api/sizes.js';
 import {
   decodeViews,
   encode,
@@ -93,7 +94,7 @@ function sanitizeOperation(operation: Operation): Operation {
 }
 
 function sanitizeWatch(request: Uint8Array): Uint8Array {
-  const { createRequest } = decodeViews(WatchRequest, request);
+  const { createRequest } = decodeViews(WatchRequest, request, WATCH_PARTS_MAX);
   if (createRequest === undefined || !checkNeedsTruncation(createRequest)) return request;
   return encode(WatchRequest, { createRequest: { ...createRequest, rangeEnd: RECORDS } });
 }

@@ -6,6 +6,7 @@
  * watch's *position* names a revision that it has seen, so that the back end can detect a wiped or restored cluster.
  * Source: etcd's API guarantees, and server/etcdserver/api/v3rpc/watch.go.
  */
+import { WATCH_PARTS_MAX } from '../../../../../core/api/sizes.js';
 import { NO_BYTES } from '../../../../../core/session/frames.js';
 import { decode, encode, type Int64 } from '../../../../../core/protobuf/index.js';
 import {
@@ -55,8 +56,6 @@ export interface WatchDependencies {
 const REQUESTS_WHILE_FULL_MAX = 32;
 /** Further requests wait in the connection while this many are not answered. */
 const UNANSWERED_MAX = 256;
-/** The decoder accepts this many fields and filters in a request. A normal one has about ten. */
-const REQUEST_PARTS_MAX = 1_024;
 const COMPACTED_IDS_MAX = 1_024;
 /** How long a watch pauses if the proxy has no memory for its events. */
 const PAUSE_MS = 250;
@@ -156,7 +155,7 @@ export class WatchStream implements CallMachine {
   #dispatch(event: CallEvent, now: number): void {
     switch (event.type) {
       case 'request':
-        this.#receiveRequest(decode(WatchRequest, event.message, REQUEST_PARTS_MAX));
+        this.#receiveRequest(decode(WatchRequest, event.message, WATCH_PARTS_MAX));
         return;
       case 'message':
       case 'result':

@@ -51,6 +51,7 @@ export function answerStream<Item>(
     },
     {
       role: 'server',
+      defersWrites: !isFastPath,
       sendStatus: (reason) => (reason === null ? call.end() : call.emit('error', reason)),
     },
   );

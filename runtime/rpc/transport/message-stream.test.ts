@@ -1,6 +1,6 @@
 import { jest } from '@jest/globals';
 import { ConnectTimeout } from '../../../core/failure-detector/connect-timeout.js';
-import { MessageStream } from './message-stream.js';
+import { MessageStream, type StreamOwner } from './message-stream.js';
 
 const ignore = (): void => undefined;
 afterEach(() => void jest.useRealTimers());
@@ -34,4 +34,30 @@ test('a pause of this process does not end the handshake', async () => {
   await laterTimer;
   expect(stream.isOver).toBe(false);
   stream.close();
+});
+
+test('messages do not queue up in a transport that needs three turns for each', async () => {
+  const queue: (() => void)[] = [];
+  const sent: number[] = [];
+  const call = {
+    write: (_: unknown, done: () => void) => queue.push(done),
+    pause: ignore,
+    resume: ignore,
+  };
+  const owner: StreamOwner<number> = {
+    encode: (items, push) => push(Buffer.alloc(sent.push(...items))),
+    received: ignore,
+    ended: ignore,
+  };
+  const side = { role: 'server', defersWrites: true, sendStatus: ignore } as const;
+  const stream = new MessageStream(call, 'ada:1', new ConnectTimeout(60_000), owner, side);
+  const turns = Array.from({ length: 90 }, (_, at) => at);
+  for (const turn of turns) {
+    stream.sendOne(turn);
+    await new Promise(setImmediate);
+    if (turn % 3 === 2) queue.shift()?.();
+  }
+  stream.end();
+  expect(queue.length).toBeLessThanOrEqual(2);
+  expect(sent).toEqual(turns);
 });

@@ -16,18 +16,20 @@ interface UnderlyingCall {
   resume(): void;
 }
 
-type Side =
+type Side = {
+  /** True if written messages reach the socket only after the I/O events of this turn, as with `node:http2`. */
+  readonly defersWrites: boolean;
+} & (
   | {
       readonly role: 'client';
-      /** True if written messages reach the socket only after the I/O events of this turn, as with `node:http2`. */
-      readonly defersWrites: boolean;
       disconnect(): void;
     }
   | {
       readonly role: 'server';
       /** Ends the call with this status, or with OK for null. The client then closes the connection. */
       sendStatus(reason: EndReason | null): void;
-    };
+    }
+);
 
 /** Why a stream is ended: a gRPC status, and a sentence with the cause and the remedy. */
 export interface EndReason {
@@ -55,6 +57,7 @@ export interface StreamOwner<Item> {
 /** How many bytes the transport may hold. Further messages wait here, where they can still be dropped. */
 const IN_FLIGHT_BYTES_MAX = 4 * 1024 * 1024;
 
+const BATCH_TURNS_MAX = 4;
 const PROGRESS_INTERVAL_MS = 20;
 
 /** The handshake counts ticks, so a long pause of this process is only one tick. */
@@ -268,7 +271,15 @@ export class MessageStream<Item> {
     else setImmediate(this.#runScheduledFlush);
   }
 
-  readonly #runScheduledFlush = (): void => {
+  /**
+   * grpc-js needs two turns for each message of a stream. If a busy process gave it one in every turn, they would queue
+   * up for seconds. So a batch waits for the message before it, but only for some turns, because it is not counted yet.
+   */
+  readonly #runScheduledFlush = (waitedTurns = 0): void => {
+    if (this.#side.defersWrites && this.#inFlightBytes > 0 && waitedTurns < BATCH_TURNS_MAX) {
+      setImmediate(this.#runScheduledFlush, waitedTurns + 1);
+      return;
+    }
     this.#isFlushScheduled = false;
     this.flush();
   };

@@ -235,11 +235,13 @@ export class ClientMemory {
 
   #resize(entry: Entry, bytes: number): void {
     const isGrowth = bytes > entry.bytes;
+    // The end of a wait frees nothing, and lets only the next one of its own queue go on.
+    const queuesMax = entry.bytes === 0 ? 1 : QUEUES_SCANNED_MAX;
     const ownQueue = entry.accounts?.[2].queues[entry.use];
     if (entry.isReleased) this.#dequeue(entry);
     this.#record(entry, bytes, entry.grantedBytes > 0 ? bytes : 0);
     if (isGrowth) this.#evictDownTo(this.bytesMax);
-    else this.#grantWaiting(QUEUES_SCANNED_MAX, ownQueue);
+    else this.#grantWaiting(queuesMax, ownQueue);
   }
 
   #enqueue(entry: Entry, waiter: Entry['waiter']): void {

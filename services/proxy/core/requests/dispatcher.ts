@@ -29,6 +29,8 @@ import { classifyRequest, type RequestType } from './request-type.js';
 
 /** A timeout may be late by this time, so that one sweep over all requests finds many of them. */
 const SWEEP_INTERVAL_MS_MIN = 10;
+/** With very many requests, sweeps are rarer, so that they leave time for other work. */
+const SWEPT_PER_MS_MAX = 200;
 /** A read request is copied if its receive buffer is larger than this, the size of one chunk from a socket. */
 const PINNED_BYTES_MAX = 64 * 1024;
 
@@ -203,7 +205,7 @@ export class Dispatcher {
     const node =
       type === 'write' ? writes.pickNode() : reads.pickNode(skipsLeader ? 'stale' : type);
     if (node === null) return 'all-wait';
-    return node.requests.admits(pending) ? node : 'flow-waits';
+    return node.requests.admits(pending, now) ? node : 'flow-waits';
   }
 
   #send(pending: PendingRequest, node: TrackedNode, now: number): void {
@@ -356,7 +358,9 @@ export class Dispatcher {
         requests.withdraw(pending);
       }
     }
-    this.#sweepAt = Math.max(nextExpiry, now + SWEEP_INTERVAL_MS_MIN);
+    const isDone = count <= this.#config.queueRequestsAtOnce;
+    const restMs = isDone ? this.#duties.queue.length / SWEPT_PER_MS_MAX : 0;
+    this.#sweepAt = Math.max(nextExpiry, now + Math.max(SWEEP_INTERVAL_MS_MIN, restMs));
   }
 
   /** QUEUE_TIMEOUT is for outages. A request that only waits for its turn may use all of its own timeout. */

@@ -55,8 +55,8 @@ export class InFlightRequests implements AssignedNode {
   }
 
   /** Whether the request is within its client's share of this node. */
-  admits(pending: PendingRequest): boolean {
-    return this.#window.admits(pending);
+  admits(pending: PendingRequest, now: number): boolean {
+    return this.#window.admits(pending, now);
   }
 
   /** Starts a new attempt. It joins the node's batch, which the router sends at the end of the event. */

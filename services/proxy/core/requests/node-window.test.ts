@@ -1,5 +1,6 @@
 import { Outcome, RequestKind, type Request } from '../../../../core/session/frames.js';
 import { Bench, read, write } from '../../testing/bench.js';
+import { FLOW_REQUESTS_MIN, LINE_LENGTH_MAX } from './node-window.js';
 
 const MIB = 2 ** 20;
 /** The connection that carries the requests of all clients of the API. */
@@ -74,4 +75,14 @@ test('a write waits for a busy leader until its own timeout, and not only for QU
   expect(bench.takeAnswers(API)).toEqual([]);
   bench.passWithHeartbeats(200);
   expect(bench.takeAnswers(API)).toHaveLength(20);
+});
+
+test('an address has a long line at a node only while it is alone there', () => {
+  const reads = { kind: RequestKind.read };
+  expect(start().send('a:1', reads, 1_000)).toBe(1_000);
+  const { send } = start();
+  send('b:1', reads);
+  expect(send('a:1', reads, 1_000)).toBe(LINE_LENGTH_MAX);
+  expect(send('a:2', reads, 1_000)).toBe(FLOW_REQUESTS_MIN);
+  expect(send('b:1', reads, 100)).toBe(100);
 });

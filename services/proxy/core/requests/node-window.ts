@@ -2,6 +2,9 @@
  * Shares the *window* of one node among the clients: the bytes of unanswered requests that the node allows this proxy.
  * Requests may stay there for long, for example while the leader throttles writes. So each request must leave a part
  * of the window free, which grows with what its client has already sent. A client that sends little always finds room.
+ *
+ * All clients also share one stream to the node, and the node's queue. So while several addresses use the node, each
+ * has only a short line of requests there. The rest wait in the proxy, where others can pass them.
  */
 import { RequestKind } from '../../../../core/session/frames.js';
 import type { PendingRequest } from './pending-request.js';
@@ -18,23 +21,34 @@ const LONG_LOGIN_RESERVE = 7 / 8;
 /** These fractions of what an address and a busy flow have sent must stay free too. */
 const ADDRESS_RESERVE = 1 / 2;
 const FLOW_RESERVE = 1 / 8;
+/** The line of one address, in requests. A flow may always have a few, so that busy neighbours do not stop it. */
+export const LINE_LENGTH_MAX = 256;
+export const FLOW_REQUESTS_MIN = 4;
+/** The node counts as shared for this time after requests from two addresses. */
+const SHARED_MS = 10_000;
 
 export class NodeWindow {
   readonly #bytesMax: number;
-  readonly #bytesByAddress = new Map<string | undefined, number>();
+  readonly #lines = new Map<string | undefined, { length: number; bytes: number }>();
   #bytes = 0;
+  #lastAddress: string | undefined;
+  #sharedUntil = -Infinity;
 
   /** `bytesMax` comes from the node's `Welcome`. With 0, there is no limit. */
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
 
-  admits(pending: PendingRequest): boolean {
+  admits(pending: PendingRequest, now: number): boolean {
+    if (now < this.#sharedUntil && pending.flow.sent >= FLOW_REQUESTS_MIN) {
+      const line = this.#lines.get(pending.request.caller?.address);
+      if ((line?.length ?? 0) >= LINE_LENGTH_MAX) return false;
+    }
     return this.#bytes === 0 || this.#bytesMax - this.#bytes > this.#reserveFor(pending);
   }
 
   /** Counts a request that was sent (1), or that no longer waits for the node (-1). */
-  count({ request, flow, bytes }: PendingRequest, change: 1 | -1): void {
+  count({ request, flow, bytes, sentAt }: PendingRequest, change: 1 | -1): void {
     flow.sent += change;
     flow.sentBytes += change * bytes;
     const largest = this.#bytesMax * REQUEST_FRACTION_MAX;
@@ -43,9 +57,15 @@ export class NodeWindow {
     // Anybody can send logins, so they must not use up the share of the users at the same address.
     if (request.kind === RequestKind.login) return;
     const address = request.caller?.address;
-    const addressBytes = (this.#bytesByAddress.get(address) ?? 0) + growth;
-    if (addressBytes > 0) this.#bytesByAddress.set(address, addressBytes);
-    else this.#bytesByAddress.delete(address);
+    const line = this.#lines.get(address) ?? { length: 0, bytes: 0 };
+    if (line.length === 0) this.#lines.set(address, line);
+    line.length += change;
+    line.bytes += growth;
+    if (line.length === 0) this.#lines.delete(address);
+    // The proxy's own requests have no address.
+    if (change < 0 || address === undefined || address === this.#lastAddress) return;
+    if (this.#lastAddress !== undefined) this.#sharedUntil = sentAt + SHARED_MS;
+    this.#lastAddress = address;
   }
 
   #reserveFor({ request, flow, bytes }: PendingRequest): number {
@@ -53,7 +73,7 @@ export class NodeWindow {
     if (request.kind === RequestKind.login) {
       return this.#bytesMax * (bytes > REQUEST_BYTES_MIN ? LONG_LOGIN_RESERVE : BUSY_RESERVE);
     }
-    const reserve = (this.#bytesByAddress.get(request.caller?.address) ?? 0) * ADDRESS_RESERVE;
+    const reserve = (this.#lines.get(request.caller?.address)?.bytes ?? 0) * ADDRESS_RESERVE;
     const flowBytes = Math.max(flow.sentBytes, flow.sent * REQUEST_BYTES_MIN);
     if (flowBytes + bytes <= this.#bytesMax * LIGHT_FRACTION_MAX) return reserve;
     return reserve + flowBytes * FLOW_RESERVE + this.#bytesMax * BUSY_RESERVE;

@@ -30,6 +30,7 @@ class Server {
     {
       areUsersOff: () => this.areUsersOff,
       after: (ms, run) => this.#timers.add(this.now + ms, run),
+      rest: (done) => done(),
       verify: ({ token }, done) => {
         this.checks += 1;
         this.#timers.add(this.now + CHECK_MS, () =>
@@ -235,12 +236,24 @@ describe('frames that are counted', () => {
     ['pings', { kind: RequestKind.ping }],
     ['unknown kinds', { kind: 99 }],
     ['repeated ids', { id: 1 }],
-  ])('a flood of %s closes the connection, and none is passed on', (_, fields) => {
+  ])('a flood of %s closes the connection, and only its beginning is passed on', (_, fields) => {
     const client = server.connect(USER);
     client.send(1, { kind: RequestKind.watch });
     client.answer(true);
     client.send(2_000, fields);
-    expect([client.abuses.length, client.admitted.length]).toEqual([1, 0]);
+    expect(client.abuses).toHaveLength(1);
+    expect(client.admitted.length).toBeLessThan(1_000);
+  });
+
+  test('a long life does not allow a flood', () => {
+    const client = server.connect(USER);
+    server.areUsersOff = true;
+    for (let round = 0; round < 50; round++) {
+      client.send(1_000);
+      client.answer();
+    }
+    client.send(40_000, { kind: RequestKind.cancel });
+    expect(client.abuses).toHaveLength(1);
   });
 
   test('a client may ask 5,000 watches for progress, and cancel them after their end', () => {

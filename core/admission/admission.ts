@@ -2,8 +2,8 @@
  * The one admission of a process. Every request of a client passes it before a handler decodes the payload, on every
  * transport (docs/decisions/admission.md). `checkSize` limits a request, and `enter` decides when it may go on.
  *
- * A caller with a verified login goes on at once. All other callers divide one small *share*. A request holds its part
- * of the share until its answer, and for a second after that. So the share limits both what these callers have in the
+ * A caller with a verified login waits only for its turn (turns.ts). All others divide one small *share*. A request holds
+ * its part until its answer, and for a second after that. So the share limits both what these callers have in the
  * queues behind it, and their rate. When a request must wait for the share, the login of its caller is checked.
  *
  * Admission grants no right. The replica, or etcd, still checks each request.
@@ -15,6 +15,7 @@ import { ClientMemory, type Reservation } from '../memory/client-memory.js';
 import { MalformedMessage } from '../protobuf/index.js';
 import type { Caller } from '../session/frames.js';
 import { decodedBytes, requestShape, TooComplex, UNCHECKED_BYTES_MAX } from './message-cost.js';
+import { CALL_COST, costOf, Turns } from './turns.js';
 
 declare const admitted: unique symbol;
 
@@ -35,6 +36,8 @@ export interface Logins {
 
 export interface AdmissionPorts extends Logins {
   after(ms: number, run: () => void): void;
+  /** Calls `done` after several turns of the event loop. */
+  rest(done: () => void): void;
 }
 
 export interface AdmissionConfig {
@@ -46,7 +49,7 @@ export interface AdmissionConfig {
   readonly shareBytes?: number;
 }
 
-/** A request of a caller that is not verified. It gets at most one of the two calls, perhaps during `enter`. */
+/** A request that may have to wait. It gets at most one of the two calls, perhaps during `enter`. */
 export interface Applicant {
   readonly caller: Caller;
   /** The gRPC method whose request `payload` is. The payload must have passed `checkSize`. */
@@ -92,11 +95,14 @@ interface Line {
 export class Admission {
   /** The length of the largest request, in bytes. */
   readonly bytesMax: number;
+  readonly turns: Turns;
   readonly #ports: AdmissionPorts;
   readonly #share: ClientMemory;
   readonly #waitingMemory: ClientMemory;
   readonly #lines = new Map<string, Line>();
   readonly #running = new Map<Applicant, Ticket>();
+  /** The calls that wait for their turn, each with the function that ends its wait. */
+  readonly #awaitingTurn = new Map<Applicant, () => void>();
   readonly #verified = new Map<string, { isUsed: boolean }>();
   /** The checks in progress by login, each with the callbacks of the connections that wait for it. */
   readonly #checks = new Map<string, ((isValid: boolean) => void)[]>();
@@ -106,6 +112,7 @@ export class Admission {
   constructor(config: AdmissionConfig, ports: AdmissionPorts) {
     this.bytesMax = receivedBytesMax(config.requestBytesMax);
     this.#ports = ports;
+    this.turns = new Turns((done) => ports.rest(done));
     this.#share = new ClientMemory(config.shareBytes ?? SHARE_BYTES);
     this.#waitingMemory = new ClientMemory(config.poolBytes * WAITING_FRACTION);
   }
@@ -133,6 +140,28 @@ export class Admission {
     const login = this.#verified.get(loginOf(caller));
     if (login !== undefined) login.isUsed = true;
     return login !== undefined;
+  }
+
+  /** Returns true if a call of gRPC or HTTP, or one message of it, may go on at once. Otherwise call `enterCall`. */
+  tryPassCall(caller: Caller, payload: Uint8Array): boolean {
+    return (
+      this.isVerified(caller) &&
+      this.turns.tryTake(caller.address ?? '', CALL_COST + costOf(payload))
+    );
+  }
+
+  enterCall(applicant: Applicant): void {
+    const { caller, payload } = applicant;
+    if (!this.isVerified(caller)) {
+      this.enter(applicant);
+      return;
+    }
+    const cost = CALL_COST + costOf(payload);
+    const endWait = this.turns.wait(caller.address ?? '', connectionOf(caller), cost, () => {
+      this.#awaitingTurn.delete(applicant);
+      applicant.admit();
+    });
+    this.#awaitingTurn.set(applicant, endWait);
   }
 
   /** Admits a request when the share has room, or its login is verified. Those of one connection keep their order. */
@@ -172,6 +201,8 @@ export class Admission {
       this.#ports.after((HOLD_MS * cost) / share.bytes, () => share.release());
       return;
     }
+    this.#awaitingTurn.get(applicant)?.();
+    this.#awaitingTurn.delete(applicant);
     this.#stopWaiting(applicant)?.share.release();
   }
 

@@ -17,6 +17,7 @@ import {
   type Request,
 } from '../session/frames.js';
 import { asAdmitted, type Admission, type Admitted, type Applicant } from './admission.js';
+import { costOf, ROUND_COST } from './turns.js';
 
 export interface SessionAdmissionPorts {
   /** Passes frames on. Their replies must come to `onReplies`. */
@@ -25,6 +26,8 @@ export interface SessionAdmissionPorts {
   refuse(reply: Reply): void;
   /** Closes the connection, and with it this admission. */
   onAbuse(reason: string): void;
+  /** `hasDeferred` has become false. */
+  onCaughtUp?(): void;
 }
 
 export interface SessionSender {
@@ -36,9 +39,13 @@ export interface SessionSender {
 
 /** Each request and each message explains a credit and a cancellation, which may cross the end of the call. */
 const FRAMES_PER_MESSAGE = 2;
+/** Calls that have ended explain at most this many, so that a client cannot save up for a flood. */
+const SAVED_FRAMES_MAX = 32_768;
 /** The frames that need no explanation, such as pings. */
 const FRAME_BURST = 1_000;
 const FRAMES_PER_SECOND = 100;
+/** A message is handled in parts of this cost, so that the connections of an address take turns within a round. */
+const PART_COST = ROUND_COST / 4;
 const ABUSE =
   'too many credits, cancellations, pings or invalid frames; send them only for open calls';
 const KINDS: ReadonlySet<number> = new Set(Object.values(RequestKind));
@@ -55,7 +62,10 @@ export class SessionAdmission {
   readonly #waiting = new Set<number>();
   readonly #unexplainedFrames: TokenBucket;
   #explainedFrames = 0;
-  /** The frames that `receive` will pass on together. It is null outside that method. */
+  /** The frames that wait for their turn, and the function that ends this wait. */
+  #deferred: readonly Request[] = [];
+  #endWait: (() => void) | null = null;
+  /** The frames that `#handle` will pass on together. It is null outside that method. */
   #batch: Request[] | null = null;
 
   /** Times are ms, from any monotonic clock. */
@@ -80,6 +90,11 @@ export class SessionAdmission {
     return this.#waiting.size > 0;
   }
 
+  /** Whether a part of a message waits for its turn. The transport must read no more meanwhile. */
+  get hasDeferred(): boolean {
+    return this.#deferred.length > 0;
+  }
+
   /** A message with more credits, cancellations and pings for earlier calls is certainly an abuse. */
   get controlFramesMax(): number {
     return this.#sender.isProxy
@@ -89,6 +104,38 @@ export class SessionAdmission {
 
   /** Takes the frames of one message. Their callers must be what the connection proves. */
   receive(frames: readonly Request[], now: number): void {
+    if (this.#sender.isProxy) this.#handle(frames, now);
+    else if (this.hasDeferred) this.#deferred = this.#deferred.concat(frames);
+    else {
+      this.#deferred = frames;
+      this.#takeTurns(now);
+    }
+  }
+
+  #takeTurns(now: number): void {
+    const { turns } = this.#admission;
+    while (this.hasDeferred) {
+      const address = this.#deferred[0]?.caller?.address ?? '';
+      const { length, cost } = firstPartOf(this.#deferred);
+      if (!turns.tryTake(address, cost)) {
+        this.#endWait = turns.wait(address, this.#sender.connection, cost, () => {
+          this.#handlePart(length, now);
+          this.#takeTurns(now);
+          if (!this.hasDeferred) this.#ports.onCaughtUp?.();
+        });
+        return;
+      }
+      this.#handlePart(length, now);
+    }
+  }
+
+  #handlePart(length: number, now: number): void {
+    const part = this.#deferred.slice(0, length);
+    this.#deferred = this.#deferred.slice(length);
+    this.#handle(part, now);
+  }
+
+  #handle(frames: readonly Request[], now: number): void {
     const batch: Request[] = (this.#batch = []);
     let steered: Set<number> | undefined;
     for (const frame of frames) {
@@ -98,6 +145,7 @@ export class SessionAdmission {
       if (isUseful || this.#sender.isProxy) continue;
       if (this.#explainedFrames > 0) this.#explainedFrames -= 1;
       else if (!this.#unexplainedFrames.tryTake(now)) {
+        this.#deferred = [];
         this.#ports.onAbuse(ABUSE);
         return;
       }
@@ -112,11 +160,13 @@ export class SessionAdmission {
         this.#markAnswered(id);
         if (more) this.#streaming.add(id);
       } else if (!more) this.#streaming.delete(id);
-      if (more) this.#explainedFrames += FRAMES_PER_MESSAGE;
+      if (more) this.#explainFrames();
     }
   }
 
   close(): void {
+    this.#deferred = [];
+    this.#endWait?.();
     this.#waiting.clear();
     for (const id of this.#applicants.keys()) this.#markAnswered(id);
   }
@@ -181,9 +231,15 @@ export class SessionAdmission {
   }
 
   #pass(frame: Request): void {
-    if (countsTowardRequestsMax(frame.kind)) this.#explainedFrames += FRAMES_PER_MESSAGE;
+    if (countsTowardRequestsMax(frame.kind)) this.#explainFrames();
     if (this.#batch === null) this.#ports.admit(asAdmitted([frame]));
     else this.#batch.push(frame);
+  }
+
+  #explainFrames(): void {
+    const openCount = this.#unanswered.size + this.#streaming.size;
+    if (this.#explainedFrames < SAVED_FRAMES_MAX + openCount * FRAMES_PER_MESSAGE)
+      this.#explainedFrames += FRAMES_PER_MESSAGE;
   }
 
   #endWaiting(reply: Reply): void {
@@ -199,6 +255,16 @@ export class SessionAdmission {
     this.#applicants.delete(id);
     this.#admission.leave(applicant);
   }
+}
+
+function firstPartOf(frames: readonly Request[]): { length: number; cost: number } {
+  const part = { length: 0, cost: 0 };
+  for (const { payload } of frames) {
+    if (part.cost >= PART_COST) break;
+    part.length += 1;
+    part.cost += costOf(payload);
+  }
+  return part;
 }
 
 /** Returns the gRPC method as which the payload will be decoded, or '' if there is none. */

@@ -13,11 +13,12 @@ interface Host extends AdmissionPorts {
   send(connection: number, replies: readonly Reply[]): void;
 }
 
-/** The ports for a cluster without users. */
+/** The ports for a cluster without users, in which no request waits. */
 export const WITHOUT_USERS: AdmissionPorts = {
   areUsersOff: () => true,
   verify: () => undefined,
   after: () => undefined,
+  rest: (done) => done(),
 };
 
 export class AdmittedStreams {

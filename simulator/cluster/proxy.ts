@@ -142,6 +142,7 @@ export class SimulatedProxy extends Process {
           },
         ),
       after: (ms, run) => this.after(ms, run),
+      rest: (done) => this.after(0, done),
       admit: (connection, requests) =>
         this.handle({ type: 'client-requests', connection, requests }),
       send: (connection, replies) =>

@@ -24,7 +24,7 @@ interface BaseCall {
 /** Each gRPC message begins with a compression flag and its length. */
 const PREFIX_BYTES = 5;
 /** grpc-js keeps each frame until its message is complete. This is a generous estimate for the objects of one frame. */
-const FRAME_OVERHEAD_BYTES = 1_024;
+export const FRAME_OVERHEAD_BYTES = 1_024;
 /** A frame keeps the socket's whole read buffer alive. Frames below this size are copied, so that the buffer can be freed. */
 const VIEW_BYTES_MIN = 16 * 1024 - PREFIX_BYTES;
 /** The stream that a handler reads buffers this many messages, as every stream of objects in Node.js does. */

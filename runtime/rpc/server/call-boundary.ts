@@ -55,7 +55,7 @@ export function admitHandler(admission: Admission, path: string, handle: Handler
   return (object, respond) => {
     const call = object as ServerDuplexStream<unknown, unknown>;
     const caller = callerOf(call);
-    if (admission.isVerified(caller)) return handle(call, respond);
+    if (admission.tryPassCall(caller, NO_BYTES)) return handle(call, respond);
     const isStream = 'write' in object;
     const refuse = (message: string): void => {
       const failure = unaryError({ code: 'overloaded', outcome: 'not-done', message });
@@ -67,7 +67,7 @@ export function admitHandler(admission: Admission, path: string, handle: Handler
       const applicant: Applicant = { caller, path, payload: NO_BYTES, admit, refuse };
       // gRPC emits this event at the end of every call.
       call.on('cancelled', () => admission.leave(applicant));
-      admission.enter(applicant);
+      admission.enterCall(applicant);
     }).then((applicant) => {
       if (isStream || call.cancelled) admission.leave(applicant);
       return call.cancelled ? undefined : handle(call, respond);

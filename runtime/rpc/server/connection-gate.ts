@@ -11,6 +11,7 @@ import {
   type Socket,
 } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import { ROUND_COST, type Turns } from '../../../core/admission/turns.js';
 import {
   admit,
   ConnectionLimit,
@@ -57,9 +58,11 @@ const LINGER_MS = 1_000;
 const BACKLOG = 65_535;
 /** Node and gRPC in Go have the same timeout for a TLS handshake. */
 const HANDSHAKE_TIMEOUT_MS = 120_000;
+const HANDSHAKE_COST = ROUND_COST / 4;
 
 export class ConnectionGate {
   readonly #events: ConnectionGateEvents;
+  readonly #turns: Turns;
   readonly #limit: ConnectionLimit;
   readonly #server: Server;
   readonly #tlsGate: TlsGate | null;
@@ -72,10 +75,12 @@ export class ConnectionGate {
   constructor(
     limits: ConnectionLimits,
     events: ConnectionGateEvents,
+    turns: Turns,
     identity: TlsIdentity | null = null,
     clusterIdentity: TlsIdentity | null = null,
   ) {
     this.#events = events;
+    this.#turns = turns;
     this.#lingeringMax = rejectedMaxFor(limits.connectionsMax);
     this.#limit = new ConnectionLimit(limits);
     const handshake = {
@@ -122,20 +127,28 @@ export class ConnectionGate {
     this.#awaitProtocol(socket, address, detectTls, (received) => {
       socket.pause();
       socket.unshift(received);
-      gate.enter(socket, received, {
-        passed: (secure) => this.#awaitPreface(secure, address, socket),
-        refused: (secure, reason) => {
-          const answer =
-            secure.alpnProtocol === 'h2'
-              ? goAwayBytes(constants.NGHTTP2_INADEQUATE_SECURITY, reason)
-              : http1Refusal(reason);
-          this.#reject(secure, address, reason, answer);
-        },
-        failed: (reason) => {
-          this.#events.connectionRejected(address, reason);
-          socket.destroy();
-        },
-      });
+      const begin = (): void => {
+        if (!socket.destroyed) this.#shakeHands(socket, address, gate, received);
+      };
+      if (this.#turns.tryTake(address, HANDSHAKE_COST)) begin();
+      else socket.once('close', this.#turns.wait(address, 'handshakes', HANDSHAKE_COST, begin));
+    });
+  }
+
+  #shakeHands(socket: Socket, address: string, gate: TlsGate, received: Buffer): void {
+    gate.enter(socket, received, {
+      passed: (secure) => this.#awaitPreface(secure, address, socket),
+      refused: (secure, reason) => {
+        const answer =
+          secure.alpnProtocol === 'h2'
+            ? goAwayBytes(constants.NGHTTP2_INADEQUATE_SECURITY, reason)
+            : http1Refusal(reason);
+        this.#reject(secure, address, reason, answer);
+      },
+      failed: (reason) => {
+        this.#events.connectionRejected(address, reason);
+        socket.destroy();
+      },
     });
   }
 

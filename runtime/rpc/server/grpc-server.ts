@@ -16,12 +16,7 @@ import { sanitizeMetadata } from '../caller.js';
 import { PREFACE } from './protocol-detection.js';
 import { callerInterceptor, errorInterceptor, type Explain } from './interceptors.js';
 import { callerNames, type CertificateNames, type TlsIdentity } from '../../tls/index.js';
-import type {
-  Http2Server,
-  IncomingHttpHeaders,
-  ServerHttp2Session,
-  ServerHttp2Stream,
-} from 'node:http2';
+import type { Http2Server, ServerHttp2Session } from 'node:http2';
 import type { Socket } from 'node:net';
 import { ConnectionGate, type ConnectionGateEvents } from './connection-gate.js';
 import type { ConnectionLimits } from '../limits/connection-limit.js';
@@ -30,8 +25,8 @@ import { SessionGuard } from '../limits/session-guard.js';
 import type { SessionLimits, ServerContext } from '../limits/session-limits.js';
 import { RejectionLog, type RejectionReport } from './rejection-log.js';
 import { admitHandler, guardHandler, type Handler } from './call-boundary.js';
-import { isGrpc } from '../http2/headers.js';
-import { wrapNodeStream, HttpBridge, type HttpExchange } from './http-bridge.js';
+import { guardNewStreams, type StreamSource } from './new-streams.js';
+import { HttpBridge } from './http-bridge.js';
 import { limitInterceptor } from '../limits/limit-interceptor.js';
 import { requestErrors } from '../request-errors.js';
 import { countConnection, peerOf } from '../limits/port-memory.js';
@@ -67,13 +62,13 @@ export interface GrpcServerOptions {
 /** Serves a connection after the HTTP/2 preface, the fixed first bytes of a client, has arrived. */
 type Serve = (socket: Socket, context: ServerContext) => void;
 
-type HttpHandler = (exchange: HttpExchange) => void;
-
 /** A port's own pool fits the largest message of a node, with the overhead of its frames. */
 const OWN_POOL_BYTES = 1.25 * SERVER_MESSAGE_BYTES_MAX;
 const MEMORY_TICK_MS = 1_000;
 /** How long an abusive client has to read the reason, before its connection is closed. */
 const CLOSE_DELAY_MS = 250;
+/** The turns of the event loop between two rounds of the admission. */
+const REST_TURNS = 8;
 const NO_LOGINS: Logins = { areUsersOff: () => true, verify: () => undefined };
 
 export class GrpcServer extends Server {
@@ -89,7 +84,6 @@ export class GrpcServer extends Server {
   readonly #methods = new Map<string, Method>();
   readonly #grpcJsSockets = new Set<Socket>();
   readonly #fastConnections = new Set<ServerConnection>();
-  #acceptedAt = -Infinity;
   /** During a graceful shutdown, this is called when the last connection of the fast path has closed. */
   #onDrained: (() => void) | null = null;
 
@@ -119,7 +113,7 @@ export class GrpcServer extends Server {
     this.requestLimits = requests;
     this.admission = new Admission(
       { requestBytesMax, poolBytes: memory.bytesMax },
-      { ...logins, after: (ms, run) => setTimeout(run, Math.ceil(ms)).unref() },
+      { ...logins, after: (ms, run) => setTimeout(run, Math.ceil(ms)).unref(), rest },
     );
     this.#memoryTimer = setInterval(() => memory.tick(), MEMORY_TICK_MS).unref();
     this.messageBytesMax = http2Limits.messageBytesMax;
@@ -131,10 +125,7 @@ export class GrpcServer extends Server {
       ? this.#createFastPath({ ...limits, ...http2Limits }, services, acceptsForwarded)
       : this.#createGrpcJsPath(limits);
     const events: ConnectionGateEvents = {
-      admitted: (socket) => {
-        this.#acceptedAt = performance.now();
-        countConnection(memory, socket, identity !== null);
-      },
+      admitted: (socket) => countConnection(memory, socket, identity !== null),
       accepted: (socket) => {
         try {
           if (!this.#recordCertificate(socket)) return;
@@ -156,7 +147,13 @@ export class GrpcServer extends Server {
       connectionRejected: (address, reason) => rejectionLog.add(address, reason),
       http1,
     };
-    this.#gate = new ConnectionGate(limits, events, identity, options.clusterIdentity);
+    this.#gate = new ConnectionGate(
+      limits,
+      events,
+      this.admission.turns,
+      identity,
+      options.clusterIdentity,
+    );
   }
 
   /** Closes the connection from `peer` (`host:port`), whose client has broken a rule. */
@@ -226,11 +223,11 @@ export class GrpcServer extends Server {
     // The gate has already handled TLS, so grpc-js needs no credentials.
     const injector = this.createConnectionInjector(ServerCredentials.createInsecure());
     const server = findHttp2Server(this);
-    const httpHandlers = new WeakMap<object, HttpHandler | undefined>();
-    guardNewStreams(server, httpHandlers);
+    const sources = new WeakMap<object, StreamSource>();
+    guardNewStreams(server, sources, this.admission.turns, this.requestLimits.memory);
     return (socket, context) => {
       const guard = (session: ServerHttp2Session) => {
-        httpHandlers.set(session, this.#createHttpHandler(socket));
+        sources.set(session, { peer: peerOf(socket), handleHttp: this.#createHttpHandler(socket) });
         return new SessionGuard(session, socket, limits, context);
       };
       // grpc-js emits `session` before injectConnection returns.
@@ -242,7 +239,7 @@ export class GrpcServer extends Server {
     };
   }
 
-  #createHttpHandler(socket: Socket): HttpHandler | undefined {
+  #createHttpHandler(socket: Socket): StreamSource['handleHttp'] {
     const bridge = this.#bridge;
     return bridge === null ? undefined : (exchange) => bridge.answer(exchange, socket);
   }
@@ -250,11 +247,6 @@ export class GrpcServer extends Server {
   /** Returns the node id in the caller's certificate. `peer` is the `getPeer()` of its call. */
   certifiedNode(peer: string): CertificateNames['nodeId'] {
     return this.#certificateNames.get(peer)?.nodeId ?? null;
-  }
-
-  /** When the last connection was accepted, on the clock of `performance`. */
-  get acceptedAt(): number {
-    return this.#acceptedAt;
   }
 
   /** Number of open connections, including those still in their handshake. */
@@ -302,36 +294,9 @@ export class GrpcServer extends Server {
   }
 }
 
-/**
- * grpc-js refuses an unknown method or content type without checking that the stream is still open. If the caller has reset
- * it in the same packet, that throws, and would end the process. So this passes on only open streams. `httpHandlers` has, for
- * each session, the handler of the requests that are not gRPC.
- */
-function guardNewStreams(
-  server: Http2Server,
-  httpHandlers: WeakMap<object, HttpHandler | undefined>,
-): void {
-  const listeners = server.listeners('stream');
-  server.removeAllListeners('stream');
-  server.on('stream', (stream: ServerHttp2Stream, ...rest: unknown[]) => {
-    stream.on('error', () => undefined);
-    if (stream.closed || stream.destroyed) {
-      stream.destroy();
-      return;
-    }
-    try {
-      const [headers, , rawHeaders] = rest as [IncomingHttpHeaders, number, string[]];
-      // `server` is never a key, so a stream without a session finds no handler.
-      const handleHttp = isGrpc(headers['content-type'])
-        ? undefined
-        : httpHandlers.get(stream.session ?? server);
-      if (handleHttp !== undefined) handleHttp(wrapNodeStream(stream, rawHeaders));
-      else for (const listener of listeners) Reflect.apply(listener, server, [stream, ...rest]);
-    } catch (error) {
-      requestErrors.add('grpc', 'a new stream', error);
-      stream.destroy();
-    }
-  });
+function rest(done: () => void, turns = REST_TURNS): void {
+  if (turns === 0) done();
+  else setImmediate(rest, done, turns - 1);
 }
 
 /** The fast path takes these limits from the options of grpc-js, so that both have the same. */

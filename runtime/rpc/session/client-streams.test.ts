@@ -101,17 +101,20 @@ test('while the process handles no events, one message is counted and the others
   expect((await passed.until((all) => all.length === ids.length)).map(({ id }) => id)).toEqual(ids);
 });
 
-test('the event loop gets a turn between the parts of a message that takes long', async () => {
+test('the event loop gets turns between the parts of a long message, and the next message follows', async () => {
   const steps = new Journal<number | 'turn'>();
   const { session } = await connect(CLIENT, {
-    welcome: () => ({ ...WELCOME, requestsMax: 1_000 }),
-    requests: (_, { length }) => {
-      steps.add(length);
+    welcome: () => ({ ...WELCOME, requestsMax: 8_000 }),
+    requests: (_, all) => {
+      for (const { id } of all) steps.add(id);
       setImmediate(() => steps.add('turn'));
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 15);
     },
   });
-  session.send(Array.from({ length: 600 }, (_, at) => requestOf(at + 1)));
-  const all = await steps.until((each) => each.at(-1) === 'turn' && each.at(-2) !== 256);
-  expect(all).toEqual([256, 'turn', 256, 'turn', 88, 'turn']);
+  const ids = Array.from({ length: 3_000 }, (_, at) => at + 1);
+  session.send(ids.map((id) => requestOf(id)));
+  await steps.until((each) => each.length > 0);
+  session.send([requestOf(3_001)]);
+  const all = await steps.until((each) => each.includes(3_001));
+  expect(all.filter((step) => step !== 'turn')).toEqual([...ids, 3_001]);
+  expect(all.slice(0, 1_100)).toContain('turn');
 });

@@ -26,9 +26,6 @@ const PENDING_FRACTION_MAX = 1 / 4;
 const RESUME_CHECK_INTERVAL_MS = 20;
 /** The estimated memory of a frame that waits, without its bytes. */
 const FRAME_BYTES = 384;
-/** After this much work for clients, the event loop gets a turn. Their addresses then take turns, with this many frames. */
-const TIME_SLICE_MS = 10;
-const FRAMES_PER_TURN = 256;
 /** A stream is read on while less than this waits in the admission, so that its pings and credits arrive. */
 const WAITING_BYTES_MAX = 256 * 1024;
 
@@ -60,9 +57,9 @@ interface ClientStream {
   readonly caller: Caller;
   readonly requestsMax: number;
   readonly admission: SessionAdmission;
-  /** The frames that wait for their turn, or until the process is ready. */
-  deferred: Request[];
-  /** Counts the messages whose frames are deferred, or wait in the admission. */
+  /** The frames that wait until the process is ready. */
+  held: Request[];
+  /** Counts the messages whose frames are held, or wait in the admission. */
   readonly memory: Reservation;
   /** It runs while the stream is paused. */
   resumeTimer: NodeJS.Timeout | null;
@@ -73,11 +70,6 @@ export class ClientStreams {
   readonly #server: GrpcServer;
   readonly #events: ClientEvents;
   readonly #pendingBytesMax: number;
-  /** The streams with deferred frames by their address, in the order of their turns. */
-  readonly #turns = new Map<string, Set<ClientStream>>();
-  #spentMs = 0;
-  #lastTurnAt = 0;
-  #isTurnPlanned = false;
 
   constructor(server: GrpcServer, events: ClientEvents) {
     const { bytesMax } = server.requestLimits.memory;
@@ -105,7 +97,7 @@ export class ClientStreams {
       closed: ({ id }) => {
         const stream = this.#streams.get(id);
         this.#streams.delete(id);
-        stream?.deferred.splice(0);
+        stream?.held.splice(0);
         stream?.admission.close();
         stream?.memory.release();
         events.closed(id);
@@ -123,6 +115,7 @@ export class ClientStreams {
     if (stream === undefined) return;
     stream.connection.send(replies);
     stream.admission.onReplies(replies);
+    if (stream.memory.bytes > 0) queueMicrotask(() => freeMemory(stream));
     if (stream.connection.pendingBytes > this.#pendingBytesMax) this.#pause(stream);
   }
 
@@ -160,12 +153,13 @@ export class ClientStreams {
         }
       },
       refuse: (reply) => connection.sendOne(reply),
+      onCaughtUp: () => this.#resumeBelow(stream, 1),
       onAbuse: (reason) => {
         end(reason);
         server.closeConnection(peer, reason);
       },
     };
-    this.#streams.set(id, {
+    const stream: ClientStream = {
       connection,
       sender,
       caller,
@@ -176,78 +170,39 @@ export class ClientStreams {
         ports,
         performance.now(),
       ),
-      deferred: [],
+      held: [],
       memory: reserveFor(server.requestLimits.memory, peer, 'requests', end),
       resumeTimer: null,
-    });
+    };
+    this.#streams.set(id, stream);
     events.opened?.(id, address);
   }
 
   #receive(stream: ClientStream, frames: Request[], bytes: number): void {
-    const { admission, memory } = stream;
+    const { memory } = stream;
     sanitizeCallers(frames, stream.sender, stream.caller);
-    const isFirst = stream.deferred.length === 0;
-    stream.deferred = isFirst ? frames : stream.deferred.concat(frames);
-    const waitingBytes = memory.bytes + bytes + frames.length * FRAME_BYTES;
-    if (isFirst && this.#events.isReady?.() !== false) {
-      if (stream.sender !== 'client')
-        admission.receive(stream.deferred.splice(0), performance.now());
-      while (stream.deferred.length > 0 && this.#spentMs < TIME_SLICE_MS) this.#admitSome(stream);
-    }
-    if (stream.deferred.length > 0) this.#awaitTurn(stream);
-    memory.resize(stream.deferred.length > 0 || admission.hasWaiting ? waitingBytes : 0);
+    stream.held = stream.held.length === 0 ? frames : stream.held.concat(frames);
+    this.#passHeld(stream);
+    memory.resize(
+      hasWaitingFrames(stream) ? memory.bytes + bytes + frames.length * FRAME_BYTES : 0,
+    );
     // This check comes last, because a client at its limit may still send a ping, which is answered at once.
     if (this.#isBehind(stream, 1)) this.#pause(stream);
   }
 
-  #admitSome({ admission, deferred }: ClientStream): void {
-    const startedAt = performance.now();
-    admission.receive(deferred.splice(0, FRAMES_PER_TURN), startedAt);
-    this.#spentMs += performance.now() - startedAt;
-    if (this.#spentMs >= TIME_SLICE_MS) this.#planTurn();
+  #passHeld({ admission, held }: ClientStream): void {
+    if (held.length > 0 && this.#events.isReady?.() !== false)
+      admission.receive(held.splice(0), performance.now());
   }
-
-  #awaitTurn(stream: ClientStream): void {
-    const address = hostOf(stream.connection.address);
-    this.#turns.set(address, (this.#turns.get(address) ?? new Set<ClientStream>()).add(stream));
-    this.#planTurn();
-  }
-
-  #planTurn(mustRest = false): void {
-    if (this.#isTurnPlanned) return;
-    this.#isTurnPlanned = true;
-    if (mustRest) setTimeout(this.#takeTurns, TIME_SLICE_MS).unref();
-    else setImmediate(this.#takeTurns);
-  }
-
-  readonly #takeTurns = (): void => {
-    const isAccepting = this.#server.acceptedAt > this.#lastTurnAt;
-    this.#lastTurnAt = performance.now();
-    this.#spentMs = 0;
-    // An address that is added again moves to the end, where this loop visits it again.
-    for (const [address, streams] of this.#turns) {
-      if (this.#spentMs >= TIME_SLICE_MS || this.#events.isReady?.() === false) break;
-      const stream = streams.values().next().value as ClientStream;
-      streams.delete(stream);
-      this.#turns.delete(address);
-      if (streams.size > 0) this.#turns.set(address, streams);
-      this.#admitSome(stream);
-      if (stream.deferred.length > 0) this.#awaitTurn(stream);
-      else this.#resumeBelow(stream, 1);
-    }
-    this.#isTurnPlanned = false;
-    // Node accepts only one connection in each turn. While more may wait, it needs many short turns.
-    if (this.#turns.size > 0) this.#planTurn(isAccepting || this.#events.isReady?.() === false);
-    else if (this.#spentMs >= TIME_SLICE_MS) this.#planTurn();
-  };
 
   /** Whether many frames wait, or the stream is above this fraction of one of its limits. */
   #isBehind(
-    { admission, deferred, memory, connection, requestsMax }: ClientStream,
+    { admission, held, memory, connection, requestsMax }: ClientStream,
     fraction: number,
   ): boolean {
     return (
-      deferred.length > 0 ||
+      held.length > 0 ||
+      admission.hasDeferred ||
       (admission.hasWaiting && memory.bytes > WAITING_BYTES_MAX) ||
       admission.unansweredCount > requestsMax * fraction ||
       connection.pendingBytes > this.#pendingBytesMax * fraction
@@ -258,18 +213,26 @@ export class ClientStreams {
   #pause(stream: ClientStream): void {
     if (stream.resumeTimer !== null) return;
     stream.connection.pause();
-    stream.resumeTimer = setInterval(
-      () => this.#resumeBelow(stream, 1 / 2),
-      RESUME_CHECK_INTERVAL_MS,
-    );
+    stream.resumeTimer = setInterval(() => {
+      this.#passHeld(stream);
+      this.#resumeBelow(stream, 1 / 2);
+    }, RESUME_CHECK_INTERVAL_MS);
   }
 
   #resumeBelow(stream: ClientStream, fraction: number): void {
-    const { connection, admission, memory, resumeTimer } = stream;
+    const { connection, resumeTimer } = stream;
     if (resumeTimer === null || (!connection.isOver && this.#isBehind(stream, fraction))) return;
     clearInterval(resumeTimer);
     stream.resumeTimer = null;
-    if (!admission.hasWaiting) memory.resize(0);
+    freeMemory(stream);
     if (!connection.isOver) connection.resume();
   }
+}
+
+const hasWaitingFrames = ({ held, admission }: ClientStream): boolean =>
+  held.length > 0 || admission.hasDeferred || admission.hasWaiting;
+
+/** This may resume other calls, so it must not run during an event of the node or the router. */
+function freeMemory(stream: ClientStream): void {
+  if (!hasWaitingFrames(stream)) stream.memory.resize(0);
 }

@@ -382,6 +382,7 @@ export class SimulatedNode extends Process implements PeersOwner {
         (task) => this.after(0, task),
       ),
       after: (ms, run) => this.after(ms, run),
+      rest: (done) => this.after(0, done),
       admit: (connection, requests, isProxy) =>
         this.step({ type: 'requests', connection, isProxy, requests }),
       send: (connection, replies) => this.sessions.reply(connection, this.repliesOnWire(replies)),

@@ -61,7 +61,7 @@ function runAdmitted<Result>(
     const text = formatTooLarge(payload.length, admission.bytesMax);
     return Promise.reject(statusError(Status.resourceExhausted, text));
   }
-  if (admission.isVerified(caller)) return handle();
+  if (admission.tryPassCall(caller, payload)) return handle();
   if (signal.aborted) return Promise.reject(apiError('cancelled'));
   let leave: () => void;
   return new Promise<void>((admit, reject) => {
@@ -73,7 +73,7 @@ function runAdmitted<Result>(
       admission.leave(applicant);
     };
     signal.addEventListener('abort', cancel);
-    admission.enter(applicant);
+    admission.enterCall(applicant);
   })
     .then(handle)
     .finally(() => leave());

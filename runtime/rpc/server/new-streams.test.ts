@@ -1,0 +1,52 @@
+import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
+import { CALL_COST, ROUND_COST } from '../../../core/admission/turns.js';
+import { GrpcServer } from './grpc-server.js';
+import { SERVER_OPTIONS, SESSION_LIMITS } from './port-options.js';
+import { message } from './testing/frames.js';
+import { GrpcConnection } from './testing/grpc-connection.js';
+
+const PATH = '/test.Service/Call';
+const copy = (bytes: Buffer): Buffer => Buffer.from(bytes);
+
+test.each([true, false])(
+  'a burst of calls is served whole, but not in one turn (fast path: %s)',
+  async (fastHttp2) => {
+    const server = new GrpcServer(SERVER_OPTIONS, {
+      limits: { ...SESSION_LIMITS, connectionsMax: 9 },
+      fastHttp2,
+    });
+    const received: string[] = [];
+    let [inThisTurn, mostInOneTurn] = [0, 0];
+    const handle = (
+      { request }: ServerUnaryCall<Buffer, Buffer>,
+      respond: sendUnaryData<Buffer>,
+    ): void => {
+      if (inThisTurn === 0) setImmediate(() => (inThisTurn = 0));
+      mostInOneTurn = Math.max(mostInOneTurn, ++inThisTurn);
+      received.push(request.toString());
+      respond(null, request);
+    };
+    server.register(PATH, handle, copy, copy, 'unary');
+    const connection = new GrpcConnection({
+      host: '127.0.0.1',
+      port: await server.listen('127.0.0.1', 0),
+    });
+    try {
+      const sent = Array.from({ length: 600 }, (_, at) => `request ${at}`);
+      const ends = await Promise.all(
+        sent.map((text) => {
+          const { stream, ended } = connection.call(PATH);
+          stream.end(message(Buffer.from(text)));
+          return ended;
+        }),
+      );
+      expect(ends.filter(({ code }) => code !== 0)).toEqual([]);
+      expect(received.sort()).toEqual(sent.sort());
+      expect(mostInOneTurn).toBeLessThanOrEqual((2 * ROUND_COST) / CALL_COST);
+      expect(server.requestLimits.memory.bytesOf('requests')).toBe(0);
+    } finally {
+      connection.destroy();
+      server.forceShutdown();
+    }
+  },
+);

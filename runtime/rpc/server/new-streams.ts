@@ -1,0 +1,82 @@
+/** Stands between `node:http2` and grpc-js, and decides when and whether grpc-js sees a new stream. */
+import type { Http2Server, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+import { CALL_COST, type Turns } from '../../../core/admission/turns.js';
+import type { ClientMemory } from '../../../core/memory/client-memory.js';
+import { hostOf } from '../caller.js';
+import { ErrorCode } from '../http2/frames.js';
+import { isGrpc } from '../http2/headers.js';
+import { FRAME_OVERHEAD_BYTES } from '../limits/limit-interceptor.js';
+import { reserveFor } from '../limits/port-memory.js';
+import { requestErrors } from '../request-errors.js';
+import { wrapNodeStream, type HttpExchange } from './http-bridge.js';
+
+export interface StreamSource {
+  /** The `host:port` of the client. */
+  readonly peer: string;
+  /** Serves the requests that are not gRPC. */
+  readonly handleHttp: ((exchange: HttpExchange) => void) | undefined;
+}
+
+/** grpc-js does much work for a call before its handler runs. */
+const STREAM_COST = 2 * CALL_COST;
+
+/** `sources` must have an entry for each session of the server. */
+export function guardNewStreams(
+  server: Http2Server,
+  sources: WeakMap<object, StreamSource>,
+  turns: Turns,
+  memory: ClientMemory,
+): void {
+  const listeners = server.listeners('stream');
+  server.removeAllListeners('stream');
+  server.on('stream', (stream: ServerHttp2Stream, ...rest: unknown[]) => {
+    stream.on('error', () => undefined);
+    const source = stream.session && sources.get(stream.session);
+    const begin = (): void => {
+      try {
+        const [headers, , rawHeaders] = rest as [IncomingHttpHeaders, number, string[]];
+        // grpc-js throws if it refuses an unknown method on a stream that the caller has already reset.
+        if (stream.closed || stream.destroyed) stream.destroy();
+        else if (source?.handleHttp !== undefined && !isGrpc(headers['content-type']))
+          source.handleHttp(wrapNodeStream(stream, rawHeaders));
+        else for (const listener of listeners) Reflect.apply(listener, server, [stream, ...rest]);
+      } catch (error) {
+        requestErrors.add('grpc', 'a new stream', error);
+        stream.destroy();
+      }
+    };
+    if (source === undefined || stream.closed || turns.tryTake(hostOf(source.peer), STREAM_COST)) {
+      begin();
+      return;
+    }
+    const stopCounting = countUnread(stream, source.peer, memory);
+    // New streams have a queue of their own, so that they do not delay the calls that have begun.
+    const endWait = turns.wait(hostOf(source.peer), `new ${source.peer}`, STREAM_COST, () => {
+      stopCounting();
+      begin();
+    });
+    stream.once('close', () => {
+      stopCounting();
+      endWait();
+    });
+  });
+}
+
+/** Node fills the buffer of a stream that nobody reads, up to its window. This counts it, until the returned function is called. */
+function countUnread(stream: ServerHttp2Stream, peer: string, memory: ClientMemory): () => void {
+  const reservation = reserveFor(memory, peer, 'requests', () => {
+    stream.close(ErrorCode.enhanceYourCalm);
+    stream.destroy();
+  });
+  const push = stream.push.bind(stream);
+  stream.push = (frame: Buffer | null): boolean => {
+    if (frame === null) return push(null);
+    reservation.resize(reservation.bytes + frame.length + FRAME_OVERHEAD_BYTES);
+    // Without a copy, the frame would keep the socket's whole read buffer alive.
+    return push(new Uint8Array(frame));
+  };
+  return () => {
+    stream.push = push;
+    reservation.release();
+  };
+}

@@ -48,7 +48,7 @@ import { Watches } from '../watches/watches.js';
 import { bytesOfPairs, isRange, LongRanges, stallTimeoutMs, type LongRead } from './long-ranges.js';
 import { PendingReads, type WaitingRead } from './pending-reads.js';
 import { encodePosition, isFromOtherHistory, resume, seenAt } from './positions.js';
-import { SIMPLE_FIELDS_MAX } from '../requests/complex-requests.js';
+import { SIMPLE_UNITS_MAX } from '../requests/complex-requests.js';
 
 const RETRY_MS = 20;
 /** A larger answer is sent in parts, in turn with others. */
@@ -124,7 +124,7 @@ export class ReadHandler {
     const { store, failure } = context;
     // A large transaction may have waited long for its turn, and is expensive to decode.
     if (
-      request.payload.length > SIMPLE_FIELDS_MAX &&
+      request.payload.length > SIMPLE_UNITS_MAX &&
       this.#replies.open.isCancelled({ connection, id: request.id })
     ) {
       this.#replies.cancelled({ connection, id: request.id });

@@ -3,7 +3,7 @@ import { Backlog } from './backlog.js';
 import { METHODS } from '../../../../core/api/methods.js';
 import { encode } from '../../../../core/protobuf/index.js';
 import { TxnRequest } from '../../../../proto/generated/messages.js';
-import { countFields, SIMPLE_FIELDS_MAX } from './complex-requests.js';
+import { SIMPLE_UNITS_MAX, unitsToParse } from './complex-requests.js';
 
 const PROXY = 2;
 
@@ -83,10 +83,20 @@ const transaction = (id: number, address: string, payload: Uint8Array = NESTED):
 });
 
 test('the cost of a transaction follows its operations, and not its values', () => {
-  const count = (payload: Uint8Array): number => countFields(transaction(1, 'a', payload));
-  expect(count(NESTED)).toBe(SIMPLE_FIELDS_MAX + 1);
-  expect(count(encode(TxnRequest, { success: [{ requestPut: { value: NESTED } }] }))).toBe(2);
-  expect(count(NESTED.subarray(0, 400))).toBe(2 * (2 + 2 * 40));
+  const count = (payload: Uint8Array): number => unitsToParse(transaction(1, 'a', payload));
+  expect(count(NESTED)).toBe(Infinity);
+  expect(count(encode(TxnRequest, { success: [{ requestPut: { value: NESTED } }] }))).toBe(1);
+  expect(count(NESTED.subarray(0, 400))).toBe(SIMPLE_UNITS_MAX);
+});
+
+test('a request of any method is complex if it has thousands of parts', () => {
+  const { request, number: method } = METHODS.RenewLeases;
+  const unitsOf = (length: number): number => {
+    const leases = Array.from({ length }, (_, ID) => ({ ID }));
+    return unitsToParse({ ...transaction(1, 'a', encode(request, { leases })), method });
+  };
+  expect(unitsOf(500)).toBeLessThan(SIMPLE_UNITS_MAX);
+  expect(unitsOf(5_000)).toBe(Infinity);
 });
 
 test('complex transactions have rests between them, take turns, and let other requests pass', () => {

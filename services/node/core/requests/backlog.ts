@@ -5,7 +5,7 @@
 import { RequestKind, type Request } from '../../../../core/session/frames.js';
 import { BYTES_OF_UNIT } from '../../../../core/kv/index.js';
 import type { ConnectionId, ReplicaEvent } from '../ports.js';
-import { ComplexRequests, countFields, SIMPLE_FIELDS_MAX } from './complex-requests.js';
+import { ComplexRequests, SIMPLE_UNITS_MAX, unitsToParse } from './complex-requests.js';
 import { detachRequest } from './open-requests.js';
 import { NEW_WATCH_UNITS } from './replies.js';
 
@@ -78,9 +78,9 @@ export class Backlog {
   }
 
   #pass(batch: RequestBatch, request: Request, now: number, handle: Handler): void {
-    const fields = countFields(request);
-    if (fields <= SIMPLE_FIELDS_MAX) {
-      const extraUnits = request.kind === RequestKind.watch ? NEW_WATCH_UNITS : fields;
+    const units = unitsToParse(request);
+    if (units <= SIMPLE_UNITS_MAX) {
+      const extraUnits = request.kind === RequestKind.watch ? NEW_WATCH_UNITS : units;
       handle(batch, request, Math.floor(request.payload.length / BYTES_OF_UNIT) + extraUnits);
       return;
     }
@@ -92,6 +92,6 @@ export class Backlog {
 
   #passComplex(now: number, handle: Handler): void {
     const next = this.#complex.take(now);
-    if (next !== null) handle(next.sender, next.request, SIMPLE_FIELDS_MAX);
+    if (next !== null) handle(next.sender, next.request, SIMPLE_UNITS_MAX);
   }
 }

@@ -1,47 +1,40 @@
 /**
- * Limits the time that a node spends on transactions with thousands of nested operations. etcd accepts them, but one of
- * 100 KB takes 50 ms to decode and to check, and that work cannot be divided. So the node rests after each one, and
+ * Limits the time that a node spends on requests with thousands of parts, such as nested transactions. etcd accepts those, but one
+ * of 100 KB takes 50 ms to decode and to check, and that work cannot be divided. So the node rests after each one, and
  * serves everything else meanwhile. Their callers take turns. Like a throttled write, such a request may be overtaken.
  */
-import { METHODS } from '../../../../core/api/methods.js';
-import { BYTES_OF_UNIT } from '../../../../core/kv/index.js';
-import { MalformedMessage, MessageReader } from '../../../../core/protobuf/index.js';
+import {
+  decodedBytes,
+  requestShape,
+  TooComplex,
+  UNCHECKED_BYTES_MAX,
+} from '../../../../core/admission/message-cost.js';
+import { pathOf } from '../../../../core/admission/session-admission.js';
+import { MalformedMessage } from '../../../../core/protobuf/index.js';
 import type { Request } from '../../../../core/session/frames.js';
 
-/** A request with more fields is complex. With the default MAX_TXN_OPS, a transaction without nesting has at most 640. */
-export const SIMPLE_FIELDS_MAX = 1_024;
+/** A request that takes more units of work to parse is complex. A transaction with three lists of 128 ordinary steps takes about 700. */
+export const SIMPLE_UNITS_MAX = 1_024;
+const DECODED_BYTES_PER_UNIT = 768;
 /** The rest is this many times as long as the work. The maximum is for a process that was paused meanwhile. */
 const REST_FACTOR = 7;
 const REST_MS_MAX = 3_000;
 
-/** The protobuf tags of `TxnRequest.success` and `failure`, and of `RequestOp.request_txn`. */
-const BRANCH_TAGS = [0x12, 0x1a];
-const NESTED_TAGS = [0x22];
-
-/**
- * Counts the fields of a transaction and of its steps without decoding them, until they exceed `SIMPLE_FIELDS_MAX`. Returns 0
- * for a small transaction, and for any other request.
- */
-export function countFields({ method, payload }: Request): number {
-  if (method !== METHODS.Txn.number || payload.length < BYTES_OF_UNIT) return 0;
-  const reader = new MessageReader(payload);
-  // The ends of the open messages. They alternate between a transaction and a step.
-  const ends = [payload.length];
-  let fields = 0;
+/** The work to parse the structure of a request, in units (`work.ts`), or Infinity for a complex one. */
+export function unitsToParse(request: Request): number {
+  if (request.payload.length <= UNCHECKED_BYTES_MAX) return 0;
   try {
-    for (; reader.at < payload.length && fields <= SIMPLE_FIELDS_MAX; fields++) {
-      while (reader.at >= (ends.at(-1) as number)) ends.pop();
-      const tag = reader.tag();
-      const start = reader.skip(tag & 7, ends.at(-1) as number);
-      if (!(ends.length % 2 === 1 ? BRANCH_TAGS : NESTED_TAGS).includes(tag)) continue;
-      ends.push(reader.at);
-      reader.at = start;
-    }
+    const bytesMax = SIMPLE_UNITS_MAX * DECODED_BYTES_PER_UNIT;
+    return Math.floor(
+      decodedBytes(requestShape(pathOf(request)), request.payload, bytesMax) /
+        DECODED_BYTES_PER_UNIT,
+    );
   } catch (error) {
-    // The decoder stops here too, and then refuses the request.
-    if (!(error instanceof MalformedMessage)) throw error;
+    if (error instanceof TooComplex) return Infinity;
+    // The decoder stops at the same place, and then refuses the request.
+    if (error instanceof MalformedMessage) return SIMPLE_UNITS_MAX;
+    throw error;
   }
-  return fields;
 }
 
 export class ComplexRequests<Item> {

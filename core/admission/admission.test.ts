@@ -96,6 +96,16 @@ describe('the size of a request', () => {
     expect(client.admitted).toEqual([]);
   });
 
+  test.each([true, false])(
+    'a small request does not keep its padded message (users off: %s)',
+    (areUsersOff) => {
+      server.areUsersOff = areUsersOff;
+      const client = server.connect(STRANGER);
+      client.send(1, { payload: new Uint8Array(MIB).subarray(0, 9) });
+      expect(client.admitted.map(({ payload }) => payload.buffer.byteLength)).toEqual([9]);
+    },
+  );
+
   test('a watch is checked as a watch, whichever method it names', () => {
     const client = server.connect(USER);
     const filters = Buffer.concat([Buffer.from('0a8480402a808040', 'hex'), Buffer.alloc(MIB)]);

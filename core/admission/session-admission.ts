@@ -46,6 +46,8 @@ const FRAME_BURST = 1_000;
 const FRAMES_PER_SECOND = 100;
 /** A message is handled in parts of this cost, so that the connections of an address take turns within a round. */
 const PART_COST = ROUND_COST / 4;
+/** The size of one chunk from a socket. */
+const PINNED_BYTES_MAX = 64 * 1024;
 const ABUSE =
   'too many credits, cancellations, pings or invalid frames; send them only for open calls';
 const KINDS: ReadonlySet<number> = new Set(Object.values(RequestKind));
@@ -194,10 +196,10 @@ export class SessionAdmission {
       return false;
     }
     this.#unanswered.add(id);
+    if (isPing || this.#sender.isProxy) this.#pass(request);
     // A write must not overtake an earlier one that waits.
-    if (isPing || this.#sender.isProxy || (!this.hasWaiting && admission.isVerified(caller)))
-      this.#pass(request);
-    else this.#enter(request, path);
+    else if (this.hasWaiting || !admission.isVerified(caller)) this.#enter(copyOf(request), path);
+    else this.#pass(wouldPinMessage(request) ? copyOf(request) : request);
     return !isPing;
   }
 
@@ -255,6 +257,24 @@ export class SessionAdmission {
     this.#applicants.delete(id);
     this.#admission.leave(applicant);
   }
+}
+
+/** The bytes of a request are views, and keep its whole message in memory, where nobody counts it. A login may wait for minutes. */
+function wouldPinMessage({ kind, payload, position }: Request): boolean {
+  return (
+    kind === RequestKind.login ||
+    position !== undefined ||
+    payload.buffer.byteLength > payload.length + PINNED_BYTES_MAX
+  );
+}
+
+function copyOf(request: Request): Request {
+  const { payload, position } = request;
+  return {
+    ...request,
+    payload: new Uint8Array(payload),
+    position: position && new Uint8Array(position),
+  };
 }
 
 function firstPartOf(frames: readonly Request[]): { length: number; cost: number } {

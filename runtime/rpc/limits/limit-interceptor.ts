@@ -14,7 +14,7 @@ import { asInterceptor } from '../server/interceptors.js';
 /** grpc-js 1.14 shows an interceptor only decoded messages, so this uses private members of its call. */
 interface BaseCall {
   readonly stream: ServerHttp2Stream;
-  readonly readQueue: readonly unknown[];
+  readonly readQueue: unknown[];
   handleDataFrame(data: Buffer): void;
   /** `framed` begins with the prefix of the message. It may reject with a status. */
   decompressMessage(framed: Buffer, encoding: string): Promise<Buffer>;
@@ -26,7 +26,7 @@ const PREFIX_BYTES = 5;
 /** grpc-js keeps each frame until its message is complete. This is a generous estimate for the objects of one frame. */
 export const FRAME_OVERHEAD_BYTES = 1_024;
 /** A frame keeps the socket's whole read buffer alive. Frames below this size are copied, so that the buffer can be freed. */
-const VIEW_BYTES_MIN = 16 * 1024 - PREFIX_BYTES;
+export const VIEW_BYTES_MIN = 16 * 1024 - PREFIX_BYTES;
 /** The stream that a handler reads buffers this many messages, as every stream of objects in Node.js does. */
 const HANDLER_QUEUE_LENGTH = 16;
 
@@ -51,12 +51,20 @@ export function limitInterceptor(
     let extraFrameCount = 0;
     let isEnded = false;
     const reportBuffered = (): void => {
-      const bytes = bufferedBytes + extraFrameCount * FRAME_OVERHEAD_BYTES;
+      // One frame may have thousands of empty messages, and grpc-js decodes them all.
+      const bytes =
+        bufferedBytes + (extraFrameCount + internalCall.readQueue.length) * FRAME_OVERHEAD_BYTES;
       memory.buffered(bytes > UNCOUNTED_BYTES_MAX ? bytes : 0);
     };
     const release = (): void => {
       isEnded = true;
+      internalCall.readQueue.length = 0;
       memory.release();
+    };
+    const startRead = call.startRead.bind(call);
+    call.startRead = () => {
+      startRead();
+      reportBuffered();
     };
     internalCall.stream.once('close', release);
     const sendStatus = call.sendStatus.bind(call);

@@ -1,5 +1,6 @@
 import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
 import { CALL_COST, ROUND_COST } from '../../../core/admission/turns.js';
+import { ClientMemory } from '../../../core/memory/client-memory.js';
 import { GrpcServer } from './grpc-server.js';
 import { SERVER_OPTIONS, SESSION_LIMITS } from './port-options.js';
 import { message } from './testing/frames.js';
@@ -50,3 +51,30 @@ test.each([true, false])(
     }
   },
 );
+
+test.each([
+  ['empty messages', Buffer.alloc(15_000)],
+  [
+    'bytes behind its first messages',
+    Buffer.concat(Array.from({ length: 1_900 }, () => message(Buffer.alloc(1_000)))),
+  ],
+])('grpc-js ends a stream whose unread %s fill the memory', async (_, bytes) => {
+  const server = new GrpcServer(SERVER_OPTIONS, {
+    limits: { ...SESSION_LIMITS, connectionsMax: 9 },
+    fastHttp2: false,
+    memory: new ClientMemory(2 ** 20),
+  });
+  server.register(PATH, () => undefined, copy, copy, 'bidi');
+  const connection = new GrpcConnection({
+    host: '127.0.0.1',
+    port: await server.listen('127.0.0.1', 0),
+  });
+  try {
+    const { stream, ended } = connection.call(PATH);
+    stream.write(bytes);
+    expect((await ended).details).toMatch(/used up your share|RST_STREAM/);
+  } finally {
+    connection.destroy();
+    server.forceShutdown();
+  }
+});

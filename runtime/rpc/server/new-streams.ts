@@ -5,7 +5,8 @@ import type { ClientMemory } from '../../../core/memory/client-memory.js';
 import { hostOf } from '../caller.js';
 import { ErrorCode } from '../http2/frames.js';
 import { isGrpc } from '../http2/headers.js';
-import { FRAME_OVERHEAD_BYTES } from '../limits/limit-interceptor.js';
+import { UNCOUNTED_BYTES_MAX } from '../limits/call-memory.js';
+import { FRAME_OVERHEAD_BYTES, VIEW_BYTES_MIN } from '../limits/limit-interceptor.js';
 import { reserveFor } from '../limits/port-memory.js';
 import { requestErrors } from '../request-errors.js';
 import { wrapNodeStream, type HttpExchange } from './http-bridge.js';
@@ -32,6 +33,7 @@ export function guardNewStreams(
   server.on('stream', (stream: ServerHttp2Stream, ...rest: unknown[]) => {
     stream.on('error', () => undefined);
     const source = stream.session && sources.get(stream.session);
+    if (source !== undefined) countUnread(stream, source.peer, memory);
     const begin = (): void => {
       try {
         const [headers, , rawHeaders] = rest as [IncomingHttpHeaders, number, string[]];
@@ -49,34 +51,32 @@ export function guardNewStreams(
       begin();
       return;
     }
-    const stopCounting = countUnread(stream, source.peer, memory);
     // New streams have a queue of their own, so that they do not delay the calls that have begun.
-    const endWait = turns.wait(hostOf(source.peer), `new ${source.peer}`, STREAM_COST, () => {
-      stopCounting();
-      begin();
-    });
-    stream.once('close', () => {
-      stopCounting();
-      endWait();
-    });
+    stream.once('close', turns.wait(hostOf(source.peer), `new ${source.peer}`, STREAM_COST, begin));
   });
 }
 
-/** Node fills the buffer of a stream that nobody reads, up to its window. This counts it, until the returned function is called. */
-function countUnread(stream: ServerHttp2Stream, peer: string, memory: ClientMemory): () => void {
+/** Node fills the buffer of a stream that waits or is paused, up to its window. That may be two million frames of one byte. */
+function countUnread(stream: ServerHttp2Stream, peer: string, memory: ClientMemory): void {
   const reservation = reserveFor(memory, peer, 'requests', () => {
     stream.close(ErrorCode.enhanceYourCalm);
     stream.destroy();
   });
+  let frameCount = 0;
+  const count = (change: number): void => {
+    frameCount = stream.readableLength === 0 ? 0 : frameCount + change;
+    const bytes = stream.readableLength + frameCount * FRAME_OVERHEAD_BYTES;
+    reservation.resize(bytes > UNCOUNTED_BYTES_MAX ? bytes : 0);
+  };
   const push = stream.push.bind(stream);
   stream.push = (frame: Buffer | null): boolean => {
-    if (frame === null) return push(null);
-    reservation.resize(reservation.bytes + frame.length + FRAME_OVERHEAD_BYTES);
-    // Without a copy, the frame would keep the socket's whole read buffer alive.
-    return push(new Uint8Array(frame));
+    const shouldCopy =
+      frame !== null && frame.length < VIEW_BYTES_MIN && stream.readableFlowing !== true;
+    const hasRoom = push(shouldCopy ? new Uint8Array(frame) : frame);
+    count(1);
+    return hasRoom;
   };
-  return () => {
-    stream.push = push;
-    reservation.release();
-  };
+  // Unlike `on`, this does not start the flow.
+  stream.prependListener('data', () => count(-1));
+  stream.once('close', () => reservation.release());
 }

@@ -113,10 +113,10 @@ export class Invocation {
     return this.launcher?.services() ?? reportedServices(await this.status(timeoutMs));
   }
 
-  /** Transfers the leadership to the node with this id. With 0, the leader chooses. */
-  async transfer(to: number): Promise<Transfer> {
+  /** Transfers the leadership to the node with this id. With 0, the leader chooses. With `from`, only that node hands over. */
+  async transfer(to: number, from?: number): Promise<Transfer> {
     const { cluster } = await this.client();
-    return cluster.transfer(to, this.callOptions()).catch((error: unknown) => {
+    return cluster.transfer(to, this.callOptions(), from).catch((error: unknown) => {
       const isRefusal = error instanceof RelevoError && error.outcome === 'refused';
       throw isRefusal ? new AdminRefused(error.message) : error;
     });

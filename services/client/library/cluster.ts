@@ -21,7 +21,7 @@ export interface MemberChange {
 
 export interface Transfer {
   readonly leader: number;
-  /** It equals `leader` if the requested node was the leader already. */
+  /** It equals `leader` if no transfer was necessary. */
   readonly previous: number;
   readonly term: number;
   readonly tookMs: number;
@@ -58,22 +58,26 @@ export class ClusterCalls {
     }
   }
 
-  /** Resolves when the node `to` leads. With 0, the leader chooses its successor. */
-  transfer(to: number, options: CallOptions = {}): Promise<Transfer> {
-    return transferLeadership(to, async (request) => {
+  /** Resolves when the node `to` leads. With 0, the leader chooses its successor. See `transferLeadership` for `from`. */
+  transfer(to: number, options: CallOptions = {}, from?: number): Promise<Transfer> {
+    return transferLeadership({ to, from }, async (request) => {
       return (await callMethod(this.#calls, 'TransferLeadership', request, options)).response;
     });
   }
 }
 
-/** Reads the term, and asks its leader to hand over. `send` calls the method `TransferLeadership`. */
+/**
+ * Reads the term, and asks its leader to hand over. With `from`, nothing happens if another node leads.
+ * `send` calls the method `TransferLeadership`.
+ */
 export async function transferLeadership(
-  to: number,
+  { to, from }: { readonly to: number; readonly from?: number | undefined },
   send: (request: TransferLeadershipRequest) => Promise<Pick<Transfer, 'leader' | 'term'>>,
 ): Promise<Transfer> {
   const readLeader = () => send({ to: 0, from: 0, term: 0 });
   const { leader: previous, term: firstTerm } = await readLeader();
-  if (previous === to) return { leader: to, previous, term: firstTerm, tookMs: 0 };
+  if (previous === to || (from !== undefined && previous !== from))
+    return { leader: previous, previous, term: firstTerm, tookMs: 0 };
   const startedAt = performance.now();
   for (let attempt = 1; ; attempt++) {
     try {

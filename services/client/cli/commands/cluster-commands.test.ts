@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ReportedNode } from '../../../../runtime/rpc/admin/admin.js';
 import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
-import { RelevoError } from '../../index.js';
+import { RelevoError, transferLeadership } from '../../index.js';
 import { AdminRefused } from '../cluster/status-client.js';
 import { TestWorld, type HeardCluster } from '../testing/test-world.js';
 import { Connections } from '../connections.js';
@@ -356,6 +356,28 @@ describe('rolling', () => {
     const { out } = await world.run('rolling', '--run', 'false {name} {id} {host}');
 
     expect(out).toBe(`zoë_2: false zoë_2 6788 ${host}\n`);
+  });
+
+  test.each([
+    ['ends the term of the node that it restarts', 6787, [4]],
+    ['does not depose a leader that was elected after it read the roles', 6788, []],
+  ])('%s', async (_, leader, expectedTerms) => {
+    const ada = view(6787, 'ada', NodeRole.NODE_ROLE_LEADER, 12);
+    const alone = { ...ada, state: ada.state && { ...ada.state, voters: 1 } };
+    world.cluster = { ...threeNodes(), nodes: [alone] };
+    const endedTerms: number[] = [];
+    world.transfer = (to, from) =>
+      transferLeadership({ to, from }, (request) => {
+        if (request.from !== leader) return Promise.resolve({ leader, term: 4 });
+        endedTerms.push(request.term);
+        return Promise.resolve({ leader: 6789, term: 5 });
+      });
+
+    const { out } = await world.run('rolling', '--run', 'exit 9');
+
+    expect(endedTerms).toEqual(expectedTerms);
+    expect(out).toContain('ada: exit 9');
+    expect(out.includes('transferred')).toBe(leader === 6787);
   });
 
   test('R50 stops before the leader if it keeps the leadership', async () => {

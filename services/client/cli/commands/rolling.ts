@@ -152,9 +152,8 @@ async function transferLeadership(
   invocation: Invocation,
   { nodeId, name }: NodeState,
 ): Promise<void> {
-  const { leader } = await invocation.transfer(ANY_NODE);
-  if (leader === nodeId)
-    throw new PreconditionFailed(`${name} could not transfer the leadership; try again`);
+  const { leader, previous } = await invocation.transfer(ANY_NODE, nodeId);
+  if (previous !== nodeId) return;
   const next = (await readStates(invocation)).find((state) => state.nodeId === leader);
   invocation.print.line(`${name}: transferred the leadership to ${next?.name ?? `node ${leader}`}`);
 }

@@ -47,7 +47,7 @@ export class TestWorld implements CliEnvironment {
   columns = 80;
   cluster: HeardCluster | null = null;
   /** The result of a leadership transfer to the node with this id. */
-  transfer: (to: number) => Promise<Transfer> = () =>
+  transfer: (to: number, from?: number) => Promise<Transfer> = () =>
     Promise.reject(new Error('this world hands nothing over'));
   members: () => Promise<MemberList> = () =>
     Promise.reject(new StatusUnavailable('this world has no members'));
@@ -71,7 +71,7 @@ export class TestWorld implements CliEnvironment {
   connect: CliEnvironment['connect'] = (endpoints, options) => {
     this.dialled.push(endpoints.join(','));
     const client = Relevo.over(this.node, endpoints, options).then((relevo) => {
-      relevo.cluster.transfer = (to) => this.transfer(to);
+      relevo.cluster.transfer = (to, _options, from) => this.transfer(to, from);
       relevo.cluster.changeMember = (change) => this.changeMember(change);
       relevo.cluster.members = () => this.committedMembers();
       return relevo;

@@ -47,7 +47,7 @@ export function createMaintenanceHandlers(cluster: NodeCluster) {
     MoveLeader: withDecoding(METHODS.MoveLeader, async ({ targetID: to }, call) => {
       const method = METHODS.TransferLeadership;
       // No voter has the highest id. The id 0 would mean "any follower".
-      await transferLeadership(isNodeId(to) ? to : UINT32_MAX, async (request) =>
+      await transferLeadership({ to: isNodeId(to) ? to : UINT32_MAX }, async (request) =>
         decode(method.response, await cluster.send(method, encode(method.request, request), call)),
       );
       return {};

@@ -94,7 +94,9 @@ export class ClusterMethods {
     else if (action === 'remove') {
       // Without a transfer, all requests would wait for an election.
       if (this.#etcd.toNodeId(ID) === leader)
-        await transferLeadership(0, (request) => this.transfer(request, call));
+        await transferLeadership({ to: 0, from: leader }, (request) =>
+          this.transfer(request, call),
+        );
       await api.call('MemberRemove', { ID }, call);
     } else throw apiError('invalid', 'the action of the change is unknown');
     return { id };

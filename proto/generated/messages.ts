@@ -1830,11 +1830,13 @@ export const EtcdMemberChange: MessageType<EtcdMemberChange, EtcdMemberChange> =
 export interface ChangeMemberResponse {
   header?: ResponseHeader | undefined;
   id: number;
+  members: MemberDescription[];
 }
 export const ChangeMemberResponse: MessageType<ChangeMemberResponse, ChangeMemberResponse> =
-  messageType('relevo.v1.ChangeMemberResponse', () => ({ header: undefined, id: 0 }), [
+  messageType('relevo.v1.ChangeMemberResponse', () => ({ header: undefined, id: 0, members: [] }), [
     [1, 'header', 'message', { type: () => ResponseHeader }],
     [2, 'id', 'uint32'],
+    [3, 'members', 'message', { isRepeated: true, type: () => MemberDescription }],
   ]);
 
 export interface TransferLeadershipRequest {

@@ -1,8 +1,9 @@
 /** Changes of members and transfers, in the situations that random worlds do not reach or cannot judge. */
 import { asAdmitted } from '../../core/admission/admission.js';
 import type { NewRequest } from '../../core/api/methods.js';
+import { decode } from '../../core/protobuf/index.js';
 import { emptyRequest, RequestKind, type Reply, type Request } from '../../core/session/frames.js';
-import { AlarmAction, AlarmType } from '../../proto/generated/messages.js';
+import { AlarmAction, AlarmType, ChangeMemberResponse } from '../../proto/generated/messages.js';
 import { encodeRequest } from '../../services/client/core/encoded-request.js';
 import { ApiClient, encoded, type Script } from './etcd-api/client.js';
 import { quietPlan } from './experiments/availability.js';
@@ -173,6 +174,17 @@ test('a copy of a change gets the first answer, and changes nothing', () => {
   cluster.send({ kind: RequestKind.closeSession, session: removal.session });
   expect(codesOf(removal)).toEqual(['session-expired']);
   expect(cluster.membership.learners).toEqual([9]);
+});
+
+test('the answer to a change, and to its copy, lists the members after it', () => {
+  const numbered = cluster.openSession();
+  const changes = ['add', 'update', 'remove'].map((action, at) => numbered(at + 1, action, 9));
+  const lists = cluster
+    .send(...changes.flatMap((change) => [change, change]))
+    .map(({ payload }) => decode(ChangeMemberResponse, payload).members);
+  expect(lists.map(({ length }) => length)).toEqual([4, 4, 4, 4, 3, 3]);
+  const addresses = lists.map((members) => members.find(({ id }) => id === 9)?.address);
+  expect(addresses).toEqual(['own:1', 'own:1', 'own:2', 'own:2', undefined, undefined]);
 });
 
 test('a change is acknowledged if its session ends between its check and its entry', () => {

@@ -3,6 +3,7 @@
  * leader decides before it appends (services/leader/core/member-changes.ts). The entry records that decision, and the
  * session stores it for a retry. `definition.ts` explains the parts of an operation.
  */
+import type { MemberDescription } from '../../../proto/generated/messages.js';
 import { isRefusalCode } from '../../api/errors.js';
 import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import { MEMBER_FIELDS, mergeMember, type Member } from '../members.js';
@@ -30,6 +31,8 @@ export interface MemberChangeResult {
   readonly kind: 'change-member';
   readonly revision: number;
   readonly node: number;
+  /** The node adds them when it answers, because only Raft knows them. */
+  readonly members?: MemberDescription[];
 }
 
 export const changeMember: WriteDefinition<MemberChange, MemberChangeResult, 'ChangeMember'> = {
@@ -76,7 +79,7 @@ export const changeMember: WriteDefinition<MemberChange, MemberChangeResult, 'Ch
   },
   remember: ({ revision, node }) => ({ revision, value: node }),
   recall: (_, { revision, value }) => ({ kind: 'change-member', revision, node: Number(value) }),
-  respond: ({ revision, node }) => ({ header: { revision }, id: node }),
+  respond: ({ revision, node, members }) => ({ header: { revision }, id: node, members }),
 };
 
 /** Records the name and the address. An operator knows neither the directory nor the capacity, so these stay. */

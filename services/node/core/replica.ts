@@ -142,7 +142,7 @@ export class Replica {
     const catchUpEvents = new CatchUpEvents(raft, ports);
     const base = { config, ports, counters, raft, storage, stepRaft, catchUp, entryEvents };
     const work = new EventWork(state.counter);
-    const requests = new RequestHandler(config, ports, counters);
+    const requests = new RequestHandler(config, ports, counters, () => this.cluster.describe());
     const { reads, writes } = requests;
     const stateCheck = new StateCheck(config.nodeId, snapshotHash);
     const snapshots = new Snapshots({ ...base, stateCheck });

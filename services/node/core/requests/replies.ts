@@ -14,6 +14,7 @@ import {
   watchResponse,
   withoutPairs,
   type Applied,
+  type ClusterContext,
   type Command,
   type DatabasePart,
   type Operation,
@@ -87,15 +88,21 @@ export class Replies {
   readonly events: RequestEvents;
   readonly #nodeId: number;
   readonly #ports: Pick<Ports, 'report' | 'network'>;
+  readonly #describeMembers: ClusterContext['describe'];
   #byConnection = new Map<ConnectionId, Reply[]>();
   #units = 0;
 
-  constructor(nodeId: number, ports: Pick<Ports, 'report' | 'network' | 'clientMemory'>) {
+  constructor(
+    nodeId: number,
+    ports: Pick<Ports, 'report' | 'network' | 'clientMemory'>,
+    describeMembers: ClusterContext['describe'] = () => [],
+  ) {
     const { clientMemory = new ClientMemory(Infinity) } = ports;
     this.open = new OpenRequests(clientMemory);
     this.unreadBytesMax = Math.min(UNREAD_BYTES_MAX, clientMemory.bytesMax * UNREAD_FRACTION);
     this.#nodeId = nodeId;
     this.#ports = ports;
+    this.#describeMembers = describeMembers;
     this.events = new RequestEvents(ports);
   }
 
@@ -114,6 +121,13 @@ export class Replies {
     else if (applied.kind === 'session-opened') this.#succeed(to).session = applied.session;
     else if (applied.kind === 'done' || applied.kind === 'logged-in' || command.kind !== 'write')
       this.done(to);
+    else if (applied.kind === 'change-member')
+      this.#addResult(
+        to,
+        command.operation,
+        { ...applied, members: this.#describeMembers() },
+        true,
+      );
     else this.#addResult(to, command.operation, applied, true);
   }
 

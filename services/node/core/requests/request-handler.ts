@@ -8,6 +8,7 @@
  *
  * An unexpected error ends only its request. That is safe because nothing here changes the replicated state.
  */
+import type { ClusterContext } from '../../../../core/kv/index.js';
 import type { NodeId } from '../../../../core/raft/index.js';
 import {
   awaitsReply,
@@ -45,12 +46,17 @@ export class RequestHandler {
   /** When the next check for timeouts is due, in ms. It is Infinity while no read or forwarded request is pending. */
   #timeoutCheckAt = Infinity;
 
-  constructor(config: ReplicaConfig, ports: Ports, counters: ReplicaCounters) {
+  constructor(
+    config: ReplicaConfig,
+    ports: Ports,
+    counters: ReplicaCounters,
+    describeMembers?: ClusterContext['describe'],
+  ) {
     this.#rules = config.rules?.node ?? NODE_RULES;
     this.#name = config.name;
     this.#ports = ports;
     this.#counters = counters;
-    this.replies = new Replies(config.nodeId, ports);
+    this.replies = new Replies(config.nodeId, ports, describeMembers);
     this.reads = new ReadHandler(config, ports, counters, this.replies);
     this.writes = new Writes(config, ports, counters, this.replies);
     this.forwarding = new Forwarding(config, ports.network, this.replies);

@@ -45,7 +45,7 @@ const HEADER_START = 2;
 const ONE_BYTE_LENGTH_MAX = 0x7f;
 
 /** A `best-effort` read is linearizable while the cluster has a leader. Otherwise any node answers it. */
-export type Freshness = 'linearizable' | 'best-effort';
+type Freshness = 'linearizable' | 'best-effort';
 /** How long a best-effort read waits for a majority. */
 const BEST_EFFORT_TIMEOUT_MS = 1_000;
 

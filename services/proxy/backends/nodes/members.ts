@@ -5,7 +5,11 @@
 import { Status } from '../../../../core/api/errors.js';
 import { METHODS, type NewRequest } from '../../../../core/api/methods.js';
 import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
-import type { Member, MemberDescription } from '../../../../proto/generated/messages.js';
+import type {
+  ChangeMemberResponse,
+  Member,
+  MemberDescription,
+} from '../../../../proto/generated/messages.js';
 import { normalizePeerUrls, listPeerUrls } from '../../../../runtime/config/peer-urls.js';
 import { UINT32_MAX } from '../../../../runtime/rpc/transport/generated-codecs.js';
 import { hasCode } from '../../../client/index.js';
@@ -13,37 +17,31 @@ import { withDecoding } from '../../api/dispatch.js';
 import { AdjustedError, apiError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';
 import type { ProxyContext } from '../backend.js';
-import type { Freshness, NodeCluster } from './cluster.js';
+import type { NodeCluster } from './cluster.js';
 
 export function createMemberHandlers(cluster: NodeCluster, proxy: ProxyContext) {
-  const listMembers = async (freshness: Freshness, call: ApiCall) => {
-    const { members } = await cluster.describe(freshness, call);
-    // As in etcd, these headers have no revision.
-    return {
-      header: cluster.header(0),
-      members: members.map((member) => toEtcdMember(member, proxy)),
-    };
-  };
-  // The change has been applied, so its response must not fail if there is no leader now.
-  const listAfterChange = (call: ApiCall) =>
-    listMembers('linearizable', call)
-      .catch(() => listMembers('best-effort', call))
-      .catch(() => ({ header: cluster.header(0) }));
-  const change = async (id: Int64, request: NewRequest<'ChangeMember'>, call: ApiCall) => {
-    // No member has the id 0.
-    await sendChange(cluster, { ...request, id: isNodeId(id) ? id : 0 }, call);
-    return listAfterChange(call);
-  };
+  // As in etcd, these headers have no revision.
+  const toList = ({ members }: { readonly members: readonly MemberDescription[] }) => ({
+    header: cluster.header(0),
+    members: members.map((member) => toEtcdMember(member, proxy)),
+  });
+  // No member has the id 0.
+  const change = async (id: Int64, request: NewRequest<'ChangeMember'>, call: ApiCall) =>
+    toList(await sendChange(cluster, { ...request, id: isNodeId(id) ? id : 0 }, call));
   return {
-    MemberList: withDecoding(METHODS.MemberList, ({ linearizable }, call) =>
-      listMembers(linearizable ? 'linearizable' : 'best-effort', call),
+    MemberList: withDecoding(METHODS.MemberList, async ({ linearizable }, call) =>
+      toList(await cluster.describe(linearizable ? 'linearizable' : 'best-effort', call)),
     ),
     MemberAdd: withDecoding(METHODS.MemberAdd, async ({ peerURLs, isLearner }, call) => {
       const peerUrls = normalizePeerUrls(peerURLs);
       if (peerUrls === null) throw apiError('bad-member-urls');
-      const ID = await sendChange(cluster, { action: 'add', etcd: { peerUrls, isLearner } }, call);
-      const member = { ID, peerURLs: peerUrls, isLearner };
-      return { ...(await listAfterChange(call)), member };
+      const added = await sendChange(
+        cluster,
+        { action: 'add', etcd: { peerUrls, isLearner } },
+        call,
+      );
+      const member = { ID: added.id, peerURLs: peerUrls, isLearner };
+      return { ...toList(added), member };
     }),
     MemberRemove: withDecoding(METHODS.MemberRemove, ({ ID }, call) =>
       change(ID, { action: 'remove' }, call),
@@ -69,16 +67,18 @@ function toEtcdMember(member: MemberDescription, { clientUrls, scheme }: ProxyCo
   return { ID: id, name, isLearner, peerURLs: listPeerUrls(member, scheme), clientURLs };
 }
 
-/** Resolves with the id of the member when the change is applied. */
+/** Resolves when the change is applied. */
 async function sendChange(
   cluster: NodeCluster,
   change: NewRequest<'ChangeMember'>,
   call: ApiCall,
-): Promise<number> {
+): Promise<ChangeMemberResponse> {
   const method = METHODS.ChangeMember;
   try {
-    return decode(method.response, await cluster.send(method, encode(method.request, change), call))
-      .id;
+    return decode(
+      method.response,
+      await cluster.send(method, encode(method.request, change), call),
+    );
   } catch (error) {
     if (!hasCode(error, 'no-quorum-left')) throw error;
     // etcd gives this refusal a status that invites a retry.

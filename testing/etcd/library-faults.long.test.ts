@@ -78,20 +78,32 @@ async function startAll(): Promise<void> {
   endings.push(() => etcd.stop());
   passwords = await fill(directClient(0), new Secrets(), true);
   for (const FAST_HTTP2 of ['true', 'false']) {
-    const BACKEND_USER = `root:${passwords.get('root') ?? ''}`;
-    const proxy = await proxyFor(etcd, `proxy-${proxies.length}`, { BACKEND_USER, FAST_HTTP2 });
-    proxy.process.settings = {
-      ...proxy.process.settings,
-      program: join(REPOSITORY, 'dist/services/proxy/main.js'),
-    };
-    await proxy.process.start();
-    const relay = await Relay.open(proxy.address);
-    endings.push(
-      () => proxy.process.kill(),
-      () => relay.close(),
-    );
-    proxies.push({ ...proxy, relay });
+    const proxy = await startProxy(`proxy-${proxies.length}`, { FAST_HTTP2 });
+    proxies.push({ ...proxy, relay: await openRelay(proxy.address) });
   }
+}
+
+async function startProxy(name: string, settings: Record<string, string>): Promise<ProxyPlace> {
+  const BACKEND_USER = `root:${passwords.get('root') ?? ''}`;
+  const proxy = await proxyFor(etcd, name, { BACKEND_USER, ...settings });
+  proxy.process.settings = {
+    ...proxy.process.settings,
+    program: join(REPOSITORY, 'dist/services/proxy/main.js'),
+  };
+  await proxy.process.start();
+  endings.push(() => proxy.process.kill());
+  return proxy;
+}
+
+async function openRelay(target: string): Promise<Relay> {
+  const relay = await Relay.open(target);
+  endings.push(() => relay.close());
+  return relay;
+}
+
+async function untilMetric(address: string | undefined, line: RegExp): Promise<void> {
+  const isShown = async () => line.test(await (await fetch(`http://${address}/metrics`)).text());
+  await until(`the metrics show ${line.source}`, isShown, CALL_MS_MAX);
 }
 
 /** Waits until all members answer, and returns the position of the leader. */
@@ -218,6 +230,54 @@ needs('etcd-server', version !== '')(`the library in front of etcd ${version}`, 
       process.stdout.write(
         `${writes.acknowledged} writes, ${unknown} unknown; ${rounds} leaders and proxies killed, ${resets} resets\n`,
       );
+    },
+    TEST_MS_MAX,
+  );
+
+  test(
+    'a change of a member is not sent again when the leader dies, and waits while none leads',
+    async () => {
+      const relays = await Promise.all(etcd.addresses.map(openRelay));
+      const BACKEND = `etcd://${relays.map(({ address }) => address).join()}`;
+      const proxy = await startProxy('proxy-for-operators', { BACKEND });
+      const root = await connect('root', [proxy.address]);
+      const {
+        members: [member],
+      } = await callAsRoot<{ members: [{ ID: string; peerURLs: [string] }] }>(
+        0,
+        'Cluster/MemberList',
+      );
+      // etcd would accept each copy of this change. No other request contains the address.
+      const [address] = member.peerURLs;
+      const id = Number(BigInt.asUintN(32, BigInt(member.ID)));
+      const change = () => root.cluster.changeMember({ action: 'update', id, address });
+      const leader = await findLeader();
+      let copies = 0;
+      for (const relay of relays) {
+        relay.onRequestBytes = (bytes) => {
+          if (!bytes.includes(address) || ++copies > 1) return;
+          relay.dropResponses();
+          void etcd
+            .member(leader)
+            .kill()
+            .then(() => relay.reset());
+        };
+      }
+
+      await expect(change()).rejects.toMatchObject({ outcome: 'unknown' });
+      await root.put('app/after-the-election', '');
+      expect(copies).toBe(1);
+
+      const frozen = etcd.member((leader + 1) % 3);
+      frozen.pause();
+      await untilMetric(etcd.addresses[(leader + 2) % 3], /^etcd_server_has_leader 0/m);
+      const resumeWhenQueued = async () => {
+        await untilMetric(`127.0.0.1:${proxy.httpPort}`, /^\w+_queue_requests\S* [1-9]/m);
+        expect(copies).toBe(1);
+        frozen.resume();
+      };
+      const [changed] = await Promise.all([change(), resumeWhenQueued()]);
+      expect([changed, copies]).toEqual([id, 2]);
     },
     TEST_MS_MAX,
   );

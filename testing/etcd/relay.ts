@@ -11,6 +11,8 @@ export class Relay {
   roundTripMs = 0;
   /** A new connection gets no answer for this long, as from an overloaded process. */
   silenceMs = 0;
+  /** Called with the bytes of a client, after they were passed on. */
+  onRequestBytes: ((bytes: Buffer) => void) | null = null;
   readonly #server = createServer({ noDelay: true });
   readonly #sockets = new Set<Socket>();
 
@@ -55,6 +57,7 @@ export class Relay {
         ? [onward]
         : [delay(roundTripMs / 2, roundTripMs), onward, delay(roundTripMs / 2, silenceMs)];
     pipeline([socket, ...route, socket], () => this.#sockets.delete(socket));
+    socket.on('data', (bytes: Buffer) => this.onRequestBytes?.(bytes));
   }
 }
 

@@ -5,10 +5,13 @@ import { decode } from '../../core/protobuf/index.js';
 import { emptyRequest, RequestKind, type Reply, type Request } from '../../core/session/frames.js';
 import { AlarmAction, AlarmType, ChangeMemberResponse } from '../../proto/generated/messages.js';
 import { encodeRequest } from '../../services/client/core/encoded-request.js';
+import { SEED } from '../../testing/jest/seed.js';
+import { sized } from '../../testing/jest/size.js';
 import { ApiClient, encoded, type Script } from './etcd-api/client.js';
 import { quietPlan } from './experiments/availability.js';
 import { around } from './faults/cuts.js';
 import type { SimulatedNode } from './node/node.js';
+import type { Parameters } from './plan.js';
 import { Random } from './random.js';
 import { Replica } from './state-machines.js';
 import { Trace } from './trace.js';
@@ -40,8 +43,12 @@ class Caller extends ApiClient {
 class Cluster extends World {
   private lastId = 200;
 
-  constructor(private readonly replies: Reply[] = []) {
-    super(quietPlan(1, { clients: 0, etcdClients: {} }), new Trace(null), null, {
+  constructor(
+    seed = 1,
+    fixed: Partial<Parameters> = {},
+    private readonly replies: Reply[] = [],
+  ) {
+    super(quietPlan(seed, { clients: 0, etcdClients: {}, ...fixed }), new Trace(null), null, {
       makeReplica: (config, from, ports) => {
         const network = Object.create(ports.network) as typeof ports.network;
         network.reply = (connection, batch) =>
@@ -135,6 +142,57 @@ test('an addition whose answer is lost with its leader happens once, and keeps i
   const members = cluster.byRole[0].replica?.cluster.list('logged').members;
   expect(members?.filter(({ learner }) => learner)).toMatchObject([{ address: 'dee:1' }]);
 });
+
+test.each(Array.from({ length: sized(4, 2) }, (_, at) => SEED + at))(
+  'with users, voters are replaced through the proxies while each change loses a leader (seed %i)',
+  (seed) => {
+    cluster = new Cluster(seed, { spares: 2, proxies: 2, hasUsers: true, maintainers: 0 });
+    const random = new Random(seed);
+    const findLeader = () => {
+      cluster.until(() => cluster.byRole[0].replica?.raft.role === 'leader');
+      return cluster.byRole[0];
+    };
+    // A new password would end the operator's login, which may leave an outcome unknown.
+    for (const client of cluster.etcdClients) client.calling = false;
+    cluster.until(() => !cluster.etcdClients.some(({ busy }) => busy));
+    expect(findLeader().replica?.store.auth.enabled).toBe(true);
+
+    const changeDuringFailover = (action: string, { id }: SimulatedNode) => {
+      const { commitIndex = 0 } = findLeader().replica?.raft ?? {};
+      const members = cluster.nodes;
+      cluster.until(() =>
+        members.every(({ replica }) => (replica?.store.appliedIndex ?? 0) >= commitIndex),
+      );
+      const before = JSON.stringify(cluster.membership);
+      const hasEntry = ({ replica }: SimulatedNode) =>
+        JSON.stringify(replica?.raft.membership) !== before;
+      const answer = cluster.change({ action, id }, () => {
+        // The leader dies before the entry exists, while only it has the entry, or when a follower has it too.
+        const copies = random.below(3);
+        cluster.until(() => members.filter(hasEntry).length >= copies);
+        const leader = findLeader();
+        leader.crash('killed');
+        leader.start();
+      });
+      expect([action, answer]).toEqual([action, 'ok']);
+    };
+
+    for (const spare of cluster.allNodes.slice(3)) {
+      const leaving = random.pick(cluster.nodes);
+      changeDuringFailover('add', spare);
+      spare.inService = true;
+      spare.start();
+      cluster.until(() => Boolean(spare.replica?.store.memberOf(spare.id)?.storeId));
+      changeDuringFailover('promote', spare);
+      changeDuringFailover('remove', leaving);
+      leaving.inService = false;
+      expect(cluster.membership).toMatchObject({
+        voters: cluster.nodes.map(({ id }) => id),
+        learners: [],
+      });
+    }
+  },
+);
 
 test('no member gets an id that does not fit into a message', () => {
   expect(cluster.change({ action: 'add', id: 2 ** 32 - 2 })).toBe('ok');

@@ -128,14 +128,20 @@ export class MemberChanges {
     return true;
   }
 
-  /** A new leader counts its election as a contact with each voter. So it does not know at once which are silent. */
+  /**
+   * A new leader counts its election as a contact with each member. So it does not know at once which voters are
+   * silent, or whether a learner that has started has the log.
+   */
   #awaitsVoters({ write, arrivedAt }: WaitingChange, now: number): boolean {
-    const { raft } = this.#dependencies;
+    const { raft, applier } = this.#dependencies;
     const { action, node } = write.operation;
     if (action === 'add' || action === 'update' || now > arrivedAt + this.#silenceMs) return false;
+    const awaitsLearner = action === 'promote' && Boolean(applier.store.memberOf(node)?.storeId);
     return raft
       .progress()
-      .filter((peer) => peer.node !== node && raft.membership.voters.includes(peer.node))
+      .filter((peer) =>
+        peer.node === node ? awaitsLearner : raft.membership.voters.includes(peer.node),
+      )
       .some((peer) => peer.matchIndex === 0 && peer.lastContactAt >= now - this.#silenceMs);
   }
 

@@ -1,4 +1,4 @@
-import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
+import type { sendUnaryData, ServerDuplexStream, ServerUnaryCall } from '@grpc/grpc-js';
 import { CALL_COST, ROUND_COST } from '../../../core/admission/turns.js';
 import { ClientMemory } from '../../../core/memory/client-memory.js';
 import { GrpcServer } from './grpc-server.js';
@@ -33,7 +33,7 @@ test.each([true, false])(
       port: await server.listen('127.0.0.1', 0),
     });
     try {
-      const sent = Array.from({ length: 600 }, (_, at) => `request ${at}`);
+      const sent = Array.from({ length: 600 }, (_, at) => `request ${at}`.padEnd(at));
       const ends = await Promise.all(
         sent.map((text) => {
           const { stream, ended } = connection.call(PATH);
@@ -64,7 +64,13 @@ test.each([
     fastHttp2: false,
     memory: new ClientMemory(2 ** 20),
   });
-  server.register(PATH, () => undefined, copy, copy, 'bidi');
+  server.register(
+    PATH,
+    (call: ServerDuplexStream<Buffer, Buffer>) => void call.read(),
+    copy,
+    copy,
+    'bidi',
+  );
   const connection = new GrpcConnection({
     host: '127.0.0.1',
     port: await server.listen('127.0.0.1', 0),

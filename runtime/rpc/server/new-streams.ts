@@ -20,6 +20,8 @@ export interface StreamSource {
 
 /** grpc-js does much work for a call before its handler runs. */
 const STREAM_COST = 2 * CALL_COST;
+/** The memory of the call itself covers this many frames of one byte. */
+const EARLY_BYTES_MAX = 128;
 
 /** `sources` must have an entry for each session of the server. */
 export function guardNewStreams(
@@ -68,6 +70,9 @@ function countUnread(stream: ServerHttp2Stream, peer: string, memory: ClientMemo
     const bytes = stream.readableLength + frameCount * FRAME_OVERHEAD_BYTES;
     reservation.resize(bytes > UNCOUNTED_BYTES_MAX ? bytes : 0);
   };
+  // Frames arrive even before the event for the stream. This joins them, because their number is unknown.
+  if (stream.readableLength > EARLY_BYTES_MAX) stream.unshift(stream.read());
+  count(1);
   const push = stream.push.bind(stream);
   stream.push = (frame: Buffer | null): boolean => {
     const shouldCopy =

@@ -110,3 +110,16 @@ test('an event does not check the reads that wait for a later revision', () => {
   expect(answerable(reads, 1, 999)).toEqual([]);
   expect(checks).toBeLessThanOrEqual(1);
 });
+
+test('after the turn of an address, the reads of others go first, but not before their index', () => {
+  const reads = new PendingReads();
+  for (const index of [10, 20]) {
+    for (const [at, address] of ['a', 'a', 'b'].entries())
+      reads.collect(read(index + at, { caller: { address } }));
+    reads.confirmBatch(reads.closeBatch() ?? 0, index);
+  }
+  expect(reads.next(10, 0)?.id).toBe(10);
+  reads.endTurn('a');
+  expect(ids(answerable(reads, 10, 0))).toEqual([12, 11]);
+  expect(ids(answerable(reads, 20, 0))).toEqual([22, 20, 21]);
+});

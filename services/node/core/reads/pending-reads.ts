@@ -50,7 +50,7 @@ export class PendingReads {
   #openBatch: Batch = emptyBatch();
   /** Reads whose ReadIndex request is pending, by the id of the request. */
   readonly #unconfirmed = new IdMap<Batch>();
-  /** Batches that wait until this node has applied their read index, in ascending order of that index. */
+  /** Batches that wait until this node has applied their read index, and then for their turn. */
   #confirmed: ConfirmedBatch[] = [];
   /** Reads that only wait for a revision. */
   readonly #byRevision = new Heap<WaitingRead>();
@@ -127,6 +127,21 @@ export class PendingReads {
       }
     }
     return null;
+  }
+
+  /** Moves the confirmed reads of this address behind all others, so that its costly reads do not delay them. */
+  endTurn(address: string | undefined): void {
+    const isOther = ({ caller }: WaitingRead): boolean => caller.address !== address;
+    if (!this.#confirmed.some(({ reads }) => reads.some(isOther))) return;
+    this.#trimBatches();
+    this.#confirmed = [true, false].flatMap((ofOthers) =>
+      this.#confirmed
+        .map((batch) => ({
+          ...batch,
+          reads: batch.reads.filter((read) => isOther(read) === ofOthers),
+        }))
+        .filter(({ reads }) => reads.length > 0),
+    );
   }
 
   /** Removes and returns the reads that have timed out, or all if `now` is Infinity. */

@@ -285,6 +285,7 @@ export class ReadHandler {
       if (store.workDone + this.#replies.units >= workLimit) break;
       read = this.#pending.next(applied, store.revision);
     }
+    if (read !== null) this.#pending.endTurn(read.caller.address);
     this.#sendDueParts(store, now);
     for (const message of this.watches.next(store, now)) {
       try {

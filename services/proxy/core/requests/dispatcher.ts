@@ -100,7 +100,7 @@ export class Dispatcher {
       node.recordReply('read', now);
       // An abandoned watch would never end by itself.
       if (reply.more) calls.cancel(reply.id);
-      else calls.onLateResult(reply.id);
+      else node.requests.onLateResult(reply.id);
       return;
     }
     node.recordReply(pending.type === 'write' ? 'write' : 'read', now);

@@ -82,6 +82,13 @@ export class InFlightRequests implements AssignedNode {
     if (pending.isServed || mayWaitLong(pending.request)) this.calls.cancel(pending.id);
     this.calls.withdraw(pending.id, pending);
     this.#remove(pending);
+    if (pending.type !== 'write' && !pending.isWatch) this.#window.keepWithdrawn(pending);
+  }
+
+  /** Frees the place of a request that was withdrawn. */
+  onLateResult(id: number): void {
+    this.calls.onLateResult(id);
+    this.#window.onLateResult(id);
   }
 
   /** Records that the node has sent one message of a watch or of a long range. */

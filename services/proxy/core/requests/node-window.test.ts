@@ -1,4 +1,4 @@
-import { Outcome, RequestKind, type Request } from '../../../../core/session/frames.js';
+import { emptyReply, Outcome, RequestKind, type Request } from '../../../../core/session/frames.js';
 import { Bench, read, write } from '../../testing/bench.js';
 import { FLOW_REQUESTS_MIN, LINE_LENGTH_MAX } from './node-window.js';
 
@@ -85,4 +85,15 @@ test('an address has a long line at a node only while it is alone there', () => 
   expect(send('a:1', reads, 1_000)).toBe(LINE_LENGTH_MAX);
   expect(send('a:2', reads, 1_000)).toBe(FLOW_REQUESTS_MIN);
   expect(send('b:1', reads, 100)).toBe(100);
+});
+
+test('a withdrawn read stays in the line of its address until the node has answered it', () => {
+  const { bench, send } = start();
+  send('b:1', FUTURE_READ);
+  const ids = Array.from({ length: send('a:1', FUTURE_READ, LINE_LENGTH_MAX) }, (_, at) => at + 2);
+  bench.request(API, ...ids.map((id) => read(id, { kind: RequestKind.cancel })));
+  const replies = bench.takeSent(1).map(({ id }) => emptyReply(id, Outcome.notDone));
+  expect(send('a:1', FUTURE_READ, 100)).toBe(FLOW_REQUESTS_MIN);
+  bench.handle({ type: 'node-replies', node: 1, replies });
+  expect(bench.takeSent(1)).toHaveLength(100 - FLOW_REQUESTS_MIN);
 });

@@ -30,6 +30,7 @@ const SHARED_MS = 10_000;
 export class NodeWindow {
   readonly #bytesMax: number;
   readonly #lines = new Map<string | undefined, { length: number; bytes: number }>();
+  readonly #withdrawn = new Map<number, { address: string | undefined; bytes: number }>();
   #bytes = 0;
   #lastAddress: string | undefined;
   #sharedUntil = -Infinity;
@@ -51,21 +52,44 @@ export class NodeWindow {
   count({ request, flow, bytes, sentAt }: PendingRequest, change: 1 | -1): void {
     flow.sent += change;
     flow.sentBytes += change * bytes;
-    const largest = this.#bytesMax * REQUEST_FRACTION_MAX;
-    const growth = change * Math.min(Math.max(bytes, REQUEST_BYTES_MIN), largest);
-    this.#bytes += growth;
     // Anybody can send logins, so they must not use up the share of the users at the same address.
-    if (request.kind === RequestKind.login) return;
+    if (request.kind === RequestKind.login) {
+      this.#bytes += change * this.#countedSize(bytes);
+      return;
+    }
     const address = request.caller?.address;
-    const line = this.#lines.get(address) ?? { length: 0, bytes: 0 };
-    if (line.length === 0) this.#lines.set(address, line);
-    line.length += change;
-    line.bytes += growth;
-    if (line.length === 0) this.#lines.delete(address);
+    this.#countInLine(address, bytes, change);
     // The proxy's own requests have no address.
     if (change < 0 || address === undefined || address === this.#lastAddress) return;
     if (this.#lastAddress !== undefined) this.#sharedUntil = sentAt + SHARED_MS;
     this.#lastAddress = address;
+  }
+
+  /** The node still works on a read that was taken back. So the read keeps its place until `onLateResult`. */
+  keepWithdrawn({ id, request, bytes }: PendingRequest): void {
+    const address = request.caller?.address;
+    this.#withdrawn.set(id, { address, bytes });
+    this.#countInLine(address, bytes, 1);
+  }
+
+  onLateResult(id: number): void {
+    const read = this.#withdrawn.get(id);
+    this.#withdrawn.delete(id);
+    if (read !== undefined) this.#countInLine(read.address, read.bytes, -1);
+  }
+
+  #countedSize(bytes: number): number {
+    return Math.min(Math.max(bytes, REQUEST_BYTES_MIN), this.#bytesMax * REQUEST_FRACTION_MAX);
+  }
+
+  #countInLine(address: string | undefined, bytes: number, change: 1 | -1): void {
+    const growth = change * this.#countedSize(bytes);
+    const line = this.#lines.get(address) ?? { length: 0, bytes: 0 };
+    if (line.length === 0) this.#lines.set(address, line);
+    this.#bytes += growth;
+    line.length += change;
+    line.bytes += growth;
+    if (line.length === 0) this.#lines.delete(address);
   }
 
   #reserveFor({ request, flow, bytes }: PendingRequest): number {

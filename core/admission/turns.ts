@@ -10,8 +10,10 @@
 
 /** The work of one address in a round. The unit is one small request on a session. */
 export const ROUND_COST = 1_024;
-/** A call of gRPC or HTTP has its own stream, headers and objects. */
-export const CALL_COST = 8;
+/** A call of gRPC or HTTP costs this much more. */
+export const CALL_COST = 1;
+/** The rest begins early, so that an ordinary load is in the next round before it would have to wait. */
+const REST_FROM_COST = ROUND_COST / 2;
 const BYTES_PER_COST = 256;
 
 export const costOf = (payload: Uint8Array): number => 1 + payload.length / BYTES_PER_COST;
@@ -55,10 +57,10 @@ export class Turns {
   }
 
   #spend(address: string, cost: number): void {
-    const wasResting = this.#spentByAll >= ROUND_COST;
+    const wasResting = this.#spentByAll >= REST_FROM_COST;
     this.#spent.set(address, (this.#spent.get(address) ?? 0) + cost);
     this.#spentByAll += cost;
-    if (!wasResting && this.#spentByAll >= ROUND_COST) this.#rest(() => this.#beginRound());
+    if (!wasResting && this.#spentByAll >= REST_FROM_COST) this.#rest(() => this.#beginRound());
   }
 
   #beginRound(): void {

@@ -33,7 +33,9 @@ test.each([true, false])(
       port: await server.listen('127.0.0.1', 0),
     });
     try {
-      const sent = Array.from({ length: 600 }, (_, at) => `request ${at}`.padEnd(at));
+      const sent = Array.from({ length: 900 }, (_, at) =>
+        `request ${at}`.padEnd(at % 50 === 0 ? 500 : 0),
+      );
       const ends = await Promise.all(
         sent.map((text) => {
           const { stream, ended } = connection.call(PATH);
@@ -43,7 +45,7 @@ test.each([true, false])(
       );
       expect(ends.filter(({ code }) => code !== 0)).toEqual([]);
       expect(received.sort()).toEqual(sent.sort());
-      expect(mostInOneTurn).toBeLessThanOrEqual((2 * ROUND_COST) / CALL_COST);
+      expect(mostInOneTurn).toBeLessThanOrEqual((1.5 * ROUND_COST) / (1 + CALL_COST));
       expect(server.requestLimits.memory.bytesOf('requests')).toBe(0);
     } finally {
       connection.destroy();

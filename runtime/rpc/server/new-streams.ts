@@ -1,6 +1,6 @@
 /** Stands between `node:http2` and grpc-js, and decides when and whether grpc-js sees a new stream. */
 import type { Http2Server, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
-import { CALL_COST, type Turns } from '../../../core/admission/turns.js';
+import type { Turns } from '../../../core/admission/turns.js';
 import type { ClientMemory } from '../../../core/memory/client-memory.js';
 import { hostOf } from '../caller.js';
 import { ErrorCode } from '../http2/frames.js';
@@ -19,7 +19,7 @@ export interface StreamSource {
 }
 
 /** grpc-js does much work for a call before its handler runs. */
-const STREAM_COST = 2 * CALL_COST;
+const STREAM_COST = 24;
 /** The memory of the call itself covers this many frames of one byte. */
 const EARLY_BYTES_MAX = 128;
 

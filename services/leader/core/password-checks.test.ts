@@ -310,6 +310,23 @@ test('a login that is used only at a follower lives until the timeout after its 
   }
 });
 
+test('a follower reports the login of a watch that has waited for the leader longer than a period', () => {
+  const leader = new Node();
+  const token = leader.logIn('root');
+  const follower = new Node(leader.store, 'follower');
+  const { logins, reads } = follower.handler;
+  const watch = encodeRequest('Watch', { createRequest: { key: Buffer.from('a') } });
+  follower.ask(RequestKind.watch, watch, token);
+  const openedAt = logins.deadline;
+  logins.tick(follower.context, openedAt);
+  reads.confirmBatch(reads.closeBatch() ?? 0, 0);
+  reads.answer(follower.context, openedAt);
+  expect(reads.watches.tokens()).toEqual([token]);
+  follower.forwarded.length = 0;
+  while (logins.deadline <= openedAt + TIMEOUT_MS) logins.tick(follower.context, logins.deadline);
+  expect(follower.forwarded).toHaveLength(10);
+});
+
 test('a busy leader hashes no password for a caller without the right to set it', () => {
   const node = new Node();
   const token = node.logIn('ada');

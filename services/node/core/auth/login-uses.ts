@@ -8,8 +8,8 @@
 import { emptyRequest, RequestKind } from '../../../../core/session/frames.js';
 import { deriveLoginTimes, type LeaderConfig } from '../../../leader/core/duties.js';
 import type { Ports } from '../ports.js';
+import type { ReadHandler } from '../reads/read-handler.js';
 import type { RequestContext } from '../requests/request-context.js';
-import type { Watches } from '../watches/watches.js';
 
 type Context = Pick<RequestContext, 'store' | 'duties' | 'leader'>;
 
@@ -19,7 +19,7 @@ export const LOGIN_REPORT_ID = 0;
 export class LoginUses {
   readonly #times: ReturnType<typeof deriveLoginTimes>;
   readonly #ports: Pick<Ports, 'digest' | 'network'>;
-  readonly #watches: Pick<Watches, 'tokens'>;
+  readonly #reads: Pick<ReadHandler, 'watches' | 'waiting'>;
   /** The tokens reported in this period. Only valid ones are added, so a client cannot flood this set. */
   readonly #reportedTokens = new Set<string>();
   /** Login ids by token, for the current period. This saves hashing the token for each request. */
@@ -29,11 +29,11 @@ export class LoginUses {
   constructor(
     config: LeaderConfig,
     ports: Pick<Ports, 'digest' | 'network'>,
-    watches: Pick<Watches, 'tokens'>,
+    reads: Pick<ReadHandler, 'watches' | 'waiting'>,
   ) {
     this.#times = deriveLoginTimes(config);
     this.#ports = ports;
-    this.#watches = watches;
+    this.#reads = reads;
   }
 
   /** When `tick` is due, in ms. It is Infinity while no login is in use. */
@@ -62,8 +62,9 @@ export class LoginUses {
   tick(context: Context, now: number): void {
     this.#reportedTokens.clear();
     this.#loginIdCache.clear();
-    this.#periodEnd = Infinity;
-    for (const token of new Set(this.#watches.tokens())) this.recordUse(token, context, now);
+    // A waiting read may be a watch, which opens without another request.
+    this.#periodEnd = this.#reads.waiting > 0 ? now + this.#times.reportMs : Infinity;
+    for (const token of new Set(this.#reads.watches.tokens())) this.recordUse(token, context, now);
   }
 
   #findLoginId(token: string, { auth }: Context['store']): number | undefined {

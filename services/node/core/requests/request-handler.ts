@@ -60,7 +60,7 @@ export class RequestHandler {
     this.reads = new ReadHandler(config, ports, counters, this.replies);
     this.writes = new Writes(config, ports, counters, this.replies);
     this.forwarding = new Forwarding(config, ports.network, this.replies);
-    this.logins = new LoginUses(config.leader, ports, this.reads.watches);
+    this.logins = new LoginUses(config.leader, ports, this.reads);
     this.#sessionLimit = new SessionLimit((config.bounds ?? CLIENT_BOUNDS).sessionsPerConnection);
   }
 

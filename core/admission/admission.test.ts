@@ -11,6 +11,7 @@ import {
 } from '../session/frames.js';
 import { Admission } from './admission.js';
 import { SessionAdmission } from './session-admission.js';
+import { ROUND_COST, SLOW_CALL_COST } from './turns.js';
 
 const MIB = 2 ** 20;
 const USER = { address: '10.0.0.1', token: 'valid' };
@@ -21,25 +22,31 @@ const CHECK_MS = 5;
 class Server {
   now = 0;
   checks = 0;
+  restMs = 0;
   otherVerdict: 'invalid' | 'unknown' = 'invalid';
   areUsersOff = false;
   readonly validTokens = new Set<string | undefined>([USER.token]);
   readonly #timers = new Heap<() => void>();
-  readonly #admission = new Admission(
-    { requestBytesMax: 32 * MIB, poolBytes: 128 * MIB },
-    {
-      areUsersOff: () => this.areUsersOff,
-      after: (ms, run) => this.#timers.add(this.now + ms, run),
-      rest: (done) => done(),
-      verify: ({ token }, done) => {
-        this.checks += 1;
-        this.#timers.add(this.now + CHECK_MS, () =>
-          done(this.validTokens.has(token) ? 'valid' : this.otherVerdict),
-        );
-      },
-    },
-  );
+  readonly #admission: Admission;
   #connections = 0;
+
+  constructor(requestCost?: number) {
+    this.#admission = new Admission(
+      { requestBytesMax: 32 * MIB, poolBytes: 128 * MIB, requestCost },
+      {
+        areUsersOff: () => this.areUsersOff,
+        after: (ms, run) => this.#timers.add(this.now + ms, run),
+        rest: (done) =>
+          this.restMs === 0 ? done() : this.#timers.add(this.now + this.restMs, done),
+        verify: ({ token }, done) => {
+          this.checks += 1;
+          this.#timers.add(this.now + CHECK_MS, () =>
+            done(this.validTokens.has(token) ? 'valid' : this.otherVerdict),
+          );
+        },
+      },
+    );
+  }
 
   pass(ms: number): void {
     const end = this.now + ms;
@@ -226,6 +233,18 @@ describe('callers without a verified login', () => {
     stranger.send(8_000);
     stranger.send(8_000, { kind: RequestKind.cancel });
     expect(stranger.abuses).toHaveLength(1);
+  });
+
+  test('a share that becomes free at once is handed out in rounds', () => {
+    server = new Server(SLOW_CALL_COST);
+    const stranger = server.connect(STRANGER);
+    stranger.send(2_000);
+    const shareSize = stranger.answer();
+    server.restMs = 1;
+    server.pass(1_000);
+    expect(stranger.admitted.length).toBeLessThanOrEqual(Math.ceil(ROUND_COST / SLOW_CALL_COST));
+    server.pass(100);
+    expect(stranger.admitted).toHaveLength(shareSize);
   });
 
   test('nothing waits behind a proxy, or while users are off', () => {

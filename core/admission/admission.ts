@@ -15,7 +15,7 @@ import { ClientMemory, type Reservation } from '../memory/client-memory.js';
 import { MalformedMessage } from '../protobuf/index.js';
 import type { Caller } from '../session/frames.js';
 import { decodedBytes, requestShape, TooComplex, UNCHECKED_BYTES_MAX } from './message-cost.js';
-import { CALL_COST, costOf, Turns } from './turns.js';
+import { CALL_COST, Turns } from './turns.js';
 
 declare const admitted: unique symbol;
 
@@ -45,6 +45,8 @@ export interface AdmissionConfig {
   readonly requestBytesMax: number;
   /** The memory of this process for all its clients. */
   readonly poolBytes: number;
+  /** What a small request costs of a round (turns.ts). The default is 1. */
+  readonly requestCost?: number | undefined;
   /** The simulator uses a smaller share than `SHARE_BYTES`. */
   readonly shareBytes?: number;
 }
@@ -67,6 +69,7 @@ const REQUEST_BYTES = 4 * 1024;
 const DECODED_FRACTION = 1 / 8;
 /** A more costly request takes only this fraction of the share, but for a longer time. */
 const REQUEST_FRACTION_MAX = 1 / 16;
+const BYTES_PER_COST = 256;
 const HOLD_MS = 1_000;
 /** The waiting requests of callers whose check has failed may take this fraction of the memory for clients. */
 const WAITING_FRACTION = 1 / 8;
@@ -97,6 +100,7 @@ export class Admission {
   readonly bytesMax: number;
   readonly turns: Turns;
   readonly #ports: AdmissionPorts;
+  readonly #requestCost: number;
   readonly #share: ClientMemory;
   readonly #waitingMemory: ClientMemory;
   readonly #lines = new Map<string, Line>();
@@ -112,6 +116,7 @@ export class Admission {
   constructor(config: AdmissionConfig, ports: AdmissionPorts) {
     this.bytesMax = receivedBytesMax(config.requestBytesMax);
     this.#ports = ports;
+    this.#requestCost = config.requestCost ?? 1;
     this.turns = new Turns((done) => ports.rest(done));
     this.#share = new ClientMemory(config.shareBytes ?? SHARE_BYTES);
     this.#waitingMemory = new ClientMemory(config.poolBytes * WAITING_FRACTION);
@@ -134,6 +139,11 @@ export class Admission {
     }
   }
 
+  /** Returns what this request costs of its address's round. */
+  costOf(payload: Uint8Array): number {
+    return this.#requestCost + payload.length / BYTES_PER_COST;
+  }
+
   /** Whether the requests of this caller need no `enter`. */
   isVerified(caller: Caller): boolean {
     if (this.#ports.areUsersOff()) return true;
@@ -146,7 +156,7 @@ export class Admission {
   tryPassCall(caller: Caller, payload: Uint8Array): boolean {
     return (
       this.isVerified(caller) &&
-      this.turns.tryTake(caller.address ?? '', CALL_COST + costOf(payload))
+      this.turns.tryTake(caller.address ?? '', CALL_COST + this.costOf(payload))
     );
   }
 
@@ -156,7 +166,7 @@ export class Admission {
       this.enter(applicant);
       return;
     }
-    const cost = CALL_COST + costOf(payload);
+    const cost = CALL_COST + this.costOf(payload);
     const endWait = this.turns.wait(caller.address ?? '', connectionOf(caller), cost, () => {
       this.#awaitingTurn.delete(applicant);
       applicant.admit();
@@ -198,7 +208,11 @@ export class Admission {
     if (running !== undefined) {
       const { cost, share } = running;
       this.#running.delete(applicant);
-      this.#ports.after((HOLD_MS * cost) / share.bytes, () => share.release());
+      const { address = '' } = applicant.caller;
+      // The freed part admits a waiting request, and that work needs a turn like any other.
+      this.#ports.after((HOLD_MS * cost) / share.bytes, () =>
+        this.turns.take(address, 'share', this.#requestCost, () => share.release()),
+      );
       return;
     }
     this.#awaitingTurn.get(applicant)?.();

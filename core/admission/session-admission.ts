@@ -9,6 +9,7 @@ import { METHODS, methodWithNumber } from '../api/methods.js';
 import { TokenBucket } from '../collections/token-bucket.js';
 import {
   awaitsReply,
+  copyRequest,
   countsTowardRequestsMax,
   failure,
   Outcome,
@@ -17,7 +18,7 @@ import {
   type Request,
 } from '../session/frames.js';
 import { asAdmitted, type Admission, type Admitted, type Applicant } from './admission.js';
-import { costOf, ROUND_COST } from './turns.js';
+import { ROUND_COST } from './turns.js';
 
 export interface SessionAdmissionPorts {
   /** Passes frames on. Their replies must come to `onReplies`. */
@@ -118,7 +119,7 @@ export class SessionAdmission {
     const { turns } = this.#admission;
     while (this.hasDeferred) {
       const address = this.#deferred[0]?.caller?.address ?? '';
-      const { length, cost } = firstPartOf(this.#deferred);
+      const { length, cost } = firstPartOf(this.#deferred, this.#admission);
       if (!turns.tryTake(address, cost)) {
         this.#endWait = turns.wait(address, this.#sender.connection, cost, () => {
           this.#handlePart(length, now);
@@ -198,8 +199,9 @@ export class SessionAdmission {
     this.#unanswered.add(id);
     if (isPing || this.#sender.isProxy) this.#pass(request);
     // A write must not overtake an earlier one that waits.
-    else if (this.hasWaiting || !admission.isVerified(caller)) this.#enter(copyOf(request), path);
-    else this.#pass(wouldPinMessage(request) ? copyOf(request) : request);
+    else if (this.hasWaiting || !admission.isVerified(caller))
+      this.#enter(copyRequest(request), path);
+    else this.#pass(wouldPinMessage(request) ? copyRequest(request) : request);
     return !isPing;
   }
 
@@ -268,21 +270,15 @@ function wouldPinMessage({ kind, payload, position }: Request): boolean {
   );
 }
 
-function copyOf(request: Request): Request {
-  const { payload, position } = request;
-  return {
-    ...request,
-    payload: new Uint8Array(payload),
-    position: position && new Uint8Array(position),
-  };
-}
-
-function firstPartOf(frames: readonly Request[]): { length: number; cost: number } {
+function firstPartOf(
+  frames: readonly Request[],
+  admission: Admission,
+): { length: number; cost: number } {
   const part = { length: 0, cost: 0 };
-  for (const { payload } of frames) {
+  for (const { kind, payload } of frames) {
     if (part.cost >= PART_COST) break;
     part.length += 1;
-    part.cost += costOf(payload);
+    part.cost += awaitsReply(kind) ? admission.costOf(payload) : 1;
   }
   return part;
 }

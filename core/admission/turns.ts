@@ -12,11 +12,10 @@
 export const ROUND_COST = 1_024;
 /** A call of gRPC or HTTP costs this much more. */
 export const CALL_COST = 1;
+/** And so much more if grpc-js serves it, or if the proxy passes it on as a call to etcd. */
+export const SLOW_CALL_COST = 24;
 /** The rest begins early, so that an ordinary load is in the next round before it would have to wait. */
 const REST_FROM_COST = ROUND_COST / 2;
-const BYTES_PER_COST = 256;
-
-export const costOf = (payload: Uint8Array): number => 1 + payload.length / BYTES_PER_COST;
 
 interface Task {
   readonly cost: number;
@@ -39,6 +38,13 @@ export class Turns {
     if (this.#waiting.has(address) || !this.#hasRoom(address)) return false;
     this.#spend(address, cost);
     return true;
+  }
+
+  /** Calls `run` now if this address may begin more work, and otherwise in its turn. Returns what `wait` returns. */
+  take(address: string, connection: string, cost: number, run: () => void): () => void {
+    if (!this.tryTake(address, cost)) return this.wait(address, connection, cost, run);
+    run();
+    return () => undefined;
   }
 
   /** Calls `run` in its turn, unless the returned function is called first. `run` must not throw. */

@@ -296,3 +296,13 @@ export function hidesEarlierAttempt(
   if (reply.code === 'too-large' || reply.code === 'too-many-operations') return true;
   return inProxySession !== true && needsLogin(reply);
 }
+
+/** The bytes of a decoded request are views, and keep its whole message in memory. Those of the copy are its own. */
+export function copyRequest(request: Request): Request {
+  const { payload, position } = request;
+  return {
+    ...request,
+    payload: new Uint8Array(payload),
+    position: position && new Uint8Array(position),
+  };
+}

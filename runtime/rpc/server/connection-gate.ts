@@ -130,8 +130,7 @@ export class ConnectionGate {
       const begin = (): void => {
         if (!socket.destroyed) this.#shakeHands(socket, address, gate, received);
       };
-      if (this.#turns.tryTake(address, HANDSHAKE_COST)) begin();
-      else socket.once('close', this.#turns.wait(address, 'handshakes', HANDSHAKE_COST, begin));
+      socket.once('close', this.#turns.take(address, 'handshakes', HANDSHAKE_COST, begin));
     });
   }
 

@@ -7,7 +7,7 @@
  */
 import { Server, ServerCredentials, type ServerOptions } from '@grpc/grpc-js';
 import type { RequestLimits } from '../limits/call-memory.js';
-import { Admission, type Logins } from '../../../core/admission/admission.js';
+import { Admission, type AdmissionConfig, type Logins } from '../../../core/admission/admission.js';
 import { passThrough } from '../transport/raw-messages.js';
 import { ClientMemory } from '../../../core/memory/client-memory.js';
 import type { Method, Services } from '../http2/server-call.js';
@@ -45,6 +45,7 @@ export interface GrpcServerOptions {
   /** The setting MAX_REQUEST_BYTES, and who has a valid login. By default, callers need none. */
   readonly requestBytesMax?: number;
   readonly logins?: Logins | undefined;
+  readonly requestCost?: AdmissionConfig['requestCost'];
   /** The pool for the callers of this port. By default the port has its own, so that clients cannot evict other nodes. */
   readonly memory?: ClientMemory;
   /** The TLS identity of this server. Without one, connections are plaintext. */
@@ -112,7 +113,7 @@ export class GrpcServer extends Server {
     });
     this.requestLimits = requests;
     this.admission = new Admission(
-      { requestBytesMax, poolBytes: memory.bytesMax },
+      { requestBytesMax, poolBytes: memory.bytesMax, requestCost: options.requestCost },
       { ...logins, after: (ms, run) => setTimeout(run, Math.ceil(ms)).unref(), rest },
     );
     this.#memoryTimer = setInterval(() => memory.tick(), MEMORY_TICK_MS).unref();

@@ -1,6 +1,6 @@
 /** Stands between `node:http2` and grpc-js, and decides when and whether grpc-js sees a new stream. */
 import type { Http2Server, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
-import type { Turns } from '../../../core/admission/turns.js';
+import { SLOW_CALL_COST, type Turns } from '../../../core/admission/turns.js';
 import type { ClientMemory } from '../../../core/memory/client-memory.js';
 import { hostOf } from '../caller.js';
 import { ErrorCode } from '../http2/frames.js';
@@ -18,8 +18,6 @@ export interface StreamSource {
   readonly handleHttp: ((exchange: HttpExchange) => void) | undefined;
 }
 
-/** grpc-js does much work for a call before its handler runs. */
-const STREAM_COST = 24;
 /** The memory of the call itself covers this many frames of one byte. */
 const EARLY_BYTES_MAX = 128;
 
@@ -49,12 +47,19 @@ export function guardNewStreams(
         stream.destroy();
       }
     };
-    if (source === undefined || stream.closed || turns.tryTake(hostOf(source.peer), STREAM_COST)) {
+    if (
+      source === undefined ||
+      stream.closed ||
+      turns.tryTake(hostOf(source.peer), SLOW_CALL_COST)
+    ) {
       begin();
       return;
     }
     // New streams have a queue of their own, so that they do not delay the calls that have begun.
-    stream.once('close', turns.wait(hostOf(source.peer), `new ${source.peer}`, STREAM_COST, begin));
+    stream.once(
+      'close',
+      turns.wait(hostOf(source.peer), `new ${source.peer}`, SLOW_CALL_COST, begin),
+    );
   });
 }
 

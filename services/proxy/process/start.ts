@@ -7,6 +7,7 @@ import type { Socket } from 'node:net';
 import type { Server } from '@grpc/grpc-js';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { requestShape } from '../../../core/admission/message-cost.js';
+import { SLOW_CALL_COST } from '../../../core/admission/turns.js';
 import { asAdmitted, type Admitted, type Logins } from '../../../core/admission/admission.js';
 import { Calls, RelevoError } from '../../client/index.js';
 import {
@@ -318,6 +319,7 @@ export class RunningProxy {
       fastHttp2,
       memory: this.#clientMemory,
       requestBytesMax,
+      ...(this.#config.backend !== null && { requestCost: SLOW_CALL_COST }),
       logins: { areUsersOff: () => this.#router.areUsersOff, verify: this.#verifyLogin },
       shapeOf: requestShape,
       explain: (refusal) => explainRefusal(refusal, requestBytesMax),

@@ -13,6 +13,7 @@ import type {
   Reservation,
 } from '../../../../core/memory/client-memory.js';
 import {
+  copyRequest,
   ANONYMOUS,
   countedRequestBytes,
   RequestKind,
@@ -145,11 +146,7 @@ export function detachRequest(request: Request): Request {
   const { payload, position } = request;
   if (position === undefined && payload.buffer.byteLength <= payload.length + REQUEST_BYTES)
     return request;
-  return {
-    ...request,
-    payload: new Uint8Array(payload),
-    position: position && new Uint8Array(position),
-  };
+  return copyRequest(request);
 }
 
 /** Estimates the memory of plain data, in bytes. */

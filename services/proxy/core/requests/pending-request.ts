@@ -6,6 +6,7 @@
  * with *credit*, the number of messages that it will take. Times are milliseconds on the router's clock.
  */
 import {
+  copyRequest,
   RequestKind,
   countedRequestBytes,
   type Reply,
@@ -124,9 +125,8 @@ export class PendingRequest implements OutgoingCall {
 
   /** Copies the bytes of the request. They are views, and would keep the whole buffer in which they arrived. */
   detach(): void {
-    const { payload, position } = this.request;
-    this.position = position && new Uint8Array(position);
-    this.request = { ...this.request, payload: new Uint8Array(payload), position: this.position };
+    this.request = copyRequest(this.request);
+    this.position = this.request.position;
   }
 }
 

@@ -1,6 +1,7 @@
 /** Defines the exit codes of `relevo` and maps errors to them. They tell a script whether a retry is safe. */
 import { ConfigError } from '../../../runtime/config/index.js';
 import { WriteFailed } from '../../../runtime/lifecycle/atomic-file.js';
+import { InvalidLocation } from '../../archiver/store/target.js';
 import { RelevoError } from '../index.js';
 import type { EvaluatedCluster } from '../../../runtime/rpc/admin/admin.js';
 import { TlsProblem } from '../../../runtime/tls/index.js';
@@ -54,6 +55,7 @@ export class Interrupted extends Error {
 export function exitCodeForError(error: unknown): ExitCode | null {
   if (error instanceof UsageError || error instanceof ConfigError) return ExitCode.usage;
   if (error instanceof TlsProblem || error instanceof WrongCluster) return ExitCode.usage;
+  if (error instanceof InvalidLocation) return ExitCode.usage;
   if (error instanceof WriteFailed) return ExitCode.notWritten;
   if (error instanceof StatusUnavailable) return ExitCode.unavailable;
   if (error instanceof AdminRefused) return ExitCode.negative;

@@ -19,8 +19,8 @@ import {
 } from '../../../../core/storage/index.js';
 import { Interrupted, PreconditionFailed } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
-import { Bucket } from './s3.js';
-import { openFolder, type Target } from './target.js';
+import { openTarget } from '../../../archiver/store/index.js';
+import type { Target } from '../../../archiver/store/target.js';
 
 const HEADER_BYTES_MAX = 4_096;
 
@@ -56,17 +56,16 @@ export class Archive {
   readonly target: Target;
   readonly #signal: AbortSignal;
 
-  constructor({ cli, signal }: Invocation, location: string) {
+  constructor({ signal }: Invocation, location: string) {
     this.location = location;
     this.#signal = signal;
-    this.target = location.includes('://')
-      ? new Bucket(location, cli.environment, signal)
-      : openFolder(location, signal);
+    this.target = openTarget(location, signal);
   }
 
   /** Returns the series, the oldest first. Other files are ignored. */
   async list(): Promise<Series[]> {
-    const names = await this.target.list().catch((error: unknown) => this.#fail(error));
+    const files = await this.target.list().catch((error: unknown) => this.#fail(error));
+    const names = files.map(({ name }) => name);
     const all: { id: number; files: number[] }[] = [];
     for (const name of names.filter((each) => /^\d{8}-\d{8}\.jsonl$/.test(each)).sort()) {
       const [id = 0, file = 0] = name.split(/[-.]/).map(Number);

@@ -23,7 +23,7 @@ import type { Reporter } from './reporter.js';
 import { removeExpired } from './retention.js';
 import { KeysDigest, readSeries } from './series-reader.js';
 import { nullIfCompacted, type Batch, type Source } from './source.js';
-import type { Upload } from './target.js';
+import type { Upload } from '../../../archiver/store/target.js';
 import { hasGap } from './verify.js';
 
 /** A new base is due when the changes are as large as the old one, and have at least this size. */

@@ -37,7 +37,7 @@ test('it lists all pages, with the role of the instance', async () => {
     [200, '<Key>path/a</Key><NextContinuationToken>1+2=</NextContinuationToken>'],
     [200, '<IsTruncated>false</IsTruncated><Key>path/b</Key>'],
   ];
-  expect(await bucket.list()).toEqual(['a', 'b']);
+  expect(await bucket.list()).toMatchObject([{ name: 'a' }, { name: 'b' }]);
   expect(requests[1]?.url).toContain('prefix=path%2F&continuation-token=1%2B2%3D');
   expect(requests[1]?.headers.authorization).toContain('Credential=id/');
   expect(requests[1]?.headers['x-amz-security-token']).toBe('session');

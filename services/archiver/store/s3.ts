@@ -4,11 +4,7 @@ import { request as httpsRequest } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { AwsV4Signer } from 'aws4fetch';
-import type { CliEnvironment } from '../environment.js';
-import { UsageError } from '../exit-code.js';
-import type { Target, Upload } from './target.js';
-
-type Variables = CliEnvironment['environment'];
+import { InvalidLocation, type StoredFile, type Target, type Upload } from './target.js';
 
 interface Credentials {
   readonly accessKeyId: string;
@@ -28,34 +24,40 @@ export class Bucket implements Target {
   /** It is empty, or ends with a slash. Its characters need no escapes in URLs or XML. */
   readonly #prefix: string;
   readonly #region: string;
-  readonly #variables: Variables;
+  readonly #variables: NodeJS.ProcessEnv;
   readonly #signal: AbortSignal;
   #cached: { readonly credentials: Credentials; readonly until: number } | null = null;
 
-  /** Throws a UsageError unless `location` is `s3://BUCKET` or `s3://BUCKET/PATH`. */
-  constructor(location: string, variables: Variables, signal: AbortSignal) {
+  /** Throws a InvalidLocation unless `location` is `s3://BUCKET` or `s3://BUCKET/PATH`. */
+  constructor(location: string, variables: NodeJS.ProcessEnv, signal: AbortSignal) {
     const [, bucket, path = ''] = /^s3:\/\/(\w[\w.-]*)((?:\/\w[\w.=-]*)*)\/?$/.exec(location) ?? [];
     if (bucket === undefined) {
-      throw new UsageError(
+      throw new InvalidLocation(
         `${location}: expected a folder, or s3://BUCKET/PATH with letters, digits and . _ - =`,
       );
     }
     this.#region = variables['AWS_REGION'] || variables['AWS_DEFAULT_REGION'] || 'us-east-1';
     const endpoint = variables['AWS_ENDPOINT_URL'] || `https://s3.${this.#region}.amazonaws.com`;
     if (!/^https?:\/\//.test(endpoint) || !URL.canParse(endpoint))
-      throw new UsageError('AWS_ENDPOINT_URL must be a URL, such as https://s3.example.com');
+      throw new InvalidLocation('AWS_ENDPOINT_URL must be a URL, such as https://s3.example.com');
     this.#url = `${endpoint.replace(/\/$/, '')}/${bucket}`;
     this.#prefix = `${path}/`.slice(1);
     this.#variables = variables;
     this.#signal = signal;
   }
 
-  async list(): Promise<string[]> {
-    const query = new URLSearchParams({ 'list-type': '2', delimiter: '/', prefix: this.#prefix });
+  async list(): Promise<StoredFile[]> {
+    const query = new URLSearchParams({ 'list-type': '2', prefix: this.#prefix });
     const names = [];
     for (;;) {
       const page = await text(await this.#send('GET', `?${query.toString()}`));
-      names.push(...readElements(page, 'Key').map((key) => key.slice(this.#prefix.length)));
+      const sizes = readElements(page, 'Size');
+      names.push(
+        ...readElements(page, 'Key').map((key, i) => ({
+          name: key.slice(this.#prefix.length),
+          bytes: Number(sizes[i]),
+        })),
+      );
       if (readElements(page, 'IsTruncated')[0] === 'false') return names;
       const [token] = readElements(page, 'NextContinuationToken');
       if (!token) throw new Error(`${this.#url} does not answer with a list of S3 objects`);

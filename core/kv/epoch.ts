@@ -47,6 +47,20 @@ export const deriveId = ({ recent }: Epochs, index: number): number =>
 export const epochOf = ({ recent }: Epochs, revision: number): number =>
   recent.findLast(([, after]) => after < revision)?.[0] ?? 0;
 
+interface HistoryEnd {
+  readonly revision: number;
+  readonly epochs: Epochs;
+}
+
+/** Whether `later` certainly lacks the newest revision of `earlier`. It may have forgotten the epoch, and then passes. */
+export function lacksRevisionOf(later: HistoryEnd, earlier: HistoryEnd): boolean {
+  const { revision } = earlier;
+  const expected = epochOf(earlier.epochs, revision);
+  if (expected === 0) return false;
+  const found = epochOf(later.epochs, revision);
+  return later.revision < revision || (found !== 0 && found !== expected);
+}
+
 export function withEpoch(
   { origin, recent, source }: Epochs,
   id: number,

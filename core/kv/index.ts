@@ -42,7 +42,7 @@ export type { SaveSnapshot } from './operations/snapshot.js';
 export type { DatabaseCursor, DatabasePart } from './etcd-snapshot/export.js';
 export { EtcdImport } from './etcd-snapshot/import.js';
 export { CHECKSUM_BYTES, hasChecksum } from './etcd-snapshot/schema.js';
-export { epochIdFrom, epochOf } from './epoch.js';
+export { epochIdFrom, epochOf, lacksRevisionOf } from './epoch.js';
 export { FIRST_RELEASE_FORMAT } from './format-level.js';
 export { FormatLevelCheck } from './format-level-check.js';
 export { KeyListing } from './text/key-listing.js';

@@ -7,6 +7,7 @@
  * acknowledges and commits nothing beyond it, because later entries may be left from an old leader.
  */
 import { InvariantBroken } from './invariants.js';
+import { checkLeaderEntries, checkLeaderPosition } from './leader-completeness.js';
 import { explain, append, type RunningState } from './running-state.js';
 import { resetElectionTimer } from './election-timers.js';
 import { setVote, setLost, send } from './outbox.js';
@@ -34,6 +35,7 @@ export function onLeaderRequest(raft: RunningState, from: NodeId, request: Leade
   watchLeader(raft, request.type === 'heartbeat-request' ? request.timing : undefined);
   switch (request.type) {
     case 'append-request':
+      checkLeaderEntries(raft, request);
       onAppendRequest(raft, from, request);
       break;
     case 'heartbeat-request':
@@ -47,6 +49,7 @@ export function onLeaderRequest(raft: RunningState, from: NodeId, request: Leade
       });
       break;
     case 'snapshot-chunk':
+      checkLeaderPosition(raft, request.snapshot);
       onSnapshotChunk(raft, request);
       break;
   }

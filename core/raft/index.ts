@@ -3,7 +3,7 @@
  * contract.
  */
 export * from './types.js';
-export { InvariantBroken } from './invariants.js';
+export { InvariantBroken, LeaderLacksEntries } from './invariants.js';
 export type { RaftConfig, RaftStart } from './config.js';
 export { allMembers, isMember } from './membership.js';
 export { isQuorum, quorumSize } from './quorum.js';

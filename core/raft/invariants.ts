@@ -7,6 +7,13 @@ export class InvariantBroken extends Error {
   override readonly name = 'InvariantBroken';
 }
 
+/** The leader lacks entries that are committed here. This node may have their only copy, so its files must stay. */
+export class LeaderLacksEntries extends InvariantBroken {
+  constructor(evidence: string) {
+    super(`the leader lacks entries that this node has committed: ${evidence}`);
+  }
+}
+
 interface StateBeforeStep {
   readonly term: Term;
   readonly votedFor: NodeId | null;

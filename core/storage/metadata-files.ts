@@ -17,22 +17,32 @@ export const encodeIdentity = (identity: Identity): Uint8Array =>
     storeId: identity.storeId,
     voters: identity.voters,
     askedToLead: identity.askedToLead,
+    ...(identity.address !== undefined && { address: identity.address }),
   });
 
 /** Ids and names appear in error messages on a terminal, so they must not contain control characters. */
 const isValidText = (text: unknown): text is string =>
-  typeof text === 'string' && /^[^\0-\x1f\x7f-\x9f]{0,256}$/.test(text);
+  typeof text === 'string' && /^[^\0-\x1f\x7f-\x9f]{0,300}$/.test(text);
 
 /** Returns null if the file is damaged, or has another format. */
 export function readIdentity(bytes: Uint8Array): Identity | null {
   const value = asObject(unsealFile('identity', bytes));
-  const { format, clusterId, nodeId: node, name, storeId, voters, askedToLead } = value;
+  const { format, clusterId, nodeId: node, name, storeId, voters, askedToLead, address } = value;
   if (format !== FORMAT) return null;
   if (!isCount(node) || !isValidText(clusterId) || !isValidText(name)) return null;
   if (!isValidText(storeId) || typeof askedToLead !== 'boolean') return null;
   if (!Array.isArray(voters) || !voters.every(isCount)) return null;
+  if (address !== undefined && !isValidText(address)) return null;
   const ids = { nodeId: nodeId(node), voters: voters.map(nodeId) };
-  return { format, clusterId, name, storeId, askedToLead, ...ids };
+  return {
+    format,
+    clusterId,
+    name,
+    storeId,
+    askedToLead,
+    ...ids,
+    ...(address !== undefined && { address }),
+  };
 }
 
 /** A vote with the ids of the directory that wrote it, so that recovery can refuse a file copied from another node. */
@@ -114,6 +124,6 @@ export function checkCommitted(bytes: Uint8Array, owner: Owner, lastIndex: numbe
   if (storeId !== owner.storeId || !isCount(index) || index <= lastIndex) return;
   throw damageError(
     `${LOG}/ ends at entry ${lastIndex}, but ${COMMITTED} shows that it had the entries up to ${index}. Its newest file was ` +
-      'shortened, removed, or replaced by an older copy. If no other node has these entries, relevo recover saves the rest',
+      'shortened, removed, or replaced by an older copy',
   );
 }

@@ -18,7 +18,7 @@ import { NO_READER, type SnapshotContents } from './snapshot/snapshot-file.js';
 import { Snapshots, type SnapshotSource, type Marker } from './snapshot/snapshots.js';
 import { hex } from './crc32.js';
 import { encodeIdentity, encodeVote } from './metadata-files.js';
-import { forget, initialise } from './recovery/initialise.js';
+import { forget, initialise, replaceIdentity } from './recovery/initialise.js';
 import { SnapshotReceiver } from './snapshot/snapshot-receiver.js';
 import { LogWriter } from './log/log-writer.js';
 import { IDENTITY, VOTE } from './paths.js';
@@ -80,6 +80,7 @@ export class Storage {
   static readonly initialise = initialise;
   /** Makes the directory of a node without data blank again. */
   static readonly forget = forget;
+  static readonly replaceIdentity = replaceIdentity;
 
   /** Replaces vote.json, and reports `vote-durable` when that is done. */
   saveVote(vote: Vote): void {

@@ -120,6 +120,8 @@ export interface Identity {
   readonly voters: readonly NodeId[];
   /** True if a node that was first started as leader has asked for leadership. It asks only once. */
   readonly askedToLead: boolean;
+  /** The node's own address in NODES at its last start. It is absent until a node has started with this directory. */
+  readonly address?: string;
 }
 
 /** The data directory that wrote a file. Log files and the vote contain both ids, a snapshot only the cluster's. */

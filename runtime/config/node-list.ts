@@ -115,6 +115,12 @@ export function parseNodeAddress(text: string): Omit<NodeAddress, 'id'> | null {
   return peerPort >= 1 && peerPort <= PORT_MAX ? { ...endpoint, peerPort } : null;
 }
 
+/** Parses addresses without ids, separated by commas, into their canonical texts. Returns null if one is invalid. */
+export function parseAddressList(text: string): string[] | null {
+  const addresses = text.split(',').map((each) => parseNodeAddress(addDefaultPort(each.trim())));
+  return addresses.every((each) => each !== null) ? addresses.map(formatNodeAddress) : null;
+}
+
 function parseEntry(text: string): NodeAddress | null {
   const match = /^(\d{1,10})=(.+)$/.exec(text);
   const address = parseNodeAddress(addDefaultPort(match?.[2] ?? ''));

@@ -63,5 +63,5 @@ function isAllowed(path: string, mode: number): boolean {
   }
 }
 
-const quoteForShell = (path: string): string =>
+export const quoteForShell = (path: string): string =>
   /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;

@@ -49,6 +49,7 @@ export function hashFolder(folder: string, ignored?: RegExp): string {
 /** Plans a proxy and the node of the fixtures, whose directory is `ada` in `dataDirectory`. It starts no process. */
 export async function createCluster(dataDirectory: string): Promise<Cluster> {
   const [node] = await chooseNodePorts(1, portsOfCluster());
-  const environment = { NODES: `1=127.0.0.1:${node?.port}`, QUIET_SNAPSHOT: '60m' };
+  const address = `127.0.0.1:${node?.port}`;
+  const environment = { NODES: `1=${address}`, MOVED_TO: address, QUIET_SNAPSHOT: '60m' };
   return Cluster.create({ dataDirectory, environment, ports: portsOfCluster() });
 }

@@ -269,7 +269,9 @@ export class Cluster {
       ...toNodeRecord(old),
       ...(await this.#findFreePorts()),
     });
-    old.process.settings = process.settings;
+    const MOVED_TO = `${moved.address}/${moved.peerPort}`;
+    const environment = { ...process.settings.environment, MOVED_TO };
+    old.process.settings = { ...process.settings, environment };
     this.#saveNodes(
       this.nodes.map((node) => (node === old ? { ...moved, process: old.process } : node)),
     );

@@ -9,7 +9,6 @@ import { explainExit, LogReader } from './log-reader.js';
 import type { ClusterProcess } from './process.js';
 import { findReadinessProblem } from './readiness.js';
 import { poll } from './until.js';
-import { COMMAND_NAMES } from '../../runtime/text/command-names.js';
 
 const POLL_MS = 20;
 
@@ -95,8 +94,7 @@ export function describeRejoin(name: string, cluster: Cluster, result: RejoinRes
     case 'refused':
       return (
         `${name} is running (pid ${pid}), but the other nodes reject it: ${result.message}\n` +
-        `To solve this: stop ${name}, restore its old data in ${cluster.node(name).dataDirectory}, and start ${name}. ` +
-        `Or delete all data with ${COMMAND_NAMES.startWithFlags} --fresh.`
+        `Its data directory is ${cluster.node(name).dataDirectory}. Stop ${name} before you change it.`
       );
     case 'no-majority': {
       const total = cluster.nodes.length;

@@ -34,6 +34,7 @@ const SAMPLES: Readonly<Record<string, readonly [string, string]>> = {
   NODE_ID: ['6788', '6789'],
   NODE_NAME: ['eva', 'leo'],
   CLUSTER_STATE: ['existing', 'new'],
+  MOVED_TO: ['127.0.0.2', '127.0.0.3:7000,127.0.0.4:7000/7001'],
   QUORUM: ['2', '2'],
   HOST: ['127.0.0.2', '127.0.0.3'],
   // The environment's PORT can only repeat the port in NODES.

@@ -27,7 +27,7 @@ export class SnapshotMalformed extends Error {
     /** The problem without its subject, such as "is out of order". */
     readonly problem: string,
   ) {
-    super(`line ${line} of the state ${problem}; take the snapshot of another node.`);
+    super(`line ${line} of the state ${problem}.`);
   }
 }
 
@@ -59,6 +59,11 @@ export class SnapshotRestorer {
     this.#builder = new StateBuilder();
     this.#lineCount = 0;
     this.#problem = this.#buildSteps = this.#restored = null;
+  }
+
+  /** The first line of the state, or null if it was not read. */
+  get head(): StateHead | null {
+    return this.#builder.head;
   }
 
   /** The format level of the snapshot, or the initial level if its first line was not read. */

@@ -5,7 +5,7 @@
  * A piece is one buffer with consecutive lines. The position of an entry is its index, its term and its chain value:
  * the checksum of its line, which also covers all earlier entries.
  */
-import { InvariantBroken, type Entry, type EntrySource } from '../../raft/index.js';
+import { LeaderLacksEntries, type Entry, type EntrySource } from '../../raft/index.js';
 import type { ChainPosition, LogLines, Piece } from './log-state.js';
 import { computeChain, formatLines, writeChecksums, readChain, readTerm } from './entry-line.js';
 import { TAIL_BYTES, encodeUtf8 } from '../sealed-line.js';
@@ -68,7 +68,7 @@ export class LogCache {
     this.last = this.#findLastPosition();
   }
 
-  /** Throws if the indexes do not continue the log, and `InvariantBroken` if received lines do not continue its chain. */
+  /** Throws if the indexes do not continue the log, and `LeaderLacksEntries` if received lines do not continue its chain. */
   append(entries: readonly Entry[]): void {
     for (let at = 0; at < entries.length;) {
       const received = StoredEntry.pieceOf(entries[at]);
@@ -140,9 +140,8 @@ export class LogCache {
     const chain = computeChain(this.last.chain, received.bytes, start, checksumStart);
     const first = this.last.index + 1;
     if (chain !== readChain(received.bytes, firstLineEnd)) {
-      throw new InvariantBroken(
-        `entry ${first} came with the chain value of another log, though entry ${first - 1} has the same term in ` +
-          'both: one of the two disks was altered. Compare them with `relevo inspect`',
+      throw new LeaderLacksEntries(
+        `entry ${first} came with the chain value of another log, though entry ${first - 1} has the same term in both`,
       );
     }
     // The slice has no spare capacity, so many short pieces need little memory.

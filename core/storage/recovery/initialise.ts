@@ -89,6 +89,11 @@ export function* forget(identity: Identity): Steps<void> {
   ]);
 }
 
+/** Replaces identity.json before the node runs. */
+export function replaceIdentity(identity: Identity): Steps<void> {
+  return performAll(replaceFile(IDENTITY, encodeIdentity(identity), '.', RULES));
+}
+
 /** Returns the operations that create a log whose first entry follows `after`. */
 export function emptyLog(identity: Identity, after: ChainPosition): readonly DiskOperation[] {
   const { header, segment } = newSegment(identity, after);

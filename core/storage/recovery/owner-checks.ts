@@ -6,18 +6,15 @@
 import { readSnapshotHeader, type SnapshotHeader } from '../snapshot/snapshot-file.js';
 import { checkFormat, HEADER_BYTES_MAX } from '../other-format.js';
 import { LINE_FEED } from '../sealed-line.js';
-import { perform, Refused, type Steps } from '../disk/steps.js';
+import { perform, Refused, RESTORE_ADVICE, type Steps } from '../disk/steps.js';
 import type { Identity, Owner } from '../types.js';
-
-const REMEDY =
-  'Nothing was changed. Put back the file that this directory had, or remove the directory and let the node join as a new member with a new id.';
 
 /** A snapshot has the same bytes on every node, so it contains only the id of the cluster. */
 export function checkCluster(path: string, clusterId: string, identity: Identity): void {
   if (clusterId === identity.clusterId) return;
   throw new Refused({
     code: 'other-cluster',
-    message: `${path}, line 1: the file belongs to cluster ${printableId(clusterId)}, and this directory to cluster ${identity.clusterId}. ${REMEDY}`,
+    message: `${path}, line 1: the file belongs to cluster ${printableId(clusterId)}, and this directory to cluster ${identity.clusterId}. ${RESTORE_ADVICE}`,
   });
 }
 
@@ -27,7 +24,7 @@ export function checkOwner(path: string, { clusterId, storeId }: Owner, identity
   if (storeId === identity.storeId) return;
   throw new Refused({
     code: 'other-node',
-    message: `${path}, line 1: the file was written in another directory of this cluster (store ${printableId(storeId)}), and this one is store ${identity.storeId}. ${REMEDY}`,
+    message: `${path}, line 1: the file was written in another directory of this cluster (store ${printableId(storeId)}), and this one is store ${identity.storeId}. ${RESTORE_ADVICE}`,
   });
 }
 

@@ -65,7 +65,7 @@ test.each([
         refused++;
         expect(found.code).toBe('damaged');
         expect(found.message).toContain(`${path}, line `.slice(0, path.length));
-        expect(found.message).toContain('Restore the file');
+        expect(found.message).toMatch(/Keep this directory.*the only node.*relevo recover/);
         expect(untouched).toBe(true);
       } else if (summary(found) !== whole && !(at >= unconfirmed && summary(found) === replaced)) {
         throw new Error(`byte ${at} ^ ${flip} was not noticed:\n${decoder.decode(changed)}`);

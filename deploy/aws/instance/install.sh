@@ -23,6 +23,7 @@ NODES are the private addresses of all nodes, in the same order on every host:
   --plaintext            use no certificates: everyone who can reach the ports can read and write
   --certificates DIR     use TLS, with the directory that "relevo certs" made for this host
   --join                 join a cluster that already runs, after "relevo member add" or before "relevo member replace"
+  --moved                this node has moved here with its data, from another address; never use it for a copy
   --archive LOCATION     keep a continuous backup in s3://BUCKET/PATH or in a folder; use it on one host; "off" ends it
   --archive-env FILE     settings for --archive and --restore as NAME=value, such as the keys for S3
   --restore SOURCE       start a node of a new cluster with the data of an archive, a backup or a snapshot of etcd

@@ -93,6 +93,17 @@ describe('one command', () => {
     assert.equal(host.dotEnv('relevo-node')['CLUSTER_STATE'], 'existing');
   });
 
+  test('only --moved confirms a new address, and only for a node with data', () => {
+    assert.match(install(`follower ${LIST} --moved --plaintext`).output, /--moved needs the data/);
+    expectSuccess(`follower ${LIST} --plaintext`);
+    assert.equal(host.dotEnv('relevo-node')['MOVED_TO'], undefined);
+    mkdirSync(host.path('data/data'), { recursive: true });
+    writeFileSync(host.path('data/data/identity.json'), '{}');
+    expectSuccess(`follower ${LIST} --moved --plaintext`);
+    expectSuccess(`follower ${LIST.replace('.12', '.12:7000')} --plaintext`);
+    assert.equal(host.dotEnv('relevo-node')['MOVED_TO'], '172.31.0.12:6787');
+  });
+
   test('a proxy gets a token that other users cannot read, and that is not printed', () => {
     const output = expectSuccess(`proxy ${LIST} --plaintext`);
     const { DASHBOARD_TOKEN: token = '' } = host.dotEnv('relevo-proxy');

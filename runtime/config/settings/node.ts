@@ -1,5 +1,5 @@
 /** The settings of a node. ../node.ts loads and checks them, and .env.example shows their descriptions in this order. */
-import { NODE_ID_MAX, NODES_MAX } from '../node-list.js';
+import { NODE_ID_MAX, NODES_MAX, parseAddressList } from '../node-list.js';
 import * as parsers from '../parsers.js';
 import { optionalSetting, setting } from '../setting.js';
 import { CLUSTER_SETTINGS, SERVICE_SETTINGS } from './shared.js';
@@ -28,6 +28,16 @@ export const NODE_SETTINGS = {
       'Set existing after the cluster has formed. Then a node whose disk was wiped cannot vote ' +
       'until it has the data again, so no acknowledged write is lost.',
     parser: parsers.choice(['new', 'existing']),
+  }),
+  movedTo: optionalSetting('MOVED_TO', {
+    default: 'none',
+    description:
+      'The new address of this node in NODES, or a list that contains it. A node with data needs it for its first start at ' +
+      'another address. Never set it for a copy of a disk: the copy would take the place of the original node.',
+    parser: {
+      expected: 'expected the new address of this node, such as 10.0.5.11:6787',
+      parse: parseAddressList,
+    },
   }),
   quorum: optionalSetting('QUORUM', {
     unit: 'number of nodes',

@@ -5,8 +5,13 @@
  * A host has no memory for two large states, so a large old one is dropped before the loading. The old files stay until
  * the new state is complete, so a crash loses nothing.
  */
-import type { SnapshotRestorer, Store } from '../../../core/kv/index.js';
-import type { LogIndex, RaftEvent, SnapshotMeta } from '../../../core/raft/index.js';
+import { lacksRevisionOf, type SnapshotRestorer, type Store } from '../../../core/kv/index.js';
+import {
+  LeaderLacksEntries,
+  type LogIndex,
+  type RaftEvent,
+  type SnapshotMeta,
+} from '../../../core/raft/index.js';
 import { checkFormatLevel, type Failure } from '../../node/core/health/problems.js';
 import type { Ports } from '../../node/core/ports.js';
 import { memoryOf, type ReplicaConfig } from '../../node/core/replica-config.js';
@@ -35,6 +40,17 @@ export class SnapshotInstall {
   constructor(dependencies: InstallDependencies, incoming: SnapshotRestorer) {
     this.#dependencies = dependencies;
     this.#incoming = incoming;
+  }
+
+  /**
+   * Throws `LeaderLacksEntries` if the snapshot that is being loaded lacks writes of this node. Raft cannot see that,
+   * because a snapshot has only its last term. Call it after each event: the storage may replace the files in the next one.
+   */
+  checkHistory(): void {
+    const { head } = this.#incoming;
+    const { store } = this.#dependencies.applier;
+    if (head === null || !lacksRevisionOf(head, store)) return;
+    throw new LeaderLacksEntries(`its snapshot lacks revision ${store.revision} of this node`);
   }
 
   /**

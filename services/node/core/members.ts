@@ -125,7 +125,7 @@ export class Members {
     if (recordedAt > known.recordedAt && recordedStores.includes(this.#storeId)) return null;
     return (
       `node ${peer} joined with the data directory ${known.storeId}, but now has ${storeId}: its disk was wiped or ` +
-      `swapped. Put its old directory back. If that is lost, leave the node running, and run on a client: relevo member replace ${peer}`
+      `swapped. Put its old directory back, but never an older copy. If that is lost, leave the node running, and run on a client: relevo member replace ${peer}`
     );
   }
 
@@ -200,7 +200,7 @@ export function checkOrigin({ epochs }: Store, peer: NodeId, { origin }: Directo
   if (origin === epochs.origin || origin === 0 || epochs.origin === 0) return null;
   return (
     `the data of node ${peer} has the origin ${origin}, and that of its peer has ${epochs.origin}: one of them is from before a wipe or a ` +
-    'restore. Compare their keys.txt, and move the data directory of the outdated one away'
+    'restore. Compare their keys.txt. Then stop the outdated node, and rename its data directory. Keep it: it may have writes that the other lacks'
   );
 }
 

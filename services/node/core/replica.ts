@@ -124,6 +124,7 @@ export class Replica {
   readonly #acknowledgements: Acknowledgements;
   /** It is null unless this node should ask for the leadership after this start. */
   readonly #firstLeadership: FirstLeadership | null;
+  readonly #commitAtStart: number;
   /** The commit index when the stop began. The next start must find it on the disk, or it would serve an older state. */
   #commitAtStop = 0;
   #now = 0;
@@ -165,6 +166,7 @@ export class Replica {
     this.raft = raft;
     this.storage = storage;
     this.peerPolicy = new PeerPolicy(modules);
+    this.#commitAtStart = raft.commitIndex;
     this.#config = config;
     this.#ports = ports;
     this.#work = work;
@@ -463,6 +465,12 @@ export class Replica {
   #onPeerMessage(from: NodeId, message: PeerMessage): void {
     switch (message.type) {
       case 'raft':
+        // A snapshot is compared with the applied state, so the log is replayed first. The leader sends the chunk again.
+        if (
+          message.message.type === 'snapshot-chunk' &&
+          this.store.appliedIndex < this.#commitAtStart
+        )
+          return;
         if (this.#health.contact.onMessage(from, this.#now)) this.#health.checkSoon(this.#now);
         this.#catchUpEvents.beforeMessage(from, message.message);
         this.#step({ type: 'message', from, message: message.message });
@@ -603,6 +611,7 @@ export class Replica {
     if (this.#health.isStopping) this.#handOver();
     if (this.#firstLeadership?.takeRetry(this.raft, this.#now) === true) this.#askToLead();
     if (writes.proposals.queued.length > 0) this.#driver.propose(this.#now);
+    this.#snapshotInstall.checkHistory();
     if (this.storage.isLoadingSnapshot) this.#snapshotInstall.makeRoom();
     const { origin } = this.store.epochs;
     const failure = this.#applier.applyCommitted(this.#leadership.duties);

@@ -21,6 +21,7 @@ import { AdminService } from '../../../proto/generated/relevo/v1/admin.js';
 import { ObserverService } from '../../../proto/generated/relevo/v1/observe.js';
 import { Refused } from '../../../core/storage/index.js';
 import { adminService } from './admin/admin-service.js';
+import { explainLostWrites, recordAddress } from './copied-disk.js';
 import { detachLog } from './files/detach-log.js';
 import { refuseSingleNodeData } from './peers/find-cluster.js';
 import { spareBytesNow } from './files/free-space.js';
@@ -129,7 +130,10 @@ async function startLocked(
 ): Promise<RunningNode> {
   // The incarnation is a random id of this start. With it, peers and proxies notice a restart.
   const incarnation = randomBytes(8).toString('hex');
-  const eventLoop = new EventLoop<ReplicaEvent>(options.fatal, lock);
+  const eventLoop = new EventLoop<ReplicaEvent>(
+    (error) => options.fatal(explainLostWrites(error, settings.dataDirectory)),
+    lock,
+  );
   const handle = eventLoop.handle.bind(eventLoop);
   const { environment = PRODUCTION, identities = NO_TLS } = options;
   const disk = environment.disk(
@@ -142,7 +146,8 @@ async function startLocked(
   const recovered = await recoverDirectory(settings, disk, program, identities.client, options.log);
   // No closure below may capture `recovered`, because that would keep the whole recovered log in memory.
   const { vote } = recovered;
-  const identity = { ...recovered.identity, ...(options.asksAgain && { askedToLead: false }) };
+  const recorded = await recordAddress(settings, disk, recovered);
+  const identity = { ...recorded, ...(options.asksAgain && { askedToLead: false }) };
   const { clusterId } = identity;
   const capacity = settings.dataBytesMax ?? settings.memory.data;
   const config = { ...settings, clusterId, capacity };

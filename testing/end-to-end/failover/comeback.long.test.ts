@@ -65,6 +65,6 @@ describe('a node that is started again', () => {
     expect(comeback.type).toBe('refused');
     const text = describeRejoin(name, cluster, comeback);
     expect(text).toMatch(/the other nodes reject it: .*disk was wiped/);
-    expect(text).toContain(`restore its old data in ${cluster.node(name).dataDirectory}`);
+    expect(text).toContain(`Its data directory is ${cluster.node(name).dataDirectory}`);
   });
 });

@@ -10,7 +10,7 @@ readonly NODE_NAMES=(ada bob cy dee eve)
 # Reports all problems at once, and changes nothing if there is one.
 configure() {
   local role=$1 addresses='' tls='' joins='' name=$1 nodes='' node_id='' endpoints='' problems=()
-  local archive replaces=''
+  local moved='' archive replaces=''
   archive=$(installed ARCHIVE)
   shift
   read_options "$@"
@@ -24,6 +24,9 @@ configure() {
   fi
   if [[ $role == proxy ]]; then endpoints=$(own_addresses | head -n 1):$PROXY_PORT; fi
   if [[ -n $joins && $role != follower ]]; then problems+=('--join is only for a follower'); fi
+  if [[ -n $moved && ! -e $DATA_ROOT/data/identity.json ]]; then
+    problems+=("--moved needs the data of a node in $DATA_ROOT/data")
+  fi
   if ((${#problems[@]} == 0)); then compare_with_installed; fi
   if ((${#problems[@]} == 0)) && [[ $tls == on ]]; then check_certificates; fi
   if ((${#problems[@]} > 0)); then
@@ -32,7 +35,7 @@ configure() {
   fi
   # A single node is its own majority. It forms a cluster at once, and a corrected list adds no members to that.
   if [[ -n $node_id && -z $joins && $nodes != *,* && ! -e $DATA_ROOT/data/identity.json ]]; then
-    say "WARNING: the list has one address, so $name forms a cluster alone. If you want more nodes, run: sudo bash install.sh remove --delete-data; then install with the addresses of all nodes"
+    say "WARNING: the list has one address, so $name forms a cluster alone. To add nodes and keep the data, use relevo member add. To start again without any data, run: sudo bash install.sh remove --delete-data; then install with the addresses of all nodes"
   fi
   write_configuration
 }
@@ -53,6 +56,7 @@ read_options() {
           problems+=("--certificates $CERTIFICATES: there is no client-ca.pem in it; give the directory that relevo certs made for this host")
         ;;
       --join) joins=yes ;;
+      --moved) moved=yes ;;
       --replace-data) replaces=yes ;;
       --keep-revisions) RESTORE_OPTIONS+=("$1") ;;
       --archive | --archive-env | --restore | --at)
@@ -214,12 +218,14 @@ compare_with_installed() {
   elif [[ -n $old_role && ${old_role/leader/follower} != "${role/leader/follower}" ]]; then
     problems+=("this host is already a $old_role. To change that, first run: sudo bash install.sh remove")
   elif [[ -n $old_id && -n $node_id && $old_id != "$node_id" ]]; then
-    problems+=("this host has the data of node $old_id, but this list makes it node $node_id. Correct the list, or delete the data first: sudo bash install.sh remove --delete-data")
+    problems+=("this host has the data of node $old_id, but this list makes it node $node_id. Correct the list: write $old_id=ADDRESS for this host")
   fi
 }
 
 write_configuration() {
-  local state cluster_name
+  local state cluster_name moved_to
+  moved_to=$(installed MOVED_TO)
+  if [[ -n $moved ]]; then moved_to=$(tr , '\n' <<<"$nodes" | sed -n "s/^$node_id=//p"); fi
   state=$(installed STATE)
   # With --join, a node may have lost its data: it founds no cluster, and the others refuse it until "member replace".
   if [[ -n $joins && (${state:-new} == new || ! -e $DATA_ROOT/data/identity.json) ]]; then state=joining; fi
@@ -228,6 +234,6 @@ write_configuration() {
   : "${cluster_name:=$(installed CLUSTER_NAME)}"
   mkdir -p "$(dirname "$CONFIGURATION")"
   printf '%s\n' "ROLE=$role" "NAME=$name" "NODES=$nodes" "NODE_ID=$node_id" "ENDPOINTS=$endpoints" "TLS=$tls" \
-    "CLUSTER_NAME=${cluster_name:-relevo}" "ARCHIVE=$archive" "STATE=${state:-new}" |
+    "CLUSTER_NAME=${cluster_name:-relevo}" "MOVED_TO=$moved_to" "ARCHIVE=$archive" "STATE=${state:-new}" |
     grep -vx '[A-Z_]*=' | write_file "$CONFIGURATION" 0644
 }

@@ -8,6 +8,7 @@
 # NAME          the name of this host: ada, bob, proxy-1 ...
 # NODES         id=host:port of every node, as in .env.example
 # NODE_ID       the id of this node in NODES
+# MOVED_TO      as in .env: the address to which this node has moved with its data
 # STATE         new, joining or existing: only an existing node refuses a blank volume, and only a new one forms a
 #               cluster; a value under PARAMETERS overrides it
 # TLS           on: the certificates come from PARAMETERS, or are already in /etc/relevo/tls; off: no encryption
@@ -21,7 +22,7 @@
 # ARCHIVE       the s3://bucket/prefix or the folder in which this host keeps a continuous backup
 # LOG_GROUP     where the CloudWatch agent sends logs; empty: no agent
 readonly CONFIGURATION_KEYS='ROLE CLUSTER CLUSTER_NAME NAME NODES NODE_ID STATE TLS ENDPOINTS VOLUME_ID DEVICE ZONE_ID
-  DNS_NAME PARAMETERS BACKUP_URL ARCHIVE LOG_GROUP'
+  DNS_NAME PARAMETERS BACKUP_URL ARCHIVE LOG_GROUP MOVED_TO'
 
 readonly CONFIGURATION=${RELEVO_CONFIGURATION:-/etc/relevo/instance.conf}
 

@@ -5,7 +5,7 @@
 readonly SETTINGS=${RELEVO_SETTINGS:-/etc/relevo}
 
 # The settings that come from the configuration. All other lines of a .env belong to the user, and stay.
-readonly OWN_SETTINGS='NODES|CLUSTER_NAME|NODE_ID|NODE_NAME|CLUSTER_STATE|DATA_DIR|HOST|PROXY_NAME|PROXY_HOST|PROXY_ENDPOINTS|TLS_DIR|PLAINTEXT'
+readonly OWN_SETTINGS='NODES|CLUSTER_NAME|NODE_ID|NODE_NAME|MOVED_TO|CLUSTER_STATE|DATA_DIR|HOST|PROXY_NAME|PROXY_HOST|PROXY_ENDPOINTS|TLS_DIR|PLAINTEXT'
 readonly HEADING='# install.sh writes the first block. Add other settings at the end; /opt/relevo/current/.env.example explains them.'
 
 # This file exists while the service may still run with older settings, so an interrupted run does not lose the restart.
@@ -61,6 +61,7 @@ service_settings() {
   if is_node; then
     echo "NODE_ID=$NODE_ID"
     echo "NODE_NAME=$NAME"
+    if [[ -n $MOVED_TO ]]; then echo "MOVED_TO=$MOVED_TO"; fi
     echo "CLUSTER_STATE=${STATE/joining/existing}"
     echo "DATA_DIR=$DATA_ROOT/data"
     echo 'HOST=0.0.0.0'

@@ -25,7 +25,7 @@ const GIB = 1024 ** 3;
 const FREE_BYTES_MIN = GIB / 4;
 const FREE_BYTES_RECOMMENDED = GIB;
 const FREE_SPACE_REMEDY =
-  'free some space, or use a larger disk. A node with a full disk stops writing, and resumes by itself when there is room';
+  'free some space outside the data directory, or use a larger disk. A node with a full disk stops writing, and resumes by itself when there is room';
 
 /** Runs all disk checks. To measure the latency, it writes a temporary file next to the data. */
 export function checkDisk(dataDirectory: string): Finding[] {

@@ -87,8 +87,8 @@ export function refuseSingleNodeData(
   if (!wasAlwaysAlone || raft.lastIndex === 0 || config.nodes.length === 1 || !config.clusterIsNew)
     return;
   throw new StartRefused(
-    `DATA_DIR ${config.dataDirectory} has the data of a cluster of one node, but NODES lists ${config.nodes.length}. For a new cluster, move ` +
-      'the data directories of all nodes away. To keep the data, set CLUSTER_STATE=existing, and add each other node with: relevo member add',
+    `DATA_DIR ${config.dataDirectory} has the data of a cluster of one node, but NODES lists ${config.nodes.length}. To keep the data, ` +
+      'set CLUSTER_STATE=existing, and add each other node with relevo member add. For a new, empty cluster, set DATA_DIR to a new directory on all nodes',
   );
 }
 

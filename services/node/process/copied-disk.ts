@@ -1,0 +1,51 @@
+/** Keeps a copy of a disk out of its original cluster, and says how to save writes that an older copy has lost. */
+import { LeaderLacksEntries } from '../../../core/raft/index.js';
+import { Storage, type Identity, type Recovered } from '../../../core/storage/index.js';
+import { formatNodeAddress, type NodeConfig } from '../../../runtime/config/index.js';
+import { quoteForShell } from '../../../runtime/lifecycle/file-owner.js';
+import { StartRefused } from '../../../runtime/lifecycle/index.js';
+import type { NodeDisk } from './environment.js';
+
+const RUNBOOK = 'See docs/runbooks/copied-disk.md';
+
+/**
+ * Writes the node's address to identity.json, and returns the new identity. Throws `StartRefused` if the directory has
+ * data from another address, unless MOVED_TO names the new one. Call it before a node with data opens any connection.
+ */
+export async function recordAddress(
+  config: NodeConfig,
+  disk: NodeDisk,
+  { identity, snapshot, entries }: Recovered,
+): Promise<Identity> {
+  const own = config.nodes.find(({ id }) => id === config.nodeId) ?? config;
+  const address = formatNodeAddress(own);
+  if (identity.address === address) return identity;
+  const hasData = snapshot !== null || entries.length > 0;
+  if (hasData && identity.address !== undefined && !config.movedTo?.includes(address))
+    throw new StartRefused(describeOtherAddress(config, identity.address, address));
+  const updated = { ...identity, address };
+  await disk.runStart(Storage.replaceIdentity(updated));
+  return updated;
+}
+
+function describeOtherAddress(config: NodeConfig, recorded: string, address: string): string {
+  const { dataDirectory, name } = config;
+  return [
+    `${dataDirectory} has the data of ${name} at ${recorded}, but NODES gives it the address ${address}. It has contacted no other node.`,
+    'If this is a copy, make it a cluster of its own:',
+    `  relevo recover ${quoteForShell(dataDirectory)} --new-cluster`,
+    `If the node has moved, and never runs at ${recorded} again, start it once with this setting (with install.sh, add --moved):`,
+    `  MOVED_TO=${address}`,
+    RUNBOOK,
+  ].join('\n');
+}
+
+/** Turns `LeaderLacksEntries` into a `StartRefused` with the remedy. Returns any other error unchanged. */
+export function explainLostWrites(error: unknown, directory: string): unknown {
+  if (!(error instanceof LeaderLacksEntries)) return error;
+  return new StartRefused(
+    `${error.message}. Another node probably started from an older copy of its disk. Keep ${directory}: it may have the only ` +
+      `copy of acknowledged writes. Save them with \`relevo recover ${quoteForShell(directory)} saved.jsonl\`. Then ` +
+      `\`relevo import saved.jsonl\` shows the keys that differ, and asks before it overwrites them, also newer values. ${RUNBOOK}`,
+  );
+}

@@ -1,0 +1,131 @@
+/** Nodes that start from a copy of a data directory: at another address, or from an earlier time. */
+import { execFile } from 'node:child_process';
+import { cpSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { inspectDirectory } from '../../../services/client/cli/files/data-directory.js';
+import type { Cluster, ClusterNode } from '../../../tools/cluster/index.js';
+import { until, untilLive, untilRecorded, withCluster, withIdleCluster } from '../temporary.js';
+
+const COMMAND = join(import.meta.dirname, '../../../services/client/bin/relevo.js');
+const COMPACTING = { SNAPSHOT_ENTRIES: '1000', QUIET_SNAPSHOT: '1s' };
+
+const numbered = (prefix: string, length: number) =>
+  Array.from({ length }, (_, n) => `${prefix}${n}`);
+
+/** Runs the command that `pattern` finds in a message. */
+async function runPrinted(cluster: Cluster, message: string, pattern: RegExp, ...flags: string[]) {
+  expect(message).toMatch(pattern);
+  const words = pattern.exec(message)?.[0].split(' ').slice(1) ?? [];
+  await promisify(execFile)(process.execPath, [COMMAND, ...words, ...flags], {
+    cwd: dirname(cluster.node('ada').dataDirectory),
+    env: { ...process.env, RELEVO_ENDPOINTS: cluster.endpoints.join() },
+  });
+}
+
+/** Starts a node that must exit with status 2, and returns its log. */
+async function startRefused(cluster: Cluster, { name, process }: ClusterNode): Promise<string> {
+  await cluster.start(name);
+  await until(`${name} has ended`, () => process.state === 'stopped', 30_000);
+  expect(process.exit?.code).toBe(2);
+  return readFileSync(process.settings.logFile, 'utf8');
+}
+
+async function copyDisk(cluster: Cluster, name: string, target: string): Promise<void> {
+  await cluster.stop(name);
+  cpSync(cluster.node(name).dataDirectory, target, { recursive: true });
+  await cluster.start(name);
+  await cluster.waitUntilReady();
+}
+
+test('a copy at another address becomes its own cluster, and all original nodes can move', async () => {
+  await withCluster({ nodes: 3 }, async ({ cluster, connect }) => {
+    const client = await connect();
+    await client.put('key', 'original');
+    await untilRecorded(cluster);
+    const addresses = async () =>
+      (await cluster.admin.members(10_000)).members.map(({ address }) => address);
+    const before = await addresses();
+
+    // MOVED_TO is left from an earlier move of the original.
+    await withIdleCluster(
+      { nodes: 1, environment: { MOVED_TO: before.join() } },
+      async (staging) => {
+        const copy = staging.cluster.node('ada');
+        await copyDisk(cluster, 'ada', copy.dataDirectory);
+        const log = await startRefused(staging.cluster, copy);
+        expect(log).toContain(`MOVED_TO=${copy.address}`);
+        expect(log).not.toContain('is listening');
+        await runPrinted(staging.cluster, log, /relevo recover \S+ --new-cluster/);
+        await staging.cluster.startAll();
+        await staging.cluster.waitUntilReady();
+        const other = await staging.connect();
+        expect((await other.get('key'))?.text).toBe('original');
+        await other.put('key', 'copy');
+      },
+    );
+    expect(await addresses()).toEqual(before);
+
+    await Promise.all(cluster.nodes.map(({ name }) => cluster.stop(name)));
+    for (const { name } of cluster.nodes) await cluster.moveNode(name);
+    const NODES = cluster.nodes
+      .map(({ id, address, peerPort }) => `${id}=${address}/${peerPort}`)
+      .join();
+    for (const { name, process } of cluster.nodes) {
+      const environment = { ...process.settings.environment, NODES };
+      process.settings = { ...process.settings, environment };
+      await cluster.start(name);
+    }
+    for (const { name, address, dataDirectory } of cluster.nodes) {
+      await untilLive(cluster, name);
+      expect(inspectDirectory(dataDirectory, 1).identity?.address).toContain(address);
+    }
+    expect((await (await connect('ada')).get('key'))?.text).toBe('original');
+  });
+}, 120_000);
+
+test('a node keeps writes that the leader lacks, whether it gets entries or a snapshot', async () => {
+  await withCluster({ nodes: 3 }, async ({ cluster, connect }) => {
+    const [ada, bob] = [cluster.node('ada'), cluster.node('bob')];
+    const write = async (prefix: string, count: number): Promise<void> => {
+      const client = await connect();
+      await Promise.all(numbered(prefix, count).map((key) => client.put(key, 'x')));
+      await client.close();
+    };
+    await untilRecorded(cluster);
+    await copyDisk(cluster, 'bob', `${bob.dataDirectory}.copy`);
+    await cluster.stop('cy');
+    // A node replays so many entries in several steps.
+    await write('lost/', 600);
+    await (await connect('ada')).get('lost/0');
+    await cluster.stop('ada');
+    await cluster.kill('bob');
+    rmSync(bob.dataDirectory, { recursive: true });
+    renameSync(`${bob.dataDirectory}.copy`, bob.dataDirectory);
+    const others = [bob, cluster.node('cy')];
+    for (const { name, process } of others) {
+      const environment = { ...process.settings.environment, ...COMPACTING };
+      process.settings = { ...process.settings, environment };
+      await cluster.start(name);
+    }
+    await write('later/', 1);
+    expect(await startRefused(cluster, ada)).toMatch(/the leader lacks .*: its entry/);
+
+    await write('later/', 1_100);
+    await until('the others have a snapshot', () =>
+      others.every(({ dataDirectory }) =>
+        inspectDirectory(dataDirectory, 1).snapshots.some(({ index }) => index >= 1_000),
+      ),
+    );
+    const log = await startRefused(cluster, ada);
+    expect(log).toMatch(/the leader lacks .*: its snapshot/);
+    expect(log).not.toContain('unexpected error');
+
+    await runPrinted(cluster, log, /relevo recover \S+ saved.jsonl/);
+    await runPrinted(cluster, log, /relevo import saved.jsonl/, '--yes');
+    const client = await connect();
+    const keys = [...numbered('lost/', 600), ...numbered('later/', 1_100)];
+    const values = await Promise.all(keys.map(async (key) => (await client.get(key))?.text));
+    expect(values).toEqual(keys.map(() => 'x'));
+  });
+}, 120_000);

@@ -265,16 +265,14 @@ export class Cluster {
   /** Assigns new ports to a stopped node. */
   async moveNode(name: string): Promise<void> {
     const old = this.node(name);
-    const { process, ...moved } = this.#createNode({
-      ...toNodeRecord(old),
-      ...(await this.#findFreePorts()),
-    });
-    const MOVED_TO = `${moved.address}/${moved.peerPort}`;
-    const environment = { ...process.settings.environment, MOVED_TO };
-    old.process.settings = { ...process.settings, environment };
-    this.#saveNodes(
-      this.nodes.map((node) => (node === old ? { ...moved, process: old.process } : node)),
-    );
+    const ports = await this.#findFreePorts();
+    const moved = { ...this.#createNode({ ...toNodeRecord(old), ...ports }), process: old.process };
+    const nodes = this.nodes.map((node) => (node === old ? moved : node));
+    const MOVED_TO = nodes.map(({ address, peerPort }) => `${address}/${peerPort}`).join();
+    const { options } = this.#layout;
+    const environment = { ...options.environment, MOVED_TO };
+    this.#layout = { ...this.#layout, options: { ...options, environment } };
+    this.#saveNodes(nodes);
   }
 
   #createNode(node: NodeRecord): ClusterNode {

@@ -85,7 +85,7 @@ describe('R38: a file of another directory is refused by name, and nothing is ch
     expect(found).toMatchObject({
       code,
       message: expect.stringMatching(
-        new RegExp(`^${path}, line 1: .*${words}.*Nothing was changed\\. Put back`),
+        new RegExp(`^${path}, line 1: .*${words}.*Nothing was changed\\. Keep this directory`),
       ) as unknown,
     });
     expect(untouched).toBe(true);

@@ -126,7 +126,7 @@ describe('rule 41: lines that are not where they were', () => {
 
     expect(found).toMatchObject({
       message: expect.stringMatching(
-        /^log\/0{19}1\.jsonl, line 8: its checksum is [0-9a-f]{8}, and [0-9a-f]{8} was expected\. Entry 5 should be at or after that line, and entries up to 9 were synced: this is damage, not a write that a crash interrupted\. Nothing was changed\. Restore/,
+        /^log\/0{19}1\.jsonl, line 8: its checksum is [0-9a-f]{8}, and [0-9a-f]{8} was expected\. Entry 5 should be at or after that line, and entries up to 9 were synced: this is damage, not a write that a crash interrupted\. Nothing was changed\. Keep/,
       ) as unknown,
     });
     expect(untouched).toBe(true);

@@ -68,14 +68,7 @@ test('a copy at another address becomes its own cluster, and all original nodes 
 
     await Promise.all(cluster.nodes.map(({ name }) => cluster.stop(name)));
     for (const { name } of cluster.nodes) await cluster.moveNode(name);
-    const NODES = cluster.nodes
-      .map(({ id, address, peerPort }) => `${id}=${address}/${peerPort}`)
-      .join();
-    for (const { name, process } of cluster.nodes) {
-      const environment = { ...process.settings.environment, NODES };
-      process.settings = { ...process.settings, environment };
-      await cluster.start(name);
-    }
+    for (const { name } of cluster.nodes) await cluster.start(name);
     for (const { name, address, dataDirectory } of cluster.nodes) {
       await untilLive(cluster, name);
       expect(inspectDirectory(dataDirectory, 1).identity?.address).toContain(address);

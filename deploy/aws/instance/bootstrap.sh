@@ -34,7 +34,7 @@ read_configuration
 
 use_cloud
 install_node
-make_user
+make_user relevo
 use_release "$release"
 if is_node; then
   learn_state

@@ -28,6 +28,7 @@ main() {
     return
   fi
   if mountpoint -q "$DATA_ROOT"; then find "$DATA_ROOT" -mindepth 1 -delete; else rm -rf "$DATA_ROOT"; fi
+  # The user relevo-archive stays, like its archive. Otherwise a new user could get its id, and own those files.
   if id relevo >/dev/null 2>&1; then userdel relevo; fi
   say 'Relevo is removed, and this host has none of its data'
 }

@@ -58,7 +58,7 @@ export interface Reply {
 /** The default answers, on AWS and for a manual installation: metadata, and a service that is ready. */
 const USUAL: readonly Reply[] = [
   { when: /^id -u$/, out: '0' },
-  { when: /^id relevo$/, status: 1 },
+  { when: /^id relevo(-archive)?$/, status: 1 },
   {
     when: /^ip /,
     out: '2: ens5    inet 172.31.0.12/20 metric 100 brd 172.31.15.255 scope global dynamic ens5',

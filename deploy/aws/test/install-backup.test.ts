@@ -107,6 +107,18 @@ test('--archive stays until it is switched off, and restarts only after a change
   assert.ok(!existsSync(host.path(DROP_IN)));
 });
 
+test('the archiver gets a user that no other service has', () => {
+  install('--archive s3://b/a');
+  assert.equal(count(/^useradd .* relevo-archive$/), 1);
+  const units = readdirSync(host.path('units')).filter(
+    (name) =>
+      name.endsWith('.service') &&
+      /^(User|\w*Groups?)=.*relevo-archive/m.test(host.read('units', name)),
+  );
+  expect(units).toEqual(['relevo-archive.service']);
+  assert.match(host.read('units/relevo-archive.service'), /^User=relevo-archive$/m);
+});
+
 test('wrong options change nothing', () => {
   for (const [options, message] of [
     ['--restore', /needs a value/],

@@ -2,6 +2,7 @@
 # Sets up relevo-archive.service, the continuous backup, for bootstrap.sh.
 
 readonly ARCHIVE_UNIT=relevo-archive.service
+readonly ARCHIVE_USER=relevo-archive
 readonly ARCHIVE_ENV=$SETTINGS/archive.env
 
 # write_archive_settings [FILE]: without a file, the settings of an earlier run stay.
@@ -25,6 +26,7 @@ set_up_archive() {
     say 'this host no longer writes an archive; its files stay'
     return
   fi
+  make_user "$ARCHIVE_USER"
   if [[ $ARCHIVE == /* ]]; then prepare_archive_folder; fi
   mkdir -p "${drop_in%/*}"
   archive_drop_in | write_file "$drop_in" 0644
@@ -51,8 +53,11 @@ prepare_archive_folder() {
   mkdir -p "$ARCHIVE"
   if [[ -z $(find "$ARCHIVE/" -mindepth 1 -maxdepth 1 ! -name lost+found) ]]; then
     # A network file system may refuse this, and still let the service write.
-    if chown -f relevo:relevo "$ARCHIVE"; then chmod 0700 "$ARCHIVE"; fi
+    if chown -f "$ARCHIVE_USER:" "$ARCHIVE"; then chmod 0700 "$ARCHIVE"; fi
   fi
-  runuser -u relevo -- test -w "$ARCHIVE" ||
-    fail 1 "the user relevo cannot write to $ARCHIVE. Choose an empty folder. If this one is an archive, run: sudo chown -R relevo $ARCHIVE"
+  runuser -u "$ARCHIVE_USER" -- test -w "$ARCHIVE" ||
+    fail 1 "the user $ARCHIVE_USER cannot write to $ARCHIVE. Choose an empty folder. If this one is an archive, run: sudo chown -R $ARCHIVE_USER: $ARCHIVE"
+  if runuser -u relevo -- test -w "$ARCHIVE"; then
+    say "WARNING: a node or a proxy on this host can delete the archive, because the user relevo can write to $ARCHIVE"
+  fi
 }

@@ -70,9 +70,10 @@ download_node() {
   rm -rf "$work"
 }
 
+# make_user NAME
 make_user() {
-  id relevo >/dev/null 2>&1 ||
-    useradd --system --user-group --home-dir /nonexistent --shell /usr/sbin/nologin relevo
+  id "$1" >/dev/null 2>&1 ||
+    useradd --system --user-group --home-dir /nonexistent --shell /usr/sbin/nologin "$1"
 }
 
 # Only an upgrade may change the release, because it checks the new one and can roll back.

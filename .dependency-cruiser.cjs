@@ -109,8 +109,18 @@ const ALLOWED = [
     'A proxy reaches nodes over the network only, so that it can run on a host of its own.',
   ],
   [
+    'services/archiver/core',
+    ['core'],
+    'What the archiver saves, deletes and restores is decided without I/O.',
+  ],
+  [
+    'services/archiver',
+    ['core', 'runtime', 'services/client', 'services/client/cli', MESSAGES],
+    'The archiver is a client of the cluster, with the settings and connections of the command.',
+  ],
+  [
     'services/client/cli',
-    ['core', 'runtime', 'services/client', MESSAGES],
+    ['core', 'runtime', 'services/client', 'services/archiver', MESSAGES],
     'The command uses the client library as any other program does.',
   ],
   [

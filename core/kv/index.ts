@@ -65,7 +65,7 @@ export { PROXY_OWNER } from './sessions/session-table.js';
 export { isBefore, isInsideRevision, startOf } from './data/history-position.js';
 export { AuthReader } from './snapshot/auth-lines.js';
 export { Malformed } from './text/json-readers.js';
-export { tombstone } from './data/item.js';
+export { isTombstone, tombstone } from './data/item.js';
 export {
   encodeOldVersion,
   encodeStamp,
@@ -80,4 +80,4 @@ export { BYTES_OF_UNIT, unitsOf, WorkCounter } from './work.js';
 export { inRange } from './data/key-range.js';
 export { bytesOfPair, dataBytesOf } from './data/stored-pair.js';
 export { withoutPairs } from './sessions/outline.js';
-export { clampTime } from './text/time.js';
+export { clampTime, formatTime, parseTime } from './text/time.js';

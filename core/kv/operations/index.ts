@@ -94,7 +94,7 @@ export function parseRequest(
   return checkSize(operation, payload.length, limits) ?? operation;
 }
 
-/** As in etcd, a request that only reads may be a little larger than a write. */
+/** As in etcd, a request that only reads may be a little larger than a write. So it can name the longest key. */
 function checkSize(
   operation: AnyOperation,
   bytes: number,
@@ -105,7 +105,7 @@ function checkSize(
   const onlyReads =
     operation.kind === 'range' || operation.kind === 'txn'
       ? isReadOnly(operation)
-      : operation.kind === 'watch';
+      : ['watch', 'describe-revisions', 'list-lease-keys'].includes(operation.kind);
   if (onlyReads && bytes <= receivedBytesMax(requestBytesMax)) return null;
   const advice = 'Split it, or raise the limit on all nodes and proxies.';
   return refused(

@@ -6,9 +6,9 @@ import { asObject, FORMAT, isCount, seal, unseal } from '../sealed-line.js';
 import { lineFile, type HeaderParser } from './line-file.js';
 
 export interface ArchiveHeader {
-  /** The cluster that has written the file: its id, and for Relevo's nodes a slash and the origin of its data. */
+  /** The life of a cluster that the file belongs to, which is the name of its folder. */
   readonly source: string;
-  /** The file brings the archive to this revision and time (ISO 8601). */
+  /** The file brings the archive to this revision and time (ISO 8601). The start of 1970 means an unknown time. */
   readonly revision: number;
   readonly takenAt: string;
   /** The SHA-256 of the file before this one. It is null for the first base, and for a base after a gap. */

@@ -320,4 +320,4 @@ tests:
           - exp_labels: { severity: warn, job: relevo }
             exp_annotations:
               summary: 'The archive lacks some revisions'
-              action: 'Run `relevo archive verify`. If the cluster has the right data, move the series before the gap to another location.'
+              action: 'Run `relevo archive verify` to see which revisions are missing. The warning ends when the gap is older than RELEVO_ARCHIVE_DAYS.'

@@ -2,10 +2,16 @@
 import { DESCRIBED_REVISIONS_MAX } from '../../../core/api/sizes.js';
 import { callMethod } from './call-method.js';
 import type { Calls } from './calls.js';
+import { hasCode } from './errors.js';
 import { toWireBytes } from './requests.js';
 import type { CallOptions, RevisionKey, RevisionStamp, RevisionStamps } from './types.js';
 
 const KEY_BYTES_PER_REQUEST = 64 * 1024;
+
+interface WireRevision {
+  readonly revision: number;
+  readonly key: ReturnType<typeof toWireBytes>;
+}
 
 export async function readStamps(
   calls: Calls,
@@ -13,20 +19,21 @@ export async function readStamps(
   options: CallOptions,
 ): Promise<RevisionStamps> {
   const stamps: RevisionStamp[] = [];
+  const ask = (revisions: WireRevision[]) =>
+    callMethod(calls, 'DescribeRevisions', { revisions }, options);
   for (let start = 0; ;) {
-    const revisions = [];
+    const revisions: WireRevision[] = [];
     let bytes = 0;
     for (const { revision, key = '' } of wanted.slice(start, start + DESCRIBED_REVISIONS_MAX)) {
       bytes += Buffer.byteLength(key);
       if (bytes > KEY_BYTES_PER_REQUEST && revisions.length > 0) break;
       revisions.push({ revision, key: toWireBytes(key) });
     }
-    const { response, written } = await callMethod(
-      calls,
-      'DescribeRevisions',
-      { revisions },
-      options,
-    );
+    const { response, written } = await ask(revisions).catch((error: unknown) => {
+      if (!hasCode(error, 'too-large')) throw error;
+      // The limit was lowered after this key was written. The time needs no key, only the user does.
+      return ask(revisions.map(({ revision }) => ({ revision, key: toWireBytes('') })));
+    });
     for (const { revision, timeMs, user } of response.stamps)
       stamps.push({ revision, time: timeMs === 0 ? null : new Date(timeMs), user: user || null });
     start += revisions.length;

@@ -12,21 +12,22 @@ import { adaptUnaryHandler } from '../api/grpc/server.js';
 import type { BackendServices } from '../backends/backend.js';
 
 export class ArchiveReports {
-  #last: (ArchiveReport & { readonly timeMs: number }) | null = null;
+  #last: (ArchiveReport & { readonly currentMs: number }) | null = null;
 
   get status(): ArchiveStatus | undefined {
     if (this.#last === null) return undefined;
-    const { timeMs, isCurrent, hasGap } = this.#last;
-    return { ageMs: Math.max(0, Date.now() - timeMs), isCurrent, hasGap };
+    const { currentMs, ...report } = this.#last;
+    return { ...report, ageMs: Math.max(0, Date.now() - currentMs) };
   }
 
   createService(checkRoot: BackendServices['checkRoot']): ArchiveServer {
     return {
-      report: adaptUnaryHandler(async ({ isCurrent, hasGap }, call) => {
+      report: adaptUnaryHandler(async (report, call) => {
         // A false report would silence the alert.
         await checkRoot('report archive', call);
-        const timeMs = isCurrent || this.#last === null ? Date.now() : this.#last.timeMs;
-        this.#last = { timeMs, isCurrent, hasGap };
+        const currentMs =
+          report.isCurrent || this.#last === null ? Date.now() : this.#last.currentMs;
+        this.#last = { ...report, currentMs };
         return {};
       }),
     };
@@ -36,12 +37,12 @@ export class ArchiveReports {
     metrics.gauge(
       'relevo_archive_timestamp_seconds',
       'When the archive was last up to date, or else when its archiver first reported. 0: there was no report.',
-      () => (this.#last?.timeMs ?? 0) / 1_000,
+      () => (this.#last?.currentMs ?? 0) / 1_000,
     );
     metrics.gauge(
       'relevo_archive_gap',
-      '1 if the archive lacks revisions between two of its series.',
-      () => Number(this.#last?.hasGap ?? false),
+      '1 if the archive lacks revisions: files were lost, or the history was compacted too soon.',
+      () => Number(this.#last !== null && (this.#last.hasGap || this.#last.isDamaged)),
     );
   }
 }

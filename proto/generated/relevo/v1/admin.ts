@@ -28,8 +28,15 @@ export const protobufFileName = 'relevo/v1/admin.proto';
 export interface ArchiveReport {
   /** False if the archiver has failed, or is behind the cluster. */
   isCurrent: boolean;
-  /** The archive lacks revisions between two of its series. */
+  /** The archive lacks revisions that it should still have: files were lost, or the cluster compacted them too soon. */
   hasGap: boolean;
+  /** The newest state cannot be restored until the archiver has written a new base. */
+  isDamaged: boolean;
+  /** The clocks of the archiver and the proxy disagree, so new revisions get no times. */
+  clocksDiffer: boolean;
+  /** With `is_current`: the last revision and the last time (ms since 1970) that a restore accepts. 0: unknown. */
+  revision: number;
+  timeMs: number;
 }
 
 export interface ArchiveReportResponse {}
@@ -37,9 +44,13 @@ export interface ArchiveReportResponse {}
 export interface ArchiveStatus {
   /** The time since the last report with `is_current`, or else since the first report. */
   ageMs: number;
-  /** These two are as in the last report. */
+  /** The others are as in the last report. */
   isCurrent: boolean;
   hasGap: boolean;
+  isDamaged: boolean;
+  clocksDiffer: boolean;
+  revision: number;
+  timeMs: number;
 }
 
 export interface ClusterRequest {}
@@ -139,7 +150,14 @@ export interface HashKeysResponse {
 }
 
 function createBaseArchiveReport(): ArchiveReport {
-  return { isCurrent: false, hasGap: false };
+  return {
+    isCurrent: false,
+    hasGap: false,
+    isDamaged: false,
+    clocksDiffer: false,
+    revision: 0,
+    timeMs: 0,
+  };
 }
 
 export const ArchiveReport: MessageFns<ArchiveReport> = {
@@ -149,6 +167,18 @@ export const ArchiveReport: MessageFns<ArchiveReport> = {
     }
     if (message.hasGap !== false) {
       writer.uint32(16).bool(message.hasGap);
+    }
+    if (message.isDamaged !== false) {
+      writer.uint32(24).bool(message.isDamaged);
+    }
+    if (message.clocksDiffer !== false) {
+      writer.uint32(32).bool(message.clocksDiffer);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(40).uint64(message.revision);
+    }
+    if (message.timeMs !== 0) {
+      writer.uint32(48).uint64(message.timeMs);
     }
     return writer;
   },
@@ -180,6 +210,38 @@ export const ArchiveReport: MessageFns<ArchiveReport> = {
             }
 
             message.hasGap = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.isDamaged = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.clocksDiffer = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.revision = longToNumber(reader.uint64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.timeMs = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -231,7 +293,15 @@ export const ArchiveReportResponse: MessageFns<ArchiveReportResponse> = {
 };
 
 function createBaseArchiveStatus(): ArchiveStatus {
-  return { ageMs: 0, isCurrent: false, hasGap: false };
+  return {
+    ageMs: 0,
+    isCurrent: false,
+    hasGap: false,
+    isDamaged: false,
+    clocksDiffer: false,
+    revision: 0,
+    timeMs: 0,
+  };
 }
 
 export const ArchiveStatus: MessageFns<ArchiveStatus> = {
@@ -244,6 +314,18 @@ export const ArchiveStatus: MessageFns<ArchiveStatus> = {
     }
     if (message.hasGap !== false) {
       writer.uint32(24).bool(message.hasGap);
+    }
+    if (message.isDamaged !== false) {
+      writer.uint32(32).bool(message.isDamaged);
+    }
+    if (message.clocksDiffer !== false) {
+      writer.uint32(40).bool(message.clocksDiffer);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(48).uint64(message.revision);
+    }
+    if (message.timeMs !== 0) {
+      writer.uint32(56).uint64(message.timeMs);
     }
     return writer;
   },
@@ -283,6 +365,38 @@ export const ArchiveStatus: MessageFns<ArchiveStatus> = {
             }
 
             message.hasGap = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.isDamaged = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.clocksDiffer = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.revision = longToNumber(reader.uint64());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.timeMs = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -8,11 +8,7 @@ import {
   type BackupTables,
   type Pair,
 } from '../../../../core/kv/index.js';
-import {
-  backupWriter,
-  type ArchiveHeader,
-  type LineFileWriter,
-} from '../../../../core/storage/index.js';
+import { backupWriter, type LineFileWriter } from '../../../../core/storage/index.js';
 import { UsageError } from '../exit-code.js';
 import type { Output } from '../environment.js';
 
@@ -74,13 +70,13 @@ export class BackupWriter {
   }
 
   /** Starts the backup. A second call, after a lost connection, discards what was written. */
-  begin(revision: number, archiveHeader: Partial<ArchiveHeader> = {}): void {
+  begin(revision: number): void {
     if (this.#encoder !== null) this.#output.restart();
     this.#hash = createHash('sha256');
     this.keys = 0;
     this.bytes = 0;
     const takenAt = new Date().toISOString();
-    this.#encoder = backupWriter({ clusterId: this.#clusterId, takenAt, ...archiveHeader });
+    this.#encoder = backupWriter({ clusterId: this.#clusterId, takenAt });
     // The number of keys is not known yet, so it is null.
     this.#write(this.#encoder.add(backupHead(revision, null)));
   }

@@ -1,18 +1,22 @@
 /** `relevo archive` writes and verifies a continuous backup. docs/archive.md has its rules. */
-import { setMaxListeners } from 'node:events';
-import { mkdir } from 'node:fs/promises';
-import { DIRECTORY_MODE } from '../../../../runtime/config/host/file-modes.js';
-import { Archive, type FileSummary } from '../archive/archive.js';
-import { Archiver } from '../archive/archiver.js';
-import { Reporter } from '../archive/reporter.js';
-import { Source } from '../archive/source.js';
-import { verifyArchive } from '../archive/verify.js';
-import { Connections } from '../connections.js';
-import { ExitCode } from '../exit-code.js';
-import { Invocation } from '../invocation.js';
+import { describe } from '../../../archiver/core/archive.js';
+import { listLives } from '../../../archiver/core/moments.js';
+import { verifyLife, type Verification } from '../../../archiver/core/verify.js';
+import { runArchiver } from '../../../archiver/process/run.js';
+import { readArchive } from '../archive/archive.js';
+import { ExitCode, UsageError } from '../exit-code.js';
+import type { Invocation } from '../invocation.js';
 import { withSubcommands, type Actions } from '../subcommands.js';
 
-const ACTIONS: Actions<(invocation: Invocation, archive: Archive) => Promise<ExitCode>> = {
+const TERMINATION_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
+
+const LAST_WORDS = {
+  current: 'stopped; the archive has all writes',
+  collected: 'stopped; all collected changes are saved, but the cluster may have later ones',
+  unsaved: 'stopped; the archive is damaged, or collected changes are NOT saved',
+};
+
+const ACTIONS: Actions<(invocation: Invocation, location: string) => Promise<ExitCode>> = {
   run: ['LOCATION', follow],
   verify: ['LOCATION', verify],
 };
@@ -21,8 +25,7 @@ export const archive = withSubcommands(
   'archive',
   'keep a continuous backup in a folder or in S3',
   ACTIONS,
-  (run, invocation, [location = ''], _options: object) =>
-    run(invocation, new Archive(invocation, location)),
+  (run, invocation, [location = ''], _options: object) => run(invocation, location),
   {
     options: (parser) =>
       parser
@@ -40,54 +43,53 @@ archive verify LOCATION     lists revisions; exit code 1 for damage or a gap
 restore LOCATION --at 2h    creates the data directory of a new node
 revert --prefix app/ --to 2h --archive LOCATION
 
+After a restore or a wipe, a cluster begins a new life, in a new folder
+LOCATION/life-ID. To read one of several lives, give that folder as LOCATION.
+
 LOCATION is a folder, or s3://BUCKET/PATH. For S3, set AWS_REGION, and without
 an IAM role AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. AWS_ENDPOINT_URL names
 another server than Amazon's.`,
   },
 );
 
-async function follow(invocation: Invocation, archive: Archive): Promise<never> {
-  const { cli, signal } = invocation;
-  const settings = { ...invocation.settings, consistency: 'linearizable' } as const;
-  // Many concurrent requests share the signal, which Node would report as a leak.
-  setMaxListeners(Infinity, signal);
-  const reporter = new Reporter(invocation);
-  // Only the start creates the folder, and not its parent: a missing one may be a disk that is not mounted.
-  if (!archive.location.includes('://')) {
-    await mkdir(archive.location, DIRECTORY_MODE).catch((error: unknown) => {
-      const { code, message } = error as NodeJS.ErrnoException;
-      if (code !== 'EEXIST') reporter.log(message);
-    });
-  }
-  for (;;) {
-    // Each attempt connects again, because the cluster may have been restored.
-    const connections = new Connections(cli);
-    try {
-      const source = await Source.connect(new Invocation(settings, cli, connections, signal));
-      reporter.client = source.client;
-      await new Archiver(source, archive, reporter).run();
-    } catch (error) {
-      await reporter.backOff(error);
-    } finally {
-      await connections.close();
-    }
+async function follow(invocation: Invocation, location: string): Promise<ExitCode> {
+  if (/(^|[\\/])life-[^\\/]*[\\/]*$/.test(location))
+    throw new UsageError(`${location} names one life of a cluster; give the location above it`);
+  const terminated = new AbortController();
+  const terminate = (): void => terminated.abort();
+  for (const signal of TERMINATION_SIGNALS) process.on(signal, terminate);
+  try {
+    const outcome = await runArchiver(invocation.until(terminated.signal), location);
+    invocation.print.note(`${new Date().toISOString()} ${LAST_WORDS[outcome]}`);
+    return outcome === 'unsaved' ? ExitCode.notWritten : ExitCode.ok;
+  } finally {
+    for (const signal of TERMINATION_SIGNALS) process.off(signal, terminate);
   }
 }
 
-async function verify({ print }: Invocation, archive: Archive): Promise<ExitCode> {
-  const result = await verifyArchive(archive);
-  const { spans, problems, files, bytes } = result;
-  const newest = spans.at(-1)?.last.revision;
-  const describe = ({ revision, takenAt }: FileSummary): string => `${revision} (${takenAt})`;
-  if (print.isJson) print.json(result);
-  else {
-    for (const [index, { first, last }] of spans.entries()) {
-      if (index > 0) print.line('GAP: the archive has nothing in between');
-      print.line(`revisions ${describe(first)} to ${describe(last)}, from ${first.name}`);
-    }
-    for (const problem of problems) print.line(`BAD: ${problem}`);
-    if (problems.length === 0)
-      print.line(`${files} files with ${bytes} bytes are intact; newest revision ${newest ?? 0}`);
+async function verify(invocation: Invocation, location: string): Promise<ExitCode> {
+  const { print } = invocation;
+  const lives = await readArchive(invocation, location, function* (files) {
+    const verified = [];
+    for (const { folder, all } of yield* listLives(files))
+      verified.push({ location: files.locationOf(folder), ...(yield* verifyLife(files, all)) });
+    return verified;
+  });
+  if (print.isJson) print.json({ lives });
+  else if (lives.length === 0) print.line(`BAD: ${location} has no files of an archive`);
+  else
+    for (const life of lives)
+      for (const line of [life.location, ...linesOf(life)]) print.line(line);
+  const isWhole = lives.every(({ problems, spans }) => problems.length === 0 && spans.length === 1);
+  return lives.length > 0 && isWhole ? ExitCode.ok : ExitCode.negative;
+}
+
+function* linesOf({ spans, problems, files, bytes }: Verification): Iterable<string> {
+  for (const [index, { first, last }] of spans.entries()) {
+    if (index > 0) yield 'GAP: the archive has nothing in between';
+    yield `revisions ${describe(first)} to ${describe(last)}, from ${first.name.replace(/.*\//, '')}`;
   }
-  return problems.length === 0 && spans.length === 1 ? ExitCode.ok : ExitCode.negative;
+  for (const problem of problems) yield `BAD: ${problem}`;
+  if (problems.length === 0)
+    yield `${files} files with ${bytes} bytes are intact; newest revision ${spans.at(-1)?.last.revision ?? 0}`;
 }

@@ -1,0 +1,351 @@
+/**
+ * Follows a cluster into an archive. It keeps nothing outside the archive, so the recovery from an error is the same as that
+ * from a crash: it compares the archive with the cluster (`resume.ts`), and goes on. README.md has the contract.
+ */
+import { Archive, UNKNOWN_TIME, Unusable } from './archive.js';
+import { Collector, type Start } from './collector.js';
+import { findExpired, Inventory } from './inventory.js';
+import { fileName, lastFileOf, type Series } from './layout.js';
+import { attempt, CallFailed, clock, cluster, store } from './ports.js';
+import type { Call, Host, Steps } from './ports.js';
+import { resume } from './resume.js';
+import { Conflict, prepareBase, SeriesWriter, type BasePlan } from './series-writer.js';
+import { probe } from './timekeeper.js';
+import { digestSeries } from './verify.js';
+
+const MIB = 1024 * 1024;
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+
+/** The simulator lowers these, so that its small clusters reach them. */
+export const SIZES = {
+  /** A batch of this size does not wait for the end of the interval. */
+  batchBytes: 8 * MIB,
+  /** A new base is due when the changes are as large as the old one, and have at least this size. */
+  changedBytesMin: 16 * MIB,
+  /** It is also due after this many files, because a restore makes a request for each. */
+  filesMax: 5_000,
+  /** Bases that are not due, or that fail, may take this much in an hour. Two are always allowed. */
+  extraBaseBytes: 64 * MIB,
+};
+
+export interface ArchiverConfig extends Readonly<typeof SIZES> {
+  readonly location: string;
+  readonly intervalMs: number;
+  readonly retentionMs: number;
+}
+
+const POLL_MS = 1_000;
+/** The longest time between two listings. Without changes, a file that only has the time is written this often. */
+const CHECK_MS = 5 * MINUTE_MS;
+/** A small archive with a short interval is listed more often, but not more than ten files for each second. */
+const LISTING_MS_PER_FILE = 100;
+const RETRY_MS_MIN = 250;
+const RETRY_MS_MAX = 30_000;
+const CONCURRENT_DELETIONS = 16;
+/** After a stop, the cluster gets a part of the time, so that the rest is left for the upload. */
+const STOP_CLUSTER_MS = 5_000;
+export const STOP_MS = 20_000;
+
+/** After a stop, the archive has all writes of the cluster, or all that were collected, or not even those. */
+export type Outcome = 'current' | 'collected' | 'unsaved';
+
+/** The series that is being written. */
+interface Session {
+  readonly archive: Archive;
+  readonly collector: Collector;
+  writer: SeriesWriter;
+}
+
+export class Archiver {
+  readonly #host: Host;
+  readonly #config: ArchiverConfig;
+  readonly #inventory = new Inventory();
+  #session: Session | null = null;
+  #stoppedAt: number | null = null;
+  #failures = 0;
+  #hasGap = false;
+  #isDamaged = false;
+  /** Collected changes are not in the archive. */
+  #isUnsaved = false;
+  #extraBases: { readonly at: number; readonly bytes: number }[] = [];
+  #conflictAt = -Infinity;
+  #retentionAt = -Infinity;
+
+  constructor(host: Host, config: ArchiverConfig) {
+    this.#host = host;
+    this.#config = config;
+  }
+
+  /** Makes `run` save and return. */
+  stop(): void {
+    this.#stoppedAt ??= this.#host.now();
+  }
+
+  /** At this time, the driver must fail a call of this port that is still open. It changes only at a stop. */
+  deadline(port: Call['port']): number {
+    return (this.#stoppedAt ?? Infinity) + (port === 'cluster' ? STOP_CLUSTER_MS : STOP_MS);
+  }
+
+  /** Returns after a stop. */
+  *run(): Steps<Outcome> {
+    while (this.#host.now() < this.deadline('cluster')) {
+      try {
+        this.#session = yield* this.#open();
+        yield* this.#follow(this.#session);
+        return 'current';
+      } catch (error) {
+        yield* this.#recover(error);
+      }
+    }
+    return this.#isUnsaved || this.#isDamaged ? 'unsaved' : 'collected';
+  }
+
+  *#open(): Steps<Session> {
+    const host = this.#host;
+    const archive = new Archive(this.#config.location, host.createHash);
+    yield* cluster('connect');
+    const next = yield* resume(host, archive, (name) => this.#noteDamage(name));
+    if (next.kind === 'base') yield* this.#awaitBudget();
+    const { writer, start } =
+      next.kind === 'base' ? yield* this.#writeBase(archive, next.plan, Infinity) : next;
+    this.#inventory.addVerified(writer);
+    this.#isDamaged = false;
+    return { archive, writer, collector: new Collector(host, start, this.#config.batchBytes) };
+  }
+
+  /** Returns after a stop, when the archive is up to date. While the store fails, it goes on collecting. */
+  *#follow(session: Session): Steps<void> {
+    const [host, { intervalMs }, { collector }] = [this.#host, this.#config, session];
+    let [saveAt, listAt, retryAt] = [host.now(), host.now(), host.now()];
+    let writtenAt = host.now();
+    for (;;) {
+      const isLast = this.#stoppedAt !== null;
+      const dueInMs = Math.max(0, Math.max(isLast ? 0 : saveAt, retryAt) - host.now());
+      if (collector.isFull) yield* clock('pause', Math.max(0, retryAt - host.now()));
+      const isDue = isLast || dueInMs <= POLL_MS;
+      const isCurrent = yield* collector.poll(Math.min(dueInMs, POLL_MS), isDue);
+      const saves = isDue || collector.isFull;
+      if (!isDue && host.now() < retryAt) continue;
+      try {
+        const { last } = session.writer;
+        if (!isLast && host.now() >= listAt) listAt = host.now() + (yield* this.#check(session));
+        if (!saves) continue;
+        const startedAt = host.now();
+        yield* this.#save(session, isLast || startedAt >= writtenAt + CHECK_MS);
+        if (session.writer.last !== last) writtenAt = startedAt;
+        if (isDue) saveAt = startedAt + (isCurrent ? intervalMs : Math.min(intervalMs, POLL_MS));
+        if (isLast && isCurrent) yield* this.#list(session);
+        if (isDue) this.#report(isCurrent);
+        if (isLast && isCurrent) return;
+        if (yield* this.#rollOver(session)) listAt = host.now();
+      } catch (error) {
+        if (!(error instanceof CallFailed)) throw error;
+        retryAt = host.now() + this.#fail(error);
+      }
+    }
+  }
+
+  *#save({ writer, collector }: Session, evenIfQuiet: boolean): Steps<void> {
+    this.#isUnsaved = true;
+    yield* writer.append(() => collector.take(evenIfQuiet));
+    this.#isUnsaved = false;
+  }
+
+  /** Ends the session, and waits for the next attempt. */
+  *#recover(error: unknown): Steps<void> {
+    const [host, session] = [this.#host, this.#session];
+    if (!(error instanceof CallFailed || error instanceof Unusable || error instanceof Conflict))
+      throw error;
+    if (error instanceof Unusable) this.#noteDamage(error.file);
+    const retryAt = host.now() + this.#fail(error);
+    // The cluster may never come back, and then we have the only copy of these changes.
+    if (session !== null) yield* attempt(Conflict, this.#drain(session));
+    this.#session = null;
+    if (error instanceof Conflict) {
+      const isRepeated = host.now() < this.#conflictAt + HOUR_MS;
+      if (isRepeated && session !== null) yield* attempt(CallFailed, this.#standBy(session));
+      this.#conflictAt = host.now();
+    }
+    const pauseMs = this.#stoppedAt === null ? retryAt - host.now() : RETRY_MS_MIN;
+    yield* clock('pause', Math.max(0, pauseMs));
+  }
+
+  *#drain(session: Session): Steps<void> {
+    while (this.#host.now() < this.deadline('store')) {
+      const failure = yield* attempt(CallFailed, this.#save(session, false));
+      if (!(failure instanceof CallFailed)) return;
+      yield* clock('pause', this.#fail(failure));
+      // A full store needs the retention, and that needs the cluster.
+      if (
+        this.#stoppedAt === null &&
+        !((yield* attempt(CallFailed, cluster('connect'))) instanceof CallFailed)
+      )
+        yield* attempt(Unusable, attempt(CallFailed, this.#check(session)));
+    }
+  }
+
+  /** Waits while another archiver adds files. Otherwise each of the two would read the series in every interval. */
+  *#standBy({ archive, writer }: Session): Steps<void> {
+    this.#host.log('waiting until the other program writes no more files');
+    for (let before = null; this.#stoppedAt === null;) {
+      const all = (yield* archive.list()).get(writer.folder) ?? [];
+      const found = yield* archive.findEnd(all.slice(-1));
+      const end = found && `${found.series.id} ${found.series.sizes.size}`;
+      // A file that cannot be read is not from an archiver.
+      const header =
+        found &&
+        (yield* attempt(Unusable, archive.readHeader(found.series, lastFileOf(found.series))));
+      if (end === before || header === null || header instanceof Unusable) return;
+      before = end;
+      yield* clock('pause', CHECK_MS + this.#config.intervalMs + RETRY_MS_MAX);
+    }
+  }
+
+  /** Returns the series of the life. Throws `Unusable` or `Conflict` unless it ends with exactly our files. */
+  *#list({ archive, writer }: Session): Steps<Series[]> {
+    const all = (yield* archive.list()).get(writer.folder) ?? [];
+    const lost = writer.findLost(all);
+    if (lost !== null) throw new Unusable(lost, `${lost} is missing, or has another size`);
+    writer.checkIsLast(all);
+    return all;
+  }
+
+  /** Looks for lost files, and deletes expired ones. Returns the time until the next check. */
+  *#check(session: Session): Steps<number> {
+    const { archive, writer } = session;
+    const all = yield* this.#list(session);
+    const oldestMs = yield* this.#oldestToKeep(session);
+    const hasGap = yield* this.#inventory.hasGap(archive, all.slice(0, -1), writer, oldestMs);
+    if (hasGap && !this.#hasGap) this.#host.log('the archive has a GAP: it lacks older revisions');
+    this.#hasGap = hasGap;
+    if (this.#host.now() >= this.#retentionAt) {
+      const expired = yield* findExpired(archive, all, oldestMs);
+      const failure = yield* attempt(CallFailed, this.#remove(session, expired));
+      if (failure instanceof CallFailed) {
+        // A store that forbids deletions still gets the changes.
+        this.#host.log(`old files stay: ${failure.message}`);
+        this.#retentionAt = this.#host.now() + HOUR_MS;
+      }
+    }
+    const listingMs = all.reduce((sum, { sizes }) => sum + sizes.size * LISTING_MS_PER_FILE, 0);
+    return Math.min(CHECK_MS, Math.max(10 * this.#config.intervalMs, listingMs));
+  }
+
+  /** Counts back from the slowest clock, so that one which is ahead deletes nothing. For Relevo, that is the last write's. */
+  *#oldestToKeep({ collector }: Session): Steps<number> {
+    const { clockMs, origin } = yield* probe(this.#host);
+    const last = [{ revision: collector.end.revision, key: '' }];
+    const [stamp] = origin === null ? [] : yield* cluster('readStamps', last);
+    const nowMs = Math.min(this.#host.wallClock(), clockMs, stamp?.timeMs ?? Infinity);
+    return nowMs - this.#config.retentionMs;
+  }
+
+  /** Our series was compared with the cluster, or copied from it. So it is right if its chain still ends with our checksum. */
+  *#remove({ archive, writer }: Session, expired: readonly Series[]): Steps<void> {
+    if (expired.length === 0) return;
+    const { damage, last } = yield* digestSeries(archive, writer);
+    if (last.sha256 !== writer.last.sha256)
+      throw damage ?? new Unusable(last.name, `${last.name} differs from what was written`);
+    for (const series of expired) {
+      const names = [...series.sizes.keys()].map((file) => fileName(series, file));
+      while (names.length > 0) {
+        if (this.#stoppedAt !== null) return;
+        yield* store('remove', names.splice(-CONCURRENT_DELETIONS));
+      }
+      this.#host.log(`deleted the expired series of ${fileName(series, 0)}`);
+    }
+  }
+
+  /** Begins the next series if it is due, and returns whether it has tried. All collected changes must be saved. */
+  *#rollOver(session: Session): Steps<boolean> {
+    const { archive, writer, collector } = session;
+    const { filesMax, changedBytesMin } = this.#config;
+    const isDue =
+      writer.sizes.size > filesMax ||
+      writer.changedBytes >= Math.max(changedBytesMin, writer.base.bytes);
+    if (!isDue || this.#stoppedAt !== null || !this.#hasBudget()) return false;
+    const from = { ...collector.end, sha256: writer.last.sha256 };
+    const plan = { folder: writer.folder, id: writer.id + 1, identity: from.identity, from };
+    const next = yield* attempt(CallFailed, this.#writeBase(archive, plan, 3));
+    if (next instanceof CallFailed) this.#host.log(`the new base must wait: ${next.message}`);
+    else {
+      this.#extraBases.pop();
+      session.writer = next.writer;
+    }
+    return true;
+  }
+
+  /** Uploads a base, and reads it back. */
+  *#writeBase(
+    archive: Archive,
+    plan: BasePlan,
+    attemptsMax: number,
+  ): Steps<{ writer: SeriesWriter; start: Start }> {
+    const host = this.#host;
+    try {
+      const { file, start, keys } = yield* prepareBase(host, plan);
+      this.#extraBases.push({ at: host.now(), bytes: file.bytes });
+      for (let attempts = 1; ; attempts++) {
+        const isOurs = yield* attempt(CallFailed, store('create', file, 'scratch'));
+        if (isOurs === true) break;
+        if (isOurs === false) throw new Conflict(file.name);
+        if (attempts >= attemptsMax || host.now() >= this.deadline('store')) throw isOurs;
+        yield* clock('pause', this.#fail(isOurs));
+      }
+      const writer = new SeriesWriter(host, plan, [file]);
+      const { sha256 } = yield* archive.read(writer, 0, () => undefined);
+      if (sha256 !== file.sha256) throw archive.damaged(writer, 0, 'it is not what was written');
+      host.log(`wrote the base ${file.name}: revision ${file.revision}, ${keys} keys`);
+      return { writer, start };
+    } finally {
+      host.scratch.clear();
+    }
+  }
+
+  #hasBudget(): boolean {
+    this.#extraBases = this.#extraBases.filter(({ at }) => at > this.#host.now() - HOUR_MS);
+    const spent = this.#extraBases.reduce((sum, { bytes }) => sum + bytes, 0);
+    return this.#extraBases.length < 2 || spent < this.#config.extraBaseBytes;
+  }
+
+  /** If it must wait, it throws afterwards, because the plan for the base is outdated then. A stop does not wait. */
+  *#awaitBudget(): Steps<void> {
+    const mustWait = (): boolean => !this.#hasBudget() && this.#stoppedAt === null;
+    if (!mustWait()) return;
+    this.#host.log('the new base must wait: the bases of the last hour have used up their budget');
+    while (mustWait()) {
+      this.#report(false);
+      yield* clock('pause', MINUTE_MS);
+    }
+    throw new CallFailed('the new base is overdue');
+  }
+
+  #noteDamage(name: string): void {
+    this.#isDamaged = true;
+    this.#inventory.addDamaged(name);
+  }
+
+  /** Reports a failure. Returns the time until the next attempt. */
+  #fail({ message }: Error): number {
+    const limitMs = this.#stoppedAt === null ? RETRY_MS_MAX : 2 * RETRY_MS_MIN;
+    const pauseMs = Math.min(limitMs, RETRY_MS_MIN * 2 ** this.#failures++);
+    this.#host.log(`${message} (next attempt in ${pauseMs / 1_000} s)`);
+    this.#report(false);
+    return pauseMs;
+  }
+
+  #report(isCurrent: boolean): void {
+    if (isCurrent && this.#failures > 0) this.#host.log('the archive is up to date again');
+    if (isCurrent) this.#failures = 0;
+    const saved = isCurrent ? this.#session?.writer.last : undefined;
+    this.#host.report({
+      isCurrent,
+      hasGap: this.#hasGap,
+      isDamaged: this.#isDamaged,
+      clocksDiffer: this.#session?.collector.clocksDiffer ?? false,
+      revision: saved?.revision ?? 0,
+      timeMs: saved?.timeMs ?? UNKNOWN_TIME,
+    });
+  }
+}

@@ -1,0 +1,238 @@
+/** Turns the cluster's changes into the lines of the next file. `take` needs no call, so it also works when all nodes are lost. */
+import {
+  Auth,
+  encodeOldVersion,
+  encodeStamp,
+  isTombstone,
+  keyLine,
+  NO_LEASE,
+  tableLines,
+  type ByteString,
+  type LeaseId,
+  type Pair,
+} from '../../../core/kv/index.js';
+import { UNKNOWN_TIME, type Position } from './archive.js';
+import { lifeName } from './layout.js';
+import { attempt, CallFailed, cluster, Compacted } from './ports.js';
+import type { ClusterIdentity, Host, LeaderStamp, Steps } from './ports.js';
+import { probe, Timekeeper } from './timekeeper.js';
+
+/** How long a poll waits for a watch that is behind. */
+const CATCH_UP_MS = 1_000;
+/** A watch that is behind and silent for this long is opened again. */
+const SILENCE_MS_MAX = 60_000;
+
+interface Revision {
+  readonly revision: number;
+  /** The first key that it has changed. */
+  readonly key: ByteString;
+  readonly receivedAt: number;
+  readonly lines: string[];
+  readonly leases: Set<LeaseId>;
+  lastPut: Pair | null;
+}
+
+/** The newest put, and a revision that has it. */
+export interface Sample {
+  readonly pair: Pair;
+  readonly revision: number;
+}
+
+/** The end of the archive, which is known to be a state of this cluster. The watch must begin after it. */
+export interface Start extends Position {
+  readonly identity: ClusterIdentity;
+  readonly auth: Auth;
+  readonly sample: Sample | null;
+}
+
+/** Whole revisions, with the position of the last stamp. */
+export interface Batch extends Position {
+  readonly lines: readonly string[];
+}
+
+const linesOf = (auth: Auth): string[] => tableLines({ leases: new Map(), auth });
+
+/** Throws `CallFailed` if the connection now leads to another history. Returns the offset of `probe`. */
+export function* confirmCluster(
+  host: Host,
+  { identity, sample }: Pick<Start, 'identity' | 'sample'>,
+): Steps<number | null> {
+  const current = yield* probe(host);
+  if (lifeName(current) !== lifeName(identity)) throw new CallFailed('the cluster has a new id');
+  if (identity.origin !== null || sample === null) return current.offsetMs;
+  // A wiped etcd keeps its id, and a watch continues in it if it has reached the watch's revision.
+  const pair = yield* attempt(Compacted, cluster('readKey', sample.pair.key, sample.revision));
+  if (pair instanceof Compacted || (pair && keyLine(pair) === keyLine(sample.pair)))
+    return current.offsetMs;
+  throw new CallFailed(`revision ${sample.revision} of etcd is no longer the archived one`);
+}
+
+export class Collector {
+  readonly #host: Host;
+  readonly #identity: ClusterIdentity;
+  readonly #bytesMax: number;
+  readonly #times: Timekeeper;
+  /** These revisions have no stamps yet. The last one may be partial. */
+  readonly #received: Revision[] = [];
+  #isPartial = false;
+  /** The watch has delivered all changes up to this revision. */
+  #position: number;
+  #progressAt: number;
+  #lines: string[] = [];
+  #bytes = 0;
+  #lastStamp: Position;
+  /** The state was still that of the last stamp at this later time. */
+  #quietUntilMs: number | null = null;
+  #auth: Auth;
+  #sample: Sample | null;
+  #clocksDiffer = false;
+
+  /** It collects about `bytesMax`, but always whole revisions. Further changes wait in the cluster's history. */
+  constructor(host: Host, start: Start, bytesMax: number) {
+    this.#host = host;
+    this.#identity = start.identity;
+    this.#bytesMax = bytesMax;
+    this.#times = new Timekeeper(start.timeMs);
+    this.#position = start.revision;
+    this.#progressAt = host.now();
+    this.#lastStamp = { revision: start.revision, timeMs: start.timeMs };
+    this.#auth = start.auth;
+    this.#sample = start.sample;
+  }
+
+  get isFull(): boolean {
+    return this.#bytes >= this.#bytesMax && !this.#isPartial;
+  }
+
+  get clocksDiffer(): boolean {
+    return this.#clocksDiffer;
+  }
+
+  /** What `take` has returned so far ends here. */
+  get end(): Start {
+    return { ...this.#lastStamp, identity: this.#identity, auth: this.#auth, sample: this.#sample };
+  }
+
+  /** Collects for `durationMs`. Returns whether it has caught up with the cluster. After an error, only `take` may follow. */
+  *poll(durationMs: number, readsUsers: boolean): Steps<boolean> {
+    const isEtcd = this.#identity.origin === null;
+    try {
+      yield* this.#receive(durationMs, Infinity);
+      const askedAt = this.#host.now();
+      const isCurrent = yield* this.#catchUp();
+      const whole = this.#wholeRevisions();
+      const stamps = isEtcd || whole.length === 0 ? [] : yield* cluster('readStamps', whole);
+      const ids = [...new Set(whole.flatMap(({ leases }) => [...leases]))];
+      const leases = ids.length === 0 ? null : yield* cluster('readLeases', ids);
+      const auth = isCurrent && readsUsers ? yield* cluster('readUsers') : null;
+      const offsetMs = yield* confirmCluster(this.#host, this.end);
+      this.#clocksDiffer = offsetMs === null;
+      if (!this.#times.setClock(offsetMs, this.#host.now()))
+        throw new CallFailed('the clocks have gone back');
+      if (leases !== null) this.#addLines(tableLines({ leases, auth: new Auth() }));
+      this.#accept(stamps);
+      if (isCurrent) this.#complete(askedAt, auth);
+      return isCurrent;
+    } catch (error) {
+      // A watch of Relevo's nodes ends if their history changes, so what it has delivered needs no confirmation.
+      if (!isEtcd) this.#accept([]);
+      throw error;
+    }
+  }
+
+  /** Returns what was collected, or null. With `evenIfQuiet`, a later time alone is a batch too. */
+  take(evenIfQuiet: boolean): Batch | null {
+    if (evenIfQuiet || this.#lines.length > 0) this.#stampQuietTime();
+    const lines = this.#lines;
+    if (lines.length === 0) return null;
+    [this.#lines, this.#bytes] = [[], 0];
+    return { ...this.#lastStamp, lines };
+  }
+
+  *#catchUp(): Steps<boolean> {
+    const wanted = yield* cluster('readRevision');
+    if (wanted < this.#position) throw new CallFailed(`the cluster is back at revision ${wanted}`);
+    yield* this.#receive(CATCH_UP_MS, wanted);
+    const mayLackRecords = this.#identity.origin === null && !this.isFull && !this.#isPartial;
+    if (mayLackRecords && this.#position < wanted) {
+      if (yield* cluster('hasOnlyRecords', this.#position, wanted)) this.#position = wanted;
+    }
+    if (this.#position >= wanted || this.isFull) this.#progressAt = this.#host.now();
+    if (this.#host.now() - this.#progressAt > SILENCE_MS_MAX)
+      throw new CallFailed(`the watch delivers nothing after revision ${this.#position}`);
+    return this.#position >= wanted;
+  }
+
+  *#receive(durationMs: number, wanted: number): Steps<void> {
+    const host = this.#host;
+    const deadline = host.now() + durationMs;
+    while (!this.isFull && this.#position < wanted && host.now() < deadline) {
+      const message = yield* cluster('receive', deadline - host.now());
+      if (message === null) return;
+      for (const change of message.changes) this.#add(change);
+      this.#isPartial = message.isPartial;
+      const open = this.#received.at(-1)?.revision ?? 0;
+      this.#position = Math.max(this.#position, message.isPartial ? open - 1 : message.revision);
+      if (message.changes.length > 0) this.#progressAt = host.now();
+    }
+  }
+
+  #add(change: Pair): void {
+    const { modRevision: revision, key, lease } = change;
+    let last = this.#received.at(-1);
+    if (last?.revision !== revision) {
+      const receivedAt = this.#host.now();
+      last = { revision, key, receivedAt, lines: [], leases: new Set(), lastPut: null };
+      this.#received.push(last);
+    }
+    const line = isTombstone(change) ? encodeOldVersion(change, 0) : keyLine(change);
+    if (!isTombstone(change)) last.lastPut = change;
+    if (lease !== NO_LEASE) last.leases.add(lease);
+    last.lines.push(line);
+    this.#bytes += line.length;
+  }
+
+  #wholeRevisions(): Revision[] {
+    return this.#received.slice(0, this.#isPartial ? -1 : undefined);
+  }
+
+  #accept(stamps: readonly LeaderStamp[]): void {
+    const whole = this.#received.splice(0, this.#wholeRevisions().length);
+    for (const [index, { revision, receivedAt, lines, lastPut }] of whole.entries()) {
+      const timeMs = this.#times.stamp(stamps[index]?.timeMs ?? null, receivedAt);
+      this.#stamp({ revision, timeMs }, stamps[index]?.user ?? undefined);
+      this.#addLines(lines);
+      if (lastPut !== null) this.#sample = { pair: lastPut, revision };
+    }
+  }
+
+  /** Users have no revisions. So they follow a stamp that repeats the last revision. */
+  #complete(askedAt: number, auth: Auth | null): void {
+    const timeMs = this.#times.complete(askedAt);
+    const stamp = { revision: this.#lastStamp.revision, timeMs: timeMs ?? UNKNOWN_TIME };
+    if (auth !== null && linesOf(auth).join() !== linesOf(this.#auth).join()) {
+      this.#stamp(stamp);
+      this.#addLines(linesOf(auth));
+      this.#auth = auth;
+    } else if (timeMs === null || timeMs === this.#lastStamp.timeMs) return;
+    else if (timeMs === UNKNOWN_TIME || this.#lastStamp.timeMs === UNKNOWN_TIME) this.#stamp(stamp);
+    else this.#quietUntilMs = timeMs;
+  }
+
+  #stampQuietTime(): void {
+    const timeMs = this.#quietUntilMs;
+    if (timeMs !== null) this.#stamp({ revision: this.#lastStamp.revision, timeMs });
+  }
+
+  #stamp(position: Position, user?: string): void {
+    // A restore refuses all times from the stamp before an unknown one, so that stamp should be late.
+    if (position.timeMs === UNKNOWN_TIME) this.#stampQuietTime();
+    this.#lines.push(encodeStamp({ ...position, user }));
+    this.#lastStamp = position;
+    this.#quietUntilMs = null;
+  }
+
+  #addLines(lines: readonly string[]): void {
+    for (const line of lines) this.#lines.push(line);
+  }
+}

@@ -1,0 +1,186 @@
+/**
+ * Computes the state at one moment of a series. It first collects the last change of each key, and then merges these
+ * into the base, which is streamed. So only the changed keys are in memory.
+ */
+import {
+  AuthReader,
+  fromBytes,
+  isAuthLine,
+  keyLine,
+  toBytes,
+  type Auth,
+  type LeaseId,
+  type Pair,
+  type StateLine,
+} from '../../../core/kv/index.js';
+import {
+  UNKNOWN_TIME,
+  Unusable,
+  type Archive,
+  type FileSummary,
+  type Position,
+} from './archive.js';
+import { lastFileOf, type Series } from './layout.js';
+import { attempt, type Hash, type Steps } from './ports.js';
+
+/** `timeMs` counts from 1970. */
+export type Moment =
+  | { readonly kind: 'newest' }
+  | { readonly kind: 'revision'; readonly revision: number }
+  | { readonly kind: 'time'; readonly timeMs: number };
+
+export const NEWEST: Moment = { kind: 'newest' };
+
+/** The result is negative if the position is before the moment, and positive if it is after it. */
+export function compareWith(moment: Moment, { revision, timeMs }: Position): number {
+  if (moment.kind === 'newest') return -1;
+  return moment.kind === 'time' ? timeMs - moment.timeMs : revision - moment.revision;
+}
+
+export interface KeyConsumer<Item> {
+  /** Returns what to keep of a key, or null to leave it out. */
+  convert(pair: Pair): Item | null;
+  /** Gets the revision of the state, before the first key. A second call starts the keys again. */
+  begin(revision: number): void;
+  /** Gets the keys in their order. */
+  add(item: Item): void;
+}
+
+export interface SeriesState extends Position {
+  /** The times to live in seconds, also of leases that have ended. */
+  readonly ttls: ReadonlyMap<LeaseId, number>;
+  readonly auth: Auth;
+  /** Whether authentication was on in the base. */
+  readonly hadAuth: boolean;
+  /** The base, and the other files that were read. */
+  readonly files: readonly [FileSummary, ...FileSummary[]];
+}
+
+const UNLINKED = 'it does not continue the file before it';
+
+/** Call `readChanges`, and then `readBase`. */
+export class SeriesReader<Item> {
+  readonly #archive: Archive;
+  readonly #series: Series;
+  readonly #consumer: KeyConsumer<Item>;
+  readonly #changed = new Map<string, Item | null>();
+  readonly #ttls = new Map<LeaseId, number>();
+  readonly #files: FileSummary[] = [];
+  #auth: Auth | null = null;
+  #at: Position = { revision: 0, timeMs: UNKNOWN_TIME };
+
+  constructor(archive: Archive, series: Series, consumer: KeyConsumer<Item>) {
+    this.#archive = archive;
+    this.#series = series;
+    this.#consumer = consumer;
+  }
+
+  /**
+   * Reads up to the moment, which must not be before the base. Returns the position, and what has ended the reading.
+   * Later files are not read, so their damage does not matter.
+   */
+  *readChanges(moment: Moment): Steps<{ at: Position; endedBy: 'moment' | 'end' | Unusable }> {
+    const [archive, series] = [this.#archive, this.#series];
+    const lastFile = lastFileOf(series);
+    this.#at = yield* archive.readHeader(series, 0);
+    for (let file = 1; compareWith(moment, this.#at) < 0; file++) {
+      if (file > lastFile) return { at: this.#at, endedBy: 'end' };
+      const lines = yield* attempt(Unusable, this.#readFile(file));
+      if (lines instanceof Unusable) return { at: this.#at, endedBy: lines };
+      if (!this.#apply(lines, moment)) break;
+    }
+    return { at: this.#at, endedBy: 'moment' };
+  }
+
+  /** Gives the keys to the consumer. They are verified only when this returns. */
+  *readBase(): Steps<SeriesState> {
+    const [consumer, changed, ttls] = [this.#consumer, this.#changed, this.#ttls];
+    const { revision, timeMs } = this.#at;
+    const descending = [...changed.keys()].sort().reverse();
+    const add = (item: Item | null = null): void => {
+      if (item !== null) consumer.add(item);
+    };
+    const users = new AuthReader();
+    consumer.begin(revision);
+    const base = yield* this.#archive.read(this.#series, 0, (line) => {
+      if (isAuthLine(line)) users.add(line);
+      if (line.kind === 'lease' && !ttls.has(line.lease.lease))
+        ttls.set(line.lease.lease, line.lease.ttl);
+      if (line.kind !== 'key') return;
+      const { key } = line.pair;
+      while ((descending.at(-1) ?? key) < key) add(changed.get(descending.pop() ?? ''));
+      if (!changed.has(key)) add(consumer.convert(line.pair));
+    });
+    for (const key of descending.reverse()) add(changed.get(key));
+    const [first] = this.#files;
+    if (first !== undefined && first.previous !== base.sha256)
+      throw this.#archive.damaged(this.#series, 1, UNLINKED);
+    const [auth, hadAuth] = [this.#auth ?? users.auth, users.auth.enabled];
+    return { revision, timeMs, ttls, auth, hadAuth, files: [base, ...this.#files] };
+  }
+
+  /** Returns the verified lines of a file of changes. One reader stands for the lines of each set of users. */
+  *#readFile(file: number): Steps<(StateLine | AuthReader)[]> {
+    const lines: (StateLine | AuthReader)[] = [];
+    let users = new AuthReader();
+    const summary = yield* this.#archive.read(this.#series, file, (line) => {
+      if (line.kind === 'auth') lines.push((users = new AuthReader()));
+      if (isAuthLine(line)) users.add(line);
+      else lines.push(line);
+    });
+    if (file > 1 && summary.previous !== this.#files.at(-1)?.sha256)
+      throw this.#archive.damaged(this.#series, file, UNLINKED);
+    this.#files.push(summary);
+    return lines;
+  }
+
+  /** Returns false if it has stopped at the moment. */
+  #apply(lines: readonly (StateLine | AuthReader)[], moment: Moment): boolean {
+    for (const line of lines) {
+      if (line instanceof AuthReader) this.#auth = line.auth;
+      else if (line.kind === 'lease') this.#ttls.set(line.lease.lease, line.lease.ttl);
+      else if (line.kind === 'old') this.#changed.set(copy(line.version.key), null);
+      else if (line.kind === 'key')
+        this.#changed.set(copy(line.pair.key), this.#consumer.convert(line.pair));
+      else if (line.kind === 'stamp') {
+        const isLeaving =
+          compareWith(moment, this.#at) === 0 &&
+          (moment.kind === 'revision' || line.stamp.timeMs === UNKNOWN_TIME);
+        if (isLeaving || compareWith(moment, line.stamp) > 0) return false;
+        this.#at = line.stamp;
+      }
+    }
+    return true;
+  }
+}
+
+/** A parsed key is a slice of a long text, and would keep all of it in memory. */
+const copy = (key: string): string => fromBytes(toBytes(key));
+
+/** Computes a checksum of keys, with their values, revisions and leases. */
+export class KeysDigest implements KeyConsumer<string> {
+  readonly #createHash: () => Hash;
+  #hash: Hash;
+
+  constructor({ createHash }: Archive) {
+    this.#createHash = createHash;
+    this.#hash = createHash();
+  }
+
+  convert(pair: Pair): string {
+    return this.#createHash().update(keyLine(pair)).digest('hex');
+  }
+
+  begin(): void {
+    this.#hash = this.#createHash();
+  }
+
+  add(item: string): void {
+    this.#hash.update(item);
+  }
+
+  /** Call it once, after the last key. */
+  end(): string {
+    return this.#hash.digest('hex');
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * Decides the times in an archive. A restore of a time returns the state of the last stamp before it, so a wrong stamp is a
+ * wrong restore. A time therefore counts only if two clocks agree on it. Any other is `UNKNOWN_TIME`, which a restore refuses.
+ */
+import { UNKNOWN_TIME } from './archive.js';
+import { cluster, type ClusterIdentity, type Host, type Steps } from './ports.js';
+
+/** Two clocks agree if they differ by at most this. It is also the precision of a time without a leader's stamp. */
+export const SKEW_MS_MAX = 5_000;
+
+export interface Probe extends ClusterIdentity {
+  /** Add it to `Host.now` to get ms since 1970. It is null if our clock and that of the proxy disagree. */
+  readonly offsetMs: number | null;
+}
+
+export function* probe(host: Host): Steps<Probe> {
+  const sentAt = host.now();
+  const identity = yield* cluster('identify');
+  const [now, wallMs] = [host.now(), host.wallClock()];
+  const aheadMs = wallMs - identity.clockMs;
+  const agrees = aheadMs >= -SKEW_MS_MAX && aheadMs <= SKEW_MS_MAX + (now - sentAt);
+  return { ...identity, offsetMs: agrees ? wallMs - now : null };
+}
+
+/** The known times that it returns never decrease. All parameters that end with `At` are values of `Host.now`. */
+export class Timekeeper {
+  #highestMs: number;
+  /** No revision that is still to come was committed before this time. */
+  #completeMs: number;
+  #offsetMs: number | null = null;
+  #isTrusted = false;
+  #hasJumped = false;
+
+  /** `timeMs` is that of the archive's end. */
+  constructor(timeMs: number) {
+    this.#highestMs = timeMs;
+    this.#completeMs = timeMs;
+  }
+
+  /** Returns false if the clocks have gone back behind the archive's end. Only a new series can have such times. */
+  setClock(offsetMs: number | null, now: number): boolean {
+    this.#isTrusted = offsetMs !== null;
+    if (offsetMs === null) return true;
+    this.#hasJumped ||= Math.abs(offsetMs - (this.#offsetMs ?? offsetMs)) > 2 * SKEW_MS_MAX;
+    this.#offsetMs = offsetMs;
+    return !isBehind(now + offsetMs, this.#highestMs);
+  }
+
+  /** Returns the time of the next revision. */
+  stamp(leaderMs: number | null, receivedAt: number): number {
+    if (!this.#isTrusted || this.#offsetMs === null || this.#hasJumped) return UNKNOWN_TIME;
+    if (this.#completeMs === UNKNOWN_TIME) return UNKNOWN_TIME;
+    const receivedMs = receivedAt + this.#offsetMs;
+    const isPlausible =
+      leaderMs !== null &&
+      leaderMs >= this.#completeMs - SKEW_MS_MAX &&
+      leaderMs <= receivedMs + SKEW_MS_MAX;
+    if (isPlausible) return this.#advance(Math.min(leaderMs, receivedMs));
+    return receivedMs - this.#completeMs <= SKEW_MS_MAX ? this.#advance(receivedMs) : UNKNOWN_TIME;
+  }
+
+  /**
+   * Call it when all revisions have arrived that existed at `askedAt`. Returns the time up to which the archive is
+   * complete, or null if no clock can say. After a jump of the clocks, it returns `UNKNOWN_TIME` once.
+   */
+  complete(askedAt: number): number | null {
+    if (!this.#isTrusted || this.#offsetMs === null) return null;
+    this.#completeMs = askedAt + this.#offsetMs;
+    if (!this.#hasJumped) return this.#advance(this.#completeMs);
+    this.#hasJumped = false;
+    return UNKNOWN_TIME;
+  }
+
+  #advance(timeMs: number): number {
+    this.#highestMs = Math.max(this.#highestMs, Math.floor(timeMs));
+    return this.#highestMs;
+  }
+}
+
+export const isBehind = (clockMs: number, archivedMs: number): boolean =>
+  clockMs < archivedMs - 2 * SKEW_MS_MAX;

@@ -1,0 +1,221 @@
+/** Performs the calls of the pure code on a cluster. It connects and reads as `relevo backup` does. */
+import assert from 'node:assert';
+import {
+  fromBytes,
+  toBytes,
+  tombstone,
+  type Auth,
+  type ByteString,
+  type LeaseId,
+} from '../../../core/kv/index.js';
+import {
+  copyKeys,
+  readAuth,
+  toStoredAuth,
+  toStoredPair,
+} from '../../client/cli/backup/cluster-state.js';
+import { saveEtcdSnapshot } from '../../client/cli/backup/etcd-download.js';
+import { EtcdSnapshotFile } from '../../client/cli/backup/etcd-snapshot-file.js';
+import { withScratchFile } from '../../client/cli/backup/plain-file.js';
+import { isEtcdMember } from '../../client/cli/cluster/status-client.js';
+import { Connections } from '../../client/cli/connections.js';
+import { Invocation } from '../../client/cli/invocation.js';
+import { Progress } from '../../client/cli/output/progress.js';
+import { replay } from '../../client/cli/undo/replay.js';
+import { hasCode, type RelevoClient, type Watcher } from '../../client/index.js';
+import type { ClusterCalls, ClusterIdentity, KeySink } from '../core/ports.js';
+import type { Async } from './driver.js';
+
+const CONCURRENT_CALLS = 64;
+
+export async function readIdentity(invocation: Invocation): Promise<ClusterIdentity> {
+  const { nodes, clusterId, clockMs } = await invocation.status();
+  if (nodes.some(({ state }) => isEtcdMember(state))) return { clusterId, origin: null, clockMs };
+  const origin = nodes.find(({ connected, state }) => connected && state?.origin)?.state?.origin;
+  if (origin === undefined) throw new Error('no node of the cluster is ready');
+  return { clusterId, origin, clockMs };
+}
+
+interface OpenWatch {
+  readonly watcher: Watcher;
+  /** A read may outlast the call in which it began. */
+  next: { readonly result: ReturnType<Watcher['next']>; isSettled: boolean } | null;
+  wake: () => void;
+  hasCaughtUp: boolean;
+}
+
+export class ClusterPort implements Async<ClusterCalls> {
+  #connections: Connections;
+  #invocation: Invocation;
+  #connected: RelevoClient | null = null;
+  #watch: OpenWatch | null = null;
+  #isEtcd = false;
+  #etcdUsers: { readonly description: string; readonly auth: Auth } | null = null;
+
+  /** `signal` ends all calls. */
+  constructor({ settings, cli }: Invocation, signal: AbortSignal) {
+    this.#connections = new Connections(cli);
+    const linearizable = { ...settings, consistency: 'linearizable' } as const;
+    this.#invocation = new Invocation(linearizable, cli, this.#connections, signal);
+  }
+
+  get token(): string | undefined {
+    return this.#connected?.token;
+  }
+
+  get #client(): RelevoClient {
+    assert(this.#connected !== null);
+    return this.#connected;
+  }
+
+  async close(): Promise<void> {
+    void this.#watch?.watcher.return();
+    await this.#connections.close();
+  }
+
+  async connect(): Promise<void> {
+    await this.close();
+    const { settings, cli, signal } = this.#invocation;
+    this.#connections = new Connections(cli);
+    this.#invocation = new Invocation(settings, cli, this.#connections, signal);
+    this.#etcdUsers = null;
+    await readAuth(this.#invocation, { secrets: false });
+    this.#connected = await this.#invocation.client();
+  }
+
+  async identify() {
+    const identity = await readIdentity(this.#invocation);
+    this.#isEtcd = identity.origin === null;
+    return identity;
+  }
+
+  async readRevision() {
+    const options = { ...this.#invocation.callOptions(), keysOnly: true };
+    return (await this.#client.range({ key: '\0' }, options)).revision;
+  }
+
+  async copyKeys(revision: number | null, sink: KeySink): Promise<void> {
+    let keys = 0;
+    const { count } = await copyKeys(this.#invocation, revision ?? 0, {
+      begin(first) {
+        keys = 0;
+        sink.begin(first);
+      },
+      add(pairs) {
+        keys += pairs.length;
+        for (const pair of pairs) sink.add(pair);
+      },
+    });
+    if (keys !== count) throw new Error(`received ${keys} keys instead of ${count}`);
+  }
+
+  async readKey(key: ByteString, revision: number) {
+    const options = { ...this.#invocation.callOptions(), revision };
+    const { pairs } = await this.#client.range({ key: toBytes(key) }, options);
+    return pairs.map(toStoredPair)[0] ?? null;
+  }
+
+  async watchAfter(revision: number): Promise<void> {
+    await this.#watch?.watcher.return();
+    const { signal } = this.#invocation;
+    const watcher = this.#client.watch({ all: true }, { from: revision + 1, signal });
+    this.#watch = { watcher, next: null, wake: () => undefined, hasCaughtUp: false };
+  }
+
+  async receive(timeoutMs: number) {
+    assert(this.#watch !== null);
+    const next = await nextWithin(this.#watch, timeoutMs);
+    if (next === null) return null;
+    if (next.done === true) throw new Error('the watch has ended');
+    const { revision, isPartial } = next.value;
+    const changes = next.value.changes.map((change) =>
+      change.kind === 'put'
+        ? toStoredPair(change.pair)
+        : tombstone(fromBytes(change.key), change.revision),
+    );
+    return { changes, revision, isPartial };
+  }
+
+  async hasOnlyRecords(after: number, to: number): Promise<boolean> {
+    const changes = replay(this.#invocation, { all: true }, { from: after + 1, to });
+    try {
+      if ((await changes.next()).done !== true) return false;
+      // A replay skips compacted revisions. This read throws if there were any.
+      await this.readKey('\0', after + 1);
+      return true;
+    } catch (error) {
+      if (!hasCode(error, 'unimplemented')) throw error;
+      return await this.#hasSameKeys(after, to);
+    } finally {
+      await changes.return(undefined);
+    }
+  }
+
+  /** For an etcd that cannot report the progress of a watch. It scans all keys, so a watch that was current once is trusted. */
+  async #hasSameKeys(before: number, revision: number): Promise<boolean> {
+    assert(this.#watch !== null);
+    if (this.#watch.hasCaughtUp) return true;
+    const options = { ...this.#invocation.callOptions(), limit: 1, keysOnly: true };
+    const newestPut = { ...options, revision, sortBy: 'mod', descending: true } as const;
+    const { count, pairs } = await this.#client.range({ all: true }, newestPut);
+    const old = await this.#client.range({ all: true }, { ...options, revision: before });
+    this.#watch.hasCaughtUp = count === old.count && (pairs[0]?.modRevision ?? 0) <= before;
+    return this.#watch.hasCaughtUp;
+  }
+
+  async readStamps(revisions: Parameters<ClusterCalls['readStamps']>[0]) {
+    const wanted = revisions.map(({ revision, key }) =>
+      key === '' ? { revision } : { revision, key: toBytes(key) },
+    );
+    const { stamps } = await this.#client.describeRevisions(wanted, this.#invocation.callOptions());
+    return stamps.map(({ time, user }) => ({ timeMs: time?.getTime() ?? null, user }));
+  }
+
+  async readLeases(ids: readonly LeaseId[] | null) {
+    const [{ lease }, options] = [this.#client, this.#invocation.callOptions()];
+    if (ids === null) return new Map((await lease.list(options)).map((it) => [it.lease, it.ttl]));
+    const ttls = new Map<LeaseId, number>();
+    for (const rest = [...ids]; rest.length > 0;) {
+      const calls = rest.splice(-CONCURRENT_CALLS).map((id) => lease.timeToLive(id, options));
+      for (const status of await Promise.all(calls))
+        if (status !== null) ttls.set(status.lease, status.grantedTtl);
+    }
+    return ttls;
+  }
+
+  /** etcd gives the hashes of passwords only in a snapshot, so one is downloaded whenever its users have changed. */
+  async readUsers(): Promise<Auth> {
+    const invocation = this.#invocation;
+    const status = await readAuth(invocation, { secrets: !this.#isEtcd });
+    if (!this.#isEtcd) return toStoredAuth(status);
+    const { enabled, revision, users, roles } = status;
+    const description = JSON.stringify([enabled, revision, users, roles]);
+    if (description === this.#etcdUsers?.description) return this.#etcdUsers.auth;
+    return withScratchFile(async (file, path) => {
+      await saveEtcdSnapshot(invocation, file);
+      const snapshot = EtcdSnapshotFile.open(path, new Progress(invocation));
+      if (snapshot === null) throw new Error('the snapshot of etcd has an unknown format');
+      try {
+        this.#etcdUsers = { description, auth: snapshot.check(false).auth };
+        return this.#etcdUsers.auth;
+      } finally {
+        snapshot.close();
+      }
+    });
+  }
+}
+
+/** `Promise.race` would keep a callback for each timeout, for as long as the watch is silent. */
+async function nextWithin(watch: OpenWatch, timeoutMs: number) {
+  const next = watch.next ?? { result: watch.watcher.next(), isSettled: false };
+  const settle = (): void => {
+    next.isSettled = true;
+    watch.wake();
+  };
+  if (watch.next === null) next.result.then(settle, settle);
+  const timer = setTimeout(() => watch.wake(), timeoutMs);
+  if (!next.isSettled) await new Promise<void>((resolve) => (watch.wake = resolve));
+  clearTimeout(timer);
+  watch.next = next.isSettled ? null : next;
+  return next.isSettled ? next.result : null;
+}

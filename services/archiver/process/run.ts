@@ -1,0 +1,99 @@
+/** The archiver as a process: its clocks, its stop, its log, and its reports to the proxies. */
+import { setMaxListeners } from 'node:events';
+import { mkdir } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ArchiveClient } from '../../../proto/generated/relevo/v1/admin.js';
+import { DIRECTORY_MODE } from '../../../runtime/config/host/file-modes.js';
+import { metadataOf } from '../../../runtime/rpc/caller.js';
+import { clientTlsOptions } from '../../../runtime/rpc/transport/client-tls.js';
+import { openClient } from '../../../runtime/rpc/transport/open-client.js';
+import type { Invocation } from '../../client/cli/invocation.js';
+import { loadIdentity } from '../../client/library/tls.js';
+import { Archiver, SIZES, type Outcome } from '../core/archiver.js';
+import { dispatch, type Host, type Report } from '../core/ports.js';
+import { openTarget } from '../store/index.js';
+import { ClusterPort } from './cluster-port.js';
+import { createSha256, drive } from './driver.js';
+import { createStorePort, ScratchFile } from './store-port.js';
+
+const REPORT_TIMEOUT_MS = 5_000;
+const DAY_MS = 86_400_000;
+
+/** Runs until the signal of the invocation aborts, and then saves. Throws a `ConfigError` for an invalid location. */
+export async function runArchiver(invocation: Invocation, location: string): Promise<Outcome> {
+  const { settings, signal, print } = invocation;
+  const ends = { cluster: new AbortController(), store: new AbortController() };
+  // Many concurrent requests share a signal, which Node would report as a leak.
+  setMaxListeners(Infinity, ends.cluster.signal, ends.store.signal);
+  const scratch = new ScratchFile();
+  const ports = {
+    store: createStorePort(openTarget(location, ends.store.signal), scratch),
+    cluster: new ClusterPort(invocation, ends.cluster.signal),
+    clock: {
+      pause: (ms: number) => sleep(ms, null, signal.aborted ? {} : { signal }).catch(() => null),
+    },
+  };
+  const host: Host = {
+    now: () => performance.now(),
+    wallClock: () => Date.now(),
+    createHash: createSha256,
+    scratch,
+    log: (text) => print.note(`${new Date().toISOString()} ${text}`),
+    report: (report) => sendReport(invocation, ports.cluster.token, report),
+  };
+  // Only the start creates the folder, and not its parent: a missing one may be a disk that is not mounted.
+  if (!location.includes('://')) {
+    await mkdir(location, DIRECTORY_MODE).catch((error: unknown) => {
+      const { code, message } = error as NodeJS.ErrnoException;
+      if (code !== 'EEXIST') host.log(message);
+    });
+  }
+  const [intervalMs, retentionMs] = [settings.archiveIntervalMs, settings.archiveDays * DAY_MS];
+  const archiver = new Archiver(host, { ...SIZES, location, intervalMs, retentionMs });
+  const timers: NodeJS.Timeout[] = [];
+  const stop = (): void => {
+    archiver.stop();
+    for (const port of ['cluster', 'store'] as const) {
+      const reason = new Error(`the ${port} has not answered in time for the stop`);
+      timers.push(setTimeout(() => ends[port].abort(reason), archiver.deadline(port) - host.now()));
+    }
+  };
+  if (signal.aborted) stop();
+  signal.addEventListener('abort', stop);
+  try {
+    return await drive(archiver.run(), (call) => {
+      const perform = () => dispatch(ports, call);
+      return call.port === 'clock' ? perform() : unlessAborted(ends[call.port].signal, perform);
+    });
+  } finally {
+    signal.removeEventListener('abort', stop);
+    for (const timer of timers) clearTimeout(timer);
+    for (const end of Object.values(ends)) end.abort();
+    await ports.cluster.close();
+  }
+}
+
+/** Rejects at the abort, even if the call ignores its signal. */
+function unlessAborted(signal: AbortSignal, perform: () => unknown): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    signal.throwIfAborted();
+    const abort = (): void => reject(signal.reason as Error);
+    signal.addEventListener('abort', abort);
+    void Promise.resolve(perform())
+      .then(resolve, reject)
+      .finally(() => signal.removeEventListener('abort', abort));
+  });
+}
+
+/** It does not wait for answers: a proxy that is down must not delay the archive, and a lost report only raises the age. */
+function sendReport({ settings }: Invocation, token: string | undefined, report: Report): void {
+  for (const endpoint of settings.endpoints) {
+    const identity = settings.tls && loadIdentity(settings.tls);
+    const proxy = openClient(ArchiveClient, endpoint, clientTlsOptions(identity, endpoint));
+    const options = { deadline: Date.now() + REPORT_TIMEOUT_MS };
+    proxy.report(report, metadataOf({ token }), options, () => {
+      proxy.close();
+      identity?.close();
+    });
+  }
+}

@@ -1,0 +1,73 @@
+/** Performs the calls of the pure code on a target. */
+import { closeSync, createReadStream, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { FILE_MODE } from '../../../runtime/config/host/file-modes.js';
+import { WriteFailed } from '../../../runtime/lifecycle/atomic-file.js';
+import type { StoreCalls } from '../core/ports.js';
+import { FileMissing, type Target } from '../store/target.js';
+import { toFailure, type Async } from './driver.js';
+
+/** A file in TMPDIR, which exists only while it has content. */
+export class ScratchFile {
+  #open: { readonly directory: string; readonly descriptor: number } | null = null;
+
+  write(chunk: Uint8Array): void {
+    try {
+      if (this.#open === null) {
+        const directory = mkdtempSync(join(tmpdir(), 'relevo-'));
+        this.#open = { directory, descriptor: openSync(join(directory, 'base'), 'a', FILE_MODE) };
+      }
+      writeFileSync(this.#open.descriptor, chunk);
+    } catch (error) {
+      throw toFailure(new WriteFailed(`to ${tmpdir()} (TMPDIR)`, error));
+    }
+  }
+
+  read(): AsyncIterable<Uint8Array> | Uint8Array[] {
+    return this.#open === null ? [] : createReadStream(join(this.#open.directory, 'base'));
+  }
+
+  clear(): void {
+    if (this.#open === null) return;
+    closeSync(this.#open.descriptor);
+    rmSync(this.#open.directory, { recursive: true, force: true });
+    this.#open = null;
+  }
+}
+
+export function createStorePort(target: Target, scratch = new ScratchFile()): Async<StoreCalls> {
+  let fetched = new Map<string, Promise<Uint8Array>>();
+  const fetchFile = (name: string): Promise<Uint8Array> => {
+    const content = buffer(target.read(name));
+    // The error counts only if the file is needed.
+    content.catch(() => undefined);
+    return content;
+  };
+  return {
+    list() {
+      fetched.clear();
+      return target.list();
+    },
+    async read(name, ahead, onChunk) {
+      const content = fetched.get(name);
+      fetched = new Map(ahead.map((next) => [next, fetched.get(next) ?? fetchFile(next)]));
+      try {
+        for await (const chunk of content ? [await content] : target.read(name))
+          if (!onChunk(chunk)) break;
+        return true;
+      } catch (error) {
+        if (error instanceof FileMissing) return false;
+        throw error;
+      }
+    },
+    create({ name, bytes, sha256 }, content) {
+      const open = () => (content === 'scratch' ? scratch.read() : [content]);
+      return target.create(name, { bytes, sha256, open });
+    },
+    async remove(names) {
+      await Promise.all(names.map((name) => target.remove(name)));
+    },
+  };
+}

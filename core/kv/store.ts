@@ -140,6 +140,12 @@ export class Store {
     return this.#state.keyspace.compacted;
   }
 
+  /** The time of `compactedRevision` in milliseconds since 1970, or null if it has none. */
+  get compactedTimeMs(): number | null {
+    const { timeline, compacted } = this.#state.keyspace;
+    return timeline.timeOf(compacted) || null;
+  }
+
   get formatLevel(): number {
     return this.#state.formatLevel;
   }

@@ -161,6 +161,10 @@ export interface NodeState {
   origin?: number | undefined;
   /** This leader limits the rate of writes, so a write that waits long is no sign of a failure. */
   isThrottling?: boolean | undefined;
+  /** The part of `dataBytes` that compactions can free. */
+  historyBytes?: number | undefined;
+  /** The time of the oldest readable revision, since 1970. Absent if it has none, or nothing is compacted. */
+  historyStartMs?: number | undefined;
   /** How long an election may take. */
   electionTimeoutMs?: number | undefined;
   /** How long the node waits for a silent leader. Members of etcd do not report it. */

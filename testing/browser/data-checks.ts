@@ -70,7 +70,7 @@ async function listsChanges(watched: WatchedPage, other: Other): Promise<void> {
   const range = { key: btoa('undo/'), range_end: btoa('undo0') };
   const { header } = await other.call<{ header: { revision: string } }>('kv/deleterange', range);
   await shows(rows.first(), '2 keys deleted');
-  await shows(rows.first(), `relevo revert ${header.revision} --prefix undo/`);
+  await shows(rows.first(), `relevo undo --rev ${header.revision} --prefix undo/`);
 }
 
 async function pagesAndSearches(watched: WatchedPage): Promise<void> {

@@ -87,7 +87,7 @@ function readersOf(path: string): string[][] {
     return [
       restore('archive'),
       ['archive', 'verify', at('archive')],
-      ['revert', '--prefix', 'a', '--to', '99999', '--archive', at('archive'), '--yes'],
+      ['undo', '--prefix', 'a', '--since', '99999', '--archive', at('archive'), '--yes'],
     ];
   return [restore(path), ['import', at(path), '--yes']];
 }

@@ -28,7 +28,8 @@ export function addEvents(summaries: RevisionSummary[], events: readonly Pair[])
 
 /** Returns a command for a shell. A prefix with unusual characters is given in base64. */
 export function undoCommand(revision: number, prefix: Bytes): string {
-  const command = `relevo revert ${revision} --prefix`;
+  if (prefix === '') return `relevo undo --rev ${revision}`;
+  const command = `relevo undo --rev ${revision} --prefix`;
   const text = formatKey(prefix);
   if (text !== toText(prefix) || /^-|'/.test(text)) return `${command} ${btoa(prefix)} --key64`;
   return /^[\w./:-]+$/.test(text) ? `${command} ${text}` : `${command} '${text}'`;

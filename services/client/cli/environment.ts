@@ -36,6 +36,8 @@ export interface CliEnvironment {
   readonly directory: string;
   /** The directory in which the user typed the command. A cluster that `npm start` runs there is the default target. */
   readonly userDirectory: string;
+  /** The directory in which `undo` and `import` save their plans. It need not exist. */
+  readonly planDirectory: string;
   readonly stdout: Output;
   readonly stderr: Output;
   /** Returns the bytes of standard input, in chunks. */

@@ -15,7 +15,7 @@ import { parseBytes } from './output/bytes.js';
 import { AdminRefused } from './cluster/status-client.js';
 import { reportedServices, type Services } from './cluster/services.js';
 import type { Connections } from './connections.js';
-import { Interrupted, type ExitCode } from './exit-code.js';
+import { Interrupted, PreconditionFailed, type ExitCode } from './exit-code.js';
 import { Printer } from './output/printer.js';
 import type { Settings } from './settings.js';
 import type { StatusReader, CliEnvironment } from './environment.js';
@@ -173,10 +173,15 @@ export class Invocation {
     return parseBytes(argument, this.settings.keysAreBase64);
   }
 
-  /** Converts an argument to a value, from base64 with `--value64`. The argument `-` stands for standard input. */
+  /** Converts an argument to a value, from base64 with `--value64`. The argument `-` is standard input, which must not be empty. */
   async value(argument: string): Promise<Uint8Array> {
-    if (argument === '-') return new Uint8Array(await arrayBuffer(this.cli.openInput()));
-    return parseBytes(argument, this.settings.valuesAreBase64);
+    if (argument !== '-') return parseBytes(argument, this.settings.valuesAreBase64);
+    const bytes = new Uint8Array(await arrayBuffer(this.cli.openInput()));
+    if (bytes.length > 0) return bytes;
+    // A program that fails in a pipe leaves an empty input.
+    throw new PreconditionFailed(
+      "standard input is empty, so nothing was changed; for an empty value, give '' instead of -",
+    );
   }
 
   #reportAttempt<Value>(attempt: Promise<Value>): Promise<Value> {

@@ -17,7 +17,7 @@ export const OPTION_SCOPES: readonly { flag: string; owner?: string; usedBy: str
   {
     flag: '--key64',
     usedBy:
-      'get, set, cas, del, ls, history, revert, undelete, export, import, watch, role permit, role forbid',
+      'get, set, cas, del, ls, history, undo, export, import, watch, role permit, role forbid',
   },
   { flag: '--via', usedBy: 'set, get, del, ls, cas, probe, cluster' },
   { flag: '--value64', usedBy: 'set, cas, elect' },

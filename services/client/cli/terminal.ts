@@ -36,6 +36,7 @@ export function terminalEnvironment(): ProcessEnvironment {
     environment: process.env,
     directory: settingsDirectory(process.env, process.cwd()),
     userDirectory: invocationDirectory(process.env, process.cwd()),
+    planDirectory: process.env['RELEVO_UNDO_DIR'] || join(homedir(), '.relevo_undo'),
     stdout,
     stderr,
     openInput: () => process.stdin,

@@ -29,9 +29,8 @@ describe('a namespace', () => {
 
   test.each<[KeySelector, string[]]>([
     [{ all: true }, ['1', '2']],
-    [{ prefix: '' }, ['1', '2']],
     [{ key: '1' }, ['1']],
-    [{ key: '', end: '2' }, ['1']],
+    [{ key: '0', end: '2' }, ['1']],
     [{ key: '2', end: '\0' }, ['2']],
   ])('reads and deletes only its own keys: %j', async (selector, keys) => {
     const inner = relevo.namespace('ñ/');
@@ -104,6 +103,16 @@ test.each<[() => Promise<unknown>, string]>([
   [() => relevo.range('jobs/' as never), '{ prefix: "jobs/" }'],
   [() => relevo.delete({ all: false } as never), '{ all: true }'],
   [() => relevo.delete({ key: 'a', prefix: '' }), 'one of'],
+  [() => relevo.delete({ prefix: '' }), 'prefix is empty'],
+  [() => relevo.delete({ prefix: new Uint8Array(0) }), 'prefix is empty'],
+  [() => relevo.namespace('a/').delete({ prefix: '' }), 'prefix is empty'],
+  [() => relevo.namespace('a/').delete({ key: '', end: 'z' }), 'key is empty'],
+  [
+    () => relevo.txn({ failure: [{ kind: 'txn', success: [{ kind: 'delete', prefix: '' }] }] }),
+    'prefix is empty',
+  ],
+  [async () => relevo.namespace('').delete({ all: true }), 'use no namespace'],
+  [() => relevo.auth.setPassword('root', ''), 'password is empty'],
   [() => relevo.range({ all: true }, { limit: -1 }), 'limit has to be'],
   [() => relevo.range({ all: true }, { sortBy: 'age' as never }), 'sortBy has to be'],
   [() => relevo.put('a', {} as never), 'putJson'],

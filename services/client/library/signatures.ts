@@ -35,6 +35,8 @@ const DATA: Check<Api.Data> = (value) =>
     : TEXT_OR_BYTES(value);
 const VALUE = is<Api.Data>('text or bytes (putJson writes other values)', isData);
 const PASSWORD = is<string | null>('text or null', (value) => value === null || isText(value));
+const NEW_PASSWORD: Check<string | null> = (value) =>
+  value === '' ? ' is empty; to remove a password, give null' : PASSWORD(value);
 const FLAG = optional(is<boolean>('true or false', (value) => typeof value === 'boolean'));
 const COUNT = optional(numeric('a whole number from 0 on', isCount));
 const SECONDS = numeric('a whole number of seconds', isCount);
@@ -130,6 +132,20 @@ const SELECTOR = withSelector<Api.KeySelector>({});
 const KEY_OR_SELECTOR: Check<Api.Data | Api.KeySelector> = (value) =>
   isData(value) ? DATA(value) : SELECTOR(value);
 
+const isEmpty = (value: unknown): boolean => isData(value) && (value as Api.Data).length === 0;
+
+/** Refuses a range with an empty start, which may be a variable that was not set. */
+function forDeletion<Type>(check: Check<Type>): Check<Type> {
+  return (value) => {
+    const { prefix, key, end } = (value ?? {}) as Record<SelectorField, unknown>;
+    const field = isEmpty(prefix) ? 'prefix' : isEmpty(key) && end !== undefined ? 'key' : null;
+    return check(value) ?? (field && `.${field} is empty; to delete all keys, use { all: true }`);
+  };
+}
+
+const NAMESPACE_PREFIX: Check<Api.Data> = (value) =>
+  isEmpty(value) ? ' is empty; for all keys, use no namespace' : DATA(value);
+
 const COMPARE_RESULT = oneOf('equal', 'not-equal', 'greater', 'less');
 const NUMBER_COMPARE = withSelector<Extract<Api.Compare, { number: number }>>({
   target: oneOf('version', 'create', 'mod', 'lease'),
@@ -164,7 +180,9 @@ const OPERATION: Check<Api.TxnOperation> = variants<Api.TxnOperation, 'kind'>('k
     revision: COUNT,
     ...RANGE_FIELDS,
   }),
-  delete: withSelector<Operation<'delete'>>({ kind: oneOf('delete'), returnPrevious: FLAG }),
+  delete: forDeletion(
+    withSelector<Operation<'delete'>>({ kind: oneOf('delete'), returnPrevious: FLAG }),
+  ),
   txn: object<Operation<'txn'>>({ kind: oneOf('txn'), ...TXN_FIELDS }),
 });
 
@@ -225,7 +243,7 @@ export const NAMESPACE_SIGNATURES = {
   ),
   delete: asyncMethod(
     'selector, options',
-    KEY_OR_SELECTOR,
+    forDeletion(KEY_OR_SELECTOR),
     writeOptions<Api.DeleteOptions>({ ...WRITE_FIELDS, returnPrevious: FLAG }),
   ),
   txn: asyncMethod(
@@ -248,7 +266,7 @@ export const NAMESPACE_SIGNATURES = {
     DATA,
     options<Api.HistoryOptions>({ ...CALL_FIELDS, from: COUNT, limit: COUNT }),
   ),
-  namespace: syncMethod('prefix', DATA),
+  namespace: syncMethod('prefix', NAMESPACE_PREFIX),
 };
 
 const REVISION_FIELDS = object<Api.RevisionKey>({
@@ -320,7 +338,7 @@ export const AUTH_SIGNATURES = {
   disable: asyncMethod('options', WRITE_OPTIONS),
   addUser: asyncMethod('user, password, options', TEXT, PASSWORD, WRITE_OPTIONS),
   removeUser: asyncMethod('user, options', TEXT, WRITE_OPTIONS),
-  setPassword: asyncMethod('user, password, options', TEXT, PASSWORD, WRITE_OPTIONS),
+  setPassword: asyncMethod('user, password, options', TEXT, NEW_PASSWORD, WRITE_OPTIONS),
   grantRole: asyncMethod('user, role, options', TEXT, TEXT, WRITE_OPTIONS),
   revokeRole: asyncMethod('user, role, options', TEXT, TEXT, WRITE_OPTIONS),
   addRole: asyncMethod('role, options', TEXT, WRITE_OPTIONS),

@@ -12,7 +12,7 @@ import { needs } from '../../jest/needs.js';
 import { NODE_COMPILE_CACHE } from '../compile-cache.js';
 import { sharedCluster } from '../temporary.js';
 
-const COMMAND = join(import.meta.dirname, '../../../services/client/bin/relevo.js');
+export const COMMAND = join(import.meta.dirname, '../../../services/client/bin/relevo.js');
 const ETCD = process.env['ETCD'] ?? 'etcd';
 export const ETCD_VERSION = EtcdCluster.installed(ETCD);
 
@@ -55,7 +55,12 @@ export class Clients {
     new Promise((resolve) => {
       const options = {
         cwd: this.directory,
-        env: { PATH: process.env['PATH'], NODE_COMPILE_CACHE, ...settings },
+        env: {
+          PATH: process.env['PATH'],
+          NODE_COMPILE_CACHE,
+          RELEVO_UNDO_DIR: 'plans',
+          ...settings,
+        },
       };
       execFile(process.execPath, [COMMAND, ...line.split(' ')], options, (error, stdout, stderr) =>
         resolve({ exit: error === null ? 0 : error.code, stdout, stderr }),

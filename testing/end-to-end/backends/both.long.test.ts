@@ -11,6 +11,6 @@ onBothBackends((clients, reportsProgress) => {
   describe('the history', () => historyCases(clients, reportsProgress));
   describe('the library', () => libraryCases(clients));
   describe('the command', () => commandCases(clients));
-  describe('undo', () => undoCases(clients, reportsProgress));
+  describe('undo', () => undoCases(clients));
   describe('users', () => userCases(clients));
 });

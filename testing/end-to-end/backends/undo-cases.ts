@@ -1,4 +1,4 @@
-/** `undelete`, and `import` from each kind of file, with real programs as their writers. */
+/** `undo`, and `import` from each kind of file, with real programs as their writers. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ const PAIRS = [
   { key: Buffer.from('#undo/empty'), value: Buffer.of() },
 ];
 
-export function undoCases(clients: Clients, reportsProgress: boolean): void {
+export function undoCases(clients: Clients): void {
   const pathOf = (name: string): string => join(clients.directory, name);
 
   async function succeed(line: string): Promise<string> {
@@ -33,9 +33,17 @@ export function undoCases(clients: Clients, reportsProgress: boolean): void {
     expect(pairs.map(({ key, value }) => ({ key, value }))).toEqual(PAIRS);
   }
 
-  test('undelete finds the deletion, except with an old etcd', async () => {
-    if (reportsProgress) await expectComeback('undelete #undo/');
-    else expect((await clients.relevo('undelete #undo/')).stderr).toContain('too old');
+  test('undo offers to bring back the keys that a loop has deleted, beside a lock', async () => {
+    const client = await clients.connect();
+    const keys = Array.from({ length: 20 }, (_, at) => `loop/${at}`);
+    for (const key of keys) await client.put(key, 'v');
+    const lock = await client.lock('loop/lock');
+    for (const key of keys) await client.delete(key);
+    await client.put('elsewhere', 'later');
+    const [, line = ''] =
+      /Bring back 20 keys.*\n +relevo (.*)/.exec(await succeed('undo loop/')) ?? [];
+    expect(await succeed(`${line} --yes`)).toContain('wrote 20 keys');
+    expect((await client.txn({ compares: [lock.isOwner] })).succeeded).toBe(true);
   });
 
   test('history lists a prefix, and its times stand for revisions, except in front of etcd', async () => {
@@ -62,7 +70,7 @@ export function undoCases(clients: Clients, reportsProgress: boolean): void {
     expect(await succeed(`export when/ --rev ${time}`)).toContain('when/a = good');
     expect(await succeed(`watch when/ --count 1 --from ${time}`)).toContain('bad');
     expect((await clients.relevo(`cas when/a x --rev ${time}`)).exit).toBe(1);
-    await succeed(`revert --prefix when/ --to ${time} --yes`);
+    await succeed(`undo --prefix when/ --since ${time} --yes`);
     expect(await succeed('ls when/ -o raw')).toBe('when/a\ngood\n');
   });
 
@@ -92,12 +100,15 @@ export function undoCases(clients: Clients, reportsProgress: boolean): void {
         writeFileSync(pathOf('json'), execFileSync('etcdctl', words));
       }));
 
-    test('a revert to a compacted revision is refused', async () => {
+    test('an undo of a compacted revision is refused', async () => {
       const { revision } = await (await clients.connect()).delete({ prefix: '#undo/' });
       execFileSync('etcdctl', ['--endpoints', clients.endpoint(), 'compact', String(revision)]);
-      const { exit, stderr } = await clients.relevo(`revert ${revision} --yes`);
+      const { exit, stderr } = await clients.relevo(`undo --rev ${revision} --yes`);
       expect(stderr).toContain(`no longer has revision ${revision - 1}`);
       expect(exit).toBe(2);
+      expect((await clients.relevo('undo --all --since 2 --deletions')).stderr).toContain(
+        'no longer has revision 1',
+      );
       expect((await clients.relevo('history #undo/')).stderr).toContain(
         `go back to revision ${revision}`,
       );

@@ -46,13 +46,18 @@ export function userCases(clients: Clients): void {
     }
   });
 
-  test('a revert has the rights of its user', async () => {
+  test('an undo has the rights of its user', async () => {
     const root = await connect({ user: ROOT });
     for (const key of ['app/k', 'apple']) await root.put(key, 'v');
     const { revision } = await root.delete({ prefix: 'app' });
     const asApp = { RELEVO_ENDPOINTS: endpoint(), RELEVO_USER: `${APP.name}:${APP.password}` };
-    expect(await relevo(`revert ${revision} --yes`, asApp)).toMatchObject({ exit: 2, stdout: '' });
-    expect(await relevo(`revert ${revision} --prefix app/ --yes`, asApp)).toMatchObject({
+    expect(await relevo(`undo --rev ${revision} --yes`, asApp)).toMatchObject({
+      exit: 2,
+      stdout: '',
+    });
+    expect((await relevo('undo', asApp)).stderr).toContain('your own keys with --prefix');
+    expect((await relevo('undo app/', asApp)).stdout).toContain(`--prefix app/ --rev ${revision}`);
+    expect(await relevo(`undo --rev ${revision} --prefix app/ --yes`, asApp)).toMatchObject({
       exit: 0,
     });
     expect([(await root.get('app/k'))?.text, await root.get('apple')]).toEqual(['v', null]);

@@ -44,10 +44,6 @@ export class RandomHistory {
     this.states.set(revision, new Map(this.#state));
   }
 
-  withoutEndedLeases(model: Model): Model {
-    return new Map([...model].filter(([, { lease }]) => this.#leases.has(lease)));
-  }
-
   #revoke() {
     const ended = this.#random.pick([...this.#leases].slice(1));
     this.#leases.delete(ended);

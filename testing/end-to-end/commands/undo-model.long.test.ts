@@ -1,4 +1,4 @@
-/** Reverts and restores to each revision of a random history while leaders are killed, and compares the keys with a model. */
+/** Goes back to each revision of a random history while leaders are killed, and compares the keys with a model. */
 import { TestWorld } from '../../../services/client/cli/testing/test-world.js';
 import { Relevo } from '../../../services/client/index.js';
 import { Random } from '../../../simulator/cluster/random.js';
@@ -6,7 +6,7 @@ import type { Cluster } from '../../../tools/cluster/index.js';
 import { sized } from '../../jest/size.js';
 import { leaderOf, withCluster } from '../temporary.js';
 import { ArchiveBench } from './archive-bench.js';
-import { RandomHistory, readModel } from './random-history.js';
+import { RandomHistory, readModel, type Model } from './random-history.js';
 
 const SEEDS = Array.from({ length: sized(1) }, (_, index) => index + 1);
 const STEPS = 40;
@@ -29,7 +29,7 @@ class Operator {
 
   observe(client: Relevo): Relevo {
     const send = client.txn.bind(client);
-    // At the first answer, the other transactions of a revert are on their way through the cluster.
+    // At the first answer, the other transactions of an undo are on their way through the cluster.
     client.txn = (...args) => send(...args).finally(() => this.#killVictim());
     return client;
   }
@@ -39,9 +39,10 @@ class Operator {
     this.#victim = await leaderOf(this.#cluster);
   }
 
-  async stopKilling(): Promise<void> {
+  async close(): Promise<void> {
     this.#victim = null;
     await this.#restarted;
+    await this.#world.close();
   }
 
   async run(line: string): Promise<void> {
@@ -61,6 +62,13 @@ class Operator {
   }
 }
 
+/** A key with a lease, now or in the past, stays as it is. */
+function afterUndo(now: Model, past: Model): Model {
+  const isLeased = ([key]: [string, unknown]): boolean =>
+    [now, past].some((model) => (model.get(key)?.lease ?? 0) !== 0);
+  return new Map([...[...now].filter(isLeased), ...[...past].filter((entry) => !isLeased(entry))]);
+}
+
 test.each(SEEDS)(
   'seed %i: each revision comes back',
   (seed) =>
@@ -70,8 +78,9 @@ test.each(SEEDS)(
       const client = operator.observe(await connect());
       const history = new RandomHistory(client, random);
       const expectKeysOf = async (revision: number, line: string): Promise<void> => {
+        const before = await readModel(client);
         await operator.run(`${line} --yes --batch ${random.pick([1, 3, 125])}`);
-        const keys = history.withoutEndedLeases(history.states.get(revision) ?? new Map());
+        const keys = afterUndo(before, history.states.get(revision) ?? new Map());
         expect({ line, keys: await readModel(client) }).toEqual({ line, keys });
       };
       archive.endpoints = cluster.endpoints.join();
@@ -82,11 +91,11 @@ test.each(SEEDS)(
           await history.step();
         }
         const revisions = [...history.states.keys()].filter((revision) => revision > 1);
-        for (const revision of [...revisions].reverse())
-          await expectKeysOf(revision - 1, `revert ${revision}`);
+        const newest = Math.max(...revisions);
+        await expectKeysOf(newest - 1, `undo --rev ${newest}`);
         for (const [index, revision] of random.shuffle([...revisions]).entries()) {
           if (index % 12 === 0) await operator.killLeaderAtNextWrite();
-          await expectKeysOf(revision, `revert --prefix= --to ${revision}`);
+          await expectKeysOf(revision, `undo --all --since ${revision + 1}`);
         }
         await archive.untilArchived(await client.put('last', 'write'));
         expect(await archive.restoreModel()).toEqual(await readModel(client));
@@ -97,7 +106,7 @@ test.each(SEEDS)(
           });
       } finally {
         await archive.stop();
-        await operator.stopKilling();
+        await operator.close();
       }
       expect(operator.kills).toBeGreaterThanOrEqual(3);
     }),

@@ -325,6 +325,10 @@ export interface NodeState {
   origin?: number | undefined;
   /** This leader limits the rate of writes, so a write that waits long is no sign of a failure. */
   isThrottling?: boolean | undefined;
+  /** The part of `data_bytes` that compactions can free. */
+  historyBytes?: number | undefined;
+  /** The time of the oldest readable revision, in milliseconds since 1970. Absent if it has none, or nothing is compacted. */
+  historyStartMs?: number | undefined;
 }
 
 /** Why a process cannot connect to nodes. */
@@ -1252,6 +1256,8 @@ function createBaseNodeState(): NodeState {
     timeout: undefined,
     origin: undefined,
     isThrottling: undefined,
+    historyBytes: undefined,
+    historyStartMs: undefined,
   };
 }
 
@@ -1352,6 +1358,12 @@ export const NodeState: MessageFns<NodeState> = {
     }
     if (message.isThrottling !== undefined) {
       writer.uint32(328).bool(message.isThrottling);
+    }
+    if (message.historyBytes !== undefined) {
+      writer.uint32(400).uint64(message.historyBytes);
+    }
+    if (message.historyStartMs !== undefined) {
+      writer.uint32(408).uint64(message.historyStartMs);
     }
     return writer;
   },
@@ -1623,6 +1635,22 @@ export const NodeState: MessageFns<NodeState> = {
             }
 
             message.isThrottling = reader.bool();
+            continue;
+          }
+          case 50: {
+            if (tag !== 400) {
+              break;
+            }
+
+            message.historyBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 51: {
+            if (tag !== 408) {
+              break;
+            }
+
+            message.historyStartMs = longToNumber(reader.uint64());
             continue;
           }
         }

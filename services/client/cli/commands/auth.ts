@@ -178,5 +178,8 @@ function parseSelector({ invocation, isPrefix }: ActionContext, argument: string
 async function readPassword(invocation: Invocation, argument: string): Promise<string> {
   const text =
     argument === '-' ? Buffer.from(await invocation.value('-')).toString('utf8') : argument;
-  return text.replace(/\r?\n$/, '');
+  const password = text.replace(/\r?\n$/, '');
+  // An unset variable would lock the user out, or let everybody in.
+  if (password === '') throw new UsageError('the password is empty; nothing was changed');
+  return password;
 }

@@ -2,6 +2,7 @@
  * `relevo backup` writes all keys at one revision, with the leases, users and roles, to a text file. It reads through
  * the client library, so it works from any host while the cluster serves.
  */
+import { existsSync } from 'node:fs';
 import { AtomicFile } from '../../../../runtime/lifecycle/atomic-file.js';
 import { BackupStream, BackupWriter, type BackupOutput } from '../backup/backup-writer.js';
 import { copyKeys, readAuth, toStoredAuth } from '../backup/cluster-state.js';
@@ -9,7 +10,7 @@ import { saveEtcdSnapshot } from '../backup/etcd-download.js';
 import { isEtcdMember } from '../cluster/status-client.js';
 import type { ClusterView } from '../../../../runtime/rpc/admin/admin.js';
 import type { Invocation } from '../invocation.js';
-import { ExitCode } from '../exit-code.js';
+import { ExitCode, PreconditionFailed } from '../exit-code.js';
 import { refuseExisting, type Command } from '../command.js';
 
 const TERMINATION_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
@@ -40,7 +41,7 @@ export const backup: Command<[string], { force?: true }> = {
     try {
       saved = await (cluster.nodes.some(({ state }) => isEtcdMember(state))
         ? saveSnapshot(invocation, output)
-        : saveText(invocation, output, cluster));
+        : saveText(invocation, output, cluster, file));
     } finally {
       // This removes an unfinished file, and does nothing after `end`.
       output.abandon();
@@ -68,9 +69,15 @@ async function saveText(
   invocation: Invocation,
   output: BackupOutput,
   { nodes, clusterId }: ClusterView,
+  file: string,
 ): Promise<Saved> {
   const writer = new BackupWriter(output, clusterId);
   const { revision, servedBy, count } = await copyKeys(invocation, 0, writer);
+  // A nightly job must not replace the last good backup after the data was lost.
+  if (writer.keys === 0 && file !== '-' && existsSync(file))
+    throw new PreconditionFailed(
+      `the cluster has no keys, so ${file} was not replaced; choose another name`,
+    );
   await addLeasesAndAuth(invocation, writer);
   const sha256 = writer.end(count);
   const nodeName = nodes.find(({ state }) => state?.nodeId === servedBy)?.state?.name ?? servedBy;

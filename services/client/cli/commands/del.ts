@@ -7,7 +7,7 @@ import type { Command } from '../command.js';
 import { reportWritten, reportMissing } from '../output/results.js';
 import { formatBytes, keyAfter } from '../output/bytes.js';
 import { countKeys } from '../undo/preview.js';
-import { formatRevert } from '../undo/revert-command.js';
+import { formatUndo } from '../undo/undo-command.js';
 
 const GROUPS_MAX = 10;
 /** The part of the quota that the deletion of one key takes (docs/decisions/history.md). */
@@ -46,7 +46,7 @@ export const del: Command<[string?], { prefix?: string; yes?: true }> = {
     if (result.deleted === 0) return reportMissing(invocation, name, result);
     const undo =
       'prefix' in selector
-        ? formatRevert(invocation, [result.revision], selector.prefix)
+        ? formatUndo(invocation, ['--rev', result.revision], selector)
         : undefined;
     await reportWritten(invocation, `deleted ${result.deleted}`, result, startedMs, {
       deleted: result.deleted,
@@ -99,7 +99,7 @@ function parseSelector(
 ): { selector: { prefix: Uint8Array } | { key: Uint8Array }; name: string } {
   if (prefix !== undefined && key === undefined) {
     // An empty prefix would delete all keys. In a script, this may be just a variable that was not set.
-    if (prefix === '')
+    if (invocation.key(prefix).length === 0)
       throw new UsageError('an empty --prefix would delete all keys; give a prefix');
     return { selector: { prefix: invocation.key(prefix) }, name: prefix };
   }

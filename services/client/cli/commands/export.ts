@@ -29,7 +29,11 @@ export const exportKeys: Command<[string?], { rev?: Moment }> = {
     text.addAscii(`${EXPORT_HEADER}\n`);
     let leased = 0;
     for await (const { pairs } of readPages(await invocation.client(), keys, 0, options)) {
-      for (const { key, value } of pairs) text.addLine(key, value);
+      for (const { key, value, lease } of pairs) {
+        // The text has no leases, so an import would create a lock that never expires.
+        if (lease !== 0) text.addAscii('# with a lease: ');
+        text.addLine(key, value);
+      }
       leased += pairs.filter(({ lease }) => lease !== 0).length;
       print.bytes(text.take().slice());
       await invocation.cli.stdout.flush?.();
@@ -37,7 +41,7 @@ export const exportKeys: Command<[string?], { rev?: Moment }> = {
     print.bytes(Buffer.from(`${EXPORT_END}\n`));
     if (leased > 0)
       print.note(
-        `The text omits the lease of ${countKeys(leased)}. A key that import creates from it never expires.`,
+        `The text has ${countKeys(leased)} with a lease only as comments, which import ignores.`,
       );
     return ExitCode.ok;
   },

@@ -7,14 +7,10 @@ import { parseMoment, resolveStart, type Moment } from '../moment.js';
 import { parsePositiveNumber } from '../option-values.js';
 import { formatBytes } from '../output/bytes.js';
 import { changeJson, pairJson } from '../output/results.js';
-import { countKeys, describeEdit } from '../undo/preview.js';
-import { formatRevert } from '../undo/revert-command.js';
-import {
-  actionOf,
-  listRevisions,
-  type RevisionList,
-  type RevisionSummary,
-} from '../undo/revision-list.js';
+import { listRevisions, type RevisionList } from '../undo/revision-list.js';
+import { describeChange, describeOldest, printRevisionTable } from '../undo/revision-table.js';
+import type { Scope } from '../undo/scope.js';
+import { formatUndo } from '../undo/undo-command.js';
 
 const DEFAULT_LIMIT = 20;
 
@@ -46,14 +42,16 @@ export const history: Command<
     const { print } = invocation;
     const prefix = invocation.key(argument);
     const options = { limit, diff, from: await resolveStart(invocation, from) };
-    const list = await listRevisions(invocation, exact ? { key: prefix } : { prefix }, options);
+    const scope = exact ? { key: prefix } : { prefix };
+    const list = await listRevisions(invocation, scope, options);
     const { revisions } = list;
     if (print.format === 'json') print.json({ ...list, revisions: revisions.map(revisionJson) });
     else if (print.format !== 'table') for (const each of revisions) print.json(revisionJson(each));
     else {
       if (revisions.length === 0) print.note(`no change of ${argument || 'any key'} is known`);
-      else printRevisions(invocation, list, diff);
-      printAdvice(invocation, list, prefix);
+      else if (diff) printDiffs(invocation, list);
+      else printRevisionTable(invocation, revisions);
+      printAdvice(invocation, list, scope);
     }
     return revisions.length > 0 ? ExitCode.ok : ExitCode.negative;
   },
@@ -73,17 +71,7 @@ function revisionJson({
   return { revision, time, user, ...counts, changes: changes.map(toJson) };
 }
 
-function printRevisions({ print }: Invocation, { revisions }: RevisionList, diff: boolean): void {
-  if (!diff) {
-    const rows = revisions.map((each) => [
-      String(each.revision),
-      each.time?.toISOString() ?? '-',
-      each.user ?? '-',
-      summarize(each),
-    ]);
-    print.table(['REVISION', 'TIME', 'USER', 'CHANGE'], rows);
-    return;
-  }
+function printDiffs({ print }: Invocation, { revisions }: RevisionList): void {
   for (const { revision, time, user, changes } of revisions) {
     const author = user && `by ${formatBytes(Buffer.from(user))}`;
     print.line(
@@ -95,34 +83,10 @@ function printRevisions({ print }: Invocation, { revisions }: RevisionList, diff
   }
 }
 
-function summarize({ counts, changes }: RevisionSummary): string {
-  const total = counts.created + counts.changed + counts.deleted;
-  if (total === 1) return changes.map(describeChange).join();
-  const actions = Object.entries(counts)
-    .filter(([, count]) => count > 0)
-    .map(([action, count]) => `${action} ${countKeys(count)}`);
-  const keys = changes.map(({ key }) => formatBytes(key));
-  return `${actions.join(', ')}: ${keys.join(', ')}${total > keys.length ? ', ...' : ''}`;
-}
-
-function describeChange(change: Change): string {
-  const { key, previous: current } = change;
-  const target = change.kind === 'put' ? change.pair : null;
-  const text = (current ?? target) ? describeEdit({ key, current, target }) : formatBytes(key);
-  return `${actionOf(change)} ${text}`;
-}
-
-function printAdvice(
-  invocation: Invocation,
-  { oldest, more, revisions }: RevisionList,
-  prefix: Uint8Array,
-): void {
+function printAdvice(invocation: Invocation, list: RevisionList, scope: Scope): void {
   const { print } = invocation;
-  if (more) print.note('Older revisions are not shown; see --limit.');
-  const time = oldest.time === null ? '' : ` (${oldest.time.toISOString()})`;
-  const rest = oldest.revision === 1 ? ', the empty store' : '; older ones are compacted';
-  print.note(`You can go back to revision ${oldest.revision}${time}${rest}.`);
-  const newest = revisions.at(-1)?.revision ?? 0;
-  if (newest > oldest.revision)
-    print.note(`To undo the last one: ${formatRevert(invocation, [newest], prefix)}`);
+  if (list.more) print.note('Older revisions are not shown; see --limit.');
+  print.note(describeOldest(list));
+  if (list.revisions.some(({ revision }) => revision > list.oldest.revision))
+    print.note(`To undo a change: ${formatUndo(invocation, [], scope)}`);
 }

@@ -1,11 +1,12 @@
 /** `relevo import` writes the keys of a file to the running cluster. It checks the whole file first. */
 import type { Command } from '../command.js';
-import { UsageError } from '../exit-code.js';
-import { readImportFile } from '../undo/import-file.js';
-import { planPuts, planState } from '../undo/plan.js';
+import { PreconditionFailed, UsageError } from '../exit-code.js';
+import { readImportFile, type FileOptions } from '../undo/import-file.js';
+import { hasLease, planPuts, planState } from '../undo/plan.js';
 import { addPlanOptions, runPlan, type PlanOptions } from '../undo/run-plan.js';
+import { ALL_KEYS, parseScope, type ScopeOptions } from '../undo/scope.js';
 
-export const importKeys: Command<[string], PlanOptions & { prefix?: string; prune?: true }> = {
+export const importKeys: Command<[string], PlanOptions & ScopeOptions & FileOptions> = {
   name: 'import',
   usage: '<file>',
   summary:
@@ -13,18 +14,23 @@ export const importKeys: Command<[string], PlanOptions & { prefix?: string; prun
   options(parser) {
     parser
       .option('--prefix <prefix>', 'take only the keys that start with this text')
-      .option('--prune', 'also delete the keys with that prefix which the file does not have');
+      .option('--all', 'take all keys; this is the default without --prune')
+      .option('--prune', 'with --prefix or --all: also delete the keys that the file does not have')
+      .option('--skip-hash-check', "accept etcd's file member/snap/db, which has no checksum");
     addPlanOptions(parser);
   },
   async run(invocation, [file], options) {
-    if (options.prune && options.prefix === undefined) {
-      throw new UsageError("--prune needs --prefix; --prefix '' means all keys");
+    const scope = parseScope(invocation, options) ?? (options.prune ? null : ALL_KEYS);
+    if (scope === null) throw new UsageError('--prune needs --prefix PREFIX or --all');
+    const entries = await readImportFile(invocation, file, scope, options);
+    if (options.prune && entries.every(hasLease)) {
+      throw new PreconditionFailed(
+        'the file has no such key, so --prune would delete them all. Check the file and the prefix, or use del',
+      );
     }
-    const prefix = invocation.key(options.prefix ?? '');
-    const entries = await readImportFile(invocation, file, prefix, options.prune === true);
     const plan = options.prune
-      ? await planState(invocation, prefix, entries)
+      ? await planState(invocation, scope, entries)
       : await planPuts(invocation, entries);
-    return runPlan(invocation, plan, { prefix, resume: 'the same command' }, options);
+    return runPlan(invocation, plan, options);
   },
 };

@@ -40,11 +40,11 @@ import {
 } from './processes.js';
 import { recover } from './recover.js';
 import { restore } from './restore.js';
-import { revert, undelete } from './revert.js';
 import { rolling } from './rolling.js';
 import { set } from './set.js';
 import { clear, sleep } from './sleep.js';
 import { transfer } from './transfer.js';
+import { undo } from './undo.js';
 import { watch } from './watch.js';
 
 export interface CommandGroup {
@@ -75,9 +75,8 @@ export const GROUPS: readonly CommandGroup[] = [
   {
     title: 'Undo a mistake',
     rows: [
+      [undo, '', 'undo wrong writes, or bring back deleted keys'],
       [history, 'city', 'show what changed, when, and who did it'],
-      [undelete, 'app/', 'bring back the deleted keys with this prefix'],
-      [revert, '--prefix app/ --to 10m', 'make these keys what they were 10 minutes ago'],
       [exportKeys, 'app/', 'print keys as text that you can edit'],
       [importKeys, 'FILE', 'write the keys of such a text'],
     ],

@@ -250,7 +250,8 @@ const nameOf = ({ members }: MemberList, id: number): string =>
   members.find((each) => each.id === id)?.name || `node ${id}`;
 
 const hasNameOrId = ({ id, name }: Member, nameOrId: string): boolean =>
-  String(id) === nameOrId || name === nameOrId;
+  // A member that has not started yet has an empty name.
+  String(id) === nameOrId || (name !== '' && name === nameOrId);
 
 function findMember({ members }: MemberList, nameOrId: string): Member {
   const found = members.find((each) => hasNameOrId(each, nameOrId));

@@ -24,6 +24,7 @@ import { ExitCode, exitCodeForHealth } from '../exit-code.js';
 import { findVersionConflict } from '../cluster/compatibility.js';
 import type { StatusReader } from '../environment.js';
 import { badFinding, warnFinding, okFinding, type Finding } from './finding.js';
+import { checkHistory } from './history.js';
 import { retryIfSlow } from './slow-server.js';
 
 const CLOCK_SKEW_MS_MAX = 2_000;
@@ -172,6 +173,7 @@ export function checkHealth(view: ClusterView): Finding[] {
     ...connectionCauses(view).map((cause) => createFinding('network', cause, '')),
     exit === ExitCode.ok ? okFinding('health', detail) : createFinding('health', detail, remedy),
     ...checkQuota(view),
+    ...checkHistory(view),
     // Only a node that has reported its own state has an incarnation (the id of its current run).
     checkReleases(nodes.flatMap(({ state }) => (state?.incarnation ? [state] : []))),
   ];

@@ -44,6 +44,7 @@ class Desk {
       environment,
       directory,
       userDirectory: stood,
+      planDirectory: world.planDirectory,
       connect,
       openStatus,
       stdout: shown,

@@ -1,4 +1,8 @@
 /** The `CliEnvironment` for tests: a node in memory, and outputs that the test can read. */
+import { randomUUID } from 'node:crypto';
+import { rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { Relevo, type MemberChange, type Transfer } from '../../index.js';
 import { runCli, type Terminal } from '../run-cli.js';
@@ -41,6 +45,7 @@ export class TestWorld implements CliEnvironment {
   /** This folder has no `.env`. */
   directory = '/nowhere';
   userDirectory = '/nowhere';
+  readonly planDirectory = join(tmpdir(), `relevo-plans-${randomUUID()}`);
   input: Uint8Array = new Uint8Array(0);
   isTerminal = false;
   ask: CliEnvironment['ask'];
@@ -118,6 +123,7 @@ export class TestWorld implements CliEnvironment {
 
   /** Closes what the commands leave open on purpose: the sessions of writes with an unknown outcome. */
   async close(): Promise<void> {
+    rmSync(this.planDirectory, { recursive: true, force: true });
     const clients = await Promise.allSettled(this.#clients);
     for (const client of clients) if (client.status === 'fulfilled') await client.value.close(0);
   }

@@ -10,21 +10,27 @@ import type { Invocation } from '../invocation.js';
 import { Progress } from '../output/progress.js';
 import { parseEtcdJson, parseKeyText } from './key-text.js';
 import type { Entry } from './plan.js';
+import { isInScope, type Scope } from './scope.js';
 
 const HEAD_BYTES = 100;
 
-/** Returns the sorted entries with this prefix. Throws a UsageError if any part of the file is wrong. */
+export interface FileOptions {
+  readonly prune?: true;
+  readonly skipHashCheck?: true;
+}
+
+/** Returns the sorted entries of the scope. Throws a UsageError if any part of the file is wrong. */
 export function readImportFile(
   invocation: Invocation,
   source: string,
-  prefix: Uint8Array,
-  prunes: boolean,
+  scope: Scope,
+  options: FileOptions,
 ): Promise<Entry[]> {
   const name = source === '-' ? 'standard input' : source;
   return withPlainFile(invocation, source, async (path) => {
     const entries = [];
-    for await (const entry of readEntries(invocation, path, name, prunes)) {
-      if (entry.key.subarray(0, prefix.length).equals(prefix)) entries.push(entry);
+    for await (const entry of readEntries(invocation, path, name, options)) {
+      if (isInScope(scope, entry.key)) entries.push(entry);
     }
     return entries;
   });
@@ -34,13 +40,13 @@ async function* readEntries(
   invocation: Invocation,
   path: string,
   name: string,
-  prunes: boolean,
+  options: FileOptions,
 ): AsyncGenerator<Entry> {
   const progress = new Progress(invocation);
   const snapshot = EtcdSnapshotFile.open(path, progress);
   if (snapshot !== null) {
     try {
-      yield* parseStateLines(snapshot.lines(snapshot.check(false), false));
+      yield* parseStateLines(snapshot.lines(snapshot.check(options.skipHashCheck === true), false));
       return;
     } finally {
       snapshot.close();
@@ -61,7 +67,7 @@ async function* readEntries(
     invocation.print.note(`${name} is marked as outdated: it may lack the newest writes`);
   const bytes = tryRead(name, () => readFileSync(path));
   const isJson = /^\s*\{\s*"(header|kvs|count)"\s*:/.test(head);
-  yield* isJson ? parseEtcdJson(bytes, name) : parseKeyText(bytes, name, prunes);
+  yield* isJson ? parseEtcdJson(bytes, name) : parseKeyText(bytes, name, options.prune);
 }
 
 function* parseStateLines(lines: Iterable<string>): Generator<Entry> {

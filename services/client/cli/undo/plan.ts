@@ -1,16 +1,17 @@
 /**
- * Computes the writes of `revert` and `import` by comparing sorted states. Only the differences stay in memory. A plan
- * has all its values, so a compaction cannot stop it halfway.
+ * Computes the writes of `undo` and `import` by comparing sorted states. Only the differences stay in memory. A key with
+ * a lease belongs to a running program, so no plan creates, changes or deletes one.
  */
 import { hasCode, type LeaseId, type Pair } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { keyAfter } from '../output/bytes.js';
 import { readPairs } from '../pages.js';
+import { readScope, type Scope } from './scope.js';
 
 export interface Entry {
   readonly key: Buffer;
   readonly value: Buffer;
-  /** 0 means no lease. It is missing if the source has no leases; an existing key then keeps its own. */
+  /** 0 means no lease. It is missing if the source has no leases. */
   readonly lease?: LeaseId;
 }
 
@@ -24,61 +25,82 @@ export interface Edit {
   readonly target: Entry | null;
 }
 
+/** A write that is wanted only if the key still has the expected value. Null means that the key does not exist. */
+export interface Step {
+  readonly key: Buffer;
+  readonly expected: Entry | null;
+  readonly target: Entry | null;
+  /** If present, the key must also have this revision, or 0 if it does not exist. */
+  readonly modRevision?: number;
+}
+
 export interface Plan {
   /** In the order of their keys. */
   readonly edits: readonly Edit[];
-  /** The keys that do not come back, because their lease has ended. */
-  readonly expired: readonly Buffer[];
-  /** The keys that stay as they are, because they changed again after the revision to undo. */
+  /** The keys that stay as they are, because they have a lease now or in the source. */
+  readonly leased: readonly Buffer[];
+  /** The keys that stay as they are, because they do not have the expected value. */
   readonly conflicts: readonly Buffer[];
 }
 
-const LEASE_READS_IN_FLIGHT = 100;
+export const hasLease = (entry: Entry | null): boolean => (entry?.lease ?? 0) !== 0;
 
-/** Plans to make the keys with this prefix equal to `state`. */
-export async function planState(
-  invocation: Invocation,
-  prefix: Uint8Array,
-  state: State,
-): Promise<Plan> {
+/** Plans to make the keys of the scope equal to `state`. */
+export async function planState(invocation: Invocation, scope: Scope, state: State): Promise<Plan> {
   const edits: Edit[] = [];
-  for await (const [key, current, target] of join(readPairs(invocation, { prefix }), state)) {
+  for await (const [key, current, target] of join(readScope(invocation, scope), state)) {
     if (!isSame(current, target)) edits.push({ key, current, target });
   }
-  return { ...(await dropEndedLeases(invocation, edits)), conflicts: [] };
+  return toPlan(edits);
 }
 
 /** Plans to write these sorted entries, and to delete nothing. */
 export async function planPuts(invocation: Invocation, entries: readonly Entry[]): Promise<Plan> {
-  const puts: Omit<Edit, 'current'>[] = entries.map((target) => ({ key: target.key, target }));
-  const { edits, expired } = await dropEndedLeases(invocation, await withCurrent(invocation, puts));
-  return { edits: edits.filter(({ target }) => target !== null), expired, conflicts: [] };
+  return toPlan(
+    await withCurrent(
+      invocation,
+      entries.map((target) => ({ key: target.key, target })),
+    ),
+  );
 }
 
-/** Plans to undo the step from `before` to `after`. Keys that already have their old value need no write. */
-export async function planUndo(invocation: Invocation, before: State, after: State): Promise<Plan> {
-  const changes = [];
-  for await (const [key, target, written] of join(before, after)) {
-    if (!isSame(written, target)) changes.push({ key, target, written });
+/** Plans these sorted steps. A key that already has its target needs no write. */
+export async function planSteps(invocation: Invocation, steps: readonly Step[]): Promise<Plan> {
+  return toPlan(await withCurrent(invocation, steps), ({ current, expected, modRevision }) => {
+    if (modRevision !== undefined && modRevision !== (current?.modRevision ?? 0)) return false;
+    // The end of a lease is not a later change that somebody wants to keep.
+    return isSame(current, hasLease(expected) ? null : expected);
+  });
+}
+
+/** Returns the steps that lead from `after` back to `before`. */
+export async function stepsBack(before: State, after: State): Promise<Step[]> {
+  const steps = [];
+  for await (const [key, target, expected] of join(before, after)) {
+    if (!isSame(expected, target)) steps.push({ key, expected, target });
   }
-  const { edits, expired } = await dropEndedLeases(
-    invocation,
-    await withCurrent(invocation, changes),
-  );
-  // The end of a lease is not a later change that somebody wants to keep.
-  const ended = await findEndedLeases(
-    invocation,
-    edits.map(({ current, written }) => (current === null ? written : null)),
-  );
-  const isUntouched = ({ current, written }: (typeof edits)[number]): boolean =>
-    isSame(current, ended.has(written?.lease ?? 0) ? null : written);
-  const conflicts = edits.filter((edit) => !isUntouched(edit)).map(({ key }) => key);
-  return { edits: edits.filter(isUntouched), expired, conflicts };
+  return steps;
 }
 
-function isSame(current: Entry | null, target: Entry | null): boolean {
-  if (current === null || target === null) return current === target;
-  return current.value.equals(target.value) && current.lease === (target.lease ?? current.lease);
+function toPlan<Item extends Edit>(
+  items: readonly Item[],
+  isAsExpected: (item: Item) => boolean = () => true,
+): Plan {
+  const edits: Edit[] = [];
+  const leased: Buffer[] = [];
+  const conflicts: Buffer[] = [];
+  for (const item of items) {
+    if (isSame(item.current, item.target)) continue;
+    if (hasLease(item.current) || hasLease(item.target)) leased.push(item.key);
+    else if (isAsExpected(item)) edits.push(item);
+    else conflicts.push(item.key);
+  }
+  return { edits, leased, conflicts };
+}
+
+function isSame(a: Entry | null, b: Entry | null): boolean {
+  if (a === null || b === null) return a === b;
+  return a.value.equals(b.value) && (a.lease ?? 0) === (b.lease ?? 0);
 }
 
 /** Adds the current pair to each of the sorted items. */
@@ -88,7 +110,10 @@ async function withCurrent<Item extends Keyed>(
 ): Promise<(Item & Pick<Edit, 'current'>)[]> {
   const [first, last] = [items[0], items.at(-1)];
   if (first === undefined || last === undefined) return [];
-  const pairs = readPairs(invocation, { key: first.key, end: keyAfter(last.key) });
+  const pairs =
+    first === last
+      ? readScope(invocation, { key: first.key })
+      : readPairs(invocation, { key: first.key, end: keyAfter(last.key) });
   const joined = [];
   try {
     for await (const [, current, item] of join(pairs, items)) {
@@ -102,46 +127,6 @@ async function withCurrent<Item extends Keyed>(
   const half = Math.floor(items.length / 2);
   const lower = await withCurrent(invocation, items.slice(0, half));
   return [...lower, ...(await withCurrent(invocation, items.slice(half)))];
-}
-
-/** Treats a target whose lease has ended as a missing key. Returns the edits that still change something. */
-async function dropEndedLeases<Item extends Edit>(
-  invocation: Invocation,
-  edits: readonly Item[],
-): Promise<{ edits: Item[]; expired: Buffer[] }> {
-  const ended = await findEndedLeases(
-    invocation,
-    edits.map(({ target }) => target),
-  );
-  const hasEnded = ({ target }: Edit): boolean => ended.has(target?.lease ?? 0);
-  return {
-    edits: edits
-      .map((edit) => (hasEnded(edit) ? { ...edit, target: null } : edit))
-      .filter(({ current, target }) => !isSame(current, target)),
-    expired: edits.filter(hasEnded).map(({ key }) => key),
-  };
-}
-
-async function findEndedLeases(
-  invocation: Invocation,
-  entries: readonly (Entry | null)[],
-): Promise<Set<LeaseId>> {
-  const client = await invocation.client();
-  const unread = [...new Set(entries.map((entry) => entry?.lease ?? 0))].filter((id) => id !== 0);
-  const ended = new Set<LeaseId>();
-  while (unread.length > 0) {
-    await Promise.all(
-      unread.splice(-LEASE_READS_IN_FLIGHT).map(async (lease) => {
-        // Node warns about more than ten listeners on one signal.
-        const options = {
-          ...invocation.callOptions(),
-          signal: AbortSignal.any([invocation.signal]),
-        };
-        if ((await client.lease.timeToLive(lease, options)) === null) ended.add(lease);
-      }),
-    );
-  }
-  return ended;
 }
 
 type Keyed = Pick<Entry, 'key'>;

@@ -11,7 +11,7 @@ export const countKeys = (count: number): string => (count === 1 ? '1 key' : `${
 
 /** Yields a line for every key that loses a value. The other lists are shortened, unless `listsAll` is set. */
 export function* describePlan(
-  { edits, expired, conflicts }: Plan,
+  { edits, leased, conflicts }: Plan,
   listsAll: boolean,
 ): Generator<string> {
   function* list<Item>(
@@ -28,12 +28,8 @@ export function* describePlan(
   yield* list('Create', create, describeEdit);
   yield* list('Change', change, describeEdit, Infinity);
   yield* list('Delete', remove, describeEdit, Infinity);
-  yield* list('Do not bring back, because the lease has ended', expired, formatBytes);
-  yield* list(
-    'Keep, because of a later change; revert --to also undoes that',
-    conflicts,
-    formatBytes,
-  );
+  yield* list('Leave alone, because of a lease', leased, formatBytes);
+  yield* list('Keep, because of a later change', conflicts, formatBytes);
 }
 
 export function groupEdits(edits: readonly Edit[]): Record<'create' | 'change' | 'remove', Edit[]> {
@@ -50,8 +46,7 @@ export function describeEdit({ key, current, target }: Edit): string {
   const values = [current, target]
     .filter((entry) => entry !== null)
     .map(
-      ({ value, lease = current?.lease ?? 0 }) =>
-        excerpt(value, start) + (lease === 0 ? '' : ` (lease ${lease})`),
+      ({ value, lease = 0 }) => excerpt(value, start) + (lease === 0 ? '' : ` (lease ${lease})`),
     );
   return `${formatBytes(key)} = ${values.join(' -> ')}`;
 }
@@ -65,7 +60,7 @@ function excerpt(value: Buffer, start: number): string {
 }
 
 /** Returns the bytes with which both begin, without a part of a UTF-8 character. */
-export function commonPrefix(a: Buffer, b: Buffer): Buffer {
+function commonPrefix(a: Buffer, b: Buffer): Buffer {
   const at = a.findIndex((byte, index) => byte !== b[index]);
   return at === -1 ? a : a.subarray(0, startOfCharacter(a, at));
 }

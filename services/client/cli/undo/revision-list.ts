@@ -1,4 +1,4 @@
-/** Finds the newest revisions that changed some keys, with their times and users, for `relevo history`. */
+/** Finds the newest revisions that changed some keys, with their times and users, for `history` and `undo`. */
 import { hasCode, type Change, type KeySelector, type RevisionStamp } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { replay } from './replay.js';
@@ -29,6 +29,9 @@ interface ListOptions {
   readonly limit: number;
   /** Keep all changes, with their previous values. */
   readonly diff: boolean;
+  /** Leave out the keys with a lease, and the revision whose earlier state is compacted. */
+  readonly onlyUndoable?: boolean;
+  readonly only?: 'deletes';
 }
 
 export function actionOf(change: Change): 'created' | 'changed' | 'deleted' {
@@ -45,13 +48,13 @@ export async function listRevisions(
   const call = invocation.callOptions();
   const bounds = await client.describeRevisions([], call).catch(nullIf('unimplemented'));
   const { oldest, revision } = bounds ?? (await searchBounds(invocation, keys));
-  const range = { ...options, from: Math.max(oldest, options.from), to: revision };
+  const first = options.onlyUndoable ? oldest + 1 : oldest;
+  const range = { ...options, from: Math.max(first, options.from), to: revision };
   let found = await readNewest(invocation, keys, range).catch(nullIf('unimplemented'));
   if (found === null) {
-    const newestPut = { sortBy: 'mod', descending: true, limit: 1, keysOnly: true } as const;
-    const to = (await client.range(keys, { ...call, ...newestPut })).pairs[0]?.modRevision ?? 0;
+    const to = await searchLateChange(invocation, keys, oldest, revision);
     invocation.print.note(
-      'This etcd is too old to show the changes after the last put of a key that still exists.',
+      'This etcd is too old to show for certain the newest changes of deleted keys.',
     );
     found = await readNewest(invocation, keys, { ...range, to, endsWithChange: true });
   }
@@ -70,7 +73,13 @@ export async function listRevisions(
 async function readNewest(
   invocation: Invocation,
   keys: KeySelector,
-  { limit, diff, ...range }: ListOptions & { to: number; endsWithChange?: boolean },
+  {
+    limit,
+    diff,
+    onlyUndoable = false,
+    only,
+    ...range
+  }: ListOptions & { to: number; endsWithChange?: boolean },
 ): Promise<RevisionSummary[]> {
   let found: RevisionSummary[] = [];
   for (
@@ -80,7 +89,13 @@ async function readNewest(
   ) {
     const from = Math.max(range.from, to - size + 1);
     const window: RevisionSummary[] = [];
-    for await (const change of replay(invocation, keys, { ...range, from, to, previous: diff })) {
+    // The server must not filter out the change that ends the replay.
+    const filter = {
+      only: range.endsWithChange ? undefined : only,
+      previous: diff || onlyUndoable,
+    };
+    for await (const change of replay(invocation, keys, { ...range, ...filter, from, to })) {
+      if ((only && change.kind === 'put') || (onlyUndoable && isLeased(change))) continue;
       const { revision } = change;
       let summary = window.at(-1);
       if (summary?.revision !== revision) {
@@ -94,6 +109,43 @@ async function readNewest(
     to = from - 1;
   }
   return found;
+}
+
+/** A put that gives an existing key its first lease may be a mistake, so the previous value decides. */
+function isLeased(change: Change): boolean {
+  return ((change.previous ?? (change.kind === 'put' ? change.pair : null))?.lease ?? 0) !== 0;
+}
+
+/**
+ * Returns a late revision that changed one of the keys, or 0. An old etcd reports no progress, so a replay must end with
+ * such a revision. After the newest put of an existing key, a different count of keys reveals a deletion.
+ */
+async function searchLateChange(
+  invocation: Invocation,
+  keys: KeySelector,
+  oldest: number,
+  newest: number,
+): Promise<number> {
+  const client = await invocation.client();
+  const call = invocation.callOptions();
+  const newestPut = { sortBy: 'mod', descending: true, limit: 1, keysOnly: true } as const;
+  const { pairs, count } = await client.range(keys, { ...call, ...newestPut, revision: newest });
+  const lastPut = pairs[0]?.modRevision ?? 0;
+  const differs = async (revision: number): Promise<boolean> =>
+    (await client.range(keys, { ...call, countOnly: true, revision })).count !== count;
+  const floor = Math.max(oldest, lastPut);
+  let [low, high] = [newest, newest];
+  do {
+    if (low === floor) return lastPut;
+    // The steps grow slowly, because the keys may have existed only for a few revisions.
+    [low, high] = [Math.max(floor, low - 1 - Math.floor((newest - low) / 8)), low];
+  } while (!(await differs(low)));
+  while (high - low > 1) {
+    const middle = Math.floor((low + high) / 2);
+    if (await differs(middle)) low = middle;
+    else high = middle;
+  }
+  return high;
 }
 
 /** etcd does not tell its compacted revision, so a binary search with reads finds it. */

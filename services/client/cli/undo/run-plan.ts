@@ -1,17 +1,20 @@
-/** The steps that `revert`, `undelete` and `import` share: show the plan, ask, write, and say how to undo that. */
+/** The steps that `undo` and `import` share: show the plan, ask, save it, write, and say how to undo that. */
 import type { Command as Parser } from 'commander';
 import { ExitCode, exitCodeForError, PreconditionFailed } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { parsePositiveNumber } from '../option-values.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Plan } from './plan.js';
-import { commonPrefix, countKeys, describePlan, groupEdits } from './preview.js';
-import { formatRevert } from './revert-command.js';
+import { countKeys, describePlan, groupEdits } from './preview.js';
+import { orderForQuota } from './quota.js';
+import { SavedPlan } from './saved-plan.js';
 import { BATCH_KEYS, splitIntoBatches, writeBatches, type Outcome } from './transactions.js';
+import { formatUndo } from './undo-command.js';
 
 export interface PlanOptions {
   readonly yes?: true;
   readonly dryRun?: true;
+  readonly ignoreQuota?: true;
   readonly batch: number;
 }
 
@@ -19,15 +22,28 @@ export function addPlanOptions(parser: Parser): Parser {
   return parser
     .option('-y, --yes', 'do not ask')
     .option('--dry-run', 'only show what would change')
+    .option('--ignore-quota', 'write even if that fills the store, which stops all writers')
     .option('--batch <keys>', 'the most keys in one transaction', parsePositiveNumber, BATCH_KEYS);
 }
 
-/** `resume` is the command that continues after an interruption. The exit code is 1 if a key was kept or skipped. */
+/** Returns the cluster's id and the state of its newest node. An undo must also work if the status cannot be read. */
+export async function readCluster(invocation: Invocation) {
+  const view = await invocation.status().catch(() => null);
+  const states = view?.nodes.flatMap(({ connected, state }) => (connected && state ? [state] : []));
+  const node = states?.sort((a, b) => a.appliedIndex - b.appliedIndex).at(-1);
+  // Clusters with the same name and node ids differ only in their origin.
+  return { clusterId: view && node ? `${view.clusterId}/${node.origin ?? 0}` : null, node };
+}
+
+/**
+ * The exit code is 1 if a key was kept for a later change. `resumes` is the file that already has this plan, and
+ * `replaces` is the plan that this one takes back.
+ */
 export async function runPlan(
   invocation: Invocation,
   plan: Plan,
-  { prefix, resume }: { readonly prefix: Uint8Array; readonly resume: string },
-  { yes, dryRun, batch }: PlanOptions,
+  { yes, dryRun, batch, ignoreQuota }: PlanOptions,
+  { resumes, replaces }: { readonly resumes?: SavedPlan; readonly replaces?: SavedPlan } = {},
 ): Promise<ExitCode> {
   const { print } = invocation;
   const show = (line: string): void =>
@@ -37,7 +53,10 @@ export async function runPlan(
   for (const line of describePlan(plan, dryRun === true)) preview(line);
   const { create, change, remove } = groupEdits(plan.edits);
   const counts = { create: create.length, change: change.length, delete: remove.length };
-  const batches = splitIntoBatches(plan.edits, batch);
+  const { clusterId, node } = await readCluster(invocation);
+  const batches = orderForQuota(plan.edits, ignoreQuota ? undefined : node).flatMap((edits) =>
+    splitIntoBatches(edits, batch),
+  );
   const summary = `${counts.create} to create, ${counts.change} to change, ${counts.delete} to delete`;
   if (batches.length === 0) show('Nothing to write.');
   else if (batches.length === 1) preview(`${summary}, in one transaction.`);
@@ -45,7 +64,6 @@ export async function runPlan(
     preview(
       `${summary}, in ${batches.length} transactions. Other clients will see the states in between.`,
     );
-    preview(`After an interruption, continue with: ${resume}`);
   }
   if (batches.length > 0 && !yes && !dryRun) {
     if (invocation.cli.ask === undefined)
@@ -54,38 +72,36 @@ export async function runPlan(
   }
   await invocation.cli.stdout.flush?.();
 
-  const outcome = await writeBatches(invocation, dryRun ? [] : batches);
-  const { written, revisions } = outcome;
+  const totals = { ...counts, leased: plan.leased.length, conflicts: plan.conflicts.length };
+  const exit = totals.conflicts > 0 ? ExitCode.negative : ExitCode.ok;
+  if (dryRun || batches.length === 0) {
+    if (!dryRun) (resumes ?? replaces)?.finish();
+    if (print.isJson) print.json({ ...totals, written: 0 });
+    return exit;
+  }
+
+  const saved = resumes ?? SavedPlan.save(invocation.cli.planDirectory, clusterId, plan.edits);
+  const resume = formatUndo(invocation, ['--resume', saved.path]);
+  if (batches.length > 1) print.note(`After an interruption, continue with: ${resume}`);
+  const outcome = await writeBatches(invocation, batches, (edits) => saved.recordWritten(edits));
+  const { written, revisions, errors } = outcome;
+  const isComplete = written === plan.edits.length;
+  // A resume would not help, and the cluster is unchanged.
+  const [denial] =
+    written === 0 && !resumes && errors.every(({ code }) => code === 'permission-denied')
+      ? errors
+      : [];
+  if (isComplete || denial) saved.finish();
+  if (denial) throw denial;
+  if (isComplete) replaces?.finish();
   const revision = revisions.at(-1);
-  const undo = formatUndo(invocation, plan, prefix, outcome);
-  const [expired, conflicts] = [plan.expired.length, plan.conflicts.length];
-  if (print.isJson) print.json({ ...counts, expired, conflicts, written, revision, undo });
-  else if (revision !== undefined) show(`wrote ${countKeys(written)}, rev ${revision}`);
-  if (undo !== undefined && !print.isJson) print.note(`${undoLabel(outcome)}: ${undo}`);
-  if (dryRun || written === plan.edits.length)
-    return conflicts > 0 ? ExitCode.negative : ExitCode.ok;
-  return reportIncomplete(invocation, outcome, plan.edits.length, resume);
-}
-
-/** Several transactions are undone with --to, which does not spare the writes of others. */
-const undoLabel = ({ revisions }: Outcome): string =>
-  revisions.length === 1 ? 'To undo' : 'To undo this and all other writes to the prefix since';
-
-function formatUndo(
-  invocation: Invocation,
-  { edits }: Plan,
-  prefix: Uint8Array,
-  { revisions, errors }: Outcome,
-): string | undefined {
-  const [first, last, revision] = [edits[0], edits.at(-1), revisions[0]];
-  // After an error, a write without an acknowledgement may have an earlier revision.
-  if (!first || !last || revision === undefined || errors.length > 0) return undefined;
-  const words = revisions.length === 1 ? [revision] : ['--to', revision - 1];
-  return formatRevert(
-    invocation,
-    words,
-    prefix.length > 0 ? prefix : commonPrefix(first.key, last.key),
-  );
+  const undo = formatUndo(invocation, ['--rollback', saved.path]);
+  if (print.isJson) print.json({ ...totals, written, revision, undo });
+  else if (revision !== undefined) {
+    show(`wrote ${countKeys(written)}, rev ${revision}`);
+    print.note(`To undo: ${undo}`);
+  }
+  return isComplete ? exit : reportIncomplete(invocation, outcome, plan.edits.length, resume);
 }
 
 /** The usual advice after an error does not fit: some keys may be written, and a repeat needs no request id. */

@@ -16,7 +16,6 @@ const NO_SPACE_RETRY_MS = 100;
 
 /** The refusals that a part of the same transaction may not get. */
 const REASONS: Readonly<Record<string, string>> = {
-  'lease-not-found': 'a lease has just ended',
   'too-large': 'the transaction is too large for this cluster; see --batch',
   'too-many-operations': 'the transaction has too many keys for this cluster; see --batch',
 };
@@ -54,6 +53,7 @@ export function splitIntoBatches(edits: readonly Edit[], keysMax: number): Batch
 export async function writeBatches(
   invocation: Invocation,
   batches: readonly Batch[],
+  onWritten?: (batch: Batch) => void,
 ): Promise<Outcome> {
   const outcome: Outcome = { written: 0, revisions: [], skipped: [], errors: [] };
   const pending = [...batches].reverse();
@@ -67,6 +67,7 @@ export async function writeBatches(
       try {
         const { succeeded, revision } = await writeWhenRoom(invocation, batch);
         if (succeeded) {
+          onWritten?.(batch);
           outcome.written += batch.length;
           outcome.revisions.push(revision);
         } else splitOrSkip(batch, 'another client has written since the preview');
@@ -84,8 +85,8 @@ export async function writeBatches(
 }
 
 /**
- * Near the quota, the first batches fill the store until the leader compacts the old values. Then only this process has
- * them, so it retries until the timeout instead of giving up.
+ * Near the quota, the first batches fill the store until the leader compacts the old values. So this retries until the
+ * timeout. etcd may apply a write that it answers with `no-space`, and makes no room by itself.
  */
 async function writeWhenRoom(invocation: Invocation, batch: Batch): Promise<TxnResult> {
   const client = await invocation.client();
@@ -94,7 +95,8 @@ async function writeWhenRoom(invocation: Invocation, batch: Batch): Promise<TxnR
     try {
       return await client.txn(toTxn(batch), invocation.callOptions());
     } catch (error) {
-      if (!hasCode(error, 'no-space') || invocation.cli.now() >= deadline) throw error;
+      const isRefused = hasCode(error, 'no-space') && error.outcome !== 'unknown';
+      if (!isRefused || invocation.cli.now() >= deadline) throw error;
       await pause(NO_SPACE_RETRY_MS);
     }
   }
@@ -108,10 +110,8 @@ function toTxn(batch: Batch): Txn {
       result: 'equal',
       number: current?.modRevision ?? 0,
     })),
-    success: batch.map(({ key, current, target }) =>
-      target === null
-        ? { kind: 'delete', key }
-        : { kind: 'put', key, value: target.value, lease: target.lease ?? current?.lease ?? 0 },
+    success: batch.map(({ key, target }) =>
+      target === null ? { kind: 'delete', key } : { kind: 'put', key, value: target.value },
     ),
   };
 }

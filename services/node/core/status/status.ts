@@ -80,6 +80,8 @@ export function buildState(view: StatusView): NodeState {
     origin: store.epochs.origin,
     formatLevel: store.formatLevel,
     dataBytes: store.memory,
+    historyBytes: store.sizes.historyBytes + store.sizes.compactedBytes,
+    historyStartMs: store.compactedTimeMs ?? undefined,
     authEnabled: health.completeness.knowsRights ? store.auth.enabled : undefined,
     dataLimitBytes: Number.isFinite(store.quota) ? store.quota : 0,
     timeout: describeTimeout(view),

@@ -84,7 +84,7 @@ export class LibraryMethods {
       });
     }
     if (name === 'LeaseTimeToLive') {
-      // A direct client of etcd can give a key such a lease. An error would stop each archive and revert at that key.
+      // A direct client of etcd can give a key such a lease. An error would stop each archive at that key.
       const { ID } = decode(METHODS[name].request, payload);
       if (isReservedLease(ID)) return encode(METHODS[name].response, { ID, TTL: -1 });
     }

@@ -2,12 +2,14 @@
  * Deletes many keys of 1 KiB, and brings them back beside another client. It prints the time, which it does not check.
  * `TEST_SIZE=20` gives 100,000 keys.
  */
+import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
+import { once } from 'node:events';
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Relevo } from '../../../services/client/index.js';
 import { sized } from '../../jest/size.js';
-import { Clients, ETCD_REPORTS_PROGRESS, needsEtcd, sharedEtcd } from '../backends/backends.js';
+import { Clients, COMMAND, needsEtcd, sharedEtcd } from '../backends/backends.js';
 import { sharedCluster } from '../temporary.js';
 
 const KEYS_PER_WRITE = 100;
@@ -30,7 +32,7 @@ async function useCluster(client: Relevo, signal: AbortSignal): Promise<number> 
   return longestMs;
 }
 
-function defineTest(name: string, { connect, relevo }: Clients, findsRevision = true): void {
+function defineTest(name: string, { connect, relevo }: Clients): void {
   test(`${KEYS} deleted keys come back, and another client gets no error`, async () => {
     const client = await connect();
     const groups = Array.from({ length: KEYS / KEYS_PER_WRITE }, (_, group) =>
@@ -40,19 +42,17 @@ function defineTest(name: string, { connect, relevo }: Clients, findsRevision = 
       await client.txn({ success: keys.map((key) => ({ kind: 'put', key, value: valueOf(key) })) });
     }
     const done = new AbortController();
-    const deleteAndRevert = async (): Promise<number> => {
+    const deleteAndUndo = async (): Promise<number> => {
       const { deleted, revision } = await client.delete({ prefix: 'app/' });
       expect(deleted).toBe(KEYS);
       const startedMs = performance.now();
-      const finished = await relevo(
-        `revert --prefix app/ --yes${findsRevision ? '' : ` ${revision}`}`,
-      );
+      const finished = await relevo(`undo --prefix app/ --since ${revision} --deletions --yes`);
       expect(finished).toEqual({ ...finished, exit: 0 });
       return performance.now() - startedMs;
     };
     const [longestMs, tookMs] = await Promise.all([
       useCluster(client, done.signal),
-      deleteAndRevert().finally(() => done.abort()),
+      deleteAndUndo().finally(() => done.abort()),
     ]);
     process.stderr.write(
       `${name}: ${KEYS} keys were back after ${(tookMs / 1_000).toFixed(1)} s; the slowest put and get beside it took ${longestMs.toFixed(0)} ms\n`,
@@ -70,21 +70,43 @@ describe("on Relevo's nodes", () => {
   defineTest('Relevo', new Clients(() => shared().cluster.endpoints.join()));
 });
 
-needsEtcd('in front of etcd', () =>
-  defineTest('etcd', sharedEtcd(3).clients, ETCD_REPORTS_PROGRESS),
-);
+needsEtcd('in front of etcd', () => defineTest('etcd', sharedEtcd(3).clients));
 
-describe('at 97 % of the quota', () => {
+describe('at 95 % of the quota', () => {
   const shared = sharedCluster({ nodes: 1, environment: { MAX_DATA_BYTES: '1MiB' } });
-  const { connect, relevo } = new Clients(() => shared().cluster.endpoints.join());
+  const clients = new Clients(() => shared().cluster.endpoints.join());
+  const { connect, relevo } = clients;
+  const keys = 800;
 
-  test('a deletion stays in the history, and its undo outlasts the compaction that it causes', async () => {
+  test('an undo that is killed after it has compacted its own source loses nothing', async () => {
     const client = await connect();
-    for (let index = 0; index < 20; index++) await client.put(keyOf(index), 'v'.repeat(50_600));
-    await client.delete({ prefix: 'app/' });
-    const finished = await relevo('undelete app/ --yes --batch 1');
+    for (let index = 0; index < keys; index++)
+      await client.put(keyOf(index), valueOf(keyOf(index)));
+    const { revision } = await client.delete({ prefix: 'app/' });
+    const line = `undo --prefix app/ --rev ${revision} --yes --batch 1`;
+    const child = spawn(process.execPath, [COMMAND, ...line.split(' ')], {
+      cwd: clients.directory,
+      env: { RELEVO_ENDPOINTS: clients.endpoint(), RELEVO_UNDO_DIR: 'plans' },
+      stdio: 'ignore',
+    });
+    const ended = once(child, 'exit');
+    while (child.exitCode === null && (await client.describeRevisions([])).oldest < revision)
+      await pause(1);
+    child.kill('SIGKILL');
+    expect(await ended).toEqual([null, 'SIGKILL']);
+
+    const { stderr } = await relevo(line);
+    expect(stderr).toContain('the history no longer has');
+    const finished = await relevo(`${/undo --resume .*/.exec(stderr)?.[0]} --yes --batch 10`);
     expect(finished).toEqual({ ...finished, exit: 0 });
-    expect((await client.range({ prefix: 'app/' }, { countOnly: true })).count).toBe(20);
-    expect((await client.describeRevisions([])).oldest).toBeGreaterThan(1);
+    const { pairs } = await client.range({ prefix: 'app/' });
+    expect(pairs.filter(({ key, value }) => value.equals(valueOf(String(key))))).toHaveLength(keys);
+  });
+
+  test('doctor reports that a heavy writer has shortened the history', async () => {
+    const client = await connect();
+    await client.delete({ key: keyOf(keys / 2), end: keyOf(keys) });
+    for (let count = 0; count < 200; count++) await client.put('busy', 'v'.repeat(5_000));
+    expect((await relevo('doctor')).stdout).toMatch(/warn +history: .*heavy writers/);
   });
 });

@@ -1,0 +1,375 @@
+/** `undo`, `import` and the question of `del`, on a node in memory. Its first write has revision 2. */
+import { existsSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
+import type { RelevoClient } from '../../index.js';
+import { splitWords } from '../prompt/shell-words.js';
+import { TestWorld } from '../testing/test-world.js';
+import { withSteppedClock } from '../testing/stepped-clock.js';
+
+let world: TestWorld;
+let client: RelevoClient;
+
+beforeEach(async () => {
+  world = new TestWorld();
+  client = await world.connect(['memory'], {});
+});
+
+afterEach(() => world.close());
+
+const run = (line: string) => world.run(...splitWords(line));
+/** Runs the last command that the text offers. */
+const runOffered = (text: string) => run(`${text.split(': relevo ').at(-1) ?? ''} --yes`);
+
+/** Writes pairs such as `a=1 b=2` in one revision. */
+const write = (pairs: string) =>
+  client.txn({
+    success: pairs.split(' ').map((pair) => {
+      const [key = '', value = ''] = pair.split('=');
+      return { kind: 'put', key, value };
+    }),
+  });
+
+async function state(): Promise<string> {
+  const { pairs } = await client.range({ all: true });
+  return pairs.map(({ key, value }) => `${String(key)}=${String(value)}`).join(' ');
+}
+
+function report(fields: Partial<ReturnType<typeof unknownNodeState>>): void {
+  const state = { ...unknownNodeState(1, 'ada'), ...fields };
+  const node = { state, connected: true, silentMs: 0, reads: 0, writes: 0, address: '' };
+  world.cluster = { clusterId: 'memory', servedBy: 'proxy', queued: 0, nodes: [node] };
+}
+
+const planOf = ({ err }: { err: string }): string =>
+  splitWords(err.split(': relevo ').at(-1) ?? '')[2] ?? '';
+
+function answer(text: string, meanwhile?: () => unknown): void {
+  world.ask = async () => {
+    await meanwhile?.();
+    return text;
+  };
+}
+
+test.each([
+  [919, false],
+  [920, true],
+])(
+  'with %d of 1000 bytes in use, del warns that there is no undo: %s',
+  async (dataBytes, warns) => {
+    await write('k/a=1 k/b=1');
+    report({ dataBytes, dataLimitBytes: 1_000 });
+    answer('n');
+    expect((await run('del --prefix k/')).err.includes('too full')).toBe(warns);
+  },
+);
+
+test('del --prefix shows what the prefix also matches, and asks', async () => {
+  await write('config/a=1 config/b=2 config-old/a=3 other=4');
+  answer('');
+  expect(await run('del --prefix config')).toMatchObject({
+    exit: 1,
+    err: '  config-old/a\n  config/ (2 keys)\nNothing was changed.\n',
+  });
+  expect(world.node.revision).toBe(2);
+  answer('y');
+  const { err } = await run('del --prefix config --endpoints 127.0.0.1:9');
+  expect(err).toContain('To undo: relevo undo --prefix config --rev 3 --endpoints=127.0.0.1:9\n');
+  expect(await state()).toBe('other=4');
+});
+
+test.each(['app/', "it's a", '\x1b\n', '-old/', 'é\\'])(
+  'the printed commands undo a deletion of %j, and undo that',
+  async (prefix) => {
+    await client.put(`${prefix}1`, 'v');
+    const deleted = await world.run('del', `--prefix=${prefix}`);
+    const undone = await runOffered(deleted.err);
+    expect(await state()).toBe(`${prefix}1=v`);
+    await runOffered(undone.err);
+    expect(await state()).toBe('');
+  },
+);
+
+describe('beside a program that holds locks, the offered choices undo', () => {
+  const GOOD = 'app/a=1 app/port=1 app/portal=1';
+  test.each([
+    ['a wrong value', ['set app/a 2'], '', 'Undo the last change', GOOD],
+    ['a deleted prefix', ['del --prefix app/p'], 'app/', 'Undo the last change', GOOD],
+    [
+      'a loop of deletions',
+      ['del app/a', 'del app/port', 'set app/z 1'],
+      '',
+      'Bring back 2 keys',
+      `${GOOD} app/z=1`,
+    ],
+    [
+      'a loop of writes',
+      ['set app/a 2', 'set app/port 2', 'set app/a 3'],
+      '',
+      'Undo the last 3',
+      GOOD,
+    ],
+    [
+      'one key whose name begins another',
+      ['set app/port 2', 'set app/portal 2'],
+      'app/port',
+      'Undo the last change',
+      'app/a=1 app/port=1 app/portal=2',
+    ],
+    [
+      'a deletion before a wanted one',
+      ['del --prefix app/p', 'set app/job 1', 'del app/job'],
+      '',
+      'Undo the largest',
+      GOOD,
+    ],
+  ])('%s', async (_, lines, key, choice, expected) => {
+    await write(GOOD);
+    for (const line of lines) {
+      await run(line);
+      await (await client.lock('app/lock')).release();
+    }
+    const lock = await client.lock('app/lock');
+    const answers = [
+      new RegExp(`(\\d)\\. ${choice}`).exec((await run(`undo ${key}`)).out)?.[1],
+      'y',
+    ];
+    world.ask = () => Promise.resolve(answers.shift() ?? '');
+    expect(await run(`undo ${key}`)).toMatchObject({ exit: 0 });
+    expect((await client.txn({ compares: [lock.isOwner] })).succeeded).toBe(true);
+    await lock.release();
+    expect(await state()).toBe(expected);
+  });
+});
+
+test('a busy writer does not hide a deletion', async () => {
+  await write('a=1');
+  await client.delete('a');
+  await Promise.all(Array.from({ length: 1_010 }, () => client.put('busy', '')));
+  expect((await run('undo')).out).toContain('relevo undo --all --since 3 --deletions');
+});
+
+test('--deletions brings back the last values, also of younger keys, and overwrites nothing', async () => {
+  for (const pairs of ['a=1 c=1', 'a=2 b=2']) await write(pairs);
+  await client.delete({ all: true });
+  await write('c=default d=1');
+  const { exit, err } = await run('undo --all --since 3 --deletions --yes');
+  expect([exit, await state()]).toEqual([1, 'a=2 b=2 c=default d=1']);
+  await runOffered(err);
+  expect(await state()).toBe('a=2 b=2 c=1 d=1');
+});
+
+test('nothing is written without a yes', async () => {
+  await write('a=1');
+  expect(await run('undo --rev 2')).toMatchObject({ exit: 2 });
+  expect(await run('undo --rev 2 --dry-run --yes')).toMatchObject({ exit: 0 });
+  answer('no');
+  expect(await run('undo --rev 2')).toMatchObject({ exit: 1 });
+  expect(await state()).toBe('a=1');
+});
+
+test.each([
+  '',
+  'a',
+  '--rev 1',
+  '--rev 9',
+  '--rev 10m',
+  '--since 2',
+  "'' --since 2",
+  "--prefix '' --since 2",
+  '--prefix = --key64 --since 2',
+  'a --all --since 2',
+  'a --rev 2 --since 2',
+  'a --since 0',
+  'a --since 9',
+  'a --since 9 --deletions',
+  'a --since 1970-01-01T00:00Z',
+  'a --deletions',
+  '--rev 2 --batch 0',
+  "--rev 2 --archive ''",
+  "--resume ''",
+  '--rollback missing',
+])('undo %s is refused', async (words) => {
+  await write('a=1');
+  expect([(await run(`undo ${words} --yes`)).exit, await state()]).toEqual([2, 'a=1']);
+});
+
+test.each([
+  ['set a -', ''],
+  ['cas a 1 -', ''],
+  ["user password root ''", ''],
+  ['del --prefix = --key64', ''],
+  ["import - --prefix '' --prune --yes", 'b = 1\n# end'],
+  ['import - --prefix a --prune --yes', 'b = 1\n# end'],
+  ['import - --all --prune --yes', '# end'],
+  ['import - --all --prune --yes', '{"header":{}}'],
+])('%s with the input %j destroys nothing', async (line, input) => {
+  await write('a=1');
+  world.input = Buffer.from(input);
+  const { exit, err } = await run(line);
+  expect(err).toMatch(/empty|has no such key/);
+  expect([exit, await state()]).toEqual([2, 'a=1']);
+});
+
+test('the backup of an empty cluster replaces no file', async () => {
+  report({});
+  writeFileSync(world.planDirectory, 'good');
+  expect((await world.run('backup', world.planDirectory, '--force')).err).toContain('has no keys');
+  expect(readFileSync(world.planDirectory, 'utf8')).toBe('good');
+});
+
+test('the undo of one revision keeps later changes, and names them', async () => {
+  for (const pairs of ['a=1 b=1', 'a=2 b=2 c=2', 'b=3']) await write(pairs);
+  const { exit, out } = await run('undo --rev 3 --yes');
+  expect(out).toMatch(/later change.*\n {2}b\n/);
+  expect([exit, await state()]).toEqual([1, 'a=1 b=3']);
+});
+
+test('every overwritten key is shown, with the place where its values differ', async () => {
+  for (const end of ['old', 'new']) {
+    await write(Array.from({ length: 50 }, (_, n) => `k${n}=${'é'.repeat(99)}${end}`).join(' '));
+  }
+  const { err } = await run('undo --rev 3');
+  expect(err.match(/= \.\.\.é+new -> \.\.\.é+old\n/g)).toHaveLength(50);
+});
+
+test.each([
+  ['one transaction writes nothing', '', 'b=new'],
+  ['several transactions write all other keys', '--batch 2', 'a=1 b=new c=1'],
+])('after a write behind the preview, %s', async (_, flags, expected) => {
+  await write('a=1 b=1 c=1');
+  await client.delete({ all: true });
+  answer('y', () => write('b=new'));
+  const { exit, err } = await run(`undo --all --since 3 ${flags}`);
+  expect(err).toContain('another client has written since the preview');
+  expect([exit, await state()]).toEqual([1, expected]);
+});
+
+test.each(['undo --since 3', 'undo --since 5', 'import - --prune'])(
+  '%s leaves locks and registrations alone, and names them',
+  async (line) => {
+    await write('app/colour=blue');
+    const released = await client.lock('app/mail');
+    await client.put('app/web', 'old', { ttl: 60 });
+    world.input = (await run('export')).bytes;
+    await released.release();
+    await write('app/colour=wrong');
+    await client.lock('app/pay');
+    const { lease } = await client.put('app/web', 'new', { ttl: 60 });
+    const { exit, out } = await run(`${line} --prefix app/ --yes`);
+    expect(out).toMatch(/because of a lease.*app.pay.*app.web.*wrote 1 key/s);
+    expect([exit, await client.tryLock('app/pay')]).toEqual([0, null]);
+    expect(await client.tryLock('app/mail')).not.toBeNull();
+    expect(await client.get('app/web')).toMatchObject({ text: 'new', lease });
+  },
+);
+
+test('a key that got a lease by mistake comes back after the lease has ended', async () => {
+  await write('a=1');
+  await client.lease.revoke((await client.put('a', '2', { ttl: 60 })).lease ?? 0);
+  await run('undo --rev 3 --yes');
+  expect(await state()).toBe('a=1');
+});
+
+test('nothing is written if the plan cannot be saved', async () => {
+  await write('a=1');
+  writeFileSync(world.planDirectory, '');
+  expect([(await run('undo --rev 2 --yes')).exit, await state()]).toEqual([8, 'a=1']);
+});
+
+test('a resume keeps what others have written or deleted since', async () => {
+  await write('a=1 b=1 c=1');
+  await client.delete({ all: true });
+  answer('y', () => write('b=new c=new'));
+  const { err } = await run('undo --rev 3 --batch 1');
+  world.ask = undefined;
+  for (const key of ['a', 'c']) await client.delete(key);
+  expect((await run('undo --dry-run')).err).toContain('is not finished');
+  expect([(await runOffered(err)).exit, await state()]).toEqual([1, 'b=new c=1']);
+  expect((await run('undo --dry-run')).err).not.toContain('is not finished');
+});
+
+test('a plan is refused if it is cut short, or of another cluster', async () => {
+  await write('a=1 b=1');
+  report({ origin: 1 });
+  const undone = await run('undo --rev 2 --yes');
+  report({ origin: 2 });
+  expect((await runOffered(undone.err)).err).toContain('it is for the cluster memory/1');
+  report({ origin: 1 });
+  writeFileSync(planOf(undone), readFileSync(planOf(undone), 'utf8').replace(/.*\n$/, ''));
+  expect((await runOffered(undone.err)).err).toContain('incomplete');
+  expect(await state()).toBe('');
+});
+
+test('an old plan is removed only if it is finished', async () => {
+  await write('a=1 b=1 c=1');
+  answer('y', () => write('b=2'));
+  const plans = [await run('undo a --rev 2 --yes'), await run('undo b --rev 2')].map(planOf);
+  for (const plan of plans) utimesSync(plan, 1, 1);
+  await run('undo c --rev 2 --yes');
+  expect(plans.map((plan) => existsSync(plan))).toEqual([false, true]);
+});
+
+test('an undo that would fill the store is refused, and deletions make room first', async () => {
+  await write('a=1');
+  await client.delete('a');
+  await write('z=1');
+  report({ dataBytes: 1_000, historyBytes: 100, dataLimitBytes: 1_000 });
+  expect((await run('undo --rev 3 --yes')).err).toContain('only 100 of the quota are free');
+  await run('undo --all --since 3 --yes');
+  expect([await state(), (await client.get('a'))?.modRevision]).toEqual(['a=1', 6]);
+});
+
+test('the printed command continues an undo whose answers were lost', async () => {
+  const pairs = 'a=1 b=1 c=1 d=1 e=1 f=1';
+  await write(pairs);
+  await client.delete({ all: true });
+  answer('y', () => (world.node.mute = true));
+  const { exit, err } = await withSteppedClock(() => run('undo --rev 3 --batch 1 --timeout 1s'));
+  expect([exit, await state()]).toEqual([4, 'a=1 b=1 c=1 d=1']);
+  world.node.mute = false;
+  expect(await runOffered(err)).toMatchObject({ exit: 0 });
+  expect(await state()).toBe(pairs);
+});
+
+test('large values take several transactions, which one command undoes', async () => {
+  for (const key of ['k/a', 'k/b']) await client.put(key, 'v'.repeat(1_000_000));
+  await client.delete({ all: true });
+  const { out, err } = await run('undo --rev 4 --yes');
+  expect(out).toMatch(/in 2 transactions.*wrote 2 keys/s);
+  await write('k/b=later k/c=later');
+  await runOffered(err);
+  expect(await state()).toBe('k/b=later k/c=later');
+});
+
+test('import writes only differences, and deletes only with --prune', async () => {
+  await write('k/a=1 k/b=1 k/c=1 z=1');
+  const exported = await run('export k/');
+  world.input = Buffer.from(exported.out.replace('b = 1', 'b = 2').replace('k/c', 'y'));
+  expect((await run('import - --prefix k/ --yes')).out).toContain('wrote 1 key');
+  expect(await state()).toBe('k/a=1 k/b=2 k/c=1 z=1');
+  await run('import - --prefix k/ --prune --yes');
+  expect(await state()).toBe('k/a=1 k/b=2 z=1');
+});
+
+test.each([
+  ['a = 2\nb\n', 'line 2'],
+  ['', 'is empty'],
+  ['# outdated 0\n', 'has no keys yet'],
+])('import of %j writes nothing', async (text, problem) => {
+  await write('a=1');
+  world.input = Buffer.from(text);
+  const { exit, err } = await run('import - --all --prune --yes');
+  expect(err).toContain(problem);
+  expect([exit, await state()]).toEqual([2, 'a=1']);
+});
+
+test('an export that is cut at any byte deletes nothing, and writes no part of a value', async () => {
+  await write('a=11 b=22');
+  const text = (await run('export')).out.trimEnd();
+  for (let length = 0; length <= text.length; length++) {
+    world.input = Buffer.from(text.slice(0, length));
+    const { exit } = await run('import - --all --prune --yes');
+    await run('import - --yes');
+    expect([exit, await state()]).toEqual([length < text.length ? 2 : 0, 'a=11 b=22']);
+  }
+});

@@ -1,0 +1,173 @@
+/** `relevo undo` writes past values again. docs/undo.md has its rules. */
+import { InvalidArgumentError, Option } from 'commander';
+import type { Command } from '../command.js';
+import { ExitCode, UsageError } from '../exit-code.js';
+import type { Invocation } from '../invocation.js';
+import { parseMoment, type Moment } from '../moment.js';
+import { askForChoice, offerChoices, toWords } from '../undo/choices.js';
+import { planUndo, type Mistake } from '../undo/mistake.js';
+import { planSteps } from '../undo/plan.js';
+import { addPlanOptions, readCluster, runPlan, type PlanOptions } from '../undo/run-plan.js';
+import { SavedPlan } from '../undo/saved-plan.js';
+import { ALL_KEYS, parseScope, type Scope, type ScopeOptions } from '../undo/scope.js';
+import { formatUndo } from '../undo/undo-command.js';
+
+const EXAMPLES = `
+Examples:
+  undo                                        show recent changes, and choices
+  undo port                                   the same for one key
+  undo --rev 42                               undo one write; keep later ones
+  undo port --since 42                        undo revision 42 and all after it
+  undo --prefix app/ --since 10m              undo the last 10 minutes
+  undo --prefix app/ --since 10m --deletions  only bring back deleted keys
+
+It shows what it would write, and asks. It never changes a key with a lease,
+such as a lock. Before it writes, it saves the old and the new values in
+~/.relevo_undo (RELEVO_UNDO_DIR), for --resume and --rollback.
+The exit code is 1 if you say no, or if a key was kept for a later change.`;
+
+interface UndoOptions extends PlanOptions, ScopeOptions {
+  readonly rev?: number;
+  readonly since?: Moment;
+  readonly deletions?: true;
+  readonly archive?: string;
+  readonly resume?: string;
+  readonly rollback?: string;
+}
+
+export const undo: Command<[string?], UndoOptions> = {
+  name: 'undo',
+  usage: '[key]',
+  summary: 'undo wrong writes, or bring back deleted keys; without options, it offers choices',
+  completes: 'key',
+  failsFast: true,
+  options(parser) {
+    const others = ['prefix', 'all', 'rev', 'since', 'deletions', 'archive'];
+    parser
+      .option('--prefix <prefix>', 'the keys that start with this text')
+      .option('--all', 'all keys')
+      .option('--rev <revision>', 'undo only this revision', parseRevision)
+      .option(
+        '--since <moment>',
+        'undo all changes from this revision or time on (42, 10m, ISO 8601)',
+        parseStart,
+      )
+      .option('--deletions', 'with --since: only bring back deleted keys')
+      .option('--archive <location>', 'read the past from this archive, not from the cluster')
+      .addOption(
+        new Option('--resume <plan>', 'finish an interrupted undo or import').conflicts(others),
+      )
+      .addOption(
+        new Option('--rollback <plan>', 'take back an undo or import').conflicts([
+          ...others,
+          'resume',
+        ]),
+      );
+    addPlanOptions(parser).addHelpText('after', EXAMPLES);
+  },
+  async run(invocation, [key], options) {
+    const scope = parseScope(invocation, options, key);
+    const path = options.resume ?? options.rollback;
+    if (path !== undefined) {
+      if (scope !== null) throw new UsageError('a plan names its own keys; leave out the key');
+      return runSaved(invocation, new SavedPlan(path), options);
+    }
+    const mistake = parseMistake(options, scope);
+    for (const saved of SavedPlan.list(invocation.cli.planDirectory)) {
+      if (!saved.isFinished)
+        invocation.print.note(
+          `An earlier plan is not finished. Continue with: ${formatUndo(invocation, ['--resume', saved.path])}`,
+        );
+    }
+    if (mistake !== null) return undoMistake(invocation, scope ?? ALL_KEYS, mistake, options);
+    const choices = await offerChoices(invocation, scope ?? ALL_KEYS);
+    if (choices.length === 0) return ExitCode.negative;
+    if (options.yes)
+      throw new UsageError('nothing was changed; add --yes to one of these commands');
+    if (invocation.cli.ask === undefined || invocation.print.isJson) return ExitCode.ok;
+    const choice = await askForChoice(invocation, choices);
+    return choice
+      ? undoMistake(invocation, choice.scope, choice.mistake, options)
+      : ExitCode.negative;
+  },
+};
+
+function parseStart(text: string): Moment {
+  const moment = parseMoment(text);
+  if (moment === 0 || moment === 1)
+    throw new InvalidArgumentError('The first write has revision 2.');
+  return moment;
+}
+
+/** A time here would look like "the last 10 minutes", but undo one revision. */
+function parseRevision(text: string): number {
+  if (/^\d+$/.test(text)) return Number(parseStart(text));
+  throw new InvalidArgumentError(
+    'Expected a revision, which history shows. For a time, use --since.',
+  );
+}
+
+/** Returns null if the options name no mistake. */
+function parseMistake(
+  { rev, since, deletions, archive }: UndoOptions,
+  scope: Scope | null,
+): Mistake | null {
+  if (since !== undefined) {
+    if (rev !== undefined) throw new UsageError('give either --rev or --since, not both');
+    if (scope === null) throw new UsageError('--since needs a key, --prefix PREFIX or --all');
+    return { kind: deletions ? 'deletions' : 'changes', since };
+  }
+  if (deletions) throw new UsageError('--deletions needs a moment, such as --since 10m');
+  if (rev !== undefined) return { kind: 'revision', revision: rev };
+  if (archive !== undefined) throw new UsageError('--archive needs --rev or --since');
+  return null;
+}
+
+async function undoMistake(
+  invocation: Invocation,
+  scope: Scope,
+  mistake: Mistake,
+  options: UndoOptions,
+): Promise<ExitCode> {
+  const { archive } = options;
+  const plan = await planUndo(invocation, scope, mistake, archive);
+  const exit = await runPlan(invocation, plan, options);
+  const format = (what: Mistake, keys: Scope): string =>
+    formatUndo(
+      invocation,
+      [...toWords(what), ...(archive === undefined ? [] : ['--archive', archive])],
+      keys,
+    );
+  const [kept] = plan.conflicts;
+  if (kept !== undefined) {
+    const since = mistake.kind === 'revision' ? mistake.revision : mistake.since;
+    invocation.print.note(
+      `To undo the later changes of a kept key too: ${format({ kind: 'changes', since }, { key: kept })}`,
+    );
+  } else if ('key' in scope && plan.edits.length + plan.leased.length === 0) {
+    invocation.print.note(
+      `For all keys that start with this text: ${format(mistake, { prefix: scope.key })}`,
+    );
+  }
+  return exit;
+}
+
+async function runSaved(
+  invocation: Invocation,
+  saved: SavedPlan,
+  options: UndoOptions,
+): Promise<ExitCode> {
+  // This reports an unreachable cluster, which `readCluster` does not.
+  await invocation.client();
+  const steps = await saved.read((await readCluster(invocation)).clusterId);
+  if (options.resume !== undefined)
+    return runPlan(invocation, await planSteps(invocation, saved.remaining(steps)), options, {
+      resumes: saved,
+    });
+  const reversed = steps.map(({ key, expected, target }) => ({
+    key,
+    expected: target,
+    target: expected,
+  }));
+  return runPlan(invocation, await planSteps(invocation, reversed), options, { replaces: saved });
+}

@@ -1,0 +1,37 @@
+/** Keeps a plan from filling the store, which would stop the writes of all clients. */
+import type { NodeState } from '../../../../proto/generated/relevo/v1/session.js';
+import { isEtcdMember } from '../cluster/status-client.js';
+import { PreconditionFailed } from '../exit-code.js';
+import type { Edit, Entry } from './plan.js';
+
+/** The part of the quota that a key takes beside its name and value. */
+const BYTES_PER_KEY = 200;
+
+/**
+ * Returns groups of edits, to be written one after the other. Deletions come last, so that a renamed key is never missing
+ * under both names. But if the other edits need their room, they come first. Throws PreconditionFailed if the result
+ * would not fit into the quota of this node.
+ */
+export function orderForQuota(edits: readonly Edit[], node: NodeState | undefined): Edit[][] {
+  const puts = edits.filter(({ target }) => target !== null);
+  const deletions = edits.filter(({ target }) => target === null);
+  if (!node?.dataLimitBytes) return [[...puts, ...deletions]];
+  const freeBytes = node.dataLimitBytes - node.dataBytes + (node.historyBytes ?? 0);
+  // etcd does not compact by itself to make room.
+  const growthOf = ({ current, target }: Edit): number =>
+    sizeOf(target) - (isEtcdMember(node) ? 0 : sizeOf(current));
+  const total = (list: readonly Edit[]): number =>
+    list.reduce((sum, edit) => sum + growthOf(edit), 0);
+  const growing = puts.filter((edit) => growthOf(edit) > 0);
+  if (total(growing) < freeBytes) return [[...puts, ...deletions]];
+  if (total(edits) > Math.max(0, freeBytes)) {
+    throw new PreconditionFailed(
+      `nothing was changed: this needs ${total(edits)} bytes, but only ${Math.max(0, freeBytes)} of the quota are free. ` +
+        'Choose a longer --prefix, delete other keys, or raise the quota. --ignore-quota writes until the store is full',
+    );
+  }
+  return [deletions, puts.filter((edit) => growthOf(edit) <= 0), growing];
+}
+
+const sizeOf = (entry: Entry | null): number =>
+  entry === null ? 0 : BYTES_PER_KEY + entry.key.length + entry.value.length;

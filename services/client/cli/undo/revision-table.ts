@@ -1,0 +1,42 @@
+/** Describes revisions for people, in `history` and `undo`. */
+import type { Change } from '../../index.js';
+import type { Invocation } from '../invocation.js';
+import { formatBytes } from '../output/bytes.js';
+import { countKeys, describeEdit } from './preview.js';
+import { actionOf, type RevisionList, type RevisionSummary } from './revision-list.js';
+
+export function printRevisionTable(
+  { print }: Invocation,
+  revisions: RevisionList['revisions'],
+): void {
+  const rows = revisions.map((each) => [
+    String(each.revision),
+    each.time?.toISOString() ?? '-',
+    each.user ?? '-',
+    summarize(each),
+  ]);
+  print.table(['REVISION', 'TIME', 'USER', 'CHANGE'], rows);
+}
+
+function summarize({ counts, changes }: RevisionSummary): string {
+  const total = counts.created + counts.changed + counts.deleted;
+  if (total === 1) return changes.map(describeChange).join();
+  const actions = Object.entries(counts)
+    .filter(([, count]) => count > 0)
+    .map(([action, count]) => `${action} ${countKeys(count)}`);
+  const keys = changes.map(({ key }) => formatBytes(key));
+  return `${actions.join(', ')}: ${keys.join(', ')}${total > keys.length ? ', ...' : ''}`;
+}
+
+export function describeChange(change: Change): string {
+  const { key, previous: current } = change;
+  const target = change.kind === 'put' ? change.pair : null;
+  const text = (current ?? target) ? describeEdit({ key, current, target }) : formatBytes(key);
+  return `${actionOf(change)} ${text}`;
+}
+
+export function describeOldest({ oldest }: RevisionList): string {
+  const time = oldest.time === null ? '' : ` (${oldest.time.toISOString()})`;
+  const rest = oldest.revision === 1 ? ', the empty store' : '; older ones are compacted';
+  return `You can go back to revision ${oldest.revision}${time}${rest}.`;
+}

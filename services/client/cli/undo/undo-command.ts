@@ -1,0 +1,29 @@
+/** Builds the `undo` commands that the command line prints. */
+import type { Invocation } from '../invocation.js';
+import { formatBytes } from '../output/bytes.js';
+import { shellQuote } from '../prompt/shell-words.js';
+import type { Scope } from './scope.js';
+
+/** Returns `relevo undo SCOPE WORDS` for a shell. It reaches the same cluster as this invocation. */
+export function formatUndo(
+  { cli, settings }: Invocation,
+  words: readonly (string | number)[],
+  scope?: Scope,
+): string {
+  const all = [
+    ...(scope ? scopeWords(scope) : []),
+    ...words.map(String),
+    ...settings.connectionFlags,
+  ];
+  return `${cli.command} undo ${all.map(shellQuote).join(' ')}`;
+}
+
+function scopeWords(scope: Scope): string[] {
+  const bytes = Buffer.from('key' in scope ? scope.key : scope.prefix);
+  if (bytes.length === 0) return ['--all'];
+  const text = formatBytes(bytes);
+  // The parser would take a prefix such as -old/ for the option -o.
+  const isPlain = text === bytes.toString() && !text.startsWith('-');
+  const words = isPlain ? [text] : [bytes.toString('base64'), '--key64'];
+  return 'key' in scope ? words : ['--prefix', ...words];
+}

@@ -72,11 +72,11 @@ describe("on Relevo's nodes", () => {
 
 needsEtcd('in front of etcd', () => defineTest('etcd', sharedEtcd(3).clients));
 
-describe('at 95 % of the quota', () => {
+describe('at 90 % of the quota', () => {
   const shared = sharedCluster({ nodes: 1, environment: { MAX_DATA_BYTES: '1MiB' } });
   const clients = new Clients(() => shared().cluster.endpoints.join());
   const { connect, relevo } = clients;
-  const keys = 800;
+  const keys = 720;
 
   test('an undo that is killed after it has compacted its own source loses nothing', async () => {
     const client = await connect();

@@ -35,7 +35,7 @@ async function state(): Promise<string> {
 }
 
 function report(fields: Partial<ReturnType<typeof unknownNodeState>>): void {
-  const state = { ...unknownNodeState(1, 'ada'), ...fields };
+  const state = { ...unknownNodeState(1, 'ada'), revision: world.node.revision, ...fields };
   const node = { state, connected: true, silentMs: 0, reads: 0, writes: 0, address: '' };
   world.cluster = { clusterId: 'memory', servedBy: 'proxy', queued: 0, nodes: [node] };
 }

@@ -44,7 +44,7 @@ class Desk {
       environment,
       directory,
       userDirectory: stood,
-      planDirectory: world.planDirectory,
+      planDirectory: '/nowhere',
       connect,
       openStatus,
       stdout: shown,

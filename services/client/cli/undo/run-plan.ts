@@ -1,4 +1,5 @@
 /** The steps that `undo` and `import` share: show the plan, ask, save it, write, and say how to undo that. */
+import { setTimeout as pause } from 'node:timers/promises';
 import type { Command as Parser } from 'commander';
 import { ExitCode, exitCodeForError, PreconditionFailed } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
@@ -10,6 +11,9 @@ import { orderForQuota } from './quota.js';
 import { SavedPlan } from './saved-plan.js';
 import { BATCH_KEYS, splitIntoBatches, writeBatches, type Outcome } from './transactions.js';
 import { formatUndo } from './undo-command.js';
+
+const STATUS_POLL_MS = 100;
+const STATUS_POLLS_MAX = 30;
 
 export interface PlanOptions {
   readonly yes?: true;
@@ -26,13 +30,31 @@ export function addPlanOptions(parser: Parser): Parser {
     .option('--batch <keys>', 'the most keys in one transaction', parsePositiveNumber, BATCH_KEYS);
 }
 
-/** Returns the cluster's id and the state of its newest node. An undo must also work if the status cannot be read. */
-export async function readCluster(invocation: Invocation) {
-  const view = await invocation.status().catch(() => null);
-  const states = view?.nodes.flatMap(({ connected, state }) => (connected && state ? [state] : []));
-  const node = states?.sort((a, b) => a.appliedIndex - b.appliedIndex).at(-1);
-  // Clusters with the same name and node ids differ only in their origin.
-  return { clusterId: view && node ? `${view.clusterId}/${node.origin ?? 0}` : null, node };
+/**
+ * Returns the cluster's id and the state of its newest node, if the status can be read. Nodes report periodically, and a
+ * report from before a deletion would show too little room. So this waits a little for one with `minRevision`.
+ */
+export async function readCluster(invocation: Invocation, minRevision = 0) {
+  for (let polls = 1; ; polls++) {
+    const view = await invocation.status().catch(() => null);
+    const states = view?.nodes.flatMap(({ connected, state }) =>
+      connected && state ? [state] : [],
+    );
+    const node = states?.sort((a, b) => a.revision - b.revision).at(-1);
+    if (node?.dataLimitBytes && node.revision < minRevision && polls < STATUS_POLLS_MAX) {
+      await pause(STATUS_POLL_MS);
+      continue;
+    }
+    // Clusters with the same name and node ids differ only in their origin.
+    return { clusterId: view && node ? `${view.clusterId}/${node.origin ?? 0}` : null, node };
+  }
+}
+
+/** Returns the cluster's revision, or 0 for an empty plan. The user may have no right to read other keys. */
+async function readRevision(invocation: Invocation, { edits: [edit] }: Plan): Promise<number> {
+  if (edit === undefined) return 0;
+  const client = await invocation.client();
+  return (await client.getWithMeta(edit.key, invocation.callOptions())).revision;
 }
 
 /**
@@ -53,7 +75,7 @@ export async function runPlan(
   for (const line of describePlan(plan, dryRun === true)) preview(line);
   const { create, change, remove } = groupEdits(plan.edits);
   const counts = { create: create.length, change: change.length, delete: remove.length };
-  const { clusterId, node } = await readCluster(invocation);
+  const { clusterId, node } = await readCluster(invocation, await readRevision(invocation, plan));
   const batches = orderForQuota(plan.edits, ignoreQuota ? undefined : node).flatMap((edits) =>
     splitIntoBatches(edits, batch),
   );

@@ -6,7 +6,7 @@ import { asObject, FORMAT, isCount, seal, unseal } from '../sealed-line.js';
 import { lineFile, type HeaderParser } from './line-file.js';
 
 export interface ArchiveHeader {
-  /** The life of a cluster that the file belongs to, which is the name of its folder. */
+  /** The name of the file with its folder. It reveals a file that was copied from another place or another cluster. */
   readonly source: string;
   /** The file brings the archive to this revision and time (ISO 8601). The start of 1970 means an unknown time. */
   readonly revision: number;

@@ -159,8 +159,8 @@ export class Archive {
     const { source, revision, takenAt, previous } = header;
     const folder = this.locationOf(series.folder).split(/[\\/]/).at(-1) ?? '';
     // An operator may have copied a life into a folder with any other name.
-    if (folder.startsWith('life-') && source !== folder)
-      throw this.damaged(series, file, `it belongs into the folder ${JSON.stringify(source)}`);
+    if (folder.startsWith('life-') && source !== fileName({ folder, id: series.id }, file))
+      throw this.damaged(series, file, `it was written as ${JSON.stringify(source)}`);
     const timeMs = parseTime(takenAt);
     if (timeMs < 0) throw this.damaged(series, file, 'its header has no valid time');
     return { revision, timeMs, previous };

@@ -88,8 +88,7 @@ export class SeveralLives extends Refusal {
 function* endsBefore(archive: Archive, series: Series, moment: Moment): Steps<boolean> {
   const end = yield* attempt(Unusable, archive.readHeader(series, lastFileOf(series)));
   if (end instanceof Unusable || end.timeMs === UNKNOWN_TIME) return false;
-  // The last file may be a misplaced one.
-  return lastFileOf(series) === series.sizes.size - 1 && compareWith(moment, end) < 0;
+  return compareWith(moment, end) < 0;
 }
 
 /** `next` is the base of the following series. */
@@ -102,6 +101,8 @@ function* readSeries<Item>(
 ): Steps<SeriesState> {
   const reader = new SeriesReader(archive, series, consumer);
   const { at, endedBy } = yield* reader.readChanges(moment);
+  // A refusal names a revision that can be restored, so it needs an intact base too.
+  const state = yield* reader.readBase();
   const reached = `revision ${describe(at)}`;
   if (endedBy instanceof OtherFormat) throw endedBy;
   if (endedBy instanceof Unusable)
@@ -114,7 +115,7 @@ function* readSeries<Item>(
     const why = `the archiver did not know the time of revision ${at.revision}, because it was away or a clock was wrong`;
     throw lacks(archive, moment, `${why}. Give a revision`);
   }
-  return yield* reader.readBase();
+  return state;
 }
 
 function lacks({ location }: Archive, moment: Moment, why: string): Refusal {

@@ -12,7 +12,7 @@ import { backupWriter, changesFile, type LineFileWriter } from '../../../core/st
 import { UNKNOWN_TIME, type FileSummary, type Position } from './archive.js';
 import { confirmCluster, type Batch, type Sample, type Start } from './collector.js';
 import { fileName, lastFileOf, type Series } from './layout.js';
-import { CallFailed, cluster, store, type Host, type Steps } from './ports.js';
+import { CallFailed, cluster, store, type Hash, type Host, type Steps } from './ports.js';
 import { probe, SKEW_MS_MAX } from './timekeeper.js';
 
 /** The time to live of a lease that ended before the archiver could ask for it. */
@@ -61,10 +61,10 @@ export class SeriesWriter implements Series {
     if (batch === null) return;
     const { revision, timeMs, lines } = batch;
     const previous = this.#last.sha256;
-    const header = { source: this.folder, revision, takenAt: formatTime(timeMs), previous };
+    const name = fileName(this, this.sizes.size);
+    const header = { source: name, revision, takenAt: formatTime(timeMs), previous };
     const data = concatenate(changesFile(header, lines));
     const sha256 = this.#host.createHash().update(data).digest('hex');
-    const name = fileName(this, this.sizes.size);
     this.#outbox = { data, file: { name, bytes: data.length, sha256, revision, timeMs, previous } };
     yield* this.#upload();
   }
@@ -143,14 +143,14 @@ class BaseCopy {
   readonly #scratch: Host['scratch'];
   readonly #file: Pick<FileSummary, 'name' | 'previous'>;
   readonly #encoder: LineFileWriter;
-  readonly #hash;
+  readonly #hash: Hash;
   #bytes = 0;
 
   constructor({ scratch, createHash }: Host, plan: BasePlan, position: Position) {
     const { revision, timeMs } = position;
     const [{ clusterId }, previous] = [plan.identity, plan.from?.sha256 ?? null];
     const takenAt = formatTime(timeMs);
-    const header = { clusterId, takenAt, previous, source: plan.folder, revision };
+    const header = { clusterId, takenAt, previous, source: fileName(plan, 0), revision };
     [this.position, this.#scratch, this.#hash] = [position, scratch, createHash()];
     this.#file = { name: fileName(plan, 0), previous };
     this.#encoder = backupWriter(header);

@@ -2,7 +2,7 @@
 import { DESCRIBED_REVISIONS_MAX } from '../../../core/api/sizes.js';
 import { callMethod } from './call-method.js';
 import type { Calls } from './calls.js';
-import { hasCode } from './errors.js';
+import { hasCode } from './error.js';
 import { toWireBytes } from './requests.js';
 import type { CallOptions, RevisionKey, RevisionStamp, RevisionStamps } from './types.js';
 

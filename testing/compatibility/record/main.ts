@@ -101,7 +101,7 @@ async function recordArchive(): Promise<void> {
   const folder = join(output, 'archive');
   const untilArchived = (text: string) =>
     until(`the archive has ${text}`, () =>
-      readdirSync(folder).some(
+      readdirSync(folder, { recursive: true, encoding: 'utf8' }).some(
         (name) => name.endsWith('.jsonl') && readFileSync(join(folder, name)).includes(text),
       ),
     );

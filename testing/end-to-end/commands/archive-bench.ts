@@ -29,8 +29,15 @@ export class ArchiveBench {
     });
   }
 
+  /** The path of the first life. */
+  get life(): string {
+    return join(this.folder, readdirSync(this.folder).sort()[0] ?? '');
+  }
+
   get files(): string[] {
-    return readdirSync(this.folder).sort();
+    return readdirSync(this.life)
+      .filter((name) => name.endsWith('.jsonl'))
+      .sort();
   }
 
   /** Starts the archiver, and waits for this text in its log. */
@@ -41,7 +48,7 @@ export class ArchiveBench {
     const ended = world.runUntil(interrupt.signal, 'archive', 'run', this.folder, ...flags);
     this.stop = async () => {
       interrupt.abort();
-      expect((await ended).exit).toBe(130);
+      expect((await ended).exit).toBe(0);
     };
     await this.untilLogged(expected);
   }
@@ -63,19 +70,19 @@ export class ArchiveBench {
   }
 
   /** Restores a data directory, and returns the lines of its state. Rejects with the message of the command. */
-  async restore(at?: number | string): Promise<StateLine[]> {
+  async restore(at?: number | string, location = this.folder): Promise<StateLine[]> {
     const directory = mkdtempSync(join(this.#directory, 'node-'));
     const flags = at === undefined ? [] : [`--at=${at}`];
-    const { exit, err } = await this.run('restore ARCHIVE --node-id 6787', directory, ...flags);
+    const { exit, err } = await this.run('restore --node-id 6787', location, directory, ...flags);
     if (exit !== 0) throw new Error(err);
     const [snapshot = ''] = readdirSync(join(directory, 'data'));
     const lines = readFileSync(join(directory, 'data', snapshot), 'utf8').split('\n');
     return lines.slice(1, -2).map(parseStateLine);
   }
 
-  async restoreModel(at?: number | string): Promise<Model> {
+  async restoreModel(at?: number | string, location?: string): Promise<Model> {
     const hex = (bytes: string): string => Buffer.from(bytes, 'latin1').toString('hex');
-    const keys = (await this.restore(at)).filter((line) => line.kind === 'key');
+    const keys = (await this.restore(at, location)).filter((line) => line.kind === 'key');
     return new Map(
       keys.map(({ pair }) => [hex(pair.key), { value: hex(pair.value), lease: pair.lease }]),
     );

@@ -1,20 +1,14 @@
-/** The continuous backup in a folder. undo-model.long.test.ts restores each revision, and the lab has a real S3 server. */
-import {
-  copyFileSync,
-  mkdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+/** The continuous backup with real clusters and a real folder. simulator/archive/ has the faults that need no process. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { credentials } from '@grpc/grpc-js';
 import { jest } from '@jest/globals';
 import { FIRST_LEASE, RECORDS_PREFIX } from '../../../core/api/reserved.js';
-import { ArchiveClient } from '../../../proto/generated/relevo/v1/admin.js';
+import { ArchiveClient, ArchiveReport } from '../../../proto/generated/relevo/v1/admin.js';
 import { metadataOf } from '../../../runtime/rpc/caller.js';
-import { fileName } from '../../../services/client/cli/archive/archive.js';
+import { fileName } from '../../../services/archiver/core/layout.js';
 import type { Relevo } from '../../../services/client/index.js';
 import { untilItAnswers } from '../../../tools/bench/etcd/etcd-cluster.js';
 import { needsEtcd, onBothBackends, ROOT, sharedEtcd } from '../backends/backends.js';
@@ -23,7 +17,14 @@ import { ArchiveBench } from './archive-bench.js';
 import { readModel } from './random-history.js';
 
 jest.setTimeout(120_000);
+/** In bytes, with the default of MAX_REQUEST_BYTES. */
+const LONGEST_KEY = 1_572_843;
 const bench = new ArchiveBench();
+const nameOf = (id: number, file: number): string => fileName({ folder: '', id }, file);
+const untilSaved = (text: string) =>
+  until(`a file has ${text}`, () =>
+    bench.files.some((name) => readFileSync(join(bench.life, name)).includes(text)),
+  );
 const verify = () => bench.run('archive verify ARCHIVE');
 const untilDoctorSays = (text: string) =>
   until(text, async () => (await bench.run('doctor')).out.includes(text));
@@ -35,7 +36,7 @@ async function takeTime(): Promise<string> {
   return new Date(now + 2).toISOString();
 }
 
-onBothBackends((clients, reportsProgress) => {
+onBothBackends((clients) => {
   let client: Relevo;
   const write = async (key: string, value: string) => {
     const written = await client.put(key, value);
@@ -48,7 +49,7 @@ onBothBackends((clients, reportsProgress) => {
   };
   const causeBase = async (series: number): Promise<void> => {
     for (let n = 0; n < 17; n++) await client.put('large', 'x'.repeat(1_000_000));
-    await bench.untilLogged(fileName(series, 0));
+    await bench.untilLogged(nameOf(series, 0));
   };
 
   beforeEach(async () => {
@@ -59,7 +60,7 @@ onBothBackends((clients, reportsProgress) => {
     await bench.start('wrote the base');
   });
 
-  test('revert and restore take a time that the cluster has compacted', async () => {
+  test('undo and restore take a time that the cluster has compacted', async () => {
     await client.put('app/a', 'leased', { ttl: 500 });
     await write('app/z', 'good');
     const [good, time] = [await readModel(client), await takeTime()];
@@ -67,10 +68,10 @@ onBothBackends((clients, reportsProgress) => {
     await compact(await write('other', 'stays'));
     expect(await bench.restoreModel(time)).toEqual(good);
     expect((await bench.restore(time)).at(-1)).toMatchObject({ lease: { ttl: 500 } });
-    for (const moment of [`--to ${time}`, deletion.revision]) {
-      const line = `revert ${moment} --prefix app/ --archive ARCHIVE --yes`;
+    for (const moment of [`--since ${time}`, `--rev ${deletion.revision}`]) {
+      const line = `undo ${moment} --prefix app/ --archive ARCHIVE --yes`;
       expect(await bench.run(line)).toMatchObject({ exit: 0 });
-      expect([...(await readModel(client))].slice(0, -1)).toEqual([...good]);
+      expect([...(await readModel(client))].slice(0, -1)).toEqual([...good].slice(1));
       await client.delete({ prefix: 'app/' });
     }
     await expect(bench.restore('2001-01-01')).rejects.toThrow('it begins at revision');
@@ -89,99 +90,46 @@ onBothBackends((clients, reportsProgress) => {
     await bench.untilArchived(waiting);
     await untilDoctorSays('ok    archive');
     expect(await bench.restoreModel()).toEqual(await readModel(client));
-    expect(bench.files).toEqual([0, 1, 2].map((file) => fileName(1, file)));
+    expect((await verify()).exit).toBe(0);
   });
 
-  if (reportsProgress) {
-    test('it is not up to date while its watch has yet to deliver a change', async () => {
-      for (const name of ['one', 'two', 'three']) {
-        await bench.stop();
-        const count = bench.files.length;
-        await client.put(name, 'missed');
-        // The archiver saves this role as soon as it believes that it is up to date.
-        await client.auth.addRole(name);
-        await bench.start('continuing', '--archive-interval=10ms');
-        await until('both are saved', () => bench.files.includes(fileName(1, count + 1)));
-        expect(readFileSync(join(bench.folder, fileName(1, count)), 'utf8')).toContain('missed');
-      }
-    });
-  }
+  test('a stop saves the open interval, and a later time is refused', async () => {
+    await bench.stop();
+    await bench.start('continuing', '--archive-interval=10m');
+    for (let n = 0; n < 20; n++) await client.put(`app/${n}`, 'x');
+    await bench.stop();
+    expect(await bench.restoreModel()).toEqual(await readModel(client));
+    await client.put('app/late', 'good');
+    const undo = await bench.run(
+      `undo --prefix app/ --since ${await takeTime()} --archive ARCHIVE --yes`,
+    );
+    expect(undo.err).toContain('it ends at revision');
+    expect((await client.get('app/late'))?.text).toBe('good');
+  });
 
-  test('a gap is shown and refused, and retention keeps the series before it', async () => {
-    const last = await write('a', '1');
+  test('a lost base is noticed, replaced, and reported as a gap', async () => {
+    await write('a', '1');
+    rmSync(join(bench.life, nameOf(1, 0)));
+    await untilDoctorSays('has a gap');
+    expect(await bench.restoreModel()).toEqual(await readModel(client));
+    expect((await verify()).exit).toBe(1);
+  });
+
+  test('compacted history is a gap, until the series before it has expired', async () => {
     await bench.stop();
     const [lost, time] = [await client.put('a', '2'), await takeTime()];
     await compact((await client.put('a', '3')).revision);
     await bench.start('wrote the base');
-    expect(bench.log).toContain('GAP');
-    expect((await verify()).exit).toBe(1);
     await untilDoctorSays('has a gap');
     for (const at of [lost.revision, time]) await expect(bench.restore(at)).rejects.toThrow('gap');
-    const { err } = await bench.run('restore ARCHIVE --node-id 6787', `${bench.folder}-node`);
-    expect(err).toContain('follows a gap');
     await causeBase(3);
-    await write('a', '4');
-    expect((await verify()).out).toMatch(/^revisions.*\nGAP.*\nrevisions.*\n.*intact/);
-    const seriesOf = (name: string): number => Number(name.split('-')[0]);
-    rmSync(join(bench.folder, bench.files.findLast((name) => seriesOf(name) === 2) ?? ''));
-    expect((await verify()).out).toContain('the file before it is missing');
-
+    expect((await verify()).out).toMatch(/\nrevisions.*\nGAP.*\nrevisions.*\n.*intact/);
     await bench.stop();
+    await client.put('a', '4');
     await bench.start('continuing', '--archive-days=0');
-    await write('a', '5');
-    expect(new Set(bench.files.map(seriesOf))).toEqual(new Set([1, 3]));
-    expect((await bench.restoreModel(last)).get('61')?.value).toBe('31');
-    await untilDoctorSays('has a gap');
-    for (const name of bench.files) if (seriesOf(name) === 1) rmSync(join(bench.folder, name));
+    await until('two series are deleted', () => bench.files[0] === nameOf(3, 0));
     await untilDoctorSays('ok    archive');
     expect((await verify()).exit).toBe(0);
-    expect(await bench.restoreModel()).toEqual(await readModel(client));
-  });
-
-  test('it does not continue a series that a newer base hides', async () => {
-    const pathOf = (series: number): string => join(bench.folder, fileName(series, 0));
-    copyFileSync(pathOf(1), pathOf(2));
-    await client.put('a', '1');
-    await until('the change is saved', () => bench.files.some((name) => name.endsWith('1.jsonl')));
-    expect(await bench.restoreModel()).toEqual(await readModel(client));
-    expect(bench.log).toContain('another archiver has written');
-  });
-
-  test('a folder that takes no more files still loses its expired series', async () => {
-    await causeBase(2);
-    await write('a', '1');
-    await bench.stop();
-    const oldBase = join(bench.folder, fileName(1, 0));
-    const content = readFileSync(oldBase);
-    await bench.start('continuing', '--archive-days=0');
-    await write('a', '2');
-    // A dangling link makes the next write fail. The old base stands for a series that has expired since the start.
-    symlinkSync('nowhere', join(bench.folder, fileName(2, bench.files.length)));
-    writeFileSync(oldBase, content);
-    await client.put('a', '3');
-    await bench.untilLogged('cannot write');
-    expect(bench.files[0]).toBe(fileName(2, 0));
-  });
-
-  test('damage is named, spares earlier revisions, and causes a new base', async () => {
-    const before = await write('a', 'one');
-    await write('a', 'two');
-    await write('a', 'three');
-    await bench.stop();
-    const path = join(bench.folder, fileName(1, 2));
-    const damages = {
-      checksum: readFileSync(path, 'utf8').replace('two', 'TWO'),
-      'does not continue': readFileSync(join(bench.folder, fileName(1, 1))),
-      'it is missing': null,
-    };
-    for (const [problem, content] of Object.entries(damages)) {
-      if (content === null) rmSync(path);
-      else writeFileSync(path, content);
-      expect((await verify()).exit).toBe(1);
-      await expect(bench.restore()).rejects.toThrow(problem);
-      expect((await bench.restoreModel(before)).size).toBe(2);
-    }
-    await bench.start('wrote the base');
     expect(await bench.restoreModel()).toEqual(await readModel(client));
   });
 
@@ -193,12 +141,12 @@ onBothBackends((clients, reportsProgress) => {
     await bench.start('only the role root', '--user=eve:secret');
     await bench.stop();
     await bench.start('continuing', root);
-    await until('the users are saved', () => bench.files.includes(fileName(1, 1)));
+    await untilSaved('"eve"');
     expect(JSON.stringify(await bench.restore())).toMatch(/"enabled":true.*"verifier":"\$2/);
     const { token = '' } = await clients.connect({ user: { name: 'eve', password: 'secret' } });
     const proxy = new ArchiveClient(bench.endpoints, credentials.createInsecure());
     const error = await new Promise((done) =>
-      proxy.report({ isCurrent: true, hasGap: false }, metadataOf({ token }), done),
+      proxy.report(ArchiveReport.decode(new Uint8Array()), metadataOf({ token }), done),
     );
     proxy.close();
     expect(String(error)).toContain('permission denied');
@@ -218,12 +166,12 @@ needsEtcd('a direct client of etcd', () => {
     await post('kv/put', { key: btoa(RECORDS_PREFIX) });
     for (const file of [1, 2]) {
       await post('auth/role/add', { name: `role-${file}` });
-      await until('the role is saved', () => bench.files.includes(fileName(1, file)));
+      await untilSaved(`role-${file}`);
     }
     expect(await bench.restoreModel()).toEqual(new Map());
   });
 
-  test('stops neither the archive nor a revert with a lease that proxies reserve', async () => {
+  test('stops neither the archive nor an undo with a lease that proxies reserve', async () => {
     const client = await clients.connect();
     bench.endpoints = clients.endpoint();
     await bench.start('wrote the base');
@@ -232,7 +180,7 @@ needsEtcd('a direct client of etcd', () => {
     await bench.untilArchived(await client.put('app/b', 'precious'));
     expect(await bench.restoreModel()).toEqual(await readModel(client));
     const { revision } = await client.delete({ prefix: 'app/' });
-    expect(await bench.run(`revert ${revision} --yes`)).toMatchObject({ exit: 0 });
+    expect(await bench.run(`undo --all --rev ${revision} --yes`)).toMatchObject({ exit: 0 });
     expect((await client.get('app/b'))?.text).toBe('precious');
   });
 });
@@ -259,20 +207,20 @@ needsEtcd('a wiped etcd', () => {
     for (let n = 0; n < 20; n++) await put('other');
     await proxy.process.start();
     await until(
-      'the archiver continues or refuses',
-      () => bench.files.length > files.length || bench.log.includes('has other keys'),
+      'the archiver continues or begins a life',
+      () => bench.files.length > files.length || readdirSync(bench.folder).length === 2,
     );
     expect(bench.files).toEqual(files);
   });
 });
 
-test('neither a wiped cluster nor a restored copy writes into the archive', () =>
+test('a restored cluster gets a new life, and a restore then lists the lives', () =>
   withIdleCluster({ nodes: 1, clusterName: 'lost' }, async ({ cluster, connect }) => {
     const { id = 0, port = 0, name = '', dataDirectory = '' } = cluster.nodes[0] ?? {};
-    const replaceData = async (create?: () => Promise<unknown>): Promise<Relevo> => {
+    const replaceData = async (create: () => Promise<unknown>): Promise<Relevo> => {
       await cluster.kill(name);
       rmSync(dataDirectory, { recursive: true });
-      await create?.();
+      await create();
       await cluster.start(name);
       return connect();
     };
@@ -281,12 +229,7 @@ test('neither a wiped cluster nor a restored copy writes into the archive', () =
     bench.endpoints = cluster.endpoints.join();
     await bench.start('wrote the base', '--archive-days=0');
     await bench.untilArchived(await (await connect()).put('a', 'precious'));
-    const { files } = bench;
-    await replaceData();
-    await bench.untilLogged('has the id');
-    await bench.stop();
-    expect(bench.files).toEqual(files);
-
+    const { life } = bench;
     const restored = await replaceData(async () => {
       const flags = [`--nodes=${id}=127.0.0.1:${port}`, `--node-id=${id}`, '--cluster-name=lost'];
       expect(await bench.run('restore ARCHIVE', dataDirectory, ...flags)).toMatchObject({
@@ -294,10 +237,39 @@ test('neither a wiped cluster nor a restored copy writes into the archive', () =
       });
     });
     expect((await restored.get('a'))?.value.toString()).toBe('precious');
-    await bench.start('Give it an empty location');
-    expect(bench.files).toEqual(files);
-    renameSync(bench.folder, `${bench.folder}-old`);
-    mkdirSync(bench.folder);
-    await bench.untilArchived(await restored.put('b', 'new'));
+    await bench.untilArchived(await restored.put('a', 'changed'));
+    const written = await restored.put('b', 'new');
+    await bench.untilArchived(written);
     await bench.stop();
+    const { exit, err } = await bench.run('restore ARCHIVE --node-id 6787', `${bench.folder}-node`);
+    const [first, second] = [...err.matchAll(/(\S+) +ends at revision/g)].map(([, path]) => path);
+    expect({ exit, first }).toEqual({ exit: 2, first: life });
+    expect((await bench.restoreModel(undefined, first)).size).toBe(1);
+    expect(await bench.restoreModel(undefined, second)).toEqual(await readModel(restored));
+    expect((await bench.run(`undo b --rev ${written.revision} --archive ARCHIVE --yes`)).exit).toBe(
+      0,
+    );
+    expect((await readModel(restored)).size).toBe(1);
+  }));
+
+test('the longest key stops neither `history` nor the archiver, which saves it at SIGTERM', () =>
+  withIdleCluster({ nodes: 1 }, async ({ cluster, connect }) => {
+    await cluster.startAll();
+    const client = await connect();
+    bench.endpoints = cluster.endpoints.join();
+    const words = ['archive', 'run', bench.folder, '--endpoints', bench.endpoints];
+    const archiver = spawn(process.execPath, ['dist/services/client/main.js', ...words]);
+    const closed = once(archiver, 'close');
+    try {
+      await untilDoctorSays('ok    archive');
+      await expect(client.put('k'.repeat(LONGEST_KEY + 1), '')).rejects.toThrow(
+        'MAX_REQUEST_BYTES',
+      );
+      await client.put('k'.repeat(LONGEST_KEY), '');
+      expect((await bench.run('history')).exit).toBe(0);
+    } finally {
+      archiver.kill('SIGTERM');
+    }
+    expect(await closed).toEqual([0, null]);
+    expect((await bench.restoreModel()).size).toBe(1);
   }));

@@ -1,4 +1,4 @@
-/** Reads one moment of an archive, for `restore` and `revert`. A moment that the archive lacks is an error. */
+/** Reads one moment of an archive, for `restore` and `undo`. A moment that the archive lacks is an error. */
 import { fromBytes, keyLine, NO_LEASE, type LeaseId } from '../../../../core/kv/index.js';
 import { describe } from '../../../archiver/core/archive.js';
 import { lifeName } from '../../../archiver/core/layout.js';

@@ -41,7 +41,7 @@ export const archive = withSubcommands(
 archive run LOCATION        saves each change, until you press Ctrl+C
 archive verify LOCATION     lists revisions; exit code 1 for damage or a gap
 restore LOCATION --at 2h    creates the data directory of a new node
-revert --prefix app/ --to 2h --archive LOCATION
+undo --prefix app/ --since 2h --archive LOCATION
 
 After a restore or a wipe, a cluster begins a new life, in a new folder
 LOCATION/life-ID. To read one of several lives, give that folder as LOCATION.

@@ -13,7 +13,6 @@ import {
   syncDirectory,
   WriteFailed,
 } from '../../../../runtime/lifecycle/atomic-file.js';
-import { NEW_LOCATION_REMINDER } from '../archive/archive.js';
 import { BackupWriter } from '../backup/backup-writer.js';
 import type { Invocation } from '../invocation.js';
 import { copyOwner, makeDirectory } from '../files/disk-operations.js';
@@ -131,7 +130,6 @@ async function replaceWithNewCluster(
     `start this node, and restart the proxies. Writes work at once. Then add the other nodes, with empty disks: ` +
       `${cli.command} member add NAME HOST, or member add ID=HOST:PORT for a node that keeps its id`,
   );
-  print.line(NEW_LOCATION_REMINDER);
 }
 
 function* encodeState(survivor: Survivor): Iterable<string> {

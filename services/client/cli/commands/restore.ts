@@ -9,7 +9,7 @@ import { loadNodeConfig, type NodeConfig } from '../../../../runtime/config/inde
 import { LOCK_FILES } from '../../../../runtime/lifecycle/index.js';
 import type { BackupTables } from '../../../../core/kv/index.js';
 import { LineTooLong, restoreDirectory } from '../../../../core/storage/index.js';
-import { isArchiveLocation, NEW_LOCATION_REMINDER } from '../archive/archive.js';
+import { isArchiveLocation } from '../archive/archive.js';
 import { withArchivedBackup } from '../archive/past.js';
 import { parseMoment, type Moment } from '../moment.js';
 import { BackupReader } from '../backup/backup-reader.js';
@@ -162,7 +162,6 @@ function printResult({ print }: Invocation, config: NodeConfig, result: RestoreR
       `it has ${leases} leases and ${users} users; authentication is ${result.auth.enabled ? 'on' : 'off'}`,
     );
   }
-  print.line(NEW_LOCATION_REMINDER);
   print.line(
     'run the same command with the same file for each other node, on its host. Then start all nodes',
   );

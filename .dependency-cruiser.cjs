@@ -201,6 +201,16 @@ module.exports = {
       to: { path: '^runtime/rpc/http2/', reachable: true },
     },
     {
+      name: 'aws-sdk-only-on-demand',
+      comment: 'Only a request to S3 loads the AWS SDK (docs/decisions/aws-sdk.md).',
+      severity: 'error',
+      from: { pathNot: `/store/s3-client[.]ts$|${TEST}` },
+      to: {
+        path: 'node_modules/@aws-sdk/|/store/s3-client[.]ts$',
+        dependencyTypesNot: ['type-only', 'dynamic-import'],
+      },
+    },
+    {
       name: 'dashboard-server-through-its-entry',
       comment: 'The proxy starts the server of the dashboard, and knows nothing of its parts.',
       severity: 'error',

@@ -68,7 +68,7 @@ function generate({ stampFile, stamp }) {
 function install() {
   // Packages for tests stay where they were installed before.
   const withDev = isDev || existsSync('node_modules/jest');
-  const size = withDev ? 'with those for development, 400 MB' : '50 MB';
+  const size = withDev ? 'with those for development, 400 MB' : '75 MB';
   console.error(`relevo: installing packages (${size}; only once) ...`);
   const begun = Date.now();
   // npm would take a package that is half unpacked for complete.

@@ -29,6 +29,8 @@ function licence(folder, inputs) {
     files.length > 0
       ? files.sort().map((file) => read(`${folder}/${file}`))
       : copyrightComments(inputs.filter((path) => path.startsWith(`${folder}/`)));
+  // Some packages of the AWS SDK only name their licence.
+  if (texts.length === 0 && license === 'Apache-2.0') texts.push(APACHE_NOTICE);
   if (texts.length === 0)
     throw new Error(`${folder} has no licence text, so it must not be bundled`);
   return section(`${name} ${version} (${license})`, texts);

@@ -27,8 +27,7 @@ export class Folder implements Target {
 
   async *read(name: string): AsyncGenerator<Uint8Array> {
     try {
-      // With a signal of its own, concurrent reads cause no warning about too many listeners.
-      yield* createReadStream(join(this.#root, name), { signal: AbortSignal.any([this.#signal]) });
+      yield* createReadStream(join(this.#root, name), { signal: this.#signal });
     } catch (error) {
       throw (error as NodeJS.ErrnoException).code === 'ENOENT' ? new FileMissing(name) : error;
     }
@@ -66,8 +65,8 @@ export class Folder implements Target {
       const name = prefix + entry;
       const stats = statSync(join(this.#root, name), { throwIfNoEntry: false });
       if (stats?.isFile()) groups.push([{ name, bytes: stats.size }]);
-      // Only root can read the folder lost+found of a disk.
-      else if (stats?.isDirectory() && prefix === '' && entry !== 'lost+found')
+      // Folders of the system, such as lost+found or .Trashes, are often unreadable.
+      else if (stats?.isDirectory() && prefix === '' && /^[\w-]+$/.test(entry))
         groups.push(await this.#list(`${name}/`));
     }
     return groups.flat();

@@ -1,167 +1,235 @@
-/** An S3 bucket as a target. aws4fetch signs the requests. Node's HTTP client sends them, so that a base is streamed. */
-import { request as httpRequest, type IncomingMessage } from 'node:http';
-import { request as httpsRequest } from 'node:https';
-import { text } from 'node:stream/consumers';
-import { pipeline } from 'node:stream/promises';
-import { AwsV4Signer } from 'aws4fetch';
-import { InvalidLocation, type StoredFile, type Target, type Upload } from './target.js';
+/** An S3 bucket as a target. */
+import { createHash } from 'node:crypto';
+import { STATUS_CODES } from 'node:http';
+import type { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { CompletedPart, S3 } from '@aws-sdk/client-s3';
+import { Retries, type S3Failure } from './s3-retries.js';
+import {
+  FileMissing,
+  hasContent,
+  InvalidLocation,
+  type StoredFile,
+  type Target,
+  type Upload,
+} from './target.js';
 
-interface Credentials {
-  readonly accessKeyId: string;
-  readonly secretAccessKey: string;
-  readonly sessionToken: string;
-}
-
-const IDLE_TIMEOUT_MS = 30_000;
-const METADATA_TIMEOUT_MS = 3_000;
-/** EC2 offers new credentials at least five minutes before the old ones expire. */
-const CREDENTIALS_CACHE_MS = 120_000;
+/** A larger file is uploaded in parts. */
+const PART_BYTES_MIN = 8 * 1024 * 1024;
+/** The limit of S3. */
+const PARTS_MAX = 10_000;
+const CONCURRENT_PARTS = 3;
+const CLEAN_UP_TIMEOUT_MS = 2_000;
 const NOT_FOUND = 404;
 const PRECONDITION_FAILED = 412;
 
 export class Bucket implements Target {
-  readonly #url: string;
-  /** It is empty, or ends with a slash. Its characters need no escapes in URLs or XML. */
+  readonly #bucket: string;
+  /** It is empty, or ends with a slash. */
   readonly #prefix: string;
-  readonly #region: string;
-  readonly #variables: NodeJS.ProcessEnv;
-  readonly #signal: AbortSignal;
-  #cached: { readonly credentials: Credentials; readonly until: number } | null = null;
+  readonly #options: { readonly abortSignal: AbortSignal };
+  #client: Promise<S3> | null = null;
 
-  /** Throws a InvalidLocation unless `location` is `s3://BUCKET` or `s3://BUCKET/PATH`. */
-  constructor(location: string, variables: NodeJS.ProcessEnv, signal: AbortSignal) {
+  /** Throws `InvalidLocation` unless `location` is `s3://BUCKET` or `s3://BUCKET/PATH`. */
+  constructor(location: string, signal: AbortSignal) {
     const [, bucket, path = ''] = /^s3:\/\/(\w[\w.-]*)((?:\/\w[\w.=-]*)*)\/?$/.exec(location) ?? [];
     if (bucket === undefined) {
       throw new InvalidLocation(
         `${location}: expected a folder, or s3://BUCKET/PATH with letters, digits and . _ - =`,
       );
     }
-    this.#region = variables['AWS_REGION'] || variables['AWS_DEFAULT_REGION'] || 'us-east-1';
-    const endpoint = variables['AWS_ENDPOINT_URL'] || `https://s3.${this.#region}.amazonaws.com`;
-    if (!/^https?:\/\//.test(endpoint) || !URL.canParse(endpoint))
-      throw new InvalidLocation('AWS_ENDPOINT_URL must be a URL, such as https://s3.example.com');
-    this.#url = `${endpoint.replace(/\/$/, '')}/${bucket}`;
+    this.#bucket = bucket;
     this.#prefix = `${path}/`.slice(1);
-    this.#variables = variables;
-    this.#signal = signal;
+    this.#options = { abortSignal: signal };
   }
 
   async list(): Promise<StoredFile[]> {
-    const query = new URLSearchParams({ 'list-type': '2', prefix: this.#prefix });
-    const names = [];
+    const files: StoredFile[] = [];
+    let token: string | undefined;
     for (;;) {
-      const page = await text(await this.#send('GET', `?${query.toString()}`));
-      const sizes = readElements(page, 'Size');
-      names.push(
-        ...readElements(page, 'Key').map((key, i) => ({
-          name: key.slice(this.#prefix.length),
-          bytes: Number(sizes[i]),
-        })),
-      );
-      if (readElements(page, 'IsTruncated')[0] === 'false') return names;
-      const [token] = readElements(page, 'NextContinuationToken');
-      if (!token) throw new Error(`${this.#url} does not answer with a list of S3 objects`);
-      query.set('continuation-token', token);
+      const request = { Bucket: this.#bucket, Prefix: this.#prefix, ContinuationToken: token };
+      const page = await this.#retry((s3) => s3.listObjectsV2(request, this.#options));
+      for (const { Key = '', Size = 0 } of page.Contents ?? []) {
+        const name = Key.slice(this.#prefix.length);
+        if (/^([^/]+\/)?[^/]+$/.test(name)) files.push({ name, bytes: Size });
+      }
+      if (page.IsTruncated === false) return files;
+      token = page.NextContinuationToken;
+      if (!token) throw new Error('the server does not answer with a list of S3 objects');
     }
   }
 
-  async sizeOf(name: string): Promise<number | null> {
-    const response = await this.#send('HEAD', this.#pathOf(name), NOT_FOUND);
-    await text(response);
-    return response.statusCode === NOT_FOUND ? null : Number(response.headers['content-length']);
+  sizeOf(name: string): Promise<number | null> {
+    return this.#retry((s3) => this.#sizeOf(s3, name));
   }
 
+  /** An interrupted download continues at the next byte of the same object. */
   async *read(name: string): AsyncGenerator<Uint8Array> {
-    yield* await this.#send('GET', this.#pathOf(name));
+    let retries = new Retries();
+    let offset = 0;
+    let etag: string | undefined;
+    for (;;) {
+      try {
+        const s3 = await this.#connect();
+        const rest = offset === 0 ? {} : { Range: `bytes=${offset}-` };
+        const response = await s3.getObject({ ...this.#objectOf(name), ...rest }, this.#options);
+        const body = response.Body as Readable;
+        if (offset > 0 && (response.ETag !== etag || response.ContentRange === undefined)) {
+          body.destroy();
+          throw new Error(
+            `${name} has changed during the download, or the server cannot continue it`,
+          );
+        }
+        etag = response.ETag;
+        for await (const chunk of body as AsyncIterable<Uint8Array>) {
+          offset += chunk.length;
+          retries = new Retries();
+          yield chunk;
+        }
+        return;
+      } catch (error) {
+        if ((error as S3Failure).name === 'NoSuchKey') throw new FileMissing(name);
+        await this.#pauseOrThrow(retries, error);
+      }
+    }
   }
 
   async create(name: string, upload: Upload): Promise<boolean> {
-    // Some servers ignore If-None-Match. Others refuse a large upload by closing the connection, without a reason.
-    if ((await this.sizeOf(name)) !== null) return false;
-    const response = await this.#send('PUT', this.#pathOf(name), PRECONDITION_FAILED, upload);
-    await text(response);
-    return response.statusCode !== PRECONDITION_FAILED;
+    const isWritten =
+      upload.bytes > PART_BYTES_MIN
+        ? await this.#uploadParts(name, upload)
+        : await this.#uploadWhole(name, upload);
+    // An existing object may come from an attempt whose answer was lost.
+    return isWritten || hasContent(this, name, upload);
   }
 
   async remove(name: string): Promise<void> {
-    await text(await this.#send('DELETE', this.#pathOf(name), NOT_FOUND));
+    await this.#retry((s3) =>
+      s3.deleteObject(this.#objectOf(name), this.#options).catch(nullIf(NOT_FOUND)),
+    );
   }
 
-  #pathOf(name: string): string {
-    return `/${this.#prefix}${name}`;
+  async #uploadWhole(name: string, upload: Upload): Promise<boolean> {
+    const chunks = [];
+    for await (const chunk of upload.open()) chunks.push(chunk);
+    const request = { ...this.#objectOf(name), ...bodyOf(Buffer.concat(chunks)), IfNoneMatch: '*' };
+    return this.#writeIfAbsent(name, (s3) => s3.putObject(request, this.#options));
   }
 
-  /** Rejects unless the status is a success or `tolerated`. */
-  async #send(
-    method: string,
-    path: string,
-    tolerated?: number,
-    upload?: Upload,
-  ): Promise<IncomingMessage> {
-    const { url, headers } = await new AwsV4Signer({
-      ...(await this.#getCredentials()),
-      service: 's3',
-      region: this.#region,
-      method,
-      url: this.#url + path,
-      headers: upload ? { 'if-none-match': '*', 'x-amz-content-sha256': upload.sha256 } : {},
-    }).sign();
-    if (upload) headers.set('content-length', String(upload.bytes));
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const request = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, {
-        method,
-        headers: Object.fromEntries(headers),
-        signal: this.#signal,
-        timeout: IDLE_TIMEOUT_MS,
-      });
-      request.on('response', resolve).on('error', reject);
-      request.on('timeout', () => request.destroy(new Error(`${url.host} does not answer`)));
-      pipeline(upload?.open() ?? [], request).catch(reject);
-    });
-    const { statusCode = 0, statusMessage = '' } = response;
-    if (statusCode < 300 || statusCode === tolerated) return response;
-    const [message = statusMessage] = readElements(await text(response), 'Message');
-    const region = String(response.headers['x-amz-bucket-region'] ?? this.#region);
-    const advice = region === this.#region ? '' : `; set AWS_REGION=${region}`;
-    throw new Error(`S3 answered ${method} with ${statusCode}: ${message}${advice}`);
-  }
-
-  async #getCredentials(): Promise<Credentials> {
-    const {
-      AWS_ACCESS_KEY_ID: accessKeyId,
-      AWS_SECRET_ACCESS_KEY: secretAccessKey,
-      AWS_SESSION_TOKEN: sessionToken = '',
-      AWS_EC2_METADATA_SERVICE_ENDPOINT: metadata = 'http://169.254.169.254',
-    } = this.#variables;
-    if (accessKeyId && secretAccessKey) return { accessKeyId, secretAccessKey, sessionToken };
-    if (this.#cached === null || this.#cached.until < performance.now()) {
-      const credentials = await readInstanceRole(metadata).catch((cause: unknown) => {
-        const advice = 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY';
-        throw new Error(`this host got no credentials from an IAM role; ${advice}`, { cause });
-      });
-      this.#cached = { credentials, until: performance.now() + CREDENTIALS_CACHE_MS };
+  async #uploadParts(name: string, upload: Upload): Promise<boolean> {
+    const object = this.#objectOf(name);
+    const { UploadId } = await this.#retry((s3) => s3.createMultipartUpload(object, this.#options));
+    const Parts: CompletedPart[] = [];
+    const sendPart = async (data: Buffer): Promise<void> => {
+      const part: CompletedPart = { PartNumber: Parts.length + 1 };
+      Parts.push(part);
+      const request = { ...object, UploadId, PartNumber: part.PartNumber, ...bodyOf(data) };
+      part.ETag = (await this.#retry((s3) => s3.uploadPart(request, this.#options))).ETag;
+    };
+    let isWritten = false;
+    try {
+      // The senders share one generator. If one fails, the generator ends for all.
+      const source = splitIntoParts(upload);
+      await Promise.all(
+        Array.from({ length: CONCURRENT_PARTS }, async () => {
+          for await (const data of source) await sendPart(data);
+        }),
+      );
+      const request = { ...object, UploadId, MultipartUpload: { Parts }, IfNoneMatch: '*' };
+      isWritten = await this.#writeIfAbsent(name, (s3) =>
+        s3.completeMultipartUpload(request, this.#options),
+      );
+      return isWritten;
+    } finally {
+      // S3 charges for the parts of an unfinished upload. They are removed after an interruption too.
+      if (!isWritten) {
+        const s3 = await this.#connect();
+        const abortSignal = AbortSignal.timeout(CLEAN_UP_TIMEOUT_MS);
+        await s3.abortMultipartUpload({ ...object, UploadId }, { abortSignal }).catch(() => null);
+      }
     }
-    return this.#cached.credentials;
+  }
+
+  /** Returns false if the object exists. Some servers ignore If-None-Match, so each attempt looks first. */
+  #writeIfAbsent(name: string, write: (s3: S3) => Promise<object>): Promise<boolean> {
+    return this.#retry(
+      async (s3) =>
+        (await this.#sizeOf(s3, name)) === null &&
+        (await write(s3).catch(nullIf(PRECONDITION_FAILED))) !== null,
+    );
+  }
+
+  async #sizeOf(s3: S3, name: string): Promise<number | null> {
+    const head = await s3.headObject(this.#objectOf(name), this.#options).catch(nullIf(NOT_FOUND));
+    return head && (head.ContentLength ?? 0);
+  }
+
+  #objectOf(name: string): { Bucket: string; Key: string } {
+    return { Bucket: this.#bucket, Key: this.#prefix + name };
+  }
+
+  #connect(): Promise<S3> {
+    return (this.#client ??= import('./s3-client.js').then(({ createClient }) => createClient()));
+  }
+
+  async #retry<Result>(attempt: (s3: S3) => Promise<Result>): Promise<Result> {
+    const retries = new Retries();
+    for (;;) {
+      try {
+        return await attempt(await this.#connect());
+      } catch (error) {
+        await this.#pauseOrThrow(retries, error);
+      }
+    }
+  }
+
+  async #pauseOrThrow(retries: Retries, cause: unknown): Promise<void> {
+    const signal = this.#options.abortSignal;
+    signal.throwIfAborted();
+    const pauseMs = retries.onFailure(cause as S3Failure, performance.now(), Math.random());
+    if (pauseMs === null) throw new Error(describeFailure(cause as S3Failure), { cause });
+    await sleep(pauseMs, undefined, { signal });
   }
 }
 
-const readElements = (xml: string, name: string): string[] =>
-  xml.match(new RegExp(`(?<=<${name}>)[^<]*`, 'g')) ?? [];
+/** A bucket with Object Lock refuses an upload without a checksum. */
+const bodyOf = (Body: Buffer): { Body: Buffer; ContentMD5: string } => ({
+  Body,
+  ContentMD5: createHash('md5').update(Body).digest('base64'),
+});
 
-/** Asks EC2's instance metadata service, version 2. */
-async function readInstanceRole(endpoint: string): Promise<Credentials> {
-  const ask = async (method: string, path: string, headers: Record<string, string>) => {
-    const signal = AbortSignal.timeout(METADATA_TIMEOUT_MS);
-    const response = await fetch(new URL(`/latest/${path}`, endpoint), { method, headers, signal });
-    if (!response.ok) throw new Error(`status ${response.status}`);
-    return response.text();
+/** All parts but the last have the same size, as some servers require. */
+async function* splitIntoParts(upload: Upload): AsyncGenerator<Buffer> {
+  const partBytes = Math.max(PART_BYTES_MIN, Math.ceil(upload.bytes / PARTS_MAX));
+  let chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of upload.open()) {
+    chunks.push(chunk);
+    bytes += chunk.length;
+    while (bytes >= partBytes) {
+      yield Buffer.concat(chunks, partBytes);
+      bytes -= partBytes;
+      chunks = [chunk.subarray(chunk.length - bytes)];
+    }
+  }
+  if (bytes > 0) yield Buffer.concat(chunks);
+}
+
+/** Returns a handler for `catch` that accepts one HTTP status. */
+const nullIf =
+  (status: number) =>
+  (error: unknown): null => {
+    if ((error as S3Failure).$metadata?.httpStatusCode === status) return null;
+    throw error;
   };
-  const token = await ask('PUT', 'api/token', { 'x-aws-ec2-metadata-token-ttl-seconds': '60' });
-  const read = (role: string): Promise<string> =>
-    ask('GET', `meta-data/iam/security-credentials/${role}`, { 'x-aws-ec2-metadata-token': token });
-  const { AccessKeyId, SecretAccessKey, Token } = JSON.parse(await read(await read(''))) as Record<
-    'AccessKeyId' | 'SecretAccessKey' | 'Token',
-    string
-  >;
-  return { accessKeyId: AccessKeyId, secretAccessKey: SecretAccessKey, sessionToken: Token };
+
+function describeFailure({ name, message, code, $metadata }: S3Failure): string {
+  // A failed connection to a host with several addresses has only a code. Further lines are hints for programmers.
+  const reason = message.split('\n')[0] || (code ?? name);
+  if (name === 'CredentialsProviderError')
+    return `no credentials for S3 (${reason}); set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, or give this host an IAM role`;
+  const status = $metadata?.httpStatusCode;
+  if (status === undefined) return reason;
+  // The answer to HEAD has no body, and so no reason.
+  return `S3 answered with ${status}: ${reason === 'UnknownError' ? (STATUS_CODES[status] ?? reason) : reason}`;
 }

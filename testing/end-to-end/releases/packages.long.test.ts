@@ -110,6 +110,7 @@ test('it has the licences of what its programs bundle', () => {
   expect(installed('LICENCES.txt').match(/(?<=^=== )\S+/gm)).toEqual(
     expect.arrayContaining([
       '@grpc/grpc-js',
+      '@aws-sdk/nested-clients',
       'winston',
       'bcryptjs',
       'preact',

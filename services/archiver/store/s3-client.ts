@@ -1,0 +1,32 @@
+/** Configures the AWS SDK. Only the first request to S3 loads this file (docs/decisions/aws-sdk.md). */
+import process from 'node:process';
+import { S3 } from '@aws-sdk/client-s3';
+
+const DEFAULT_REGION = 'us-east-1';
+const CONNECT_TIMEOUT_MS = 5_000;
+const IDLE_TIMEOUT_MS = 30_000;
+
+/** The SDK finds the credentials, the region and the endpoint in the environment, in `~/.aws`, or in the host's role. */
+export async function createClient(): Promise<S3> {
+  // The warning is about later releases of the SDK, which our users do not choose.
+  process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] = 'true';
+  const { config } = new S3({});
+  const endpoint = await config.serviceConfiguredEndpoint?.();
+  if (endpoint !== undefined && !(/^https?:\/\//.test(endpoint) && URL.canParse(endpoint)))
+    throw new Error('AWS_ENDPOINT_URL must be a URL, such as https://s3.example.com');
+  return new S3({
+    region:
+      process.env['AWS_REGION'] ||
+      process.env['AWS_DEFAULT_REGION'] ||
+      (await config.region().catch(() => DEFAULT_REGION)),
+    followRegionRedirects: true,
+    // Other servers rarely have a DNS name for each bucket.
+    forcePathStyle: endpoint !== undefined,
+    // Uploads have a Content-MD5 instead, which all servers know. The archive checks what it reads.
+    requestChecksumCalculation: 'WHEN_REQUIRED',
+    responseChecksumValidation: 'WHEN_REQUIRED',
+    // See s3-retries.ts.
+    maxAttempts: 1,
+    requestHandler: { connectionTimeout: CONNECT_TIMEOUT_MS, socketTimeout: IDLE_TIMEOUT_MS },
+  });
+}

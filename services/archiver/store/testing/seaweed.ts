@@ -16,6 +16,7 @@ export interface Seaweed {
   readonly port: number;
   /** A client that passes no relay. */
   readonly admin: S3;
+  createBucket(name: string, hasObjectLock: boolean): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -50,12 +51,18 @@ export async function startSeaweed({ first: port }: PortRange): Promise<Seaweed>
       secretAccessKey: KEYS.AWS_SECRET_ACCESS_KEY,
     },
   });
+  const createBucket = async (Bucket: string, hasObjectLock: boolean): Promise<void> => {
+    await admin.createBucket({ Bucket, ObjectLockEnabledForBucket: hasObjectLock });
+    // A new server would wait 15 s before it adds a volume by itself.
+    const grow = `http://127.0.0.1:${port + 2}/vol/grow?count=1&collection=${Bucket}`;
+    await until('the bucket has a volume', async () => (await fetch(grow)).ok);
+  };
   try {
     await until('SeaweedFS answers', () => admin.listBuckets().then(Boolean, () => false), 90_000);
-    await admin.createBucket({ Bucket: 'plain' });
+    await createBucket('plain', false);
   } catch (error) {
     await stop();
     throw error;
   }
-  return { port, admin, stop };
+  return { port, admin, createBucket, stop };
 }

@@ -100,6 +100,13 @@ const SIMULATION = [
     '--seeds 1000',
     '--seeds 20000 --start $SEED',
   ),
+  stage(
+    'simulated-archive',
+    'idle',
+    `${SIMULATE} --archive`,
+    '--seeds 300 --start 1000',
+    '--seeds 10000 --start $SEED --keep-going',
+  ),
   stage('simulated-life', 'idle', SIMULATE, '--life 1', '--life 4'),
   program('model-check', 'idle', '--terms 2 --timeouts 2 --reads 1 --messages 3', '--ci'),
 ];

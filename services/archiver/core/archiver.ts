@@ -45,6 +45,7 @@ const RETRY_MS_MAX = 30_000;
 const CONCURRENT_DELETIONS = 16;
 /** After a stop, the cluster gets a part of the time, so that the rest is left for the upload. */
 const STOP_CLUSTER_MS = 5_000;
+const STOP_RETRY_MS = 500;
 export const STOP_MS = 20_000;
 
 /** After a stop, the archive has all writes of the cluster, or all that were collected, or not even those. */
@@ -122,7 +123,7 @@ export class Archiver {
     for (;;) {
       const isLast = this.#stoppedAt !== null;
       const dueInMs = Math.max(0, Math.max(isLast ? 0 : saveAt, retryAt) - host.now());
-      if (collector.isFull) yield* clock('pause', Math.max(0, retryAt - host.now()));
+      if (collector.isFull) yield* this.#pause(retryAt - host.now());
       const isDue = isLast || dueInMs <= POLL_MS;
       const isCurrent = yield* collector.poll(Math.min(dueInMs, POLL_MS), isDue);
       const saves = isDue || collector.isFull;
@@ -167,38 +168,33 @@ export class Archiver {
       if (isRepeated && session !== null) yield* attempt(CallFailed, this.#standBy(session));
       this.#conflictAt = host.now();
     }
-    const pauseMs = this.#stoppedAt === null ? retryAt - host.now() : RETRY_MS_MIN;
-    yield* clock('pause', Math.max(0, pauseMs));
+    yield* this.#pause(retryAt - host.now());
   }
 
   *#drain(session: Session): Steps<void> {
     while (this.#host.now() < this.deadline('store')) {
       const failure = yield* attempt(CallFailed, this.#save(session, false));
       if (!(failure instanceof CallFailed)) return;
-      yield* clock('pause', this.#fail(failure));
+      yield* this.#pause(this.#fail(failure));
       // A full store needs the retention, and that needs the cluster.
-      if (
-        this.#stoppedAt === null &&
-        !((yield* attempt(CallFailed, cluster('connect'))) instanceof CallFailed)
-      )
-        yield* attempt(Unusable, attempt(CallFailed, this.#check(session)));
+      if (this.#stoppedAt !== null) continue;
+      yield* attempt(CallFailed, cluster('connect'));
+      yield* attempt(Unusable, attempt(CallFailed, this.#check(session)));
     }
   }
 
   /** Waits while another archiver adds files. Otherwise each of the two would read the series in every interval. */
   *#standBy({ archive, writer }: Session): Steps<void> {
     this.#host.log('waiting until the other program writes no more files');
-    for (let before = null; this.#stoppedAt === null;) {
-      const all = (yield* archive.list()).get(writer.folder) ?? [];
-      const found = yield* archive.findEnd(all.slice(-1));
-      const end = found && `${found.series.id} ${found.series.sizes.size}`;
-      // A file that cannot be read is not from an archiver.
-      const header =
-        found &&
-        (yield* attempt(Unusable, archive.readHeader(found.series, lastFileOf(found.series))));
-      if (end === before || header === null || header instanceof Unusable) return;
-      before = end;
-      yield* clock('pause', CHECK_MS + this.#config.intervalMs + RETRY_MS_MAX);
+    for (let before: string | null = null; this.#stoppedAt === null;) {
+      const series = (yield* archive.list()).get(writer.folder)?.at(-1);
+      if (series === undefined) return;
+      const file = lastFileOf(series);
+      const header = yield* attempt(Unusable, archive.readHeader(series, file));
+      // An unreadable file is not from an archiver.
+      if (fileName(series, file) === before || header instanceof Unusable) return;
+      before = fileName(series, file);
+      yield* this.#pause(CHECK_MS + this.#config.intervalMs + RETRY_MS_MAX);
     }
   }
 
@@ -215,12 +211,13 @@ export class Archiver {
   *#check(session: Session): Steps<number> {
     const { archive, writer } = session;
     const all = yield* this.#list(session);
-    const oldestMs = yield* this.#oldestToKeep(session);
+    const { clockMs, offsetMs } = yield* probe(this.#host);
+    const oldestMs = clockMs - this.#config.retentionMs;
     const hasGap = yield* this.#inventory.hasGap(archive, all.slice(0, -1), writer, oldestMs);
     if (hasGap && !this.#hasGap) this.#host.log('the archive has a GAP: it lacks older revisions');
     this.#hasGap = hasGap;
-    if (this.#host.now() >= this.#retentionAt) {
-      const expired = yield* findExpired(archive, all, oldestMs);
+    if (offsetMs !== null && this.#host.now() >= this.#retentionAt) {
+      const expired = yield* findExpired(archive, all, yield* this.#oldestToKeep(session, clockMs));
       const failure = yield* attempt(CallFailed, this.#remove(session, expired));
       if (failure instanceof CallFailed) {
         // A store that forbids deletions still gets the changes.
@@ -232,12 +229,12 @@ export class Archiver {
     return Math.min(CHECK_MS, Math.max(10 * this.#config.intervalMs, listingMs));
   }
 
-  /** Counts back from the slowest clock, so that one which is ahead deletes nothing. For Relevo, that is the last write's. */
-  *#oldestToKeep({ collector }: Session): Steps<number> {
-    const { clockMs, origin } = yield* probe(this.#host);
-    const last = [{ revision: collector.end.revision, key: '' }];
-    const [stamp] = origin === null ? [] : yield* cluster('readStamps', last);
-    const nowMs = Math.min(this.#host.wallClock(), clockMs, stamp?.timeMs ?? Infinity);
+  /** Counts back from the leader's time of the last write, if it has one. So a clock that is ahead deletes nothing. */
+  *#oldestToKeep({ collector }: Session, clockMs: number): Steps<number> {
+    const { identity, revision } = collector.end;
+    const [stamp] =
+      identity.origin === null ? [] : yield* cluster('readStamps', [{ revision, key: '' }]);
+    const nowMs = Math.min(clockMs, stamp?.timeMs ?? Infinity);
     return nowMs - this.#config.retentionMs;
   }
 
@@ -291,7 +288,7 @@ export class Archiver {
         if (isOurs === true) break;
         if (isOurs === false) throw new Conflict(file.name);
         if (attempts >= attemptsMax || host.now() >= this.deadline('store')) throw isOurs;
-        yield* clock('pause', this.#fail(isOurs));
+        yield* this.#pause(this.#fail(isOurs));
       }
       const writer = new SeriesWriter(host, plan, [file]);
       const { sha256 } = yield* archive.read(writer, 0, () => undefined);
@@ -316,9 +313,16 @@ export class Archiver {
     this.#host.log('the new base must wait: the bases of the last hour have used up their budget');
     while (mustWait()) {
       this.#report(false);
-      yield* clock('pause', MINUTE_MS);
+      yield* this.#pause(MINUTE_MS);
     }
     throw new CallFailed('the new base is overdue');
+  }
+
+  *#pause(durationMs: number): Steps<void> {
+    yield* clock(
+      'pause',
+      Math.max(0, this.#stoppedAt === null ? durationMs : Math.min(durationMs, STOP_RETRY_MS)),
+    );
   }
 
   #noteDamage(name: string): void {
@@ -328,7 +332,7 @@ export class Archiver {
 
   /** Reports a failure. Returns the time until the next attempt. */
   #fail({ message }: Error): number {
-    const limitMs = this.#stoppedAt === null ? RETRY_MS_MAX : 2 * RETRY_MS_MIN;
+    const limitMs = this.#stoppedAt === null ? RETRY_MS_MAX : STOP_RETRY_MS;
     const pauseMs = Math.min(limitMs, RETRY_MS_MIN * 2 ** this.#failures++);
     this.#host.log(`${message} (next attempt in ${pauseMs / 1_000} s)`);
     this.#report(false);

@@ -5,6 +5,9 @@ import { attempt, type Steps } from './ports.js';
 import type { SeriesWriter } from './series-writer.js';
 import { joinSpans } from './verify.js';
 
+const isOlder = ({ timeMs }: Position, oldestMs: number): boolean =>
+  timeMs !== UNKNOWN_TIME && timeMs < oldestMs;
+
 /** Returns the series that end before `oldestMs`, and that a base from before `oldestMs` follows. */
 export function* findExpired(
   archive: Archive,
@@ -12,15 +15,17 @@ export function* findExpired(
   oldestMs: number,
 ): Steps<Series[]> {
   const expired = [];
-  let isSuperseded = false;
+  /** The highest revision of a later base from before `oldestMs`. */
+  let superseded: number | null = null;
   for (const series of all.toReversed()) {
     const base = yield* attempt(Unusable, archive.readHeader(series, 0));
-    if (isSuperseded && !(base instanceof OtherFormat)) {
+    if (superseded !== null && !(base instanceof OtherFormat)) {
       const end = (yield* archive.findEnd([series]))?.end;
-      if (end === undefined || end.timeMs < oldestMs) expired.unshift(series);
+      if (end === undefined || (end.timeMs < oldestMs && end.revision <= superseded))
+        expired.unshift(series);
     }
-    isSuperseded ||=
-      !(base instanceof Unusable) && base.timeMs !== UNKNOWN_TIME && base.timeMs < oldestMs;
+    if (!(base instanceof Unusable) && isOlder(base, oldestMs))
+      superseded = Math.max(superseded ?? 0, base.revision);
   }
   return expired;
 }
@@ -65,9 +70,11 @@ export class Inventory {
     const joined = joinSpans(spans);
     oldest = Math.min(oldest, joined[0]?.first.revision ?? Infinity);
     const { first = writer.base } = joined.at(-1) ?? {};
-    const reachesBack = first.timeMs !== UNKNOWN_TIME && first.timeMs < oldestMs;
-    this.#oldest = { folder: writer.folder, revision: reachesBack ? first.revision : oldest };
-    return first.revision > this.#oldest.revision;
+    this.#oldest = { folder: writer.folder, revision: oldest };
+    const reachesBack = spans.some(
+      (span) => span.first.revision >= first.revision && isOlder(span.first, oldestMs),
+    );
+    return first.revision > oldest && !reachesBack;
   }
 
   *#readSpan(archive: Archive, series: Series, before: Series) {

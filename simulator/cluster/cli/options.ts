@@ -18,6 +18,7 @@ simulator/cluster/README.md explains it.
   --life H      instead: one quiet cluster for H simulated hours, in which nothing may grow
   --detection M instead: a table of failovers on several networks, and of needless elections in M simulated minutes
   --over-etcd   instead: a proxy in front of a model of etcd; with --seeds, --start, --nightly, --seed, --trace
+  --archive     instead: the archiver and restores; with the same options
 one run:
   --seed N      this one
   --plan FILE   a plan that --shrink saved
@@ -37,6 +38,7 @@ export interface Options {
   /** The simulated minutes for each cell of the table of failure detection; null: no table. */
   readonly detection: number | null;
   readonly overEtcd: boolean;
+  readonly archive: boolean;
   readonly nodes: number | undefined;
   readonly workers: number;
   readonly trace: boolean;
@@ -64,6 +66,7 @@ export function readOptions(args: readonly string[]): Options {
       plan: { type: 'string' },
       nightly: { type: 'boolean' },
       'over-etcd': { type: 'boolean' },
+      archive: { type: 'boolean' },
       trace: { type: 'boolean' },
       shrink: { type: 'boolean' },
       'keep-going': { type: 'boolean' },
@@ -91,6 +94,7 @@ export function readOptions(args: readonly string[]): Options {
     life: whole('life') ?? null,
     detection: whole('detection') ?? null,
     overEtcd: values['over-etcd'] ?? false,
+    archive: values.archive ?? false,
     nodes: whole('nodes'),
     workers: Math.max(1, whole('workers') ?? availableParallelism()),
     trace: values.trace ?? false,

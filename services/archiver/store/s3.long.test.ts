@@ -129,7 +129,7 @@ needs('weed, from the conda-forge package seaweedfs', HAS_SEAWEED)('a bucket', (
 
     test('is written once into a bucket with Object Lock, although the answer is lost', async () => {
       const Bucket = `locked-${upload.bytes}`;
-      await server.createBucket(Bucket, true);
+      await server.admin.createBucket({ Bucket, ObjectLockEnabledForBucket: true });
       await server.admin.putObjectLockConfiguration({
         Bucket,
         ObjectLockConfiguration: {

@@ -16,11 +16,10 @@ export interface Seaweed {
   readonly port: number;
   /** A client that passes no relay. */
   readonly admin: S3;
-  createBucket(name: string, hasObjectLock: boolean): Promise<void>;
   stop(): Promise<void>;
 }
 
-/** Resolves when the server has the empty bucket `plain`. */
+/** Resolves when the server accepts uploads into the bucket `plain`. That takes about 15 s. */
 export async function startSeaweed({ first: port }: PortRange): Promise<Seaweed> {
   const cwd = mkdtempSync(join(tmpdir(), 'relevo-s3-'));
   const options = [
@@ -51,18 +50,18 @@ export async function startSeaweed({ first: port }: PortRange): Promise<Seaweed>
       secretAccessKey: KEYS.AWS_SECRET_ACCESS_KEY,
     },
   });
-  const createBucket = async (Bucket: string, hasObjectLock: boolean): Promise<void> => {
-    await admin.createBucket({ Bucket, ObjectLockEnabledForBucket: hasObjectLock });
-    // A new server would wait 15 s before it adds a volume by itself.
-    const grow = `http://127.0.0.1:${port + 2}/vol/grow?count=1&collection=${Bucket}`;
-    await until('the bucket has a volume', async () => (await fetch(grow)).ok);
-  };
   try {
     await until('SeaweedFS answers', () => admin.listBuckets().then(Boolean, () => false), 90_000);
-    await createBucket('plain', false);
+    await admin.createBucket({ Bucket: 'plain' });
+    const probe = { Bucket: 'plain', Key: 'probe', Body: 'probe' };
+    await until(
+      'SeaweedFS stores',
+      () => admin.putObject(probe).then(Boolean, () => false),
+      90_000,
+    );
   } catch (error) {
     await stop();
     throw error;
   }
-  return { port, admin, createBucket, stop };
+  return { port, admin, stop };
 }

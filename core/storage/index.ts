@@ -33,6 +33,7 @@ export { RULES, type StorageRules } from './rules.js';
 export {
   backupReader,
   backupWriter,
+  RESTORED_INDEX,
   restoreDirectory,
   type BackupHeader,
 } from './snapshot/backup.js';

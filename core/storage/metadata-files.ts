@@ -16,6 +16,7 @@ export const encodeIdentity = (identity: Identity): Uint8Array =>
     name: identity.name,
     storeId: identity.storeId,
     voters: identity.voters,
+    ...(identity.restore && { restore: identity.restore }),
     askedToLead: identity.askedToLead,
   });
 
@@ -31,8 +32,16 @@ export function readIdentity(bytes: Uint8Array): Identity | null {
   if (!isCount(node) || !isValidText(clusterId) || !isValidText(name)) return null;
   if (!isValidText(storeId) || typeof askedToLead !== 'boolean') return null;
   if (!Array.isArray(voters) || !voters.every(isCount)) return null;
+  const restore = value['restore'] === undefined ? undefined : readRestore(value['restore']);
+  if (restore === null) return null;
   const ids = { nodeId: nodeId(node), voters: voters.map(nodeId) };
-  return { format, clusterId, name, storeId, askedToLead, ...ids };
+  return { format, clusterId, name, storeId, askedToLead, ...ids, ...(restore && { restore }) };
+}
+
+function readRestore(value: unknown): Identity['restore'] | null {
+  const { atMs, role } = asObject(value);
+  const isRole = role === 'source' || role === 'founder' || role === 'joiner';
+  return isCount(atMs) && isRole ? { atMs, role } : null;
 }
 
 /** A vote with the ids of the directory that wrote it, so that recovery can refuse a file copied from another node. */

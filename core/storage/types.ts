@@ -120,6 +120,16 @@ export interface Identity {
   readonly voters: readonly NodeId[];
   /** True if a node that was first started as leader has asked for leadership. It asks only once. */
   readonly askedToLead: boolean;
+  /** It is absent unless a restore has made the cluster. See docs/decisions/restore-once.md. */
+  readonly restore?: {
+    /** The time of the restore, in ms since 1970. It is equal on all nodes. */
+    readonly atMs: number;
+    /**
+     * The `source` was restored, and the others started empty. A `founder` came while only the source had data, so it
+     * may vote at once. A `joiner` came later, and votes when it has data.
+     */
+    readonly role: 'source' | 'founder' | 'joiner';
+  };
 }
 
 /** The data directory that wrote a file. Log files and the vote contain both ids, a snapshot only the cluster's. */

@@ -36,6 +36,7 @@ export type ProgramMaker = (node: NodeId, life: number) => Program;
 export type WireMessage =
   | {
       readonly type: 'peer-greeting';
+      readonly clusterId: string;
       readonly node: number;
       readonly name: string;
       readonly storeId: string;

@@ -2,9 +2,11 @@
  * Starts and controls a cluster of real processes on this host, for `npm start`, the end-to-end tests and the
  * benchmark. The nodes and proxies are children of this process, and always end with it (see `process.ts`).
  */
+import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { join } from 'node:path';
 import { ConnectTimeout } from '../../core/failure-detector/connect-timeout.js';
+import { readIdentity } from '../../core/storage/index.js';
 import { type LocalCluster } from '../../runtime/config/index.js';
 import { toTlsProfile } from '../../services/client/library/tls.js';
 import { StatusClient, findLeader, type ClusterView } from '../../services/client/cli/index.js';
@@ -172,6 +174,8 @@ export class Cluster {
   }
 
   async startAll(): Promise<void> {
+    // The empty nodes beside a restored one must not form a cluster of their own.
+    if (this.nodes.some(isRestored)) this.#markFormed();
     if (this.#layout.options.tls === true) await ensureCertificates(this.#layout);
     await Promise.all(this.#processes().map((process) => this.#start(process)));
   }
@@ -414,4 +418,9 @@ function connectableHost(host: string | null, hostAddress: string): string {
 function describeDeath({ name, exit, settings }: ClusterProcess): string {
   const cause = exit?.signal ?? `exit code ${String(exit?.code)}`;
   return `${name} stopped unexpectedly (${cause}); its log is ${settings.logFile}`;
+}
+
+function isRestored({ dataDirectory }: ClusterNode): boolean {
+  const file = join(dataDirectory, 'identity.json');
+  return existsSync(file) && readIdentity(readFileSync(file))?.restore !== undefined;
 }

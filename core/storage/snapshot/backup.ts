@@ -39,27 +39,31 @@ function readHeader(bytes: Uint8Array, start: number, end: number): BackupHeader
   return { clusterId, takenAt: typeof takenAt === 'string' ? takenAt : null };
 }
 
-/** A restored log begins after this made-up entry, which the snapshot covers. `chain` is the log's initial checksum. */
-const SNAPSHOT_POSITION = { index: 1, term: 1, chain: 0 } as const;
+/** A restored log begins after this made-up entry, which the snapshot covers. */
+export const RESTORED_INDEX = 1;
+/** `chain` is the log's initial checksum. */
+const SNAPSHOT_POSITION = { index: RESTORED_INDEX, term: 1, chain: 0 } as const;
 
 /**
- * Creates a data directory with the given state, which is the same on every node of the new cluster. identity.json is
- * written last, because a directory without it counts as blank.
+ * Creates the data directory of the first node of a new cluster, with the given state. `atMs` is the current time, in ms
+ * since 1970. identity.json is written last, because a directory without it counts as blank.
  */
 export function* restoreDirectory(
   node: { readonly nodeId: number } & Pick<Identity, 'clusterId' | 'name' | 'storeId'>,
   voters: readonly number[],
   stateLines: Iterable<string>,
+  atMs: number,
 ): Steps<void> {
   const index = logIndex(SNAPSHOT_POSITION.index);
   const { clusterId } = node;
   const membership = { voters: voters.map(nodeId), learners: [] };
-  const identity = {
+  const identity: Identity = {
     ...node,
     format: FORMAT,
     nodeId: nodeId(node.nodeId),
     voters: membership.voters,
     askedToLead: false,
+    restore: { atMs, role: 'source' },
   };
   const header = encodeSnapshotHeader({ clusterId, at: SNAPSHOT_POSITION, membership });
   const vote: Vote = { term: term(SNAPSHOT_POSITION.term), votedFor: null };

@@ -25,7 +25,7 @@ export const NODE_SETTINGS = {
     default: 'new',
     description:
       'new: a node with an empty data directory may vote, which is necessary to form a cluster. ' +
-      'Set existing after the cluster has formed. Then a node whose disk was wiped cannot vote ' +
+      'Set existing after the cluster has formed, and to join a restored node. Then a node whose disk was wiped cannot vote ' +
       'until it has the data again, so no acknowledged write is lost.',
     parser: parsers.choice(['new', 'existing']),
   }),

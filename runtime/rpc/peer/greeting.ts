@@ -22,7 +22,7 @@ export function greetingMismatch(received: PeerGreeting, ours: PeerGreeting): st
   if (theirs.clusterId !== ours.clusterId) {
     const remedy =
       describeListDifference(theirs, ours) ??
-      'check CLUSTER_NAME, and whose data directory it is. A restore needs the same backup on all hosts';
+      'check CLUSTER_NAME, and whose data directory it is. After a restore, only the restored node starts with data (docs/runbooks/backup-restore.md)';
     return (
       `${who} belongs to cluster ${theirs.clusterId}, but ${ours.name} to cluster ${ours.clusterId}; ` +
       `${remedy}. If one of them has no data ` +

@@ -94,7 +94,10 @@ export class Leadership {
     if (this.#duties === null || this.#duties.postponeAfterPause(now)) return;
     const { raft, applier, records, writes, catchUp, counters, ports } = this.#dependencies;
     const memberCommands = records.takeCommands(raft.membership, applier.store);
-    if (applier.entriesAllowed === 0) this.#duties.holdExpiries(raft.lastIndex);
+    // After a restore, no keep-alive succeeds until a majority has received the data, which can take minutes.
+    const isSpreadingRestore = applier.store.epochs.source !== undefined;
+    if (applier.entriesAllowed === 0 || isSpreadingRestore)
+      this.#duties.holdExpiries(raft.lastIndex);
     const { commands, marker } = this.#duties.check(this.#createView(), now);
     catchUp.poll(now);
     writes.throttle.setRate('follower', 1_000 * catchUp.writeRateMax);

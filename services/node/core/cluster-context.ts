@@ -1,11 +1,12 @@
 /** Gives queries and changes of members what the replicated state lacks: Raft's membership, and its leadership. */
 import type { ClusterContext, Store } from '../../../core/kv/index.js';
-import { allMembers, logIndex, type NodeId, type Raft } from '../../../core/raft/index.js';
+import { allMembers, logIndex, type Raft } from '../../../core/raft/index.js';
+import type { Identity } from '../../../core/storage/index.js';
 import type { Transfers } from '../../leader/core/transfers.js';
 import type { Members } from './members.js';
 
 export function createClusterContext(
-  replica: { readonly raft: Raft; readonly store: Store; readonly firstVoters: readonly NodeId[] },
+  replica: { readonly raft: Raft; readonly store: Store; readonly identity: Identity },
   members: Members,
   transfers: Transfers,
   now: () => number,
@@ -15,7 +16,7 @@ export function createClusterContext(
   return {
     describe: () => members.describe(replica.store, applied()),
     list(which) {
-      const { raft, store, firstVoters } = replica;
+      const { raft, store, identity } = replica;
       const membership = which === 'applied' ? applied() : raft.membership;
       const ids = allMembers(membership);
       return {
@@ -26,9 +27,9 @@ export function createClusterContext(
           learner: membership.learners.includes(id),
         })),
         lastIndex: raft.lastIndex,
-        firstVoters: [...firstVoters],
+        firstVoters: [...identity.voters],
         // Scripts, certificates and NODES may still name a member that was removed.
-        nextId: Math.max(store.highestMember, ...firstVoters, ...ids) + 1,
+        nextId: Math.max(store.highestMember, ...identity.voters, ...ids) + 1,
       };
     },
     transfer: (request, onBegin) => transfers.answer(request, now(), onBegin),

@@ -21,11 +21,12 @@ export interface RecoveredReplica extends Recovered {
 
 /** Creates the consensus core with the recovered vote, log and snapshot. */
 export function restoreRaft(config: ReplicaConfig, recovered: Recovered): Raft {
-  const { vote, base, entries, commitIndex, snapshot } = recovered;
+  const { vote, base, entries, commitIndex, snapshot, identity } = recovered;
   const isEmpty = entries.length === 0 && snapshot === null;
   // A "muted" node must not campaign while it is empty, because it joins an existing cluster. The flag is saved with
   // the vote. An empty node with a term above 0 and no flag has seen a first election fail, so it may campaign.
-  const isMuted = vote.muted === true || (vote.term === 0 && !config.clusterIsNew);
+  const isFounder = identity.restore ? identity.restore.role === 'founder' : config.clusterIsNew;
+  const isMuted = vote.muted === true || (vote.term === 0 && !isFounder);
   const mayCampaign = !isEmpty || !isMuted;
   const membership = initialMembership(recovered);
   const state = { vote, base, entries, commitIndex, snapshot, membership, mayCampaign };
@@ -59,7 +60,12 @@ export function restoreStore(
 
 /** The membership in the snapshot, or the initial one. Later changes come from the log. */
 export function initialMembership({ snapshot, identity }: Recovered): Membership {
-  return snapshot?.membership ?? { voters: identity.voters, learners: [] };
+  if (snapshot !== null) return snapshot.membership;
+  const { voters, nodeId, restore } = identity;
+  // An empty node must never lead a restored cluster. So it is a learner until it gets the snapshot.
+  return restore === undefined
+    ? { voters, learners: [] }
+    : { voters: voters.filter((id) => id !== nodeId), learners: [nodeId] };
 }
 
 function toRaftConfig(config: ReplicaConfig): ConstructorParameters<typeof Raft>[0] {

@@ -27,6 +27,7 @@ import {
   Storage,
   type Blank,
   type ExpectedIdentity,
+  type Identity,
   type LineReader,
   type Refusal,
   type Steps,
@@ -95,8 +96,8 @@ const HANDLED_AFTER_FAILURE: ReadonlySet<ReplicaEvent['type']> = new Set([
 const PAUSE_MS_MIN = 2_000;
 
 export class Replica {
-  /** The voters with which the cluster formed. */
-  readonly firstVoters: readonly NodeId[];
+  /** The content of identity.json at the start. */
+  readonly identity: Identity;
   /** The consensus core. Other code may read it, but must not step it. */
   readonly raft: Raft;
   readonly storage: Storage;
@@ -161,7 +162,7 @@ export class Replica {
 
     this.cluster = cluster;
     this.#memberChanges = new MemberChanges({ ...modules, writes, cluster, transfers });
-    this.firstVoters = identity.voters;
+    this.identity = identity;
     this.raft = raft;
     this.storage = storage;
     this.peerPolicy = new PeerPolicy(modules);
@@ -457,6 +458,8 @@ export class Replica {
     this.#memberRecords.onGreeting();
     this.#catchUpEvents.onGreeting(peer);
     this.#stateCheck.resendTo(peer);
+    // A founder knows that the restored node has data, and must vote for it.
+    if (this.identity.restore?.role === 'founder') return;
     if (hasHistory && !this.raft.hasHistory) this.#step({ type: 'peer-has-history' });
   }
 

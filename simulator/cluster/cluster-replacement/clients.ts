@@ -49,6 +49,7 @@ export class Beliefs {
 export class LibraryClient extends ClientProcess {
   readonly beliefs = new Beliefs();
   isWriting = true;
+  acknowledgedWrites = 0;
   private readonly waiting = new Map<number, (settlement: Settlement) => void>();
 
   protected override boot(): void {
@@ -73,7 +74,7 @@ export class LibraryClient extends ClientProcess {
   private write(): void {
     if (!this.isWriting) return;
     const value = `${this.name}.${this.nextId}`;
-    this.call(encodeRequest('Put', { key: WATCHED_KEY, value }), () => undefined);
+    this.call(encodeRequest('Put', { key: WATCHED_KEY, value }), () => this.acknowledgedWrites++);
     this.after(this.random.exponential(WRITE_PAUSE_MS), () => this.write());
   }
 

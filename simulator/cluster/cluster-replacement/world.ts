@@ -2,14 +2,7 @@
  * All nodes stop, and return with other data, while proxies and clients keep running. Raft's invariants do not hold across that, so
  * this world has its own: no id comes twice, no lock has two holders, and a watch is either exact or has ended with an error.
  */
-import {
-  BackupCheck,
-  restoredLine,
-  startOf,
-  tableLines,
-  type Store,
-} from '../../../core/kv/index.js';
-import { restoreDirectory } from '../../../core/storage/index.js';
+import { startOf, type Store } from '../../../core/kv/index.js';
 import { quietPlan } from '../experiments/availability.js';
 import { PropertyBroken } from '../invariants/index.js';
 import { namedNode } from '../node/config.js';
@@ -20,6 +13,7 @@ import { Random } from '../random.js';
 import { Simulation } from '../simulation.js';
 import { Trace } from '../trace.js';
 import { EtcdClient, LibraryClient, WATCHED_KEY, type Beliefs } from './clients.js';
+import { lookForCluster, restoreNode } from './restore.js';
 
 /** `restart` is the control: the nodes keep their data, and no client may lose anything. */
 export const REPLACEMENTS = ['wipe', 'restore', 'older disks', 'restart'] as const;
@@ -28,6 +22,8 @@ export type Replacement = (typeof REPLACEMENTS)[number];
 /** Time for an election, and for new clients to get their locks and watches. */
 const PHASE_MS = 8_000;
 const SETTLE_MS = 20_000;
+/** How often an empty node asks the others for their cluster. */
+const LOOK_EVERY_MS = 250;
 
 const ignore = (): void => undefined;
 const UNOBSERVED: NodeWatch = {
@@ -42,18 +38,20 @@ const UNOBSERVED: NodeWatch = {
 
 export class ReplacementWorld extends Simulation<never> {
   readonly isCalm = true;
-  private readonly nodes: readonly SimulatedNode[];
+  readonly nodes: readonly SimulatedNode[];
   private readonly proxies: readonly SimulatedProxy[];
   private readonly library: LibraryClient[] = [];
   private readonly etcd: EtcdClient[] = [];
+  /** The nodes that were started empty, with CLUSTER_STATE=existing. */
+  private readonly joiners = new Set<SimulatedNode>();
   private nextNumber = 0;
 
-  constructor(seed: number, fixed: Partial<Parameters> = {}) {
+  constructor(seed: number, fixed: Partial<Parameters> = {}, nodeCount?: number) {
     const random = new Random(seed);
     const { conditions, snapshotEntries, trailingEntries } = drawPlan(seed);
     const parameters = { conditions, snapshotEntries, trailingEntries, etcdClients: {}, ...fixed };
     super(
-      quietPlan(seed, parameters, random.pick([1, 3, 3, 5])),
+      quietPlan(seed, parameters, nodeCount ?? random.pick([1, 3, 3, 5])),
       new Trace(null),
       null,
       random,
@@ -90,9 +88,9 @@ export class ReplacementWorld extends Simulation<never> {
     sleeper.freeze();
     this.run(this.now + this.random.exponential(2_000));
     for (const node of this.nodes) replace(node);
-    for (const node of this.nodes) node.start();
+    if (how !== 'restore') for (const node of this.nodes) node.start();
     this.addClients();
-    this.run(this.now + 3 * PHASE_MS);
+    this.pass(3 * PHASE_MS);
     sleeper.resume();
     this.failOver();
 
@@ -102,6 +100,48 @@ export class ReplacementWorld extends Simulation<never> {
     this.checkNothingLost(all.filter((each) => how === 'restart' || !earlier.includes(each)));
     this.check();
     return earlier;
+  }
+
+  backUp(): string[] {
+    return [...this.newestStore().lines()];
+  }
+
+  /** Stops the node, restores the backup on it, and starts it. */
+  restore(node: SimulatedNode, backup: readonly string[]): void {
+    this.stop(node);
+    const clusterId = `${this.clusterId}-${this.random.bits().toString(16).padStart(8, '0')}`;
+    restoreNode(node, this.nodes, backup, clusterId, Math.floor(this.now));
+    node.start();
+  }
+
+  /** Stops the node, and starts it with an empty disk. It looks for its cluster during `pass`. */
+  join(node: SimulatedNode): void {
+    this.stop(node);
+    node.wipe();
+    this.joiners.add(node);
+  }
+
+  stop(node: SimulatedNode): void {
+    node.losePower();
+    this.joiners.delete(node);
+  }
+
+  /** Runs the world for about this time. */
+  pass(ms: number): void {
+    for (let left = ms; left > 0; left -= LOOK_EVERY_MS) {
+      for (const node of this.joiners)
+        lookForCluster(node, this.nodes, `${node.name}-${this.random.bits()}`);
+      this.run(this.now + LOOK_EVERY_MS);
+    }
+  }
+
+  /** Starts a client that keeps writing to these nodes. It takes a lock too, if that is free. */
+  addWriter(nodes: readonly SimulatedNode[]): LibraryClient {
+    const number = this.nextNumber++;
+    const client = new LibraryClient(this, number, `writer${number}`, 1, nodes);
+    this.put(client);
+    client.start();
+    return client;
   }
 
   protected readonly handleOwn = ignore;
@@ -147,13 +187,9 @@ export class ReplacementWorld extends Simulation<never> {
         };
       }
       case 'restore': {
-        const lines = restoredLines([...this.newestStore().lines()]);
-        const voters = this.nodes.map(({ id }) => id);
-        return ({ id: nodeId, name, disk }) => {
-          const whose = { clusterId: this.clusterId, nodeId, name, storeId: `${name}-restored` };
-          disk.wipe();
-          disk.runStart(restoreDirectory(whose, voters, lines));
-        };
+        const backup = this.backUp();
+        const source = this.random.pick(this.nodes);
+        return (node) => (node === source ? this.restore(node, backup) : this.join(node));
       }
     }
   }
@@ -206,16 +242,4 @@ export class ReplacementWorld extends Simulation<never> {
     if ('kind' in read) return null;
     return read.changes.flatMap(({ pair }) => (pair.key === WATCHED_KEY ? pair.value : [])).join();
   }
-}
-
-/** Returns the lines that `relevo restore` makes from a backup. */
-function restoredLines(backup: readonly string[]): string[] {
-  const check = new BackupCheck();
-  for (const line of backup) check.add(line);
-  const head = check.toPlan();
-  return [
-    head.line,
-    ...backup.flatMap((line) => restoredLine(line, head) ?? []),
-    ...tableLines(head),
-  ];
 }

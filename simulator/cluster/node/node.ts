@@ -65,7 +65,7 @@ export class SimulatedNode extends Process implements PeersOwner {
   private starting: NodeStart | null = null;
   /** The release of the current run. */
   private program: Program = PROGRAM;
-  private identity: { readonly storeId: string } = { storeId: '' };
+  private identity = { clusterId: '', storeId: '' };
   /** What fails in a crash: only the process, or the power of the host; null: random. */
   private death: 'process' | 'power' | null = null;
 
@@ -414,6 +414,7 @@ export class SimulatedNode extends Process implements PeersOwner {
     const raft = this.replica?.raft;
     return {
       type: 'peer-greeting',
+      clusterId: this.identity.clusterId,
       node: this.id,
       name: this.name,
       storeId: this.identity.storeId,

@@ -99,6 +99,8 @@ export class NodePeers {
   accept(greeting: Greeting): Greeting | PeerRefusal | null {
     const { replica } = this.owner;
     if (replica === null) return null;
+    if (greeting.clusterId !== this.owner.greeting().clusterId)
+      return { message: 'it belongs to another cluster', isRemoval: false };
     const problem = this.problemBetween(greeting);
     if (problem !== null) return { message: problem, isRemoval: false };
     const refusal = replica.peerPolicy.checkGreeting(nodeId(greeting.node), greeting);
@@ -192,9 +194,11 @@ export class NodePeers {
   /** A known node id with another directory. The node ignores its messages, and sends it none. */
   private isOtherDirectory(peer: number): boolean {
     const greeting = this.greetings.get(peer);
+    if (greeting === undefined) return false;
+    const { replica } = this.owner;
     return (
-      greeting !== undefined &&
-      this.owner.replica?.peerPolicy.checkDirectory(nodeId(peer), greeting) !== null
+      greeting.clusterId !== replica?.identity.clusterId ||
+      replica.peerPolicy.checkDirectory(nodeId(peer), greeting) !== null
     );
   }
 

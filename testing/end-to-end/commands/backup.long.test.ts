@@ -68,21 +68,11 @@ test('a backup taken under load is restored completely into a new cluster, at a 
 
   const fresh = await started({ dataDirectory: join(directory, 'new'), clusterName: 'new' });
   const nodes = fresh.nodes.map(({ id, port }) => `${id}=127.0.0.1:${port}`).join(',');
-  const made = fresh.nodes.map(({ id, dataDirectory }) =>
-    relevo(
-      'restore',
-      file,
-      '--nodes',
-      nodes,
-      '--cluster-name',
-      'new',
-      '--node-id',
-      String(id),
-      // As an argument, or as an option.
-      ...(id % 2 === 0 ? [dataDirectory] : ['--data-dir', dataDirectory]),
-    ),
-  );
-  for (const told of await Promise.all(made)) expect(told['revision']).toBe(revision);
+  const { id, dataDirectory } = fresh.node('ada');
+  const whose = ['--nodes', nodes, '--cluster-name', 'new', '--node-id', String(id)];
+  expect(await relevo('restore', file, ...whose, '--data-dir', dataDirectory)).toMatchObject({
+    revision,
+  });
   await fresh.startAll();
   await fresh.waitUntilReady();
   const again = await fresh.connect();
@@ -126,9 +116,8 @@ test('after two of three disks are lost, all that was acknowledged is served aga
   const fresh = await started({ dataDirectory: join(directory, 'found'), clusterName: 'found' });
   const nodes = fresh.nodes.map(({ id, port }) => `${id}=127.0.0.1:${port}`).join(',');
   const whose = ['--nodes', nodes, '--cluster-name', 'found'];
-  for (const { id, dataDirectory } of fresh.nodes) {
-    await relevo('restore', file, ...whose, '--node-id', String(id), dataDirectory);
-  }
+  const { id, dataDirectory } = fresh.node('cy');
+  await relevo('restore', file, ...whose, '--node-id', String(id), dataDirectory);
   await fresh.startAll();
   await fresh.waitUntilReady();
   const again = await fresh.connect();
@@ -138,7 +127,7 @@ test('after two of three disks are lost, all that was acknowledged is served aga
   await again.close();
 });
 
-test('a survivor goes on as a new cluster of one, and the others join it with empty disks', async () => {
+test('a survivor begins a new cluster, and the others join it with empty disks', async () => {
   const cluster = await started({ dataDirectory: join(directory, 'alone'), clusterName: 'alone' });
   await cluster.startAll();
   await cluster.waitUntilReady();
@@ -151,21 +140,16 @@ test('a survivor goes on as a new cluster of one, and the others join it with em
   if (survivor === undefined) throw new Error('there are no nodes');
   for (const { dataDirectory } of lost) rmSync(dataDirectory, { recursive: true });
 
-  await run(process.execPath, [COMMAND, 'recover', survivor.dataDirectory, '--new-cluster']);
-  await cluster.start('proxy');
-  await cluster.start(survivor.name);
+  const nodes = cluster.nodes.map(({ id, address }) => `${id}=${address}`).join();
+  await relevo('recover', survivor.dataDirectory, '--new-cluster', '--nodes', nodes);
+  await cluster.startAll();
+  await cluster.waitUntilReady();
   const again = await cluster.connect();
   const { pairs } = await again.range({ prefix: 'key-' });
   expect(pairs.map(({ text }) => text)).toEqual([...keys].sort());
   expect((await again.put('new', '1')).revision).toBeGreaterThan((revision ?? 0) + 1_000);
 
   const proxy = ['--endpoints', cluster.endpoints.join(',')];
-  for (const { id, name, address } of lost) {
-    await relevo('member', 'add', `${id}=${address}`, ...proxy);
-    await cluster.start(name);
-    await relevo('member', 'promote', String(id), ...proxy);
-  }
-  await cluster.waitUntilReady();
   const { members } = await relevo('member', 'list', ...proxy);
   expect(members).toMatchObject(cluster.nodes.map(({ id }) => ({ id, learner: false })));
   await again.close();

@@ -34,10 +34,9 @@ export async function throughCluster(folder: string, mib: number, report: Report
     await fill(old, keysOf(mib));
     const first = await backedUp(old);
     const nodes = fresh.nodes.map(({ id, port }) => `${id}=127.0.0.1:${port}`).join(',');
-    for (const { id, dataDirectory } of fresh.nodes) {
-      const whose = ['--nodes', nodes, '--cluster-name', 'new', '--node-id', String(id)];
-      report(await relevo('relevo restore FILE DIR', 'restore', first, dataDirectory, ...whose));
-    }
+    const { id, dataDirectory } = fresh.node('ada');
+    const whose = ['--nodes', nodes, '--cluster-name', 'new', '--node-id', String(id)];
+    report(await relevo('relevo restore FILE DIR', 'restore', first, dataDirectory, ...whose));
     await fresh.startAll();
     await fresh.waitUntilReady(START_MS_MAX);
     const second = await backedUp(fresh);

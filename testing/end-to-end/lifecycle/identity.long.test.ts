@@ -1,7 +1,7 @@
 /** No generated id comes twice, and running clients notice a cluster with other data. docs/decisions/epochs.md says why. */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Relevo } from '../../../services/client/index.js';
@@ -182,27 +182,6 @@ test(
 );
 
 test(
-  'a node that was restored from another backup is refused, and answers no read',
-  () =>
-    withCluster({}, async ({ cluster, connect }) => {
-      const client = await connect();
-      await client.put('k', 'older');
-      const older = await backUp(cluster, 'older');
-      await client.put('k', 'newer');
-      const newer = await backUp(cluster, 'newer');
-      for (const { name } of cluster.nodes) await cluster.kill(name);
-      for (const node of cluster.nodes)
-        await restore(cluster, node, node.name === 'cy' ? older : newer);
-      for (const { name } of cluster.nodes) await cluster.start(name);
-      await until('cy is refused', () =>
-        logOf(cluster.node('cy')).includes('the same backup on all hosts'),
-      );
-      for (let n = 0; n < 6; n++) expect((await client.get('k'))?.text).toBe('newer');
-    }),
-  TEST_MS_MAX,
-);
-
-test(
   'a node from before a wipe is refused by one that it never knew',
   () =>
     withIdleCluster({}, async ({ cluster, connect }) => {
@@ -252,10 +231,15 @@ test(
       await client.put('k', 'saved');
       const file = await backUp(cluster, 'backup');
       await client.put('k', 'discarded');
-      const restored = cluster.nodes.slice(0, 2);
-      for (const { name } of restored) await cluster.kill(name);
-      for (const node of restored) await restore(cluster, node, file);
-      for (const { name } of restored) await cluster.start(name);
+      await cluster.kill('ada');
+      await restore(cluster, cluster.node('ada'), file);
+      await cluster.start('ada');
+      await until('the two old nodes refuse ada', () =>
+        logOf(cluster.node('ada')).includes('only the restored node starts with data'),
+      );
+      await cluster.kill('bob');
+      wipe(cluster.node('bob'));
+      await cluster.start('bob');
       await untilItAnswers(cluster.endpoints.join());
       expect((await client.get('k'))?.text).toBe('saved');
     }),
@@ -263,25 +247,27 @@ test(
 );
 
 test(
-  'a node from an earlier restore of the same backup is refused, and answers no read',
+  'a node from an earlier restore does not undo a second one, even if it starts first',
   () =>
     withCluster({}, async ({ cluster, connect }) => {
+      const [ada, bob, cy] = [cluster.node('ada'), cluster.node('bob'), cluster.node('cy')];
       const file = await backUp(cluster, 'backup');
-      const restoreAndWrite = async (names: string[], values: string[]): Promise<Relevo> => {
-        await Promise.all(names.map((name) => restore(cluster, cluster.node(name), file)));
-        await Promise.all(names.map((name) => cluster.start(name)));
-        await untilItAnswers(cluster.endpoints.join());
-        const client = await connect();
-        for (const value of values) await client.put('k', value);
-        return client;
-      };
       for (const { name } of cluster.nodes) await cluster.kill(name);
-      await restoreAndWrite(['ada', 'bob'], Array<string>(10).fill('first'));
+      await restore(cluster, ada, file);
+      [bob, cy].forEach(wipe);
+      for (const name of ['ada', 'bob']) await cluster.start(name);
+      await untilItAnswers(cluster.endpoints.join());
+      const client = await connect();
+      for (let n = 0; n < 10; n++) await client.put('k', 'first');
       for (const name of ['ada', 'bob']) await cluster.kill(name);
-      const client = await restoreAndWrite(['bob', 'cy'], ['second']);
-      await cluster.start('ada');
-      await until('cy refuses ada', () => logOf(cluster.node('cy')).includes('from before a wipe'));
-      for (let n = 0; n < 6; n++) expect((await client.get('k'))?.text).toBe('second');
+
+      await restore(cluster, bob, file);
+      for (const name of ['ada', 'cy']) await cluster.start(name);
+      await until('cy has found ada', () => existsSync(join(cy.dataDirectory, 'identity.json')));
+      await cluster.start('bob');
+      await until('cy leaves ada', () => logOf(cy).includes('joins a node that was restored'));
+      await untilItAnswers(cluster.endpoints.join());
+      for (let n = 0; n < 6; n++) expect(await client.get('k')).toBeNull();
     }),
   TEST_MS_MAX,
 );

@@ -107,16 +107,11 @@ export async function startRelevo(folder: string, snapshot: string): Promise<Sto
     ports: 'random',
   });
   const nodes = cluster.nodes.map(({ id, port }) => `${id}=127.0.0.1:${port}`).join(',');
-  const steps = await Promise.all(
-    cluster.nodes.map(({ id, dataDirectory: directory }) => {
-      const whose = ['--nodes', nodes, '--cluster-name', 'moved', '--node-id', String(id)];
-      return relevo('restore', 'restore', snapshot, directory, '--keep-revisions', ...whose);
-    }),
-  );
-  const peakMib = Math.round(Math.max(...steps.map((step) => step.peakMib)));
-  const seconds = Math.max(...steps.map((step) => step.seconds)).toFixed(1);
+  const { id, dataDirectory: directory } = cluster.node('ada');
+  const options = ['--keep-revisions', '--nodes', nodes, '--cluster-name=moved', `--node-id=${id}`];
+  const { seconds, peakMib } = await relevo('restore', 'restore', snapshot, directory, ...options);
   console.log(
-    `  relevo restore for ${steps.length} nodes at once in ${seconds} s; peak memory: ${peakMib} MiB each`,
+    `  relevo restore in ${seconds.toFixed(1)} s; peak memory: ${Math.round(peakMib)} MiB`,
   );
   if (peakMib > RESTORE_MIB_MAX) throw new Error(`that is more than ${RESTORE_MIB_MAX} MiB`);
   await cluster.startAll();

@@ -114,6 +114,10 @@ export interface MemberList {
   firstVoters: number[];
   /** An id that no member of this cluster has had. */
   nextId: number;
+  /** If a restore has made the cluster: its time, in ms since 1970. An empty node joins the latest restore. */
+  restoredAtMs?: number | undefined;
+  /** The answering node is the restored one, and knows of no commit since then. It needs the votes of empty nodes. */
+  needsFounders?: boolean | undefined;
 }
 
 export interface HashKeysRequest {
@@ -747,7 +751,15 @@ export const Member: MessageFns<Member> = {
 };
 
 function createBaseMemberList(): MemberList {
-  return { clusterId: '', members: [], lastIndex: 0, firstVoters: [], nextId: 0 };
+  return {
+    clusterId: '',
+    members: [],
+    lastIndex: 0,
+    firstVoters: [],
+    nextId: 0,
+    restoredAtMs: undefined,
+    needsFounders: undefined,
+  };
 }
 
 export const MemberList: MessageFns<MemberList> = {
@@ -770,6 +782,12 @@ export const MemberList: MessageFns<MemberList> = {
     }
     if (message.nextId !== 0) {
       writer.uint32(48).uint32(message.nextId);
+    }
+    if (message.restoredAtMs !== undefined) {
+      writer.uint32(56).uint64(message.restoredAtMs);
+    }
+    if (message.needsFounders !== undefined) {
+      writer.uint32(64).bool(message.needsFounders);
     }
     return writer;
   },
@@ -835,6 +853,22 @@ export const MemberList: MessageFns<MemberList> = {
             }
 
             message.nextId = reader.uint32();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.restoredAtMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.needsFounders = reader.bool();
             continue;
           }
         }

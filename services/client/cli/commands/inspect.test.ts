@@ -102,14 +102,22 @@ test('what is restored into a directory is recovered from it, and in a new clust
 
   const directory = join(folder, 'node');
   const whose = ['--node-id', '1', '--nodes', '1=127.0.0.1:1', '--cluster-name', 'new'];
-  const reminds = { exit: 0, out: expect.stringContaining('give it an empty location') as string };
-  expect(await world.run('restore', first, directory, ...whose)).toMatchObject(reminds);
+  const isCreated = { exit: 0, out: expect.stringContaining('next: start this node') as string };
+  expect(await world.run('restore', first, directory, ...whose)).toMatchObject(isCreated);
   const { out } = await world.run('recover', directory, second);
   expect(out).toContain('3 keys at revision 9');
   expect(out).toContain('ends with entry 1 of term 1');
   expect(keysIn(second)).toEqual(keysIn(first));
 
-  expect(await world.run('recover', directory, '--new-cluster')).toMatchObject(reminds);
+  for (const options of [
+    ['--nodes=1=a:1'],
+    ['--new-cluster', '--nodes='],
+    ['--new-cluster', '--nodes=2=a:1'],
+  ]) {
+    const { exit, err } = await world.run('recover', directory, ...options);
+    expect([exit, err]).toEqual([2, expect.stringContaining('--nodes')]);
+  }
+  expect(await world.run('recover', directory, '--new-cluster')).toMatchObject(isCreated);
   // So the node starts at once.
   expect(readFileSync(join(directory, 'lock.json'), 'utf8')).toContain('"state":"released"');
   expect(await world.run('recover', directory, third)).toMatchObject({ exit: 0 });

@@ -1,22 +1,21 @@
 /**
  * `relevo recover` is the last resort after a permanent loss of quorum. It reads the data directory of one surviving
- * node (the survivor), and describes the data, writes a backup, or turns the node into a new one-member cluster.
+ * node (the survivor), and describes the data, writes a backup, or makes it the first node of a new cluster.
  */
-import { randomBytes } from 'node:crypto';
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { clusterNameOf } from '../../../../core/session/cluster-id.js';
 import { restoredHead, tableLines } from '../../../../core/kv/index.js';
-import { restoreDirectory } from '../../../../core/storage/index.js';
 import {
   AtomicFile,
   syncDirectory,
   WriteFailed,
 } from '../../../../runtime/lifecycle/atomic-file.js';
-import { NEW_LOCATION_REMINDER } from '../archive/archive.js';
+import { nodes as nodeList } from '../../../../runtime/config/node-list.js';
+import { createCluster, describeStart, type FirstNode } from '../backup/new-cluster.js';
 import { BackupWriter } from '../backup/backup-writer.js';
 import type { Invocation } from '../invocation.js';
-import { copyOwner, makeDirectory } from '../files/disk-operations.js';
+import { copyOwner } from '../files/disk-operations.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { checkReadable } from '../files/data-directory.js';
 import { whileLocked } from '../files/locked-directory.js';
@@ -24,24 +23,39 @@ import { Progress } from '../output/progress.js';
 import { readSurvivor, type Survivor } from '../backup/survivor.js';
 import { refuseExisting, type Command } from '../command.js';
 
-export const recover: Command<[string, string?], { newCluster?: true; force?: true }> = {
+type Nodes = FirstNode['nodes'];
+
+interface RecoverOptions {
+  readonly newCluster?: true;
+  readonly nodes?: string;
+  readonly force?: true;
+}
+
+export const recover: Command<[string, string?], RecoverOptions> = {
   name: 'recover',
   usage: '<directory> [file]',
   summary:
     'if a majority of the nodes is lost: show the data of a surviving node, make a new cluster from it, or write a backup',
   options(parser) {
     parser
-      .option('--new-cluster', 'turn this node into a new cluster with one member')
+      .option('--new-cluster', 'make this the first node of a new cluster')
+      .option(
+        '--nodes <list>',
+        'all nodes of the new cluster, as in NODES; the others join empty; default: only this one',
+      )
       .option('--force', 'replace the file if it exists');
   },
-  async run(invocation, [directory, file], { newCluster = false, force = false }) {
+  async run(invocation, [directory, file], { newCluster = false, force = false, nodes: list }) {
+    if (list !== undefined && !newCluster) throw new UsageError('--nodes needs --new-cluster');
+    const nodes = list === undefined ? undefined : parseNodes(list);
     if (file !== undefined) refuseExisting(file, force);
     const readAndBackUp = (): Survivor => {
       const survivor = readSurvivor(directory, new Progress(invocation));
       if (file !== undefined) writeBackup(survivor, file, force);
       return survivor;
     };
-    if (newCluster) await replaceWithNewCluster(invocation, resolve(directory), readAndBackUp);
+    if (newCluster)
+      await replaceWithNewCluster(invocation, resolve(directory), nodes, readAndBackUp);
     else {
       printSurvivor(invocation, directory, readAndBackUp());
       printNextStep(invocation, directory, file);
@@ -64,26 +78,23 @@ function writeBackup(survivor: Survivor, file: string, replaces: boolean): void 
   }
 }
 
-/** Writes the data directory of a new cluster to `newDirectory`, and returns the id of that cluster. */
-async function createCluster(newDirectory: string, survivor: Survivor): Promise<string> {
-  const { identity } = survivor;
-  const clusterId = `${clusterNameOf(identity.clusterId)}-${randomBytes(4).toString('hex')}`;
-  const storeId = randomBytes(8).toString('hex');
-  const newIdentity = { clusterId, nodeId: identity.nodeId, name: identity.name, storeId };
-  rmSync(newDirectory, { recursive: true, force: true });
-  try {
-    // This leaves a lock file that says "released". Without that file, the node would wait ten seconds before it takes the directory.
-    await whileLocked(newDirectory, () => {
-      makeDirectory(
-        newDirectory,
-        restoreDirectory(newIdentity, [identity.nodeId], encodeState(survivor)),
-      );
-    });
-  } catch (error) {
-    rmSync(newDirectory, { recursive: true, force: true });
-    throw error;
-  }
-  return clusterId;
+function parseNodes(text: string): Nodes {
+  const nodes = nodeList.parse(text);
+  if (nodes === null) throw new UsageError(`--nodes ${text}: ${nodeList.expected}`);
+  return nodes;
+}
+
+/** The survivor keeps its id, its name, and the name of its cluster. Without `nodes`, it is the only member. */
+function toFirstNode(
+  { identity: { clusterId, nodeId, name } }: Survivor,
+  dataDirectory: string,
+  nodes: Nodes = [{ id: nodeId }],
+): FirstNode {
+  if (!nodes.some(({ id }) => id === nodeId))
+    throw new UsageError(
+      `--nodes must contain this node, ${name}, with its id: ${nodeId}=HOST:PORT`,
+    );
+  return { dataDirectory, clusterName: clusterNameOf(clusterId), nodeId, name, nodes };
 }
 
 /**
@@ -93,16 +104,24 @@ async function createCluster(newDirectory: string, survivor: Survivor): Promise<
 async function replaceWithNewCluster(
   invocation: Invocation,
   directory: string,
+  nodes: Nodes | undefined,
   readAndBackUp: () => Survivor,
 ): Promise<void> {
   const newDirectory = `${directory}.new-${process.pid}`;
   const archivedDirectory = `${directory}.before-recovery`;
   if (existsSync(archivedDirectory))
-    throw new UsageError(`${archivedDirectory} already exists; move it away`);
+    throw new UsageError(
+      `${archivedDirectory} has the data from before an earlier recovery; give it another name, and try again`,
+    );
   checkReadable(directory);
   const { survivor, clusterId } = await whileLocked(directory, async () => {
     const found = readAndBackUp();
-    return { survivor: found, clusterId: await createCluster(newDirectory, found) };
+    const node = toFirstNode(found, newDirectory, nodes);
+    rmSync(newDirectory, { recursive: true, force: true });
+    return { survivor: found, clusterId: await createCluster(node, encodeState(found)) };
+  }).catch((error: unknown) => {
+    rmSync(newDirectory, { recursive: true, force: true });
+    throw error;
   });
   try {
     // Under sudo the new directory belongs to root, and the user of the service could not open it.
@@ -121,17 +140,13 @@ async function replaceWithNewCluster(
     throw new WriteFailed(directory, error);
   }
   printSurvivor(invocation, directory, survivor);
-  const { print, cli } = invocation;
+  const { print } = invocation;
   if (print.isJson) return;
   print.line(
-    `${directory}: now the only member of the new cluster ${clusterId}, with the keys of revision ${survivor.revision}. The ` +
+    `${directory}: now the first node of the new cluster ${clusterId}, with the keys of revision ${survivor.revision}. The ` +
       `old directory is ${archivedDirectory}`,
   );
-  print.line(
-    `start this node, and restart the proxies. Writes work at once. Then add the other nodes, with empty disks: ` +
-      `${cli.command} member add NAME HOST, or member add ID=HOST:PORT for a node that keeps its id`,
-  );
-  print.line(NEW_LOCATION_REMINDER);
+  print.line(describeStart(nodes?.length ?? 1));
 }
 
 function* encodeState(survivor: Survivor): Iterable<string> {
@@ -177,7 +192,7 @@ function printNextStep(
   if (print.isJson) return;
   print.line(
     file === undefined
-      ? `nothing was changed. To make a new cluster from it: ${cli.command} recover ${directory} --new-cluster`
-      : `${file}: written. To create the nodes of a new cluster from it: ${cli.command} restore ${file}`,
+      ? `nothing was changed. To make a new cluster from it (add --nodes for more than one node): ${cli.command} recover ${directory} --new-cluster`
+      : `${file}: written. To make a new cluster from it: ${cli.command} restore ${file}`,
   );
 }

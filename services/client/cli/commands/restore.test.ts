@@ -36,10 +36,30 @@ function restoreFrom(file: string, node: number, ...options: string[]) {
   );
 }
 
-const stateOf = (node: number): string =>
-  readFileSync(join(world.userDirectory, `node-${node}/data/00000000000000000001.jsonl`), 'utf8');
+const linesOf = (node: number): string[] =>
+  readFileSync(
+    join(world.userDirectory, `node-${node}/data/00000000000000000001.jsonl`),
+    'utf8',
+  ).split('\n');
+/** Leaves out the header and the footer, which depend on the id of the cluster. */
+const stateOf = (node: number): string => linesOf(node).slice(1, -2).join('\n');
 
-test('each node gets the same state, also from the file of a stopped member', async () => {
+test('each restore makes another cluster, and says how the other nodes join it', async () => {
+  const { out } = await restore(SNAPSHOT, 1);
+  await restore(SNAPSHOT, 2);
+  expect(out).toMatch(/CLUSTER_STATE=existing.*2 of the 2 nodes/);
+  expect(linesOf(2)[0]).not.toBe(linesOf(1)[0]);
+});
+
+test('a prefix instead of a file, or a directory with data, gets the advice to undo', async () => {
+  await restore(SNAPSHOT, 1);
+  const errors = [(await restoreFrom('young/', 1)).err, (await restore(SNAPSHOT, 1)).err];
+  expect(errors[0]).toMatch(/no such backup or archive.* undo/);
+  expect(errors[1]).toMatch(/nothing was changed.* undo/);
+  expect(errors.join()).not.toMatch(/move|delete/);
+});
+
+test('the file of a stopped member gives the same state as its snapshot', async () => {
   const first = await restore(SNAPSHOT, 1, '--keep-revisions');
   await restore(DATABASE, 2, '--keep-revisions', '--skip-hash-check');
   expect(first).toMatchObject({ exit: ExitCode.ok, err: '' });

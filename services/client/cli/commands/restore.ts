@@ -1,25 +1,20 @@
 /**
- * `relevo restore` creates the data directory of one node of a new cluster, from a backup, a node's snapshot file or an
- * etcd snapshot. The operator runs it for every node with the same file, so that all nodes start with the same state.
+ * `relevo restore` creates the data directory of the first node of a new cluster, from a backup, an archive, a node's
+ * snapshot file or an etcd snapshot.
  */
-import { createHash, randomBytes } from 'node:crypto';
-import { existsSync, readdirSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync } from 'node:fs';
 import { loadNodeConfig, type NodeConfig } from '../../../../runtime/config/index.js';
-import { LOCK_FILES } from '../../../../runtime/lifecycle/index.js';
 import type { BackupTables } from '../../../../core/kv/index.js';
-import { LineTooLong, restoreDirectory } from '../../../../core/storage/index.js';
-import { isArchiveLocation, NEW_LOCATION_REMINDER } from '../archive/archive.js';
+import { isArchiveLocation } from '../archive/archive.js';
 import { withArchivedBackup } from '../archive/past.js';
 import { parseMoment, type Moment } from '../moment.js';
 import { BackupReader } from '../backup/backup-reader.js';
-import { makeDirectory } from '../files/disk-operations.js';
 import { EtcdSnapshotFile } from '../backup/etcd-snapshot-file.js';
+import { createCluster, describeStart, requireEmpty } from '../backup/new-cluster.js';
 import { withPlainFile } from '../backup/plain-file.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { checkSize, listOmissions } from '../backup/restore-checks.js';
 import type { Invocation } from '../invocation.js';
-import { whileLocked } from '../files/locked-directory.js';
 import { Progress } from '../output/progress.js';
 import { toArgv, type Options } from '../settings.js';
 import type { Command } from '../command.js';
@@ -37,7 +32,7 @@ export const restore: Command<[string, string?], Options & { readonly at?: Momen
   name: 'restore',
   usage: '<file> [directory]',
   summary:
-    'create the data directory of a node for a new cluster, from a backup, an archive, a data file of a node, or a snapshot of etcd',
+    'create the first node of a new cluster from a backup, an archive, a data file of a node, or a snapshot of etcd; the other nodes join it empty',
   options(parser) {
     parser
       .option(
@@ -60,6 +55,11 @@ export const restore: Command<[string, string?], Options & { readonly at?: Momen
       .option('--skip-hash-check', "accept etcd's file member/snap/db, which has no checksum");
   },
   async run(invocation, [file, directory], options) {
+    if (file !== '-' && !isArchiveLocation(file) && !existsSync(file)) {
+      throw new UsageError(
+        `cannot read ${file}: there is no such backup or archive. To bring back keys in a running cluster, use: ${invocation.cli.command} undo`,
+      );
+    }
     const argv = [
       // These flags only satisfy the validation of a node's network settings. This command opens no port.
       '--plaintext=all',
@@ -79,8 +79,6 @@ export const restore: Command<[string, string?], Options & { readonly at?: Momen
       ? withArchivedBackup(invocation, file, options.at ?? Infinity, use)
       : withPlainFile(invocation, file, use));
     printResult(invocation, config, result);
-    if (options.at instanceof Date)
-      invocation.print.note(`For the other nodes, write --at ${options.at.toISOString()}`);
     return ExitCode.ok;
   },
 };
@@ -122,7 +120,7 @@ async function restoreBackup(
     );
   }
   checkSize({ ...head, historyMemory: 0 }, config, invocation.print);
-  const clusterId = await writeDataDirectory(config, () => source.lines(head));
+  const clusterId = await createCluster(config, source.lines(head));
   return { ...head, clusterId, keepsRevisions: false };
 }
 
@@ -136,9 +134,7 @@ async function restoreEtcdSnapshot(
   const state = etcdSnapshot.check(options['skipHashCheck'] === true);
   const historyMemory = keepsRevisions ? state.counts.historyMemory : 0;
   checkSize({ ...state.counts, historyMemory }, config, invocation.print);
-  const clusterId = await writeDataDirectory(config, () =>
-    etcdSnapshot.lines(state, keepsRevisions),
-  );
+  const clusterId = await createCluster(config, etcdSnapshot.lines(state, keepsRevisions));
   for (const note of listOmissions(state, keepsRevisions, config)) invocation.print.note(note);
   const { revision, leases, auth, counts } = state;
   return { clusterId, keys: counts.keys, revision, leases, auth, keepsRevisions };
@@ -162,57 +158,5 @@ function printResult({ print }: Invocation, config: NodeConfig, result: RestoreR
       `it has ${leases} leases and ${users} users; authentication is ${result.auth.enabled ? 'on' : 'off'}`,
     );
   }
-  print.line(NEW_LOCATION_REMINDER);
-  print.line(
-    'run the same command with the same file for each other node, on its host. Then start all nodes',
-  );
-}
-
-/**
- * Derives the cluster id from the data, because Raft cannot tell two restored states apart: both are "entry 1 of term
- * 1". So nodes refuse each other if they were restored from different backups, or if one belongs to the old cluster.
- */
-function deriveClusterId({ clusterName, clusterId }: NodeConfig, lines: Iterable<string>): string {
-  const hash = createHash('sha256').update(clusterId);
-  for (const line of lines) hash.update(line);
-  return `${clusterName}-${hash.digest('hex').slice(0, 8)}`;
-}
-
-/** Leaves out lost+found, which a new file system has at its root. */
-const listEntries = (directory: string): string[] =>
-  readdirSync(directory).filter((name) => name !== 'lost+found');
-
-/** Accepts a missing directory, and one that has only lock files. */
-function requireEmpty(directory: string): void {
-  if (!existsSync(directory)) return;
-  if (listEntries(directory).every((name) => LOCK_FILES.test(name))) return;
-  throw new UsageError(
-    `${directory} is not empty; choose another with --data-dir, or move its files away`,
-  );
-}
-
-/** Writes the data directory, and returns the id of the new cluster. After a failure it removes what it has written. */
-async function writeDataDirectory(
-  config: NodeConfig,
-  lines: () => Iterable<string>,
-): Promise<string> {
-  const clusterId = deriveClusterId(config, lines());
-  const { nodeId, name, nodes, dataDirectory } = config;
-  const identity = { clusterId, nodeId, name, storeId: randomBytes(8).toString('hex') };
-  const voters = nodes.map(({ id }) => id);
-  const createsDirectory = !existsSync(dataDirectory);
-  await whileLocked(dataDirectory, () => {
-    // Another process may have written files between the first check and the lock.
-    requireEmpty(dataDirectory);
-    try {
-      makeDirectory(dataDirectory, restoreDirectory(identity, voters, lines()));
-    } catch (error) {
-      // The parent directories stay, because the restore of another node may use them.
-      for (const entry of createsDirectory ? ['.'] : listEntries(dataDirectory)) {
-        rmSync(join(dataDirectory, entry), { recursive: true, force: true });
-      }
-      throw error instanceof LineTooLong ? new UsageError(error.message) : error;
-    }
-  });
-  return clusterId;
+  print.line(describeStart(config.nodes.length));
 }

@@ -22,6 +22,7 @@ import {
 import { forwardHashKeys, wasForwarded } from '../../../../runtime/rpc/admin/hash-keys.js';
 import { internalError } from '../../../../runtime/rpc/server/call-boundary.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
+import { describeOwnCluster } from '../../core/cluster-choice.js';
 import type { Replica } from '../../core/replica.js';
 import type { Peers } from '../peers/peers.js';
 import { KeysHasher } from './keys-hasher.js';
@@ -74,13 +75,13 @@ function clientAddress(replica: Replica, node: NodeId): string {
 }
 
 /** Returns the members as this node knows them. Only a leader knows their match indexes. */
-function memberList({ config, replica }: AdminDependencies): MemberList {
+function memberList({ replica }: AdminDependencies): MemberList {
   const list = replica.cluster.list('logged');
   const members = list.members.map((member) => {
     const progress = replica.raft.progress().find(({ node }) => node === member.id);
     return { ...member, matchIndex: progress?.matchIndex ?? 0 };
   });
-  return { ...list, members, clusterId: config.clusterId };
+  return { ...describeOwnCluster(replica.identity, replica.raft), ...list, members };
 }
 
 function describeCluster(dependencies: AdminDependencies): ClusterResponse {

@@ -6,20 +6,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
 import { ConnectTimeout } from '../../../../core/failure-detector/connect-timeout.js';
 import { endpointText, type NodeConfig } from '../../../../runtime/config/index.js';
-import { nodeId, type Entry, type NodeId } from '../../../../core/raft/index.js';
+import { nodeId, type Entry } from '../../../../core/raft/index.js';
 import { listMembers } from '../../../../runtime/rpc/admin/admin.js';
 import { isPortOpen } from '../../../../runtime/rpc/transport/port-probe.js';
 import { StartRefused } from '../../../../runtime/lifecycle/index.js';
 import { clusterNameOf } from '../../../../core/session/cluster-id.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { Log } from '../../../../runtime/telemetry/index.js';
+import { chooseCluster, isLaterRestore, type FoundCluster } from '../../core/cluster-choice.js';
 import type { Replica } from '../../core/replica.js';
-
-/** The id of a cluster, and the voters with which it formed. A node keeps both in identity.json. */
-export interface FoundCluster {
-  readonly clusterId: string;
-  readonly voters: readonly NodeId[];
-}
 
 /** The first `ConnectTimeout`. It is short, because the other hosts of a new cluster may not exist yet. */
 const QUERY_TIMEOUT_MS = 1_000;
@@ -56,18 +51,37 @@ export async function findCluster(
 
 /**
  * Returns whether the others in NODES have formed a cluster without this node, which happens if it first started with a
- * different NODES. A node without data may then join them, because its votes never counted there. Throws `StartRefused`
- * if their cluster has another name.
+ * different NODES, or before a restore. A node without data may then join them, because its votes never counted there.
+ * Throws `StartRefused` if their cluster has another name.
  */
 export async function haveOthersFormedCluster(
   config: NodeConfig,
   tlsIdentity: TlsIdentity | null,
-  { clusterId }: Pick<FoundCluster, 'clusterId'>,
+  own: FoundCluster,
 ): Promise<boolean> {
   const found = await askNodes(config, tlsIdentity, QUERY_TIMEOUT_MS);
-  if (found === null || found.clusterId === clusterId) return false;
+  if (found === null || found.clusterId === own.clusterId || isLaterRestore(own, found))
+    return false;
   checkClusterName(config, found.clusterId);
   return true;
+}
+
+/**
+ * Keeps asking the other nodes while this one runs without data. Resolves to true when one of them has a later restore,
+ * and to false when this node has data, or the signal is aborted.
+ */
+export async function waitForRestore(
+  config: NodeConfig,
+  tlsIdentity: TlsIdentity | null,
+  { raft, identity }: Replica,
+  signal: AbortSignal,
+): Promise<boolean> {
+  while (true) {
+    await sleep(RETRY_MS, undefined, { ref: false });
+    if (signal.aborted || raft.lastIndex > 0) return false;
+    const found = await askNodes(config, tlsIdentity, QUERY_TIMEOUT_MS);
+    if (found !== null && isLaterRestore(found, identity)) return true;
+  }
 }
 
 /**
@@ -77,11 +91,11 @@ export async function haveOthersFormedCluster(
  */
 export function refuseSingleNodeData(
   config: NodeConfig,
-  { raft, store, firstVoters }: Replica,
+  { raft, store, identity }: Replica,
   entries: readonly Entry[],
 ): void {
   const wasAlwaysAlone =
-    firstVoters.every((node) => node === config.nodeId) &&
+    identity.voters.every((node) => node === config.nodeId) &&
     store.highestMember === 0 &&
     entries.every(({ body }) => body.kind !== 'membership');
   if (!wasAlwaysAlone || raft.lastIndex === 0 || config.nodes.length === 1 || !config.clusterIsNew)
@@ -112,11 +126,8 @@ async function askNodes(
         });
       }),
     );
-    // The node with the longest log is assumed to be the most up to date.
-    const [newest] = answers
-      .filter((answer) => answer !== null && answer.lastIndex > 0)
-      .sort((a, b) => (b?.lastIndex ?? 0) - (a?.lastIndex ?? 0));
-    if (newest) return { clusterId: newest.clusterId, voters: newest.firstVoters.map(nodeId) };
+    const found = chooseCluster(answers.filter((answer) => answer !== null));
+    if (found !== null) return found;
     const areOpen = await Promise.all(timedOut.map((address) => isPortOpen(address)));
     if (!areOpen.includes(true)) break;
     timeout.record(timeout.ms);

@@ -130,6 +130,8 @@ export interface Identity {
      */
     readonly role: 'source' | 'founder' | 'joiner';
   };
+  /** The node's own address in NODES at its last start. It is absent until a node has started with this directory. */
+  readonly address?: string;
 }
 
 /** The data directory that wrote a file. Log files and the vote contain both ids, a snapshot only the cluster's. */

@@ -154,7 +154,7 @@ describe('destructive commands', () => {
   const commands = [
     ['deploy', '--artefact', 'x'],
     ['terminate-leader'],
-    ['restore', 's3://b/x.jsonl.gz', 'relevo-2'],
+    ['restore', 's3://b/x.jsonl.gz'],
     ['destroy'],
   ];
   for (const words of commands) {
@@ -180,25 +180,21 @@ describe('destructive commands', () => {
     assert.match(said, /bob is back after .*, with its volume and its name/);
   });
 
-  test('restore stops all hosts first, and starts nodes before proxies', async () => {
-    assert.equal(await run('restore', 's3://b/x.jsonl.gz', 'relevo-2', '--yes'), 0);
+  test('restore stops all nodes first, restores one, and lets the others join', async () => {
+    assert.equal(await run('restore', 's3://b/x.jsonl.gz', '--yes'), 0);
     const steps = amazon.ran.filter((line) => /systemctl|restore\.sh/.test(line));
-    const script = '/opt/relevo/current/instance/restore.sh s3://b/x.jsonl.gz relevo-2';
+    const script = '/opt/relevo/current/instance/restore.sh';
     expect(steps).toEqual([
-      'proxy-1: systemctl stop relevo-proxy',
       ...['ada', 'bob', 'cy'].map((name) => `${name}: systemctl stop relevo-node`),
-      ...['ada', 'bob', 'cy', 'proxy-1'].map((name) => `${name}: ${script}`),
+      `ada: ${script} s3://b/x.jsonl.gz`,
+      ...['bob', 'cy'].map((name) => `${name}: ${script} --join`),
       ...['ada', 'bob', 'cy'].map((name) => `${name}: systemctl start --no-block relevo-node`),
-      'proxy-1: systemctl start --no-block relevo-proxy',
     ]);
-    const [update = []] = amazon.of('update-stack');
-    assert.ok(update.includes('ParameterKey=ClusterName,ParameterValue=relevo-2'));
-    assert.ok(update.includes('ParameterKey=ArtefactKey,UsePreviousValue=true'));
   });
 
   test('restore refuses arguments with shell metacharacters', async () => {
-    await assert.rejects(run('restore', 's3://b/x; reboot', 'relevo-2', '--yes'), OperatorError);
-    await assert.rejects(run('restore', 's3://b/x.jsonl.gz', '$(reboot)', '--yes'), OperatorError);
+    await assert.rejects(run('restore', 's3://b/x; reboot', '--yes'), OperatorError);
+    await assert.rejects(run('restore', 's3://b/$(reboot).jsonl.gz', '--yes'), OperatorError);
     expect(amazon.calls).toEqual([]);
   });
 });

@@ -6,11 +6,11 @@ readonly NODE_PORT=6787 PROXY_PORT=2379
 readonly NODE_NAMES=(ada bob cy dee eve)
 
 # configure ROLE ADDRESSES OPTIONS...: writes $CONFIGURATION, and sets the variables of the options that apply only to
-# this run: CERTIFICATES, NEW_ARCHIVE_ENV, RESTORE and RESTORE_OPTIONS.
+# this run: CERTIFICATES, NEW_ARCHIVE_ENV, REPLACES_DATA, RESTORE and RESTORE_OPTIONS.
 # Reports all problems at once, and changes nothing if there is one.
 configure() {
   local role=$1 addresses='' tls='' joins='' name=$1 nodes='' node_id='' endpoints='' problems=()
-  local archive replaces=''
+  local moved='' archive
   archive=$(installed ARCHIVE)
   shift
   read_options "$@"
@@ -24,6 +24,9 @@ configure() {
   fi
   if [[ $role == proxy ]]; then endpoints=$(own_addresses | head -n 1):$PROXY_PORT; fi
   if [[ -n $joins && $role != follower ]]; then problems+=('--join is only for a follower'); fi
+  if [[ -n $moved && ! -e $DATA_ROOT/data/identity.json ]]; then
+    problems+=("--moved needs the data of a node in $DATA_ROOT/data")
+  fi
   if ((${#problems[@]} == 0)); then compare_with_installed; fi
   if ((${#problems[@]} == 0)) && [[ $tls == on ]]; then check_certificates; fi
   if ((${#problems[@]} > 0)); then
@@ -32,7 +35,7 @@ configure() {
   fi
   # A single node is its own majority. It forms a cluster at once, and a corrected list adds no members to that.
   if [[ -n $node_id && -z $joins && $nodes != *,* && ! -e $DATA_ROOT/data/identity.json ]]; then
-    say "WARNING: the list has one address, so $name forms a cluster alone. If you want more nodes, run: sudo bash install.sh remove --delete-data; then install with the addresses of all nodes"
+    say "WARNING: the list has one address, so $name forms a cluster alone. To add nodes and keep the data, use relevo member add. To start again without any data, run: sudo bash install.sh remove --delete-data; then install with the addresses of all nodes"
   fi
   write_configuration
 }
@@ -53,7 +56,8 @@ read_options() {
           problems+=("--certificates $CERTIFICATES: there is no client-ca.pem in it; give the directory that relevo certs made for this host")
         ;;
       --join) joins=yes ;;
-      --replace-data) replaces=yes ;;
+      --moved) moved=yes ;;
+      --replace-data) REPLACES_DATA=yes ;;
       --keep-revisions) RESTORE_OPTIONS+=("$1") ;;
       --archive | --archive-env | --restore | --at)
         if [[ -z ${2:-} || $2 == -* ]]; then
@@ -90,11 +94,7 @@ read_backup_option() {
       RESTORE=$2
       if [[ $2 != s3://* ]]; then RESTORE=$(readlink -e -- "$2") || problems+=("$1 $2: there is no such file or folder"); fi
       ;;
-    --at)
-      RESTORE_OPTIONS+=("$1" "$2")
-      # A time like 10m would be another moment on each host.
-      [[ $2 =~ ^[0-9]+$|^[0-9]{4}- ]] || problems+=("$1 $2: expected a revision, or a time such as 2026-01-31T12:00:00Z")
-      ;;
+    --at) RESTORE_OPTIONS+=("$1" "$2") ;;
   esac
 }
 
@@ -115,12 +115,15 @@ read_archive() {
 
 check_restore() {
   if [[ -z $RESTORE ]]; then
-    [[ -z $replaces${RESTORE_OPTIONS[*]} ]] || problems+=('--at, --keep-revisions and --replace-data need --restore')
+    [[ -z ${RESTORE_OPTIONS[*]} ]] || problems+=('--at and --keep-revisions need --restore')
+    [[ -z $REPLACES_DATA || -n $joins ]] || problems+=('--replace-data needs --restore or --join')
+    [[ -z $REPLACES_DATA || $addresses == *,* ]] || problems+=('--replace-data: the list has no other node from which this one could get the data')
   elif [[ $role == proxy || $role == client || -n $joins ]]; then
-    problems+=('--restore is only for the nodes of a new cluster, and not for a proxy, a client or --join')
-  elif [[ -e $DATA_ROOT/data/identity.json && -z $replaces ]]; then
+    problems+=('--restore is only for the first node of a new cluster, and not for a proxy, a client or --join')
+  elif [[ -e $DATA_ROOT/data/identity.json && -z $REPLACES_DATA ]]; then
     problems+=('this node has data. To keep it, leave out --restore. To replace it, stop all nodes, and add --replace-data')
-  elif [[ $(systemctl show --value --property=ActiveState relevo-node.service) =~ ^(de)?activ ]]; then
+  fi
+  if [[ -n $RESTORE$REPLACES_DATA && $(systemctl show --value --property=ActiveState relevo-node.service) =~ ^(de)?activ ]]; then
     problems+=('this node is running. Before a restore, run this on all nodes: sudo systemctl stop relevo-node')
   fi
 }
@@ -214,12 +217,14 @@ compare_with_installed() {
   elif [[ -n $old_role && ${old_role/leader/follower} != "${role/leader/follower}" ]]; then
     problems+=("this host is already a $old_role. To change that, first run: sudo bash install.sh remove")
   elif [[ -n $old_id && -n $node_id && $old_id != "$node_id" ]]; then
-    problems+=("this host has the data of node $old_id, but this list makes it node $node_id. Correct the list, or delete the data first: sudo bash install.sh remove --delete-data")
+    problems+=("this host has the data of node $old_id, but this list makes it node $node_id. Correct the list: write $old_id=ADDRESS for this host")
   fi
 }
 
 write_configuration() {
-  local state cluster_name
+  local state cluster_name moved_to
+  moved_to=$(installed MOVED_TO)
+  if [[ -n $moved ]]; then moved_to=$(tr , '\n' <<<"$nodes" | sed -n "s/^$node_id=//p"); fi
   state=$(installed STATE)
   # With --join, a node may have lost its data: it founds no cluster, and the others refuse it until "member replace".
   if [[ -n $joins && (${state:-new} == new || ! -e $DATA_ROOT/data/identity.json) ]]; then state=joining; fi
@@ -228,6 +233,6 @@ write_configuration() {
   : "${cluster_name:=$(installed CLUSTER_NAME)}"
   mkdir -p "$(dirname "$CONFIGURATION")"
   printf '%s\n' "ROLE=$role" "NAME=$name" "NODES=$nodes" "NODE_ID=$node_id" "ENDPOINTS=$endpoints" "TLS=$tls" \
-    "CLUSTER_NAME=${cluster_name:-relevo}" "ARCHIVE=$archive" "STATE=${state:-new}" |
+    "CLUSTER_NAME=${cluster_name:-relevo}" "MOVED_TO=$moved_to" "ARCHIVE=$archive" "STATE=${state:-new}" |
     grep -vx '[A-Z_]*=' | write_file "$CONFIGURATION" 0644
 }

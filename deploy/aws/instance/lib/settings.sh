@@ -5,7 +5,7 @@
 readonly SETTINGS=${RELEVO_SETTINGS:-/etc/relevo}
 
 # The settings that come from the configuration. All other lines of a .env belong to the user, and stay.
-readonly OWN_SETTINGS='NODES|CLUSTER_NAME|NODE_ID|NODE_NAME|CLUSTER_STATE|DATA_DIR|HOST|PROXY_NAME|PROXY_HOST|PROXY_ENDPOINTS|TLS_DIR|PLAINTEXT'
+readonly OWN_SETTINGS='NODES|CLUSTER_NAME|NODE_ID|NODE_NAME|MOVED_TO|CLUSTER_STATE|DATA_DIR|HOST|PROXY_NAME|PROXY_HOST|PROXY_ENDPOINTS|TLS_DIR|PLAINTEXT'
 readonly HEADING='# install.sh writes the first block. Add other settings at the end; /opt/relevo/current/.env.example explains them.'
 
 # This file exists while the service may still run with older settings, so an interrupted run does not lose the restart.
@@ -61,6 +61,7 @@ service_settings() {
   if is_node; then
     echo "NODE_ID=$NODE_ID"
     echo "NODE_NAME=$NAME"
+    if [[ -n $MOVED_TO ]]; then echo "MOVED_TO=$MOVED_TO"; fi
     echo "CLUSTER_STATE=${STATE/joining/existing}"
     echo "DATA_DIR=$DATA_ROOT/data"
     echo 'HOST=0.0.0.0'
@@ -142,12 +143,18 @@ check_proxies() {
 
 # A person installs one host after the other, so the first ones can't be ready. The hosts of a stack start together.
 wait_for_service() {
-  local unit port end refusal
+  local unit port end refusal patience=$((SECONDS + 10))
   unit=$(basename "$(unit_of_role)" .service)
   [[ -n $unit ]] || { check_proxies; return; }
   port=$(http_port)
   end=$((SECONDS + ${RELEVO_READY_SECONDS:-$(is_cloud && echo 300 || echo 30)}))
   until answers "$port" /livez; do
+    # A node that joins opens its ports only when another one has answered.
+    if ! is_cloud && ((SECONDS >= patience)) && [[ $(log_of "$unit" | tail -n 1) == *'looks for its cluster'* ]]; then
+      say "$NAME is running, and waits for a node that has data."
+      say "if one runs already, check the addresses ($NODES), and read: sudo journalctl -u $unit"
+      return
+    fi
     if ((SECONDS >= end)) || is_restarting "$unit"; then
       log_of "$unit" | tail -n 20 >&2
       fail 6 "$NAME did not start; the lines above are from: sudo journalctl -u $unit"

@@ -7,15 +7,17 @@ import type { FiveHosts } from './five-hosts.js';
 import { startS3Server } from './s3-server.js';
 import { Terminal } from './terminal.js';
 
-const INTERVAL = 'RELEVO_ARCHIVE_INTERVAL=2s';
-const MISSING_MS_MAX = 5_000;
-const LOAD_MS = 20_000;
+const INTERVAL_MS = 2_000;
+const INTERVAL = `RELEVO_ARCHIVE_INTERVAL=${INTERVAL_MS / 1_000}s`;
+/** The loss can also interrupt the upload of the interval before. */
+const MISSING_MS_MAX = INTERVAL_MS + 1_000;
+const LOAD_MS = 10_000;
 const VALUE_BYTES = 1_024;
 
-/** Writes load/0, load/1 and so on. After each acknowledgement, it prints the milliseconds since its start. */
-const WRITER = `/opt/relevo/node --input-type=module -e '
+/** Writes PREFIX0, PREFIX1 and so on. After each acknowledgement, it prints the milliseconds since its start. */
+const writerOf = (prefix: string): string => `/opt/relevo/node --input-type=module -e '
 for (let n = 0; ; n++) {
-  const body = JSON.stringify({ key: btoa("load/" + n), value: btoa(String(n).padEnd(${VALUE_BYTES}, "x")) });
+  const body = JSON.stringify({ key: btoa("${prefix}" + n), value: btoa(String(n).padEnd(${VALUE_BYTES}, "x")) });
   const response = await fetch("http://172.31.0.14:2379/v3/kv/put", { method: "POST", body });
   const text = await response.text();
   if (!response.ok) throw new Error(text);
@@ -44,15 +46,13 @@ async function writeAndArchive(world: FiveHosts, verify: string, login = ''): Pr
   await typed(world, verify);
 }
 
-/** A restored cluster needs another location. */
-const inNewLocation = (lines: string): string => lines.replaceAll('$ARCHIVE', '$&-2');
-
+/** The life that was written last comes last. */
 const newestOf = (verified: string): string | undefined =>
-  /newest revision (\d+)/.exec(verified)?.[1];
+  [...verified.matchAll(/newest revision (\d+)/g)].at(-1)?.[1];
 
 /** Destroys all hosts while a client writes. Returns the time of each acknowledgement, in ms. */
-async function destroyUnderLoad(world: FiveHosts): Promise<number[]> {
-  const writer = new Terminal(world.host('client'), WRITER);
+async function destroyUnderLoad(world: FiveHosts, prefix: string): Promise<number[]> {
+  const writer = new Terminal(world.host('client'), writerOf(prefix));
   const times = () => (writer.text.match(/^\d+(?=\n)/gm) ?? []).map(Number);
   await writer.shows(/^\d+\n/m);
   await until('the load', 60_000, () => (times().at(-1) ?? 0) > LOAD_MS || undefined);
@@ -72,10 +72,36 @@ async function waitUntilHealthy(world: FiveHosts): Promise<void> {
   });
 }
 
+/** Checks that the keys of a writer have no gap and the right values. Returns their number. */
+async function countWritten(world: FiveHosts, prefix: string): Promise<number> {
+  const lines = (await world.host('client').must(`relevo ls ${prefix} -o ndjson`)).split('\n');
+  const pairs = lines.map((line) => JSON.parse(line) as { key: string; value: string });
+  const values = new Map(pairs.map(({ key, value }) => [key, value]));
+  for (let n = 0; n < values.size; n++)
+    assert.equal(values.get(`${prefix}${n}`), String(n).padEnd(VALUE_BYTES, 'x'));
+  return values.size;
+}
+
+/** Restores on new hosts. If the archive has several `lives`, it chooses the last from the list in the refusal. */
+async function restoreOnNewHosts(world: FiveHosts, lives: number): Promise<void> {
+  await world.launchAnew();
+  await typed(world, world.page.take('copy'));
+  const restore = world.runbooks.take('restore-first-host');
+  if (lives === 1) await typed(world, restore);
+  else {
+    const refusal = await typed(world, `${restore.trim()} || true`);
+    const listed = [...refusal.matchAll(/(s3:\S+\/life-\S+) +ends at/g)].map(([, life]) => life);
+    assert.equal(listed.length, lives, refusal);
+    await typed(world, restore.replace('$ARCHIVE', listed.at(-1) ?? ''));
+  }
+  await typed(world, world.runbooks.take('restore-other-hosts'));
+  await waitUntilHealthy(world);
+}
+
 export const allLost: Step<FiveHosts> = {
   name: 'all-lost',
   shows:
-    'under load, all hosts and disks are destroyed; new ones restore from S3, and lack at most the last 5 s',
+    'under load, all hosts and disks are destroyed twice; new ones restore from S3, and lack only the last interval',
   isLong: true,
   async run(world) {
     await world.launchAnew();
@@ -86,24 +112,25 @@ export const allLost: Step<FiveHosts> = {
     const verify = world.runbooks.take('verify-archive');
     await typed(world, world.runbooks.take('start-archive'));
     await writeAndArchive(world, verify);
-    const times = await destroyUnderLoad(world);
-
-    await world.launchAnew();
-    await typed(world, world.page.take('copy'));
-    const begun = performance.now();
-    await typed(world, world.runbooks.take('restore-new-hosts'));
-    const seconds = ((performance.now() - begun) / 1000).toFixed(0);
-    await waitUntilHealthy(world);
-    const lines = (await world.host('client').must('relevo ls load/ -o ndjson')).split('\n');
-    const pairs = lines.map((line) => JSON.parse(line) as { key: string; value: string });
-    const values = new Map(pairs.map(({ key, value }) => [key, value]));
-    for (let n = 0; n < values.size; n++)
-      assert.equal(values.get(`load/${n}`), String(n).padEnd(VALUE_BYTES, 'x'));
-    const missing = times.slice(values.size);
-    const missingMs = (missing.at(-1) ?? 0) - (missing[0] ?? 0);
-    assert.ok(missingMs <= MISSING_MS_MAX, `the last ${missingMs} ms are missing`);
-    await writeAndArchive(world, inNewLocation(verify));
-    return `${values.size} of ${times.length} writes are back after ${seconds} s; the last ${missingMs} ms are missing; a new archive begins`;
+    const counts = new Map<string, number>();
+    const results: string[] = [];
+    for (const life of [1, 2]) {
+      const prefix = `life${life}/`;
+      const times = await destroyUnderLoad(world, prefix);
+      await restoreOnNewHosts(world, life);
+      for (const [earlier, count] of counts)
+        assert.equal(await countWritten(world, earlier), count);
+      const count = await countWritten(world, prefix);
+      counts.set(prefix, count);
+      const missing = times.slice(count);
+      const missingMs = (missing.at(-1) ?? 0) - (missing[0] ?? 0);
+      assert.ok(missingMs <= MISSING_MS_MAX, `the last ${missingMs} ms are missing`);
+      results.push(
+        `${count} of ${times.length} writes are back, and the last ${missingMs} ms are missing`,
+      );
+      await writeAndArchive(world, verify);
+    }
+    return results.join('; then ');
   },
 };
 
@@ -130,13 +157,17 @@ export const restoreInPlace: Step<FiveHosts> = {
     await typed(world, world.runbooks.take('save-backup').replace('relevo backup', `$& ${login}`));
     await typed(world, `ssh client relevo set state wrong ${login}`);
     const text = await typed(world, withTls(world.runbooks.take('restore-same-hosts')));
-    assert.match(text, /created for ada[^]*created for bob[^]*created for cy/);
+    assert.match(text, /created for ada/);
     await typed(world, world.page.take('install-tls'));
     await waitUntilHealthy(world);
     assert.equal(await world.host('client').must(`relevo get state ${login}`), 'archived');
     assert.equal((await world.host('client').run('relevo get state')).status, 2);
-    await typed(world, inNewLocation(inFolder(world.runbooks.take('start-archive'))));
-    await writeAndArchive(world, inNewLocation(verify), login);
-    return 'the keys and the users are back, and a new archive begins';
+    await writeAndArchive(world, verify, login);
+    const environment = '/proc/$(systemctl show -P MainPID relevo-archive)/environ';
+    for (const look of ['ls /mnt/archive', `cat ${environment}`]) {
+      const { output } = await world.host('proxy').run(`runuser -u relevo -- ${look}`);
+      assert.match(output, /Permission denied/);
+    }
+    return "the keys and the users are back; the archive continues, and the proxy's user cannot read it";
   },
 };

@@ -44,6 +44,7 @@ class Desk {
       environment,
       directory,
       userDirectory: stood,
+      planDirectory: '/nowhere',
       connect,
       openStatus,
       stdout: shown,

@@ -135,3 +135,21 @@ test.each(Array.from({ length: sized(10) }, (_, at) => at + 1))(
     checks.expectJoined(node(0), world.nodes);
   },
 );
+
+test('a lease does not expire while a slow node receives the data', () => {
+  const { world, node, backup, stopAll } = setUp(4, 3);
+  stopAll();
+  world.restore(
+    node(0),
+    backup.map((line) => line.replace('"ttl":600', '"ttl":2')),
+  );
+  world.pass(STEP_MS);
+  node(0).freeze();
+  world.join(node(1));
+  world.pass(STEP_MS);
+  node(0).resume();
+  while (node(0).replica?.raft.role !== 'leader') world.run(world.now + 0.1);
+  node(1).disk.stall(STEP_MS);
+  while (node(0).replica?.store.epochs.origin === 0) world.pass(1);
+  expect(node(0).replica?.store.leases()).toMatchObject([{ ttl: 2 }]);
+});

@@ -55,7 +55,6 @@ export class Lab {
     this.deployment = new Deployment(templates, {
       ArtefactKey: artefact.key,
       ArtefactSha256: artefact.sha256,
-      ClusterName: 'relevo',
       Tls: 'on',
     });
     this.network = new Network(names.group, this.deployment.addresses, this.deployment.ingress);

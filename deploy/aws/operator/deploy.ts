@@ -3,13 +3,7 @@
  * and then deploys the hosts' stack. The user can run it again after a failure.
  */
 import { estimateCost, HOURS_A_MONTH, PRICES, sumHourlyCost } from '../lib/cost.js';
-import {
-  clusterStackName,
-  dataStackName,
-  imageParameterName,
-  restoredNamePath,
-  ZONES,
-} from '../lib/plan.js';
+import { clusterStackName, dataStackName, imageParameterName, ZONES } from '../lib/plan.js';
 import type { ExistingNetwork, Plan } from '../lib/plan.js';
 import type { Templates } from '../lib/resources.js';
 import { synthesizeTemplates } from '../lib/synthesis.js';
@@ -181,17 +175,11 @@ async function deployHosts(
   given: Readonly<Record<string, string>>,
 ): Promise<void> {
   const { cluster, instanceType, instanceProfile, profile } = plan;
-  const { Parameter: restored } = await queryAws<{ Parameter: { Value: string } }>(
-    io,
-    ['ssm', 'get-parameter', '--name', restoredNamePath(plan)],
-    'ParameterNotFound',
-  );
   const parameters = {
     ...given,
     InstanceType: instanceType,
     ImageId: imageParameterName(instanceType || profile.node.type),
     InstanceProfile: instanceProfile,
-    ...(restored !== undefined && { ClusterName: restored.Value }),
   };
   io.print('deploying the hosts; this takes about five minutes');
   try {

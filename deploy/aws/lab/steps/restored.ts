@@ -2,8 +2,6 @@ import assert from 'node:assert/strict';
 import type { Lab } from '../lab.js';
 import type { Step } from './step.js';
 
-const NEW_NAME = 'relevo-2';
-
 /** Compares only keys and values, because a restored cluster has other revisions. */
 const contents = (lab: Lab): Promise<string> =>
   lab.client.must('relevo --output raw ls | sha256sum; relevo ls --count');
@@ -18,14 +16,14 @@ async function answeredYes(lab: Lab, line: string, env: Record<string, string>):
 
 export const restored: Step = {
   name: 'restored',
-  shows: 'a backup replaces the data on all nodes; all nodes then have equal data',
+  shows: 'one node restores a backup, and the others join it; all nodes then have equal data',
   isLong: true,
   async run(lab) {
     await lab.client.must('relevo set before-backup there');
     const saved = await contents(lab);
     const said = await lab.operator(lab.runbooks.take('backup'));
     const backup = /s3:\/\/\S+\.jsonl\.gz/.exec(said)?.[0] ?? '';
-    const env = { BACKUP: backup, NEW_NAME };
+    const env = { BACKUP: backup };
     // `head` closes the pipe early. That is not a failure.
     const look = `set +o pipefail\n${lab.runbooks.take('look-into-backup')}`;
     assert.match(await lab.operator(look, env), /^\{/);
@@ -43,6 +41,6 @@ export const restored: Step = {
     const name = await lab.client.must('relevo --output json cluster');
     assert.ok(name.includes('"connected": true'));
     const keys = saved.split('\n').at(-1) ?? '';
-    return `${keys} keys equal under ${NEW_NAME}; ${files} data files equal on all nodes`;
+    return `${keys} keys equal; ${files} data files equal on all nodes`;
   },
 };

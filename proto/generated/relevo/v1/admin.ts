@@ -28,8 +28,15 @@ export const protobufFileName = 'relevo/v1/admin.proto';
 export interface ArchiveReport {
   /** False if the archiver has failed, or is behind the cluster. */
   isCurrent: boolean;
-  /** The archive lacks revisions between two of its series. */
+  /** The archive lacks revisions that it should still have: files were lost, or the cluster compacted them too soon. */
   hasGap: boolean;
+  /** The newest state cannot be restored until the archiver has written a new base. */
+  isDamaged: boolean;
+  /** The clocks of the archiver and the proxy disagree, so new revisions get no times. */
+  clocksDiffer: boolean;
+  /** With `is_current`: the last revision and the last time (ms since 1970) that a restore accepts. 0: unknown. */
+  revision: number;
+  timeMs: number;
 }
 
 export interface ArchiveReportResponse {}
@@ -37,9 +44,13 @@ export interface ArchiveReportResponse {}
 export interface ArchiveStatus {
   /** The time since the last report with `is_current`, or else since the first report. */
   ageMs: number;
-  /** These two are as in the last report. */
+  /** The others are as in the last report. */
   isCurrent: boolean;
   hasGap: boolean;
+  isDamaged: boolean;
+  clocksDiffer: boolean;
+  revision: number;
+  timeMs: number;
 }
 
 export interface ClusterRequest {}
@@ -114,6 +125,10 @@ export interface MemberList {
   firstVoters: number[];
   /** An id that no member of this cluster has had. */
   nextId: number;
+  /** If a restore has made the cluster: its time, in ms since 1970. An empty node joins the latest restore. */
+  restoredAtMs?: number | undefined;
+  /** The answering node is the restored one, and knows of no commit since then. It needs the votes of empty nodes. */
+  needsFounders?: boolean | undefined;
 }
 
 export interface HashKeysRequest {
@@ -139,7 +154,14 @@ export interface HashKeysResponse {
 }
 
 function createBaseArchiveReport(): ArchiveReport {
-  return { isCurrent: false, hasGap: false };
+  return {
+    isCurrent: false,
+    hasGap: false,
+    isDamaged: false,
+    clocksDiffer: false,
+    revision: 0,
+    timeMs: 0,
+  };
 }
 
 export const ArchiveReport: MessageFns<ArchiveReport> = {
@@ -149,6 +171,18 @@ export const ArchiveReport: MessageFns<ArchiveReport> = {
     }
     if (message.hasGap !== false) {
       writer.uint32(16).bool(message.hasGap);
+    }
+    if (message.isDamaged !== false) {
+      writer.uint32(24).bool(message.isDamaged);
+    }
+    if (message.clocksDiffer !== false) {
+      writer.uint32(32).bool(message.clocksDiffer);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(40).uint64(message.revision);
+    }
+    if (message.timeMs !== 0) {
+      writer.uint32(48).uint64(message.timeMs);
     }
     return writer;
   },
@@ -180,6 +214,38 @@ export const ArchiveReport: MessageFns<ArchiveReport> = {
             }
 
             message.hasGap = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.isDamaged = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.clocksDiffer = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.revision = longToNumber(reader.uint64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.timeMs = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -231,7 +297,15 @@ export const ArchiveReportResponse: MessageFns<ArchiveReportResponse> = {
 };
 
 function createBaseArchiveStatus(): ArchiveStatus {
-  return { ageMs: 0, isCurrent: false, hasGap: false };
+  return {
+    ageMs: 0,
+    isCurrent: false,
+    hasGap: false,
+    isDamaged: false,
+    clocksDiffer: false,
+    revision: 0,
+    timeMs: 0,
+  };
 }
 
 export const ArchiveStatus: MessageFns<ArchiveStatus> = {
@@ -244,6 +318,18 @@ export const ArchiveStatus: MessageFns<ArchiveStatus> = {
     }
     if (message.hasGap !== false) {
       writer.uint32(24).bool(message.hasGap);
+    }
+    if (message.isDamaged !== false) {
+      writer.uint32(32).bool(message.isDamaged);
+    }
+    if (message.clocksDiffer !== false) {
+      writer.uint32(40).bool(message.clocksDiffer);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(48).uint64(message.revision);
+    }
+    if (message.timeMs !== 0) {
+      writer.uint32(56).uint64(message.timeMs);
     }
     return writer;
   },
@@ -283,6 +369,38 @@ export const ArchiveStatus: MessageFns<ArchiveStatus> = {
             }
 
             message.hasGap = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.isDamaged = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.clocksDiffer = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.revision = longToNumber(reader.uint64());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.timeMs = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -747,7 +865,15 @@ export const Member: MessageFns<Member> = {
 };
 
 function createBaseMemberList(): MemberList {
-  return { clusterId: '', members: [], lastIndex: 0, firstVoters: [], nextId: 0 };
+  return {
+    clusterId: '',
+    members: [],
+    lastIndex: 0,
+    firstVoters: [],
+    nextId: 0,
+    restoredAtMs: undefined,
+    needsFounders: undefined,
+  };
 }
 
 export const MemberList: MessageFns<MemberList> = {
@@ -770,6 +896,12 @@ export const MemberList: MessageFns<MemberList> = {
     }
     if (message.nextId !== 0) {
       writer.uint32(48).uint32(message.nextId);
+    }
+    if (message.restoredAtMs !== undefined) {
+      writer.uint32(56).uint64(message.restoredAtMs);
+    }
+    if (message.needsFounders !== undefined) {
+      writer.uint32(64).bool(message.needsFounders);
     }
     return writer;
   },
@@ -835,6 +967,22 @@ export const MemberList: MessageFns<MemberList> = {
             }
 
             message.nextId = reader.uint32();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.restoredAtMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.needsFounders = reader.bool();
             continue;
           }
         }

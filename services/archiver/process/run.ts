@@ -19,7 +19,7 @@ import { createStorePort, ScratchFile } from './store-port.js';
 const REPORT_TIMEOUT_MS = 5_000;
 const DAY_MS = 86_400_000;
 
-/** Runs until the signal of the invocation aborts, and then saves. Throws a `ConfigError` for an invalid location. */
+/** Runs until the signal of the invocation aborts, and then saves. Throws `InvalidLocation`. */
 export async function runArchiver(invocation: Invocation, location: string): Promise<Outcome> {
   const { settings, signal, print } = invocation;
   const ends = { cluster: new AbortController(), store: new AbortController() };

@@ -20,11 +20,6 @@ export class Folder implements Target {
     return this.#list('');
   }
 
-  sizeOf(name: string): Promise<number | null> {
-    const stats = statSync(join(this.#root, name), { throwIfNoEntry: false });
-    return Promise.resolve(stats?.size ?? null);
-  }
-
   async *read(name: string): AsyncGenerator<Uint8Array> {
     try {
       yield* createReadStream(join(this.#root, name), { signal: this.#signal });

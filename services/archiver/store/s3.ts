@@ -59,10 +59,6 @@ export class Bucket implements Target {
     }
   }
 
-  sizeOf(name: string): Promise<number | null> {
-    return this.#retry((s3) => this.#sizeOf(s3, name));
-  }
-
   /** An interrupted download continues at the next byte of the same object. */
   async *read(name: string): AsyncGenerator<Uint8Array> {
     let retries = new Retries();
@@ -152,16 +148,12 @@ export class Bucket implements Target {
 
   /** Returns false if the object exists. Some servers ignore If-None-Match, so each attempt looks first. */
   #writeIfAbsent(name: string, write: (s3: S3) => Promise<object>): Promise<boolean> {
-    return this.#retry(
-      async (s3) =>
-        (await this.#sizeOf(s3, name)) === null &&
-        (await write(s3).catch(nullIf(PRECONDITION_FAILED))) !== null,
-    );
-  }
-
-  async #sizeOf(s3: S3, name: string): Promise<number | null> {
-    const head = await s3.headObject(this.#objectOf(name), this.#options).catch(nullIf(NOT_FOUND));
-    return head && (head.ContentLength ?? 0);
+    return this.#retry(async (s3) => {
+      const existing = await s3
+        .headObject(this.#objectOf(name), this.#options)
+        .catch(nullIf(NOT_FOUND));
+      return existing === null && (await write(s3).catch(nullIf(PRECONDITION_FAILED))) !== null;
+    });
   }
 
   #objectOf(name: string): { Bucket: string; Key: string } {

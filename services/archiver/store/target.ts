@@ -19,8 +19,6 @@ export interface Upload {
 export interface Target {
   /** Returns the files of the location and of its direct folders, in any order. */
   list(): Promise<StoredFile[]>;
-  /** Returns the size in bytes, or null if the file does not exist. */
-  sizeOf(name: string): Promise<number | null>;
   /** Throws `FileMissing` if the file does not exist. */
   read(name: string): AsyncIterable<Uint8Array>;
   /**

@@ -1,5 +1,4 @@
 /** Lets a command read an archive with the code of services/archiver. */
-import { setMaxListeners } from 'node:events';
 import { statSync } from 'node:fs';
 import { WriteFailed } from '../../../../runtime/lifecycle/atomic-file.js';
 import { Archive, Refusal } from '../../../archiver/core/archive.js';
@@ -27,7 +26,6 @@ export async function readArchive<Result>(
 ): Promise<Result> {
   const finished = new AbortController();
   const signal = AbortSignal.any([invocation.signal, finished.signal]);
-  setMaxListeners(Infinity, signal);
   const ports = { store: createStorePort(openTarget(location, signal)) };
   try {
     return await drive(read(new Archive(location, createSha256)), (call) => dispatch(ports, call));

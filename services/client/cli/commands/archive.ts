@@ -46,9 +46,9 @@ undo --prefix app/ --since 2h --archive LOCATION
 After a restore or a wipe, a cluster begins a new life, in a new folder
 LOCATION/life-ID. To read one of several lives, give that folder as LOCATION.
 
-LOCATION is a folder, or s3://BUCKET/PATH. For S3, set AWS_REGION, and without
-an IAM role AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. AWS_ENDPOINT_URL names
-another server than Amazon's.`,
+LOCATION is a folder, or s3://BUCKET/PATH. Credentials for S3 come from
+AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, from ~/.aws (AWS_PROFILE), or from
+an IAM role. AWS_ENDPOINT_URL names another server than Amazon's.`,
   },
 );
 

@@ -24,5 +24,7 @@ test('no command writes a file or a stream by itself', () => {
     // It carries out the operations of the storage, which has its own rules.
     'services/client/cli/files/disk-operations.ts',
     'services/client/cli/output/standard-stream.ts',
+    // It appends to a list of progress, whose reader accepts missing and cut lines.
+    'services/client/cli/undo/saved-plan.ts',
   ]);
 });

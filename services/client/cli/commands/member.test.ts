@@ -242,3 +242,8 @@ test.each([
   expect({ exit, asked }).toEqual({ exit: 2, asked: [] });
   expect(err).toMatch(text);
 });
+
+test('an empty name does not select a member that has no name yet', async () => {
+  members.push(member(4, '', { learner: true }));
+  expect([(await world.run('member', 'remove', '')).exit, asked]).toEqual([2, []]);
+});

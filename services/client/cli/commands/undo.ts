@@ -81,6 +81,8 @@ export const undo: Command<[string?], UndoOptions> = {
     }
     if (mistake !== null) return undoMistake(invocation, scope ?? ALL_KEYS, mistake, options);
     const choices = await offerChoices(invocation, scope ?? ALL_KEYS);
+    if (choices.length === 0 && key !== undefined && /^\d+$/.test(key))
+      invocation.print.note(`If you mean a revision: ${formatUndo(invocation, ['--rev', key])}`);
     if (choices.length === 0) return ExitCode.negative;
     if (options.yes)
       throw new UsageError('nothing was changed; add --yes to one of these commands');

@@ -1,6 +1,7 @@
 import { evaluateHealth, unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
 import { parseNodeList } from '../../../../runtime/config/index.js';
 import { checkHealth, currentNodes } from './cluster.js';
+import { checkHistory } from './history.js';
 
 const MIB = 1024 * 1024;
 
@@ -25,6 +26,22 @@ test('the doctor warns when the data has 80 % of its limit, and reports refused 
     seen: '101 of 100 MiB (101 %); writes that add data are refused',
   });
 });
+
+test.each([
+  [30, 40, 'warn'],
+  [2_000, 40, 'ok'],
+  [30, 1, 'ok'],
+  [1, 1, 'warn'],
+])(
+  'a history of %d minutes that takes %d of 100 bytes is graded %s',
+  (minutes, historyBytes, grade) => {
+    const sizes = { historyBytes, dataBytes: historyBytes, dataLimitBytes: 100 };
+    const state = { ...unknownNodeState(1, 'ada'), ...sizes, historyStartMs: 0 };
+    const node = { state, address: '', connected: true, silentMs: 0, reads: 0, writes: 0 };
+    const view = { clusterId: 'c', servedBy: 'ada', queued: 0, clockMs: minutes * 60_000 };
+    expect(checkHistory({ ...view, ...evaluateHealth([node]) })).toMatchObject([{ grade }]);
+  },
+);
 
 test('nothing is said of the data if no node reports a limit', () => {
   expect(dataFinding(MIB, 0)).toBeUndefined();

@@ -84,7 +84,7 @@ async function* refuseEmpty(invocation: Invocation, scope: Scope, state: State):
   }
   if (isEmpty) {
     throw new PreconditionFailed(
-      `no such key existed at that moment, so this could only delete keys. To choose a revision: ${formatUndo(invocation, [], scope)}`,
+      `no such key existed at that moment, so this could only delete keys.${'key' in scope ? ' A prefix needs --prefix.' : ''} To choose a revision: ${formatUndo(invocation, [], scope)}`,
     );
   }
 }

@@ -109,8 +109,18 @@ const ALLOWED = [
     'A proxy reaches nodes over the network only, so that it can run on a host of its own.',
   ],
   [
+    'services/archiver/core',
+    ['core'],
+    'What the archiver saves, deletes and restores is decided without I/O.',
+  ],
+  [
+    'services/archiver',
+    ['core', 'runtime', 'services/client', 'services/client/cli', MESSAGES],
+    'The archiver is a client of the cluster, with the settings and connections of the command.',
+  ],
+  [
     'services/client/cli',
-    ['core', 'runtime', 'services/client', MESSAGES],
+    ['core', 'runtime', 'services/client', 'services/archiver', MESSAGES],
     'The command uses the client library as any other program does.',
   ],
   [
@@ -199,6 +209,16 @@ module.exports = {
       severity: 'error',
       from: { path: '^services/client/library/', pathNot: TEST },
       to: { path: '^runtime/rpc/http2/', reachable: true },
+    },
+    {
+      name: 'aws-sdk-only-on-demand',
+      comment: 'Only a request to S3 loads the AWS SDK (docs/decisions/aws-sdk.md).',
+      severity: 'error',
+      from: { pathNot: `/store/s3-client[.]ts$|${TEST}` },
+      to: {
+        path: 'node_modules/@aws-sdk/|/store/s3-client[.]ts$',
+        dependencyTypesNot: ['type-only', 'dynamic-import'],
+      },
     },
     {
       name: 'dashboard-server-through-its-entry',

@@ -34,7 +34,7 @@ const linesOf = (...path: string[]): string[] =>
   readFileSync(join(...path), 'utf8')
     .trimEnd()
     .split('\n');
-const withoutComments = (text: string): string => text.replace(/^#.*\n/gm, '');
+const withoutComments = (text: string): string => text.replace(/^# with a lease: |^#.*\n/gm, '');
 
 /** What a restore keeps of a state: keys with their revisions and leases, users and roles. */
 const contentsOf = (lines: readonly string[]): string[] =>
@@ -167,6 +167,7 @@ describe.each(RELEASES)('the files of release $release', ({ release, sha256, sta
 
   test.each(['export.txt', 'node/keys.txt'])('import reads %s', async (file) => {
     expect(await world.run('import', join(folder, file), '--yes')).toMatchObject({ exit: 0 });
-    expect(withoutComments((await world.run('export')).out)).toBe(exported);
+    const lines = readFileSync(join(folder, file), 'utf8').replace(/^#.*\n/gm, '');
+    expect(withoutComments((await world.run('export')).out)).toBe(lines);
   });
 });

@@ -65,6 +65,12 @@ function chooseLife(archive: Archive, lives: readonly Life[], own: string | null
   const owned = lives.filter(({ folder }) => folder.split('.')[0] === own);
   const [life, other] = owned.length === 1 ? owned : lives;
   if (life === undefined) throw new Refusal(`${archive.location} has no files of an archive`);
+  // An undo from the wrong archive would write the values of another cluster.
+  if (other === undefined && own !== null && owned.length === 0 && life.folder !== '') {
+    throw new Refusal(
+      `${archive.location} is the archive of another cluster, or of an earlier life. To use it anyway, give ${archive.locationOf(life.folder)}`,
+    );
+  }
   if (other === undefined) return life;
   const lines = lives.map(({ folder, newest }) => {
     const end = newest ? `ends at revision ${describe(newest.end)}` : 'has no readable file';

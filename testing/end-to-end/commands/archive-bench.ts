@@ -66,7 +66,8 @@ export class ArchiveBench {
   /** The word ARCHIVE stands for the folder. */
   run(line: string, ...more: string[]): Promise<Ran> {
     const words = line.split(' ').map((word) => (word === 'ARCHIVE' ? this.folder : word));
-    return this.#createWorld().run(...words, ...more);
+    const world = this.#createWorld();
+    return world.run(...words, ...more).finally(() => world.close());
   }
 
   /** Restores a data directory, and returns the lines of its state. Rejects with the message of the command. */

@@ -107,6 +107,18 @@ onBothBackends((clients) => {
     expect((await client.get('app/late'))?.text).toBe('good');
   });
 
+  test('undo reads the archive of another cluster only if its life is named', async () => {
+    await bench.untilArchived(await client.delete('app/m'));
+    await bench.stop();
+    const { life } = bench;
+    const other = life.replace(/.$/, (digit) => (digit === '1' ? '2' : '1'));
+    renameSync(life, other);
+    const line = `undo --rev ${(await client.getWithMeta('app/m')).revision} --yes --archive`;
+    expect((await bench.run(`${line} ARCHIVE`)).err).toContain(`anyway, give ${other}`);
+    renameSync(other, life);
+    expect((await bench.run(line, life)).out).toContain('wrote 1 key');
+  });
+
   test('a lost base is noticed, replaced, and reported as a gap', async () => {
     await write('a', '1');
     rmSync(join(bench.life, nameOf(1, 0)));

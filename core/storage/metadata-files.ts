@@ -16,6 +16,7 @@ export const encodeIdentity = (identity: Identity): Uint8Array =>
     name: identity.name,
     storeId: identity.storeId,
     voters: identity.voters,
+    ...(identity.restore && { restore: identity.restore }),
     askedToLead: identity.askedToLead,
     ...(identity.address !== undefined && { address: identity.address }),
   });
@@ -33,6 +34,8 @@ export function readIdentity(bytes: Uint8Array): Identity | null {
   if (!isValidText(storeId) || typeof askedToLead !== 'boolean') return null;
   if (!Array.isArray(voters) || !voters.every(isCount)) return null;
   if (address !== undefined && !isValidText(address)) return null;
+  const restore = value['restore'] === undefined ? undefined : readRestore(value['restore']);
+  if (restore === null) return null;
   const ids = { nodeId: nodeId(node), voters: voters.map(nodeId) };
   return {
     format,
@@ -41,8 +44,15 @@ export function readIdentity(bytes: Uint8Array): Identity | null {
     storeId,
     askedToLead,
     ...ids,
+    ...(restore && { restore }),
     ...(address !== undefined && { address }),
   };
+}
+
+function readRestore(value: unknown): Identity['restore'] | null {
+  const { atMs, role } = asObject(value);
+  const isRole = role === 'source' || role === 'founder' || role === 'joiner';
+  return isCount(atMs) && isRole ? { atMs, role } : null;
 }
 
 /** A vote with the ids of the directory that wrote it, so that recovery can refuse a file copied from another node. */

@@ -27,7 +27,6 @@ export class ClusterStack extends Stack {
   readonly #artefact: Artefact;
   readonly #account: AccountParameters;
   readonly #logs: LogGroup;
-  readonly #clusterName: string;
   readonly #tls: string;
 
   constructor(scope: Construct, id: string, plan: Plan, props: StackProps) {
@@ -51,14 +50,6 @@ export class ClusterStack extends Stack {
       ),
     };
     this.#account = new AccountParameters(this, plan);
-    this.#clusterName = this.#addParameter(
-      'ClusterName',
-      'The setting CLUSTER_NAME; it changes after a restore',
-      {
-        allowedPattern: '[a-z][a-z0-9-]{0,30}',
-        default: plan.cluster,
-      },
-    );
     this.#tls = this.#addParameter(
       'Tls',
       'on: connections between hosts use TLS, with certificates made by relevo-aws',
@@ -170,7 +161,6 @@ export class ClusterStack extends Stack {
         ...roleConfiguration,
         NAME: host.name,
         CLUSTER: this.#plan.cluster,
-        CLUSTER_NAME: this.#clusterName,
         TLS: this.#tls,
         ENDPOINTS: this.#plan.endpointsSetting,
         ZONE_ID: this.#dependencies.zoneId,

@@ -153,10 +153,6 @@ export const parameterPath = ({ cluster }: Pick<Plan, 'cluster'>, host: string):
 export const volumePath = (plan: Pick<Plan, 'cluster'>, node: string): string =>
   `${parameterPath(plan, node)}/volume`;
 
-/** Holds the setting CLUSTER_NAME after a restore. It belongs to the data, so it must outlive the hosts' stack. */
-export const restoredNamePath = ({ cluster }: Pick<Plan, 'cluster'>): string =>
-  `/relevo/${cluster}/cluster-name`;
-
 /** The names under which the data stack exports its resources to the hosts' stack. */
 export const exportName = ({ cluster }: Pick<Plan, 'cluster'>, part: string): string =>
   `${cluster}-data:${part}`;

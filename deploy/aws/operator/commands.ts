@@ -35,7 +35,7 @@ export const USAGE = `relevo-aws COMMAND [--cluster NAME] [--yes]
                       upgrades one host at a time, the leader last
   certs               renews certificates that expire soon, and sends them to the hosts
   backup              makes a backup now, in the bucket
-  restore URL NAME    replaces the data with a backup; the cluster gets a new name
+  restore URL         replaces the data with a backup
   new-volume NODE [--profile ...] [--nodes ...]
                       replaces a lost volume with an empty one: docs/runbooks/volume-lost.md
   destroy [--data]    deletes the hosts, and shows what remains and what it costs. --data: deletes
@@ -103,7 +103,7 @@ export async function runOperator(
   const { values, positionals } = parsed;
   const [command = '', ...args] = positionals;
   const { cluster, yes, artefact, role, email } = values;
-  const [first = '', second = ''] = args;
+  const [first = ''] = args;
   // Every command validates the plan, because the cluster's name becomes part of filters, where * would match other
   // clusters.
   const plan = parsePlan(values);
@@ -136,7 +136,7 @@ export async function runOperator(
       },
     },
     backup: { arity: 0, run: () => backup(io, cluster) },
-    restore: { arity: 2, run: () => restore(io, cluster, first, second, yes) },
+    restore: { arity: 1, run: () => restore(io, cluster, first, yes) },
     'new-volume': { arity: 1, run: () => replaceVolume(io, plan, first, yes) },
     destroy: {
       arity: 0,

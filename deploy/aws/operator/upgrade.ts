@@ -2,12 +2,11 @@
  * The maintenance commands of relevo-aws: `upgrade`, `backup` and `restore`. Scripts on the hosts (../instance/) do the work.
  * These commands run them on the right hosts in a safe order, and update the stack, so that future instances match.
  */
-import { restoredNamePath } from '../lib/plan.js';
 import { prepareArtefact, upload } from './artefact.js';
 import { findLeader, RELEVO, waitUntilHealthy } from './cluster.js';
 import { findCommandHost, isProxy, listRunningHosts, isNode, runOn } from './hosts.js';
 import { requireBucket, updateHostParameters } from './stack.js';
-import { confirm, OperatorError, putParameter } from './io.js';
+import { confirm, OperatorError } from './io.js';
 import type { OperatorIo } from './io.js';
 
 const SCRIPT_MS_MAX = 600_000;
@@ -66,35 +65,25 @@ export async function backup(io: OperatorIo, cluster: string): Promise<void> {
   io.print((await runOn(io, proxy, `${SCRIPTS}/backup.sh`, SCRIPT_MS_MAX)).trimEnd());
 }
 
-/** Stops all hosts, restores the backup on each node under a new cluster name, and starts all hosts. */
+/** Stops all nodes, restores the backup on one, and starts the others empty. The proxies keep running. */
 export async function restore(
   io: OperatorIo,
   cluster: string,
   url: string,
-  name: string,
   yes: boolean,
 ): Promise<void> {
-  if (!/^s3:\/\/\S+\.jsonl\.gz$/.test(url))
+  if (!/^s3:\/\/[\w./:=+-]+\.jsonl\.gz$/.test(url))
     throw new OperatorError(`${url}: expected s3://….jsonl.gz`);
-  if (!/^[a-z][a-z0-9-]{0,30}$/.test(name))
-    throw new OperatorError(
-      `${name} is not a valid cluster name; use lower-case letters, digits and dashes`,
-    );
-  const question = `Stop ${cluster}, and replace its data with ${url}, under the new name ${name}?`;
-  await confirm(io, question, yes);
-  const hosts = await listRunningHosts(io, cluster);
-  const nodes = hosts.filter(isNode);
-  const proxies = hosts.filter(isProxy);
-  for (const proxy of proxies) await runOn(io, proxy, 'systemctl stop relevo-proxy');
+  await confirm(io, `Stop ${cluster}, and replace its data with ${url}?`, yes);
+  const nodes = (await listRunningHosts(io, cluster)).filter(isNode);
+  if (nodes.length === 0) throw new OperatorError('no node is running, but a restore needs them');
   for (const node of nodes) await runOn(io, node, 'systemctl stop relevo-node');
-  for (const host of [...nodes, ...proxies]) {
-    const line = `${SCRIPTS}/restore.sh ${url} ${name}`;
-    io.print((await runOn(io, host, line, SCRIPT_MS_MAX)).trimEnd());
+  // The restore comes first, so that all nodes keep their data if it fails.
+  for (const node of nodes) {
+    const line = `${SCRIPTS}/restore.sh ${node === nodes[0] ? url : '--join'}`;
+    io.print((await runOn(io, node, line, SCRIPT_MS_MAX)).trimEnd());
   }
   for (const node of nodes) await runOn(io, node, 'systemctl start --no-block relevo-node');
-  for (const proxy of proxies) await runOn(io, proxy, 'systemctl start --no-block relevo-proxy');
-  await putParameter(io, restoredNamePath({ cluster }), name);
-  await updateHostParameters(io, cluster, { ClusterName: name });
   await waitUntilHealthy(io, cluster, nodes.length, HEALTHY_MS_MAX);
   io.print(`restored; the old data is still on each volume, in before-restore-…`);
 }

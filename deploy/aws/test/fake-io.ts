@@ -39,7 +39,6 @@ export class FakeIo implements OperatorIo, Fleet {
       account.deploy(name, template, {
         ArtefactKey: 'old',
         ArtefactSha256: 'old',
-        ClusterName: 'relevo',
       });
     const stack = Object.assign(account.stack(name), { status, isProtected: isData });
     if (status === 'ROLLBACK_COMPLETE') account.rollBack(stack);

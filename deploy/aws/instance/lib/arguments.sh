@@ -6,11 +6,11 @@ readonly NODE_PORT=6787 PROXY_PORT=2379
 readonly NODE_NAMES=(ada bob cy dee eve)
 
 # configure ROLE ADDRESSES OPTIONS...: writes $CONFIGURATION, and sets the variables of the options that apply only to
-# this run: CERTIFICATES, NEW_ARCHIVE_ENV, RESTORE and RESTORE_OPTIONS.
+# this run: CERTIFICATES, NEW_ARCHIVE_ENV, REPLACES_DATA, RESTORE and RESTORE_OPTIONS.
 # Reports all problems at once, and changes nothing if there is one.
 configure() {
   local role=$1 addresses='' tls='' joins='' name=$1 nodes='' node_id='' endpoints='' problems=()
-  local moved='' archive replaces=''
+  local moved='' archive
   archive=$(installed ARCHIVE)
   shift
   read_options "$@"
@@ -57,7 +57,7 @@ read_options() {
         ;;
       --join) joins=yes ;;
       --moved) moved=yes ;;
-      --replace-data) replaces=yes ;;
+      --replace-data) REPLACES_DATA=yes ;;
       --keep-revisions) RESTORE_OPTIONS+=("$1") ;;
       --archive | --archive-env | --restore | --at)
         if [[ -z ${2:-} || $2 == -* ]]; then
@@ -94,11 +94,7 @@ read_backup_option() {
       RESTORE=$2
       if [[ $2 != s3://* ]]; then RESTORE=$(readlink -e -- "$2") || problems+=("$1 $2: there is no such file or folder"); fi
       ;;
-    --at)
-      RESTORE_OPTIONS+=("$1" "$2")
-      # A time like 10m would be another moment on each host.
-      [[ $2 =~ ^[0-9]+$|^[0-9]{4}- ]] || problems+=("$1 $2: expected a revision, or a time such as 2026-01-31T12:00:00Z")
-      ;;
+    --at) RESTORE_OPTIONS+=("$1" "$2") ;;
   esac
 }
 
@@ -119,12 +115,15 @@ read_archive() {
 
 check_restore() {
   if [[ -z $RESTORE ]]; then
-    [[ -z $replaces${RESTORE_OPTIONS[*]} ]] || problems+=('--at, --keep-revisions and --replace-data need --restore')
+    [[ -z ${RESTORE_OPTIONS[*]} ]] || problems+=('--at and --keep-revisions need --restore')
+    [[ -z $REPLACES_DATA || -n $joins ]] || problems+=('--replace-data needs --restore or --join')
+    [[ -z $REPLACES_DATA || $addresses == *,* ]] || problems+=('--replace-data: the list has no other node from which this one could get the data')
   elif [[ $role == proxy || $role == client || -n $joins ]]; then
-    problems+=('--restore is only for the nodes of a new cluster, and not for a proxy, a client or --join')
-  elif [[ -e $DATA_ROOT/data/identity.json && -z $replaces ]]; then
+    problems+=('--restore is only for the first node of a new cluster, and not for a proxy, a client or --join')
+  elif [[ -e $DATA_ROOT/data/identity.json && -z $REPLACES_DATA ]]; then
     problems+=('this node has data. To keep it, leave out --restore. To replace it, stop all nodes, and add --replace-data')
-  elif [[ $(systemctl show --value --property=ActiveState relevo-node.service) =~ ^(de)?activ ]]; then
+  fi
+  if [[ -n $RESTORE$REPLACES_DATA && $(systemctl show --value --property=ActiveState relevo-node.service) =~ ^(de)?activ ]]; then
     problems+=('this node is running. Before a restore, run this on all nodes: sudo systemctl stop relevo-node')
   fi
 }

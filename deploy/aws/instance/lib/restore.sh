@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Gives a stopped node the data of a backup or an archive, for bootstrap.sh and restore.sh.
+# Gives a stopped node the data of a backup or an archive, or empties it to join a restored one, for bootstrap.sh and restore.sh.
 
 # replace_data SOURCE OPTIONS...: the arguments are those of relevo restore. The new data is written beside the old data,
 # which is moved aside only after that has succeeded. The body is a subshell, because of its trap and its directory.
@@ -15,15 +15,26 @@ replace_data() (
   cd "$SETTINGS/relevo-node" || exit
   output=$(TMPDIR=$work "$COMMAND" restore "$1" "$target" "${@:2}") ||
     fail 1 "the restore has failed; the data of this host is unchanged, and the node was not started"
-  sed "s|^$target:|$data:|; /^run the same command/d" <<<"$output"
+  sed "s|^$target:|$data:|; /^next: /d" <<<"$output"
   chown -hR relevo:relevo "$target"
   if [[ $target != "$data" ]]; then
-    if [[ -e $data ]]; then
-      old=$DATA_ROOT/before-restore-$(date -u +%Y%m%dT%H%M%SZ)
-      mv -T "$data" "$old"
-      say "the old data is now in $old"
-    fi
+    set_data_aside
     mv -T "$target" "$data"
   fi
   sync -f "$data"
 )
+
+# Leaves the node without data, and deletes nothing.
+set_data_aside() {
+  local data=$DATA_ROOT/data old
+  [[ -e $data ]] || return 0
+  old=$DATA_ROOT/before-restore-$(date -u +%Y%m%dT%H%M%SZ)
+  if mountpoint -q "$data"; then
+    mkdir -m 0700 "$old"
+    find "$data" -mindepth 1 -maxdepth 1 ! -name lost+found -exec mv -t "$old" {} +
+  else
+    mv -T "$data" "$old"
+  fi
+  sync -f "$old"
+  say "the old data is now in $old"
+}

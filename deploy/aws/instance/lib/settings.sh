@@ -143,12 +143,18 @@ check_proxies() {
 
 # A person installs one host after the other, so the first ones can't be ready. The hosts of a stack start together.
 wait_for_service() {
-  local unit port end refusal
+  local unit port end refusal patience=$((SECONDS + 10))
   unit=$(basename "$(unit_of_role)" .service)
   [[ -n $unit ]] || { check_proxies; return; }
   port=$(http_port)
   end=$((SECONDS + ${RELEVO_READY_SECONDS:-$(is_cloud && echo 300 || echo 30)}))
   until answers "$port" /livez; do
+    # A node that joins opens its ports only when another one has answered.
+    if ! is_cloud && ((SECONDS >= patience)) && [[ $(log_of "$unit" | tail -n 1) == *'looks for its cluster'* ]]; then
+      say "$NAME is running, and waits for a node that has data."
+      say "if one runs already, check the addresses ($NODES), and read: sudo journalctl -u $unit"
+      return
+    fi
     if ((SECONDS >= end)) || is_restarting "$unit"; then
       log_of "$unit" | tail -n 20 >&2
       fail 6 "$NAME did not start; the lines above are from: sudo journalctl -u $unit"

@@ -17,7 +17,7 @@ const ETCD = process.env['ETCD'] ?? 'etcd';
 export const ETCD_VERSION = EtcdCluster.installed(ETCD);
 
 export const ROOT = { name: 'root', password: 'secret' };
-export const ETCD_REPORTS_PROGRESS = hasOrderedProgress(ETCD_VERSION ?? '');
+const ETCD_REPORTS_PROGRESS = hasOrderedProgress(ETCD_VERSION ?? '');
 export const needsEtcd = needs('etcd', ETCD_VERSION !== null);
 
 interface Finished {

@@ -29,7 +29,7 @@ export async function planUndo(
   mistake: Mistake,
   archive?: string,
 ): Promise<Plan> {
-  const stateAt = (moment: Moment): State => readPast(invocation, scope, moment, archive);
+  const stateAt = (moment: Moment) => readPast(invocation, scope, moment, archive);
   const start = mistake.kind === 'revision' ? mistake.revision : mistake.since;
   const before = typeof start === 'number' ? start - 1 : start;
   try {
@@ -66,7 +66,7 @@ async function* readPast(
   scope: Scope,
   moment: Moment,
   archive: string | undefined,
-): State {
+): AsyncGenerator<Entry> {
   if (archive === undefined) {
     yield* readScope(invocation, scope, await resolveMoment(invocation, moment));
     return;
@@ -76,10 +76,14 @@ async function* readPast(
   yield* entries.filter(({ key }) => isInScope(scope, key));
 }
 
-async function* refuseEmpty(invocation: Invocation, scope: Scope, state: State): State {
+async function* refuseEmpty(
+  invocation: Invocation,
+  scope: Scope,
+  state: AsyncIterable<Entry>,
+): State {
   let isEmpty = true;
   for await (const entry of state) {
-    isEmpty &&= hasLease(entry);
+    if (!hasLease(entry)) isEmpty = false;
     yield entry;
   }
   if (isEmpty) {

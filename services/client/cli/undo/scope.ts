@@ -44,7 +44,10 @@ export async function* readScope(
   scope: Scope,
   revision = 0,
 ): AsyncGenerator<Pair> {
-  if ('prefix' in scope) return yield* readPairs(invocation, scope, revision);
+  if ('prefix' in scope) {
+    yield* readPairs(invocation, scope, revision);
+    return;
+  }
   // The right to read one key does not include a range that has only this key.
   const client = await invocation.client();
   const pair = await client.get(scope.key, { ...invocation.callOptions(), revision });

@@ -26,7 +26,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 . "$here/lib/archive.sh"
 
 release=$(cd "$here/.." && pwd -P)
-CERTIFICATES='' NEW_ARCHIVE_ENV='' RESTORE='' RESTORE_OPTIONS=()
+CERTIFICATES='' NEW_ARCHIVE_ENV='' REPLACES_DATA='' RESTORE='' RESTORE_OPTIONS=()
 [[ $(id -u) == 0 ]] || fail 1 'this script needs root; run it with sudo'
 refuse_other_release "$release"
 if [[ ${1:-configured} != configured ]]; then configure "$@"; fi
@@ -46,7 +46,12 @@ publish_name
 write_settings
 write_archive_settings "$NEW_ARCHIVE_ENV"
 # This comes before the units, so that a reboot after a failed restore does not start an empty node.
-if [[ -n $RESTORE ]]; then replace_data "$RESTORE" "${RESTORE_OPTIONS[@]}"; fi
+if [[ -n $RESTORE ]]; then
+  replace_data "$RESTORE" "${RESTORE_OPTIONS[@]}"
+  if [[ $NODES == *,* ]]; then say 'restore no other node: install them with "follower --join", and add --replace-data if they have data'; fi
+elif [[ -n $REPLACES_DATA ]]; then
+  set_data_aside
+fi
 install_units
 # After a power cut a new unit could be empty, and systemd ignores an empty one.
 sync -f "$UNITS" "$SETTINGS" "$HOME_OF_RELEASES"

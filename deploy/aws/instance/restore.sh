@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# restore.sh URL CLUSTER_NAME: makes this node a member of a new cluster that starts with the data of a backup.
-# Run it on every node and proxy with the same arguments, while none of them runs. The old data is kept beside the new
-# data. The cluster gets a new id, so a forgotten node cannot bring in old data.
+# restore.sh URL: makes this stopped node the first one of a new cluster, with the data of a backup.
+# restore.sh --join: prepares any other stopped node to join that cluster. Both keep the old data on the volume.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
@@ -19,23 +18,18 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 . "$here/lib/restore.sh"
 
 main() {
-  local url=${1:-} new_name=${2:-} unit others
-  [[ $# == 2 && $new_name =~ ^[a-z][a-z0-9-]{0,30}$ ]] || fail 2 'usage: restore.sh URL CLUSTER_NAME'
+  [[ $# == 1 && ($1 == --join || $1 == s3://?*) ]] || fail 2 'usage: restore.sh s3://BUCKET/FILE | --join'
   read_configuration
-  [[ $CLUSTER_NAME != "$new_name" ]] || fail 2 "the cluster already has the name $new_name; choose a new name for the restored one"
-  unit=$(unit_of_role)
-  [[ -n $unit ]] || fail 2 "this host is a $ROLE, but only nodes and proxies can be restored"
-  if systemctl is-active -q "$unit"; then fail 1 "$unit is running; stop it on every host first, and run this script again"; fi
-  if is_node; then
-    aws s3 cp --only-show-errors "$url" - | replace_data - --cluster-name "$new_name"
+  is_node || fail 2 "this host is a $ROLE, but only nodes have data"
+  if systemctl is-active -q relevo-node.service; then fail 1 'relevo-node is running; stop it on every host first, and run this script again'; fi
+  if [[ $1 == --join ]]; then
+    STATE=joining write_settings
+    sync -f "$SETTINGS"
+    set_data_aside
+  else
+    aws s3 cp --only-show-errors "$1" - | replace_data -
   fi
-  others=$(sed '/^CLUSTER_NAME=/d' "$CONFIGURATION")
-  printf '%s\n' "$others" "CLUSTER_NAME=$new_name" | write_file "$CONFIGURATION" 0644
-  read_configuration
-  if is_node; then STATE=$(sed -n 's/^CLUSTER_STATE=//p' "$SETTINGS/relevo-node/.env"); fi
-  write_settings
-  sync -f "$SETTINGS"
-  say "$NAME now belongs to $new_name; start $unit after you have restored all hosts"
+  say "$NAME is ready for its start"
 }
 
 main "$@"

@@ -259,12 +259,10 @@ describe('deploy after a failure', () => {
 });
 
 describe('deploy', () => {
-  test('gives new hosts the name that the data got at a restore, and takes no roles from running hosts', async () => {
+  test('gives new hosts the address for alarms, and takes no roles from running hosts', async () => {
     seed('CREATE_COMPLETE', 'CREATE_COMPLETE');
-    await run('restore', 's3://b/x.jsonl.gz', 'relevo-2');
     await run('destroy');
     await deploy('--email', 'ops@example.org');
-    assert.equal(hostsParameter('ClusterName'), 'relevo-2');
     assert.equal(hostsParameter('AlarmEmail'), 'ops@example.org');
     await assert.rejects(deploy('--role', 'LabRole'), /would lose their roles/);
   });

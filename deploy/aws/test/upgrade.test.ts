@@ -150,34 +150,39 @@ describe('backup', () => {
 });
 
 describe('restore', () => {
-  const restore = () => host.run('restore.sh', 's3://b/backup.jsonl.gz', 'relevo-2');
+  const restore = () => host.run('restore.sh', 's3://b/backup.jsonl.gz');
 
   beforeEach(() => {
     host.command('aws', '#!/usr/bin/env bash\necho backup\n');
-    // restore - DATA_DIR --cluster-name NAME
+    // restore - DATA_DIR
     host.command(
       'relevo',
-      '#!/usr/bin/env bash\n[[ $1$2$5 == restore-relevo-2 ]] && mkdir "$3" && cat >"$3/identity.json"\n',
+      '#!/usr/bin/env bash\n[[ $1$2 == restore- ]] && mkdir "$3" && cat >"$3/identity.json"\n',
     );
     mkdirSync(host.path('data/data'));
     writeFileSync(host.path('data/data/identity.json'), 'old\n');
   });
 
-  test('puts the new data in place, keeps the old, and renames the cluster', () => {
+  test('puts the new data in place, and keeps the old', () => {
     host.replies.push({ when: /^systemctl is-active/, status: 3 });
     const { status, output } = restore();
     assert.equal(status, 0, output);
     assert.equal(host.read('data/data/identity.json'), 'backup\n');
     const kept = readdirSync(host.path('data')).find((name) => name.startsWith('before-restore-'));
     assert.equal(host.read('data', kept ?? 'none', 'identity.json'), 'old\n');
-    assert.match(host.read('etc/relevo-node/.env'), /^CLUSTER_NAME=relevo-2$/m);
-    assert.match(host.read('etc/instance.conf'), /^CLUSTER_NAME=relevo-2$/m);
     assert.ok(!existsSync(host.path('data/restoring')));
   });
 
-  test('is refused while the node runs, and under the old name', () => {
+  test('--join keeps the old data aside, and the node can form no cluster', () => {
+    host.replies.push({ when: /^systemctl is-active/, status: 3 });
+    assert.equal(host.run('restore.sh', '--join').status, 0);
+    assert.match(readdirSync(host.path('data')).join(), /^VOLUME,before-restore-\w+$/);
+    assert.equal(host.dotEnv('relevo-node')['CLUSTER_STATE'], 'existing');
+  });
+
+  test('is refused while the node runs, and without a backup', () => {
     assert.equal(restore().status, 1);
-    assert.equal(host.run('restore.sh', 's3://b/x', 'relevo').status, 2);
+    assert.equal(host.run('restore.sh', '').status, 2);
     assert.equal(host.read('data/data/identity.json'), 'old\n');
   });
 });

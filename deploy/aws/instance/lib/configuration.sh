@@ -4,7 +4,7 @@
 
 # ROLE          leader, follower, proxy or client; a leader asks for the leadership on its first start
 # CLUSTER       the name of the deployment; the volumes record it too
-# CLUSTER_NAME  as in .env; a restore changes it; default: CLUSTER
+# CLUSTER_NAME  as in .env; default: CLUSTER
 # NAME          the name of this host: ada, bob, proxy-1 ...
 # NODES         id=host:port of every node, as in .env.example
 # NODE_ID       the id of this node in NODES

@@ -130,10 +130,7 @@ async function startLocked(
 ): Promise<RunningNode> {
   // The incarnation is a random id of this start. With it, peers and proxies notice a restart.
   const incarnation = randomBytes(8).toString('hex');
-  const eventLoop = new EventLoop<ReplicaEvent>(
-    (error) => options.fatal(explainLostWrites(error, settings.dataDirectory)),
-    lock,
-  );
+  const eventLoop = createEventLoop(settings, options, lock);
   const handle = eventLoop.handle.bind(eventLoop);
   const { environment = PRODUCTION, identities = NO_TLS } = options;
   const disk = environment.disk(
@@ -255,6 +252,14 @@ async function startLocked(
   };
   const { durations } = eventLoop;
   return { replica, disk, keysFile, clientMemory, clients, peers, durations, handle, stop };
+}
+
+function createEventLoop(
+  { dataDirectory }: NodeConfig,
+  { fatal }: StartOptions,
+  lock: DirectoryLock,
+): EventLoop<ReplicaEvent> {
+  return new EventLoop((error) => fatal(explainLostWrites(error, dataDirectory)), lock);
 }
 
 /** `hasAskedBefore`: it is started as the leader, but asks for the leadership only once. */

@@ -130,7 +130,7 @@ test.each([365, -365])(
   'a jump of %d days on the host of archiver and proxy deletes nothing, and gives no wrong state',
   (days) => {
     start({ filesMax: 2 });
-    const beforeMs = world.now - 10_000;
+    const beforeMs = world.report?.timeMs ?? 0;
     Object.assign(world.faults, { archiverClock: days * DAY_MS, proxyClock: days * DAY_MS });
     writeFor(7);
     const duringMs = world.now - MINUTE_MS / 2;

@@ -25,7 +25,7 @@ import { createCluster, FIXTURES, hashFolder, PASSWORD, replayLog } from './fixt
 const RELEASES = [
   {
     release: '1.0.0',
-    sha256: '1960a8b3c76ed8fdfaf3abbb3a6df80841e39b3d4c99d8cf23dcb2ce16546207',
+    sha256: '2ebd4f0d9bc0055f18bb44338af2e872d18496706e1e1f8ff43d59a4f69128c9',
     stateHash: '30a5e9f4ea1eb664',
   },
 ];
@@ -160,7 +160,7 @@ describe.each(RELEASES)('the files of release $release', ({ release, sha256, sta
   test('the archive is intact, and restores its first and its last moment', async () => {
     expect(await world.run('archive', 'verify', archive)).toMatchObject({ exit: 0 });
     expect(contentsOf(await restore(archive))).toEqual(contentsOf(state));
-    const base = linesOf(archive, '00000001-00000000.jsonl');
+    const base = linesOf(join(archive, ...readdirSync(archive)), '00000001-00000000.jsonl');
     const [, revision = ''] = /"revision":(\d+)/.exec(base.join()) ?? [];
     expect(contentsOf(await restore(archive, '--at', revision))).toEqual(contentsOf(base));
   });

@@ -23,8 +23,8 @@ import { FIXTURES, hashFolder } from './fixtures.js';
 
 const FIXTURE = join(FIXTURES, '1.0.0');
 const SNAPSHOT = `data/${readdirSync(join(FIXTURE, 'node/data')).sort().at(-1)}`;
-const BASE = 'archive/00000001-00000000.jsonl';
-const CHANGES = 'archive/00000001-00000001.jsonl';
+const BASE = 'archive/life-relevo-0f1c5e7a-1234567890/00000001-00000000.jsonl';
+const CHANGES = 'archive/life-relevo-0f1c5e7a-1234567890/00000001-00000001.jsonl';
 
 /** A development version wrote this line. */
 const CRC_32C_HEADER =

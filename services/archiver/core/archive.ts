@@ -24,6 +24,9 @@ const LINE_FEED = 10;
 const AHEAD_FILES_MAX = 32;
 const AHEAD_BYTES_MAX = 16 * 1024 * 1024;
 
+/** Only a base that replaces a damaged series, or that of a second archiver, begins before the end of an earlier series. */
+const OVERLAPPING_SERIES_MAX = 16;
+
 /** In a file, this time (1970) means that the archiver did not know the time. */
 export const UNKNOWN_TIME = 0;
 
@@ -101,11 +104,13 @@ export class Archive {
   /** Returns the series with the highest revision in a readable header, and that header. Of equal ones it takes the last. */
   *findEnd(all: readonly Series[]): Steps<{ series: Series; end: Header } | null> {
     let found = null;
-    for (const series of all) {
+    let older = 0;
+    for (const series of all.toReversed()) {
+      if (found !== null && ++older > OVERLAPPING_SERIES_MAX) break;
       for (const file of [...series.sizes.keys()].reverse()) {
         const end = yield* attempt(Unusable, this.readHeader(series, file));
         if (end instanceof Unusable) continue;
-        if (found === null || end.revision >= found.end.revision) found = { series, end };
+        if (found === null || end.revision > found.end.revision) found = { series, end };
         break;
       }
     }

@@ -62,6 +62,7 @@ export class Archiver {
   readonly #host: Host;
   readonly #config: ArchiverConfig;
   readonly #inventory = new Inventory();
+  #archive: Archive | null = null;
   #session: Session | null = null;
   #stoppedAt: number | null = null;
   #failures = 0;
@@ -104,9 +105,12 @@ export class Archiver {
 
   *#open(): Steps<Session> {
     const host = this.#host;
-    const archive = new Archive(this.#config.location, host.createHash);
+    const fresh = new Archive(this.#config.location, host.createHash);
     yield* cluster('connect');
-    const next = yield* resume(host, archive, (name) => this.#noteDamage(name));
+    const next = yield* resume(host, fresh, (name) => this.#noteDamage(name));
+    // The names of lost files can be used again. Otherwise, the headers of old series need not be read again.
+    const archive = (this.#archive =
+      this.#isDamaged || next.kind === 'base' ? fresh : (this.#archive ?? fresh));
     if (next.kind === 'base') yield* this.#awaitBudget();
     const { writer, start } =
       next.kind === 'base' ? yield* this.#writeBase(archive, next.plan, Infinity) : next;

@@ -1,6 +1,6 @@
 /**
  * Converts etcd's database file (`schema.ts`) into the snapshot lines with which a new cluster starts. `relevo restore`
- * uses it. The same file always gives the same lines, so each node can be restored separately.
+ * uses it.
  */
 import { isReservedLease } from '../../api/reserved.js';
 import { DatabaseDamaged, DatabaseReader, type FileBytes } from '../../bbolt/index.js';

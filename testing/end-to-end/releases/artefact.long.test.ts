@@ -194,7 +194,7 @@ test('relevo-node recovers the directory of a surviving node', async () => {
   const command = join(release, 'lib/bin/relevo-node.mjs');
   const words = [command, 'recover', join(root, 'leader', 'data', 'ada')];
   expect(execFileSync(process.execPath, words, { cwd: root, encoding: 'utf8' })).toContain(
-    'now the only member of the new cluster',
+    'now the first node of the new cluster',
   );
   const usage = execFileSync(process.execPath, [command, '--help'], { encoding: 'utf8' });
   expect(usage).toContain('--node-id');

@@ -15,7 +15,7 @@ replace_data() (
   cd "$SETTINGS/relevo-node" || exit
   output=$(TMPDIR=$work "$COMMAND" restore "$1" "$target" "${@:2}") ||
     fail 1 "the restore has failed; the data of this host is unchanged, and the node was not started"
-  sed "s|^$target:|$data:|; /^next: /d" <<<"$output"
+  sed -e "s|^$target:|$data:|" -e '/^next: /d' <<<"$output"
   chown -hR relevo:relevo "$target"
   if [[ $target != "$data" ]]; then
     set_data_aside

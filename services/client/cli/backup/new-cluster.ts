@@ -60,7 +60,7 @@ export function requireEmpty(directory: string): void {
 export function describeStart(nodeCount: number): string {
   if (nodeCount === 1) return 'next: start this node. It is the only one, so it serves at once';
   return (
-    'next: start this node. Restore no other: start them with new, empty data directories and CLUSTER_STATE=existing. ' +
+    'next: start this node. Do not restore the others: start them with new, empty data directories and CLUSTER_STATE=existing. ' +
     `They get the data by themselves. The cluster serves when ${quorumSize(nodeCount)} of the ${nodeCount} nodes have it`
   );
 }

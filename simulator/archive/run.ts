@@ -127,13 +127,15 @@ class Run {
     world.log(`${fault}, at revision ${history.revision}`);
     switch (fault) {
       case 'stop':
-        return archiver?.stop();
+        archiver?.stop();
+        return;
       case 'crash':
         if (archiver === undefined) return;
         processes.delete(archiver);
         if (random.chance(0.5)) world.start();
         world.run(random.below(1_000));
-        return random.chance(0.5) ? archiver.deliverLate() : undefined;
+        if (random.chance(0.5)) archiver.deliverLate();
+        return;
       case 'extra archiver':
         if (processes.size < 2) world.start();
         return;
@@ -154,16 +156,19 @@ class Run {
         faults.leaderClock = random.pick([0, 0, 2_000, -2_000, 3 * DAY_MS, -3 * DAY_MS]);
         return;
       case 'restored cluster':
-        return this.#replaceCluster();
+        this.#replaceCluster();
+        return;
       case 'failing store':
         faults.storeErrorRate = random.pick([0, 0.05, 0.3]);
         if (random.chance(0.5)) faults.storeDownUntil = until;
         return;
       case 'lost file':
       case 'damaged file':
-        return this.#loseFile(fault === 'damaged file');
+        this.#loseFile(fault === 'damaged file');
+        return;
       case 'foreign file':
-        return this.#addFile();
+        this.#addFile();
+        return;
     }
   }
 

@@ -21,13 +21,24 @@ export function* findExpired(
     const base = yield* attempt(Unusable, archive.readHeader(series, 0));
     if (superseded !== null && !(base instanceof OtherFormat)) {
       const end = (yield* archive.findEnd([series]))?.end;
-      if (end === undefined || (end.timeMs < oldestMs && end.revision <= superseded))
+      if (
+        end === undefined ||
+        (end.revision <= superseded && (yield* lastKnownTime(archive, series)) < oldestMs)
+      )
         expired.unshift(series);
     }
     if (!(base instanceof Unusable) && isOlder(base, oldestMs))
       superseded = Math.max(superseded ?? 0, base.revision);
   }
   return expired;
+}
+
+function* lastKnownTime(archive: Archive, series: Series): Steps<number> {
+  for (const file of [...series.sizes.keys()].reverse()) {
+    const header = yield* attempt(Unusable, archive.readHeader(series, file));
+    if (!(header instanceof Unusable) && header.timeMs !== UNKNOWN_TIME) return header.timeMs;
+  }
+  return UNKNOWN_TIME;
 }
 
 /** Remembers what earlier listings have shown, to notice a file that shrinks and a series that disappears as a whole. */

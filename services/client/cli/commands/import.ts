@@ -28,6 +28,9 @@ export const importKeys: Command<[string], PlanOptions & ScopeOptions & FileOpti
         'the file has no such key, so --prune would delete them all. Check the file and the prefix, or use del',
       );
     }
+    if (entries.length === 0 && options.prefix !== undefined)
+      throw new PreconditionFailed('the file has no such key. Check the file and the prefix');
+    if (entries.length === 0) invocation.print.note('The file has no keys.');
     const plan = options.prune
       ? await planState(invocation, scope, entries)
       : await planPuts(invocation, entries);

@@ -1,5 +1,5 @@
 /** `undo`, `import` and the question of `del`, on a node in memory. Its first write has revision 2. */
-import { existsSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
 import type { RelevoClient } from '../../index.js';
 import { splitWords } from '../prompt/shell-words.js';
@@ -286,6 +286,82 @@ test('a resume keeps what others have written or deleted since', async () => {
   expect((await run('undo --dry-run')).err).toContain('is not finished');
   expect([(await runOffered(err)).exit, await state()]).toEqual([1, 'b=new c=1']);
   expect((await run('undo --dry-run')).err).not.toContain('is not finished');
+});
+
+test.each([
+  ['unfinished', false],
+  ['finished', true],
+])(
+  'the rollback of a plan that is %s keeps the same writes of another client',
+  async (_, resumes) => {
+    await write('c=1');
+    world.input = Buffer.from('a = 1\nb = 1\n# end');
+    answer('y', () => Promise.all([write('b=1'), client.delete('c')]));
+    const imported = await run('import - --all --prune --batch 2');
+    if (resumes) await runOffered(imported.err);
+    const { exit } = await world.run('undo', '--rollback', planOf(imported), '--yes');
+    expect([exit, await state()]).toEqual([1, 'b=1']);
+  },
+);
+
+test('a rollback takes back unacknowledged writes, but no key that was never sent', async () => {
+  await write('a=1 b=1 c=1 d=1 e=1 f=1');
+  await client.delete({ all: true });
+  answer('y', () => (world.node.mute = true));
+  const plan = planOf(await withSteppedClock(() => run('undo --rev 3 --batch 1 --timeout 1s')));
+  world.node.mute = false;
+  await write('f=1');
+  await world.run('undo', '--rollback', plan, '--yes');
+  expect(await state()).toBe('f=1');
+});
+
+describe('an unfinished plan', () => {
+  let plan: string;
+
+  beforeEach(async () => {
+    await write('a=1 b=1 c=1');
+    await client.delete({ all: true });
+    answer('y', () => write('c=new'));
+    plan = planOf(await run('undo --rev 3 --batch 1'));
+    await client.delete('c');
+  });
+
+  test('can be resumed and taken back from a copy', async () => {
+    copyFileSync(plan, `${plan}.copy`);
+    const { err } = await world.run('undo', '--resume', `${plan}.copy`, '--yes');
+    expect(await state()).toBe('a=1 b=1 c=1');
+    await runOffered(err);
+    expect(await state()).toBe('');
+  });
+
+  test('is no longer offered after a part of its rollback', async () => {
+    answer('y', () => write('b=new'));
+    await world.run('undo', '--rollback', plan, '--batch', '1');
+    expect((await run('undo --dry-run')).err).not.toContain(plan);
+    expect((await world.run('undo', '--resume', plan)).err).toContain('was taken back');
+  });
+});
+
+test.each([
+  ['undo a --since 2999-01-01', 'is in the future'],
+  ['undo a --since 9', 'revision 9 does not exist yet. To choose'],
+  ["undo --resume ''", 'plan is empty'],
+  ["undo --rev 2 --archive ''", 'archive is empty'],
+  ['import - --prefix typo', 'has no such key'],
+  ['import -', 'does not mark leases'],
+])('%s says: %s', async (line, problem) => {
+  world.input = Buffer.from('# revision 2\na = 1');
+  const { exit, err } = await run(line);
+  expect(err).toContain(problem);
+  expect(exit).toBe(2);
+});
+
+test('a very long key is shortened in the choices and the preview', async () => {
+  await write(`${'k'.repeat(5_000)}=1`);
+  answer('1');
+  const { out, err } = await run('undo');
+  expect(err).toContain('k... (5000 bytes) = 1');
+  expect((out + err).length).toBeLessThan(5_000);
 });
 
 test('a plan is refused if it is cut short, or of another cluster', async () => {

@@ -1,7 +1,8 @@
 /** `relevo undo` writes past values again. docs/undo.md has its rules. */
 import { InvalidArgumentError, Option } from 'commander';
+import { hasCode } from '../../index.js';
 import type { Command } from '../command.js';
-import { ExitCode, UsageError } from '../exit-code.js';
+import { ExitCode, PreconditionFailed, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { parseMoment, type Moment } from '../moment.js';
 import { askForChoice, offerChoices, toWords } from '../undo/choices.js';
@@ -68,19 +69,21 @@ export const undo: Command<[string?], UndoOptions> = {
   async run(invocation, [key], options) {
     const scope = parseScope(invocation, options, key);
     const path = options.resume ?? options.rollback;
+    if (path === '' || options.archive === '')
+      throw new UsageError(`the name of the ${path === '' ? 'plan' : 'archive'} is empty`);
     if (path !== undefined) {
       if (scope !== null) throw new UsageError('a plan names its own keys; leave out the key');
       return runSaved(invocation, new SavedPlan(path), options);
     }
     const mistake = parseMistake(options, scope);
     for (const saved of SavedPlan.list(invocation.cli.planDirectory)) {
-      if (!saved.isFinished)
+      if (saved.isInProgress)
         invocation.print.note(
-          `An earlier plan is not finished. Continue with: ${formatUndo(invocation, ['--resume', saved.path])}`,
+          `An earlier plan is not finished. Take it back with --rollback, or continue with: ${formatUndo(invocation, ['--resume', saved.path])}`,
         );
     }
     if (mistake !== null) return undoMistake(invocation, scope ?? ALL_KEYS, mistake, options);
-    const choices = await offerChoices(invocation, scope ?? ALL_KEYS);
+    const choices = await offerChoices(invocation, scope ?? ALL_KEYS).catch(explainDenial);
     if (choices.length === 0 && key !== undefined && /^\d+$/.test(key))
       invocation.print.note(`If you mean a revision: ${formatUndo(invocation, ['--rev', key])}`);
     if (choices.length === 0) return ExitCode.negative;
@@ -93,6 +96,13 @@ export const undo: Command<[string?], UndoOptions> = {
       : ExitCode.negative;
   },
 };
+
+function explainDenial(error: unknown): never {
+  if (!hasCode(error, 'permission-denied')) throw error;
+  throw new PreconditionFailed(
+    `${error.message.replace(/\.$/, '')}, or name your own keys with --prefix`,
+  );
+}
 
 function parseStart(text: string): Moment {
   const moment = parseMoment(text);
@@ -132,7 +142,7 @@ async function undoMistake(
   options: UndoOptions,
 ): Promise<ExitCode> {
   const { archive } = options;
-  const plan = await planUndo(invocation, scope, mistake, archive);
+  const plan = await planUndo(invocation, scope, mistake, archive).catch(explainDenial);
   const exit = await runPlan(invocation, plan, options);
   const format = (what: Mistake, keys: Scope): string =>
     formatUndo(
@@ -162,14 +172,12 @@ async function runSaved(
   // This reports an unreachable cluster, which `readCluster` does not.
   await invocation.client();
   const steps = await saved.read((await readCluster(invocation)).clusterId);
+  if (options.resume !== undefined && saved.isFinished)
+    invocation.print.note('This plan is already finished, or was taken back.');
   if (options.resume !== undefined)
     return runPlan(invocation, await planSteps(invocation, saved.remaining(steps)), options, {
       resumes: saved,
     });
-  const reversed = steps.map(({ key, expected, target }) => ({
-    key,
-    expected: target,
-    target: expected,
-  }));
+  const reversed = saved.reversed(steps);
   return runPlan(invocation, await planSteps(invocation, reversed), options, { replaces: saved });
 }

@@ -1,10 +1,8 @@
 /** `relevo undo` without options: shows the recent changes, and offers the likely mistakes among them. */
-import { hasCode } from '../../index.js';
-import { Interrupted, PreconditionFailed } from '../exit-code.js';
+import { Interrupted } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
-import { formatBytes } from '../output/bytes.js';
 import type { Mistake } from './mistake.js';
-import { countKeys } from './preview.js';
+import { countKeys, formatKey } from './preview.js';
 import { listRevisions, type RevisionList } from './revision-list.js';
 import { describeOldest, printRevisionTable } from './revision-table.js';
 import type { Scope } from './scope.js';
@@ -28,12 +26,7 @@ export interface Choice {
 export async function offerChoices(invocation: Invocation, scope: Scope): Promise<Choice[]> {
   const { print } = invocation;
   const search = { from: 1, diff: false, onlyUndoable: true };
-  const list = await listRevisions(invocation, scope, { ...search, limit: SEARCHED_CHANGES }).catch(
-    (error: unknown) => {
-      if (!hasCode(error, 'permission-denied')) throw error;
-      throw new PreconditionFailed(`${error.message}; name your own keys with --prefix`);
-    },
-  );
+  const list = await listRevisions(invocation, scope, { ...search, limit: SEARCHED_CHANGES });
   const { revisions } = list;
   if (revisions.length === 0 && 'key' in scope)
     return offerChoices(invocation, { prefix: scope.key });
@@ -66,6 +59,12 @@ export async function offerChoices(invocation: Invocation, scope: Scope): Promis
     print.line(`${at + 1}. ${text}`);
     print.line(`     ${command}`);
   }
+  if (revisions.length > 1)
+    print.note(
+      'For another row, use --rev with its revision. --since also undoes all rows after it.',
+    );
+  if (revisions.length === 0 && list.oldest.revision > 1)
+    print.note('For an older mistake, add --since and --archive, or import a backup.');
   return choices;
 }
 
@@ -100,7 +99,7 @@ function findChoices(
   const offer = (kind: Mistake['kind'], text: string, revisions: readonly Revision[]): void => {
     const { revision, time } = revisions[0] ?? last;
     const keys = new Set(
-      revisions.flatMap((each) => each.changes.map(({ key }) => formatBytes(key))),
+      revisions.flatMap((each) => each.changes.map(({ key }) => formatKey(key))),
     );
     const sample = [...keys].slice(0, 2).join(', ') + (keys.size > 2 ? ', ...' : '');
     const when =
@@ -117,7 +116,7 @@ function findChoices(
   const deleting = lastBurst(deletions, () => true);
   if (deleting.some(({ revision }) => revision !== last.revision)) {
     const count = deleting.reduce((sum, { counts }) => sum + counts.deleted, 0);
-    offer('deletions', `Bring back ${countKeys(count)}, deleted`, deleting);
+    offer('deletions', `Bring back ${countKeys(count)} (if still missing), deleted`, deleting);
   }
 
   const largest = [...deletions].sort((a, b) => a.counts.deleted - b.counts.deleted).at(-1);

@@ -17,6 +17,9 @@ import { replay } from './replay.js';
 import { isInScope, readScope, type Scope } from './scope.js';
 import { formatUndo } from './undo-command.js';
 
+/** The clock of the cluster may be this far ahead of the operator's. */
+const CLOCK_SKEW_MS = 60_000;
+
 /** A revision in `since` is itself a part of the mistake. */
 export type Mistake =
   | { readonly kind: 'revision'; readonly revision: number }
@@ -32,6 +35,14 @@ export async function planUndo(
   const stateAt = (moment: Moment) => readPast(invocation, scope, moment, archive);
   const start = mistake.kind === 'revision' ? mistake.revision : mistake.since;
   const before = typeof start === 'number' ? start - 1 : start;
+  if (
+    archive === undefined &&
+    start instanceof Date &&
+    start.getTime() > Date.now() + CLOCK_SKEW_MS
+  )
+    throw new PreconditionFailed(
+      `${start.toISOString()} is in the future; check the time zone, or give a revision`,
+    );
   try {
     if (mistake.kind === 'revision')
       return await planSteps(invocation, await stepsBack(stateAt(before), stateAt(start)));
@@ -53,6 +64,10 @@ export async function planUndo(
     const plan = await planState(invocation, scope, stateAt(before));
     return { ...plan, edits: plan.edits.filter(({ current }) => current === null) };
   } catch (error) {
+    if (hasCode(error, 'revision-in-future'))
+      throw new PreconditionFailed(
+        `revision ${String(start)} does not exist yet. To choose one: ${formatUndo(invocation, [], scope)}`,
+      );
     if (!hasCode(error, 'revision-compacted')) throw error;
     const moment = typeof before === 'number' ? `revision ${before}` : before.toISOString();
     throw new PreconditionFailed(

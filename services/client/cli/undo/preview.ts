@@ -3,11 +3,16 @@ import { formatBytes } from '../output/bytes.js';
 import type { Edit, Plan } from './plan.js';
 
 const LISTED_MAX = 20;
+const SHOWN_KEY_BYTES = 1_000;
 const EXCERPT_BYTES = 60;
 /** An excerpt begins this far before the first difference. */
 const CONTEXT_BYTES = 20;
 
 export const countKeys = (count: number): string => (count === 1 ? '1 key' : `${count} keys`);
+
+/** Shortens a key that would push all other lines off the screen. */
+export const formatKey = (key: Buffer): string =>
+  key.length > SHOWN_KEY_BYTES ? `${excerpt(key, 0)} (${key.length} bytes)` : formatBytes(key);
 
 /** Yields a line for every key that loses a value. The other lists are shortened, unless `listsAll` is set. */
 export function* describePlan(
@@ -28,8 +33,8 @@ export function* describePlan(
   yield* list('Create', create, describeEdit);
   yield* list('Change', change, describeEdit, Infinity);
   yield* list('Delete', remove, describeEdit, Infinity);
-  yield* list('Leave alone, because of a lease', leased, formatBytes);
-  yield* list('Keep, because of a later change', conflicts, formatBytes);
+  yield* list('Leave alone, because of a lease', leased, formatKey);
+  yield* list('Keep, because of a later change', conflicts, formatKey);
 }
 
 export function groupEdits(edits: readonly Edit[]): Record<'create' | 'change' | 'remove', Edit[]> {
@@ -48,7 +53,7 @@ export function describeEdit({ key, current, target }: Edit): string {
     .map(
       ({ value, lease = 0 }) => excerpt(value, start) + (lease === 0 ? '' : ` (lease ${lease})`),
     );
-  return `${formatBytes(key)} = ${values.join(' -> ')}`;
+  return `${formatKey(key)} = ${values.join(' -> ')}`;
 }
 
 function excerpt(value: Buffer, start: number): string {

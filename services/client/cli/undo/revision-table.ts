@@ -1,8 +1,7 @@
 /** Describes revisions for people, in `history` and `undo`. */
 import type { Change } from '../../index.js';
 import type { Invocation } from '../invocation.js';
-import { formatBytes } from '../output/bytes.js';
-import { countKeys, describeEdit } from './preview.js';
+import { countKeys, describeEdit, formatKey } from './preview.js';
 import { actionOf, type RevisionList, type RevisionSummary } from './revision-list.js';
 
 export function printRevisionTable(
@@ -24,14 +23,14 @@ function summarize({ counts, changes }: RevisionSummary): string {
   const actions = Object.entries(counts)
     .filter(([, count]) => count > 0)
     .map(([action, count]) => `${action} ${countKeys(count)}`);
-  const keys = changes.map(({ key }) => formatBytes(key));
+  const keys = changes.map(({ key }) => formatKey(key));
   return `${actions.join(', ')}: ${keys.join(', ')}${total > keys.length ? ', ...' : ''}`;
 }
 
 export function describeChange(change: Change): string {
   const { key, previous: current } = change;
   const target = change.kind === 'put' ? change.pair : null;
-  const text = (current ?? target) ? describeEdit({ key, current, target }) : formatBytes(key);
+  const text = (current ?? target) ? describeEdit({ key, current, target }) : formatKey(key);
   return `${actionOf(change)} ${text}`;
 }
 

@@ -4,9 +4,8 @@ import type { Command as Parser } from 'commander';
 import { ExitCode, exitCodeForError, PreconditionFailed } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { parsePositiveNumber } from '../option-values.js';
-import { formatBytes } from '../output/bytes.js';
 import type { Plan } from './plan.js';
-import { countKeys, describePlan, groupEdits } from './preview.js';
+import { countKeys, describePlan, formatKey, groupEdits } from './preview.js';
 import { orderForQuota } from './quota.js';
 import { SavedPlan } from './saved-plan.js';
 import { BATCH_KEYS, splitIntoBatches, writeBatches, type Outcome } from './transactions.js';
@@ -105,7 +104,11 @@ export async function runPlan(
   const saved = resumes ?? SavedPlan.save(invocation.cli.planDirectory, clusterId, plan.edits);
   const resume = formatUndo(invocation, ['--resume', saved.path]);
   if (batches.length > 1) print.note(`After an interruption, continue with: ${resume}`);
-  const outcome = await writeBatches(invocation, batches, (edits) => saved.recordWritten(edits));
+  const outcome = await writeBatches(invocation, batches, (event, edits) => {
+    saved.record(event, edits);
+    // Even if this rollback is interrupted, `undo` must no longer advise to continue the plan that it takes back.
+    if (event === 'written') replaces?.finish();
+  });
   const { written, revisions, errors } = outcome;
   const isComplete = written === plan.edits.length;
   // A resume would not help, and the cluster is unchanged.
@@ -115,7 +118,6 @@ export async function runPlan(
       : [];
   if (isComplete || denial) saved.finish();
   if (denial) throw denial;
-  if (isComplete) replaces?.finish();
   const revision = revisions.at(-1);
   const undo = formatUndo(invocation, ['--rollback', saved.path]);
   if (print.isJson) print.json({ ...totals, written, revision, undo });
@@ -134,8 +136,7 @@ function reportIncomplete(
   resume: string,
 ): ExitCode {
   for (const { batch, reason } of skipped) {
-    const keys =
-      batch.length === 1 && batch[0] ? formatBytes(batch[0].key) : countKeys(batch.length);
+    const keys = batch.length === 1 && batch[0] ? formatKey(batch[0].key) : countKeys(batch.length);
     print.note(`relevo: did not write ${keys}: ${reason}`);
   }
   const error = errors.find(({ outcome }) => outcome === 'unknown') ?? errors[0];

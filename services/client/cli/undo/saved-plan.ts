@@ -3,7 +3,8 @@
  * that they replace. So both are saved before the first write.
  *
  * `NAME.jsonl` has a header, and a line for each key: `[key, value before, value after, revision before]`. Bytes are
- * base64, and null is a missing key. `NAME.jsonl.progress` exists until the plan is finished, and lists the written keys.
+ * base64, and null is a missing key. `NAME.jsonl.progress` has a line `EVENT "key"` for each `WriteEvent`, and
+ * becomes `NAME.jsonl.done` when the plan is finished. A copy of a plan may have neither file.
  */
 import { createHash, randomBytes } from 'node:crypto';
 import {
@@ -13,8 +14,10 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
+  truncateSync,
   utimesSync,
 } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -24,11 +27,15 @@ import {
   writeAtomically,
   WriteFailed,
 } from '../../../../runtime/lifecycle/atomic-file.js';
+import { tryRead } from '../backup/backup-reader.js';
 import { PreconditionFailed } from '../exit-code.js';
 import type { Edit, Step } from './plan.js';
+import type { WriteEvent } from './transactions.js';
 
 const FORMAT = 1;
 const KEPT_DAYS = 7;
+/** The first line of a progress file that has all events of its plan. */
+const PROGRESS_START = 'start';
 /** A plan, or the temporary file of one whose writer was killed. */
 const FILE_NAME = /^plan-[\dT-]+Z-[\da-f]{8}\.jsonl(\..+\.tmp)?$/;
 
@@ -45,10 +52,12 @@ interface Header {
 export class SavedPlan {
   readonly path: string;
   readonly #progressPath: string;
+  readonly #donePath: string;
 
   constructor(path: string) {
     this.path = resolve(path);
     this.#progressPath = `${this.path}.progress`;
+    this.#donePath = `${this.path}.done`;
   }
 
   /** Returns the plans in the directory, the oldest first. A directory that cannot be read has none. */
@@ -77,7 +86,7 @@ export class SavedPlan {
       file.write(Buffer.from(`${JSON.stringify(header)}\n`));
       for (const edit of edits) file.write(Buffer.from(`${formatLine(edit)}\n`));
       file.commit();
-      writeAtomically({ path: saved.#progressPath, text: '' });
+      writeAtomically({ path: saved.#progressPath, text: PROGRESS_START });
       return saved;
     } catch (error) {
       const cause = error instanceof WriteFailed ? error.cause : error;
@@ -89,7 +98,11 @@ export class SavedPlan {
   }
 
   get isFinished(): boolean {
-    return !existsSync(this.#progressPath);
+    return existsSync(this.#donePath);
+  }
+
+  get isInProgress(): boolean {
+    return existsSync(this.#progressPath);
   }
 
   /** Returns all steps. Throws PreconditionFailed if the file is missing, damaged, or of another cluster. */
@@ -122,38 +135,67 @@ export class SavedPlan {
   /** Leaves out the written keys. Otherwise a key that a program has deleted since would come back a second time. */
   remaining(steps: readonly Step[]): Step[] {
     if (this.isFinished) return [];
-    const written = new Set(readFileSync(this.#progressPath, 'latin1').split('\n'));
-    return steps.filter(({ key }) => !written.has(progressLine(key)));
+    const counts = this.#countProgressLines();
+    return steps.filter(({ key }) => !counts.has(progressLine('written', key)));
   }
 
-  recordWritten(edits: readonly Edit[]): void {
-    try {
-      appendFileSync(this.#progressPath, edits.map(({ key }) => `\n${progressLine(key)}`).join(''));
-    } catch {
-      // A full disk must not stop the writes halfway. A resume also skips each key that has its new value.
-    }
+  /** Returns the steps that take the plan back. They keep a key that another client has given the planned value. */
+  reversed(steps: readonly Step[]): Step[] {
+    const counts = this.#countProgressLines();
+    return steps.map((step) => {
+      const { key, expected, target } = step;
+      const count = (event: WriteEvent): number => counts.get(progressLine(event, key)) ?? 0;
+      const mayBeWritten = !counts.has(PROGRESS_START) || count('sent') > count('refused');
+      const back = { key, expected: target, target: expected };
+      // With the revision from before the plan, each change of the key is a conflict.
+      return mayBeWritten ? back : { ...step, ...back };
+    });
   }
 
-  /** Throws `WriteFailed`. */
+  record(event: WriteEvent, edits: readonly Edit[]): void {
+    const text = edits.map(({ key }) => `\n${progressLine(event, key)}`).join('');
+    // Without `PROGRESS_START`, only the values decide.
+    if (!tryWrite(() => appendFileSync(this.#progressPath, text, { mode: 0o600 })))
+      tryWrite(() => truncateSync(this.#progressPath));
+  }
+
   finish(): void {
-    if (this.isFinished) return;
-    try {
+    if (!this.isInProgress) return;
+    tryWrite(() => {
       utimesSync(this.path, new Date(), new Date());
-      rmSync(this.#progressPath, { force: true });
-    } catch (error) {
-      throw new WriteFailed(this.#progressPath, error);
-    }
+      renameSync(this.#progressPath, this.#donePath);
+    });
+  }
+
+  #countProgressLines(): Map<string, number> {
+    const counts = new Map<string, number>();
+    const path = [this.#donePath, this.#progressPath].find((each) => existsSync(each));
+    if (path === undefined) return counts;
+    for (const line of tryRead(path, () => readFileSync(path, 'latin1')).split('\n'))
+      counts.set(line, (counts.get(line) ?? 0) + 1);
+    return counts;
   }
 
   #removeIfExpired(): void {
     const stats = statSync(this.path, { throwIfNoEntry: false });
-    if (stats && this.isFinished && Date.now() - stats.mtimeMs > KEPT_DAYS * 86_400_000)
-      rmSync(this.path, { force: true });
+    if (!stats || this.isInProgress || Date.now() - stats.mtimeMs <= KEPT_DAYS * 86_400_000) return;
+    for (const path of [this.path, this.#donePath]) rmSync(path, { force: true });
+  }
+}
+
+/** Returns whether it worked. A full or read-only disk must not stop the writes to the cluster halfway. */
+function tryWrite(write: () => void): boolean {
+  try {
+    write();
+    return true;
+  } catch {
+    return false;
   }
 }
 
 /** With the quotes, a line that was cut short does not name another key. */
-const progressLine = (key: Buffer): string => `"${key.toString('base64')}"`;
+const progressLine = (event: WriteEvent, key: Buffer): string =>
+  `${event} "${key.toString('base64')}"`;
 
 function formatLine({ key, current, target }: Edit): string {
   const [before = null, after = null] = [current, target].map((each) =>

@@ -20,6 +20,12 @@ const REASONS: Readonly<Record<string, string>> = {
   'too-many-operations': 'the transaction has too many keys for this cluster; see --batch',
 };
 
+const KEY_TOO_LARGE =
+  'the key and its value fit into no transaction of this cluster; write it with set, or delete it with del';
+
+/** A batch is `sent` first. If no other event follows, it may have been written. */
+export type WriteEvent = 'sent' | 'written' | 'refused';
+
 export type Batch = readonly Edit[];
 
 export interface Outcome {
@@ -53,7 +59,7 @@ export function splitIntoBatches(edits: readonly Edit[], keysMax: number): Batch
 export async function writeBatches(
   invocation: Invocation,
   batches: readonly Batch[],
-  onWritten?: (batch: Batch) => void,
+  onEvent?: (event: WriteEvent, batch: Batch) => void,
 ): Promise<Outcome> {
   const outcome: Outcome = { written: 0, revisions: [], skipped: [], errors: [] };
   const pending = [...batches].reverse();
@@ -65,15 +71,18 @@ export async function writeBatches(
   const writePending = async (): Promise<void> => {
     for (let batch = pending.pop(); batch && outcome.errors.length === 0; batch = pending.pop()) {
       try {
+        onEvent?.('sent', batch);
         const { succeeded, revision } = await writeWhenRoom(invocation, batch);
+        onEvent?.(succeeded ? 'written' : 'refused', batch);
         if (succeeded) {
-          onWritten?.(batch);
           outcome.written += batch.length;
           outcome.revisions.push(revision);
         } else splitOrSkip(batch, 'another client has written since the preview');
       } catch (error) {
         if (!(error instanceof RelevoError)) throw error;
-        const reason = REASONS[error.code];
+        if (error.outcome !== 'unknown') onEvent?.('refused', batch);
+        const reason =
+          error.code === 'too-large' && batch.length === 1 ? KEY_TOO_LARGE : REASONS[error.code];
         if (reason === undefined || error.outcome === 'unknown') outcome.errors.push(error);
         else splitOrSkip(batch, reason);
       }

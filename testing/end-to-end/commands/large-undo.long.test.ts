@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Relevo } from '../../../services/client/index.js';
+import { hasCode, type Relevo } from '../../../services/client/index.js';
 import { sized } from '../../jest/size.js';
 import { Clients, COMMAND, needsEtcd, sharedEtcd } from '../backends/backends.js';
 import { sharedCluster } from '../temporary.js';
@@ -106,7 +106,16 @@ describe('at 90 % of the quota', () => {
   test('doctor reports that a heavy writer has shortened the history', async () => {
     const client = await connect();
     await client.delete({ key: keyOf(keys / 2), end: keyOf(keys) });
-    for (let count = 0; count < 200; count++) await client.put('busy', 'v'.repeat(5_000));
+    for (let written = 0; written < 200;) {
+      try {
+        await client.put('busy', 'v'.repeat(5_000));
+        written += 1;
+      } catch (error) {
+        // The writer can fill so small a store before the leader compacts it.
+        if (!hasCode(error, 'no-space')) throw error;
+        await pause(10);
+      }
+    }
     expect((await relevo('doctor')).stdout).toMatch(/warn +history: .*heavy writers/);
   });
 });

@@ -11,7 +11,7 @@ import {
 } from '../session/frames.js';
 import { Admission } from './admission.js';
 import { SessionAdmission } from './session-admission.js';
-import { ROUND_COST, SLOW_CALL_COST } from './turns.js';
+import { COST_MAX, ROUND_COST, SLOW_CALL_COST } from './turns.js';
 
 const MIB = 2 ** 20;
 const USER = { address: '10.0.0.1', token: 'valid' };
@@ -120,6 +120,21 @@ describe('the size of a request', () => {
     client.send(1, { method: METHODS.Put.number, payload: filters }, 2);
     expect(client.refused).toMatchObject([{ id: 1, code: 'too-large' }]);
     expect(client.admitted.map(({ id }) => id)).toEqual([2]);
+  });
+
+  test('after a request with many fields, its address waits for several rounds, and others do not', () => {
+    server.areUsersOff = true;
+    server.restMs = 1;
+    const [heavy, light] = [server.connect(STRANGER), server.connect(USER)];
+    heavy.send(3, {
+      method: METHODS.Txn.number,
+      payload: Buffer.alloc(60_000, Buffer.of(0x12, 0)),
+    });
+    light.send(3, { method: METHODS.Put.number, payload: Buffer.alloc(200) });
+    server.pass(COST_MAX / ROUND_COST - 1);
+    expect([heavy.answer(), light.answer()]).toEqual([1, 3]);
+    server.pass(1);
+    expect(heavy.answer()).toBe(1);
   });
 
   test.each(['payload', 'position'])('a %s above the limit is refused', (field) => {

@@ -14,8 +14,14 @@ import { receivedBytesMax } from '../api/sizes.js';
 import { ClientMemory, type Reservation } from '../memory/client-memory.js';
 import { MalformedMessage } from '../protobuf/index.js';
 import type { Caller } from '../session/frames.js';
-import { decodedBytes, requestShape, TooComplex, UNCHECKED_BYTES_MAX } from './message-cost.js';
-import { CALL_COST, Turns } from './turns.js';
+import {
+  decodedBytes,
+  requestShape,
+  TooComplex,
+  UNCHECKED_BYTES_MAX,
+  unitsToDecode,
+} from './message-cost.js';
+import { CALL_COST, COST_MAX, Turns } from './turns.js';
 
 declare const admitted: unique symbol;
 
@@ -139,9 +145,10 @@ export class Admission {
     }
   }
 
-  /** Returns what this request costs of its address's round. */
-  costOf(payload: Uint8Array): number {
-    return this.#requestCost + payload.length / BYTES_PER_COST;
+  /** Returns what this request for the gRPC method `path` costs of its address's round. The payload may be invalid. */
+  costOf(path: string, payload: Uint8Array): number {
+    const cost = this.#requestCost + payload.length / BYTES_PER_COST;
+    return cost + unitsToDecode(path, payload, COST_MAX);
   }
 
   /** Whether the requests of this caller need no `enter`. */
@@ -153,20 +160,20 @@ export class Admission {
   }
 
   /** Returns true if a call of gRPC or HTTP, or one message of it, may go on at once. Otherwise call `enterCall`. */
-  tryPassCall(caller: Caller, payload: Uint8Array): boolean {
+  tryPassCall(caller: Caller, path: string, payload: Uint8Array): boolean {
     return (
       this.isVerified(caller) &&
-      this.turns.tryTake(caller.address ?? '', CALL_COST + this.costOf(payload))
+      this.turns.tryTake(caller.address ?? '', CALL_COST + this.costOf(path, payload))
     );
   }
 
   enterCall(applicant: Applicant): void {
-    const { caller, payload } = applicant;
+    const { caller, path, payload } = applicant;
     if (!this.isVerified(caller)) {
       this.enter(applicant);
       return;
     }
-    const cost = CALL_COST + this.costOf(payload);
+    const cost = CALL_COST + this.costOf(path, payload);
     const endWait = this.turns.wait(caller.address ?? '', connectionOf(caller), cost, () => {
       this.#awaitingTurn.delete(applicant);
       applicant.admit();

@@ -275,10 +275,10 @@ function firstPartOf(
   admission: Admission,
 ): { length: number; cost: number } {
   const part = { length: 0, cost: 0 };
-  for (const { kind, payload } of frames) {
+  for (const frame of frames) {
     if (part.cost >= PART_COST) break;
     part.length += 1;
-    part.cost += awaitsReply(kind) ? admission.costOf(payload) : 1;
+    part.cost += awaitsReply(frame.kind) ? admission.costOf(pathOf(frame), frame.payload) : 1;
   }
   return part;
 }

@@ -5,7 +5,7 @@
  * sends only one message of a stream. So if a flood makes every turn long, the calls of all others wait for seconds.
  * Here each address may begin a fixed amount of work in a round. Between two rounds the process *rests*: it runs some
  * turns that have only the work that is already begun, and that of light callers. A process without such work loses
- * only microseconds.
+ * only microseconds. Work that exceeds a round is a debt, which its address pays in the next rounds (deficit round robin).
  */
 
 /** The work of one address in a round. The unit is one small request on a session. */
@@ -14,6 +14,8 @@ export const ROUND_COST = 1_024;
 export const CALL_COST = 1;
 /** And so much more if grpc-js serves it, or if the proxy passes it on as a call to etcd. */
 export const SLOW_CALL_COST = 24;
+/** No task costs more, so that a very large request does not stop its address for long. */
+export const COST_MAX = 16 * ROUND_COST;
 /** The rest begins early, so that an ordinary load is in the next round before it would have to wait. */
 const REST_FROM_COST = ROUND_COST / 2;
 
@@ -63,15 +65,28 @@ export class Turns {
   }
 
   #spend(address: string, cost: number): void {
+    this.#spent.set(address, (this.#spent.get(address) ?? 0) + Math.min(cost, COST_MAX));
+    this.#addToRound(cost);
+  }
+
+  #addToRound(cost: number): void {
     const wasResting = this.#spentByAll >= REST_FROM_COST;
-    this.#spent.set(address, (this.#spent.get(address) ?? 0) + cost);
     this.#spentByAll += cost;
     if (!wasResting && this.#spentByAll >= REST_FROM_COST) this.#rest(() => this.#beginRound());
   }
 
   #beginRound(): void {
-    this.#spent.clear();
+    let debts = 0;
+    for (const [address, spent] of this.#spent) {
+      if (spent <= ROUND_COST) this.#spent.delete(address);
+      else {
+        this.#spent.set(address, spent - ROUND_COST);
+        debts += spent - ROUND_COST;
+      }
+    }
     this.#spentByAll = 0;
+    // Otherwise a round in which no address may begin anything would never end.
+    this.#addToRound(debts);
     for (const [address, connections] of this.#waiting) {
       // A connection that is added again moves to the end, where this loop finds it again.
       for (const [connection, tasks] of connections) {

@@ -55,7 +55,7 @@ export function admitHandler(admission: Admission, path: string, handle: Handler
   return (object, respond) => {
     const call = object as ServerDuplexStream<unknown, unknown>;
     const caller = callerOf(call);
-    if (admission.tryPassCall(caller, NO_BYTES)) return handle(call, respond);
+    if (admission.tryPassCall(caller, path, NO_BYTES)) return handle(call, respond);
     const isStream = 'write' in object;
     const refuse = (message: string): void => {
       const failure = unaryError({ code: 'overloaded', outcome: 'not-done', message });

@@ -3,38 +3,19 @@
  * of 100 KB takes 50 ms to decode and to check, and that work cannot be divided. So the node rests after each one, and
  * serves everything else meanwhile. Their callers take turns. Like a throttled write, such a request may be overtaken.
  */
-import {
-  decodedBytes,
-  requestShape,
-  TooComplex,
-  UNCHECKED_BYTES_MAX,
-} from '../../../../core/admission/message-cost.js';
+import { unitsToDecode } from '../../../../core/admission/message-cost.js';
 import { pathOf } from '../../../../core/admission/session-admission.js';
-import { MalformedMessage } from '../../../../core/protobuf/index.js';
 import type { Request } from '../../../../core/session/frames.js';
 
 /** A request that takes more units of work to parse is complex. A transaction with three lists of 128 ordinary steps takes about 700. */
 export const SIMPLE_UNITS_MAX = 1_024;
-const DECODED_BYTES_PER_UNIT = 768;
 /** The rest is this many times as long as the work. The maximum is for a process that was paused meanwhile. */
 const REST_FACTOR = 7;
 const REST_MS_MAX = 3_000;
 
 /** The work to parse the structure of a request, in units (`work.ts`), or Infinity for a complex one. */
 export function unitsToParse(request: Request): number {
-  if (request.payload.length <= UNCHECKED_BYTES_MAX) return 0;
-  try {
-    const bytesMax = SIMPLE_UNITS_MAX * DECODED_BYTES_PER_UNIT;
-    return Math.floor(
-      decodedBytes(requestShape(pathOf(request)), request.payload, bytesMax) /
-        DECODED_BYTES_PER_UNIT,
-    );
-  } catch (error) {
-    if (error instanceof TooComplex) return Infinity;
-    // The decoder stops at the same place, and then refuses the request.
-    if (error instanceof MalformedMessage) return SIMPLE_UNITS_MAX;
-    throw error;
-  }
+  return unitsToDecode(pathOf(request), request.payload, SIMPLE_UNITS_MAX);
 }
 
 export class ComplexRequests<Item> {

@@ -61,7 +61,7 @@ function runAdmitted<Result>(
     const text = formatTooLarge(payload.length, admission.bytesMax);
     return Promise.reject(statusError(Status.resourceExhausted, text));
   }
-  if (admission.tryPassCall(caller, payload)) return handle();
+  if (admission.tryPassCall(caller, path, payload)) return handle();
   if (signal.aborted) return Promise.reject(apiError('cancelled'));
   let leave: () => void;
   return new Promise<void>((admit, reject) => {

@@ -9,6 +9,7 @@ import { pathOf } from '../../../../../core/admission/session-admission.js';
 import { METHODS } from '../../../../../core/api/methods.js';
 import { decodeViews, encode } from '../../../../../core/protobuf/index.js';
 import {
+  copyRequest,
   countedRequestBytes,
   effectiveTimeoutMs,
   emptyReply,
@@ -198,9 +199,9 @@ export class SessionStream implements SessionFilter {
     );
     call.isWrite = kind === RequestKind.write;
     if (credit > 0) call.credit = credit;
-    // The bytes are views, which would keep the whole received batch in memory.
-    const detached = { ...request, payload: new Uint8Array(payload), position: undefined };
-    void this.#run(detached, call, timeoutMs, mapResult).finally(() => memory.release());
+    void this.#run(copyRequest(request), call, timeoutMs, mapResult).finally(() =>
+      memory.release(),
+    );
   }
 
   async #run(

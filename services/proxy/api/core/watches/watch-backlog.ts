@@ -29,6 +29,11 @@ export class WatchBacklog<Item extends { readonly update: WatchUpdate }> {
     return this.#memory.bytesMax;
   }
 
+  /** Whether it holds at least half of what a client may leave unread. */
+  get isLong(): boolean {
+    return this.#bytes >= this.#memory.ordinaryBytesMax / 2;
+  }
+
   /** Counts an update until `markWritten`. Returns false, and counts nothing, if there is no memory for it. */
   tryHold(update: WatchUpdate, isOutputFull: boolean): boolean {
     const count = this.#referenceCounts.get(update) ?? 0;

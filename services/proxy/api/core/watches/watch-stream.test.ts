@@ -159,23 +159,26 @@ test('what a client has not read counts once for all its watches, and no longer 
   expect(proxy.memory.bytes).toBe(0);
 });
 
-test('a watch whose client reads too little gives up its call, and continues when the client has read', () => {
-  const { call, create, update, wait, sent } = openStream(100_000);
-  call.hasRoom = false;
-  create();
-  update(1, 50);
-  update(1, 51, 2_000);
-  update(1, 52, 2_000);
-  wait(1_000);
-  expect(call.watches.at(-1)).toBe('cancel 1');
-  call.hasRoom = true;
-  call.tell('drained');
-  update(2, 52, 2_000);
-  expect([call.startRevisions, sent()]).toEqual([
-    [0, 52],
-    ['0 @51: 51', '0 @52: 52'],
-  ]);
-});
+test.each([1, 1_000])(
+  'a watch with too many unread events gives up its call, and continues when they are read after %i ms',
+  (ms) => {
+    const { call, create, update, wait, sent } = openStream(100_000);
+    call.hasRoom = false;
+    create();
+    update(1, 50);
+    update(1, 51, 2_000);
+    update(1, 52, 2_000);
+    wait(ms);
+    expect(call.watches.at(-1)).toBe('cancel 1');
+    call.hasRoom = true;
+    call.tell('drained');
+    update(2, 52, 2_000);
+    expect([call.startRevisions, sent()]).toEqual([
+      [0, 52],
+      ['0 @51: 51', '0 @52: 52'],
+    ]);
+  },
+);
 
 test('the parts of a revision count until they are read, and are dropped while there is no memory for the rest', () => {
   const { proxy, call, create, update, wait, sent } = openStream(1_000_000);

@@ -301,7 +301,7 @@ export class WatchStream implements CallMachine {
 
   #receiveResult(watch: ServedWatch, result: Result, now: number): void {
     if (hasLostLogin(result)) this.#interrupt(readCancelReason(result));
-    else if (hasFailedWith(result, 'overloaded')) this.#resumeLater(watch, now);
+    else if (hasFailedWith(result, 'overloaded')) this.#resumeLater(watch, now + PAUSE_MS);
     else if (result.outcome === 'ok')
       this.#deliverOrBuffer({ watch, update: parseUpdate(result.payload), isResult: true }, now);
     else this.#endWatch(watch, formatCancelReason(result), this.#compactRevisionFor(result));
@@ -368,13 +368,15 @@ export class WatchStream implements CallMachine {
     }
     const { seenRevision, seenEpoch } = decode(Position, position);
     watch.seen = { seenRevision, seenEpoch };
-    this.#resumeLater(watch, now);
+    // Reading a long backlog is pause enough. A fixed one would limit a fast client to four backlogs a second.
+    const waitsForClient = this.#responses.isFull && this.#backlog.isLong;
+    this.#resumeLater(watch, waitsForClient ? now : now + PAUSE_MS);
   }
 
-  #resumeLater(watch: ServedWatch, now: number): void {
+  #resumeLater(watch: ServedWatch, earliestAt: number): void {
     this.#endCall(watch);
     this.#paused.add(watch);
-    this.#resumeAt = Math.min(this.#resumeAt, now + PAUSE_MS);
+    this.#resumeAt = Math.min(this.#resumeAt, earliestAt);
   }
 
   #resumePaused(): void {

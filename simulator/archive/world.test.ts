@@ -137,6 +137,7 @@ test.each([365, -365])(
     Object.assign(world.faults, { archiverClock: 0, proxyClock: 0 });
     writeFor(7);
     expect(restoredAt(beforeMs)).toBe(4);
+    expect(restored({ kind: 'revision', revision: 8 })).toBe(8);
     expect(restoredAt(duringMs)).toContain('does not have');
     expect(restoredAt(world.now - 1.5 * MINUTE_MS)).toBe(17);
   },

@@ -221,7 +221,12 @@ export class Archiver {
     if (hasGap && !this.#hasGap) this.#host.log('the archive has a GAP: it lacks older revisions');
     this.#hasGap = hasGap;
     if (offsetMs !== null && this.#host.now() >= this.#retentionAt) {
-      const expired = yield* findExpired(archive, all, yield* this.#oldestToKeep(session, clockMs));
+      const expired = yield* findExpired(
+        archive,
+        all,
+        yield* this.#oldestToKeep(session, clockMs),
+        clockMs,
+      );
       const failure = yield* attempt(CallFailed, this.#remove(session, expired));
       if (failure instanceof CallFailed) {
         // A store that forbids deletions still gets the changes.

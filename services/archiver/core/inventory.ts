@@ -13,19 +13,19 @@ export function* findExpired(
   archive: Archive,
   all: readonly Series[],
   oldestMs: number,
+  nowMs: number,
 ): Steps<Series[]> {
-  const expired = [];
+  let expired: Series[] = [];
   /** The highest revision of a later base from before `oldestMs`. */
   let superseded: number | null = null;
   for (const series of all.toReversed()) {
     const base = yield* attempt(Unusable, archive.readHeader(series, 0));
     if (superseded !== null && !(base instanceof OtherFormat)) {
       const end = (yield* archive.findEnd([series]))?.end;
-      if (
-        end === undefined ||
-        (end.revision <= superseded && (yield* lastKnownTime(archive, series)) < oldestMs)
-      )
-        expired.unshift(series);
+      const endMs = yield* lastKnownTime(archive, series);
+      // A series that follows a recent one only looks old, because the clocks were behind.
+      if (endMs >= oldestMs && endMs <= nowMs) expired = [];
+      if (endMs < oldestMs && (end?.revision ?? 0) <= superseded) expired.unshift(series);
     }
     if (!(base instanceof Unusable) && isOlder(base, oldestMs))
       superseded = Math.max(superseded ?? 0, base.revision);

@@ -52,7 +52,7 @@ export function* resume(
   if (compared === null) return newLife(`it has other keys than ${folder}`);
   const { writer, start, damage } = compared;
   const from = { ...start, sha256: writer.last.sha256 };
-  if (identity.offsetMs !== null && isBehind(host.now() + identity.offsetMs, start.timeMs))
+  if (identity.offsetMs !== null && isBehind(host.now() + identity.offsetMs, compared.highestMs))
     return newBase('the clocks have gone back', { from: { ...from, timeMs: UNKNOWN_TIME } });
   if (damage !== null) return newBase(damage.message, { from });
   if (series !== all.at(-1)) return newBase('the last series is not the newest', { from });
@@ -82,9 +82,9 @@ function* compare(
       sample = newerSample(sample, pair, at.revision);
     },
   });
-  const { revision, timeMs, auth, files } = yield* reader.readBase();
+  const { revision, timeMs, highestMs, auth, files } = yield* reader.readBase();
   const start: Start = { revision, timeMs, auth, identity, sample };
   yield* confirmCluster(host, start);
   if (live.end() !== archived.end()) return null;
-  return { writer: new SeriesWriter(host, series, files), start, damage };
+  return { writer: new SeriesWriter(host, series, files), start, damage, highestMs };
 }

@@ -47,6 +47,8 @@ export interface KeyConsumer<Item> {
 }
 
 export interface SeriesState extends Position {
+  /** The highest time up to the position, whose own may be unknown. */
+  readonly highestMs: number;
   /** The times to live in seconds, also of leases that have ended. */
   readonly ttls: ReadonlyMap<LeaseId, number>;
   readonly auth: Auth;
@@ -66,6 +68,7 @@ export class SeriesReader<Item> {
   readonly #changed = new Map<string, Item | null>();
   readonly #ttls = new Map<LeaseId, number>();
   readonly #files: FileSummary[] = [];
+  #highestMs = UNKNOWN_TIME;
   #auth: Auth | null = null;
   #at: Position = { revision: 0, timeMs: UNKNOWN_TIME };
 
@@ -116,7 +119,8 @@ export class SeriesReader<Item> {
     if (first !== undefined && first.previous !== base.sha256)
       throw this.#archive.damaged(this.#series, 1, UNLINKED);
     const [auth, hadAuth] = [this.#auth ?? users.auth, users.auth.enabled];
-    return { revision, timeMs, ttls, auth, hadAuth, files: [base, ...this.#files] };
+    const highestMs = Math.max(this.#highestMs, base.timeMs);
+    return { revision, timeMs, highestMs, ttls, auth, hadAuth, files: [base, ...this.#files] };
   }
 
   /** Returns the verified lines of a file of changes. One reader stands for the lines of each set of users. */
@@ -148,6 +152,7 @@ export class SeriesReader<Item> {
           (moment.kind === 'revision' || line.stamp.timeMs === UNKNOWN_TIME);
         if (isLeaving || compareWith(moment, line.stamp) > 0) return false;
         this.#at = line.stamp;
+        this.#highestMs = Math.max(this.#highestMs, line.stamp.timeMs);
       }
     }
     return true;

@@ -34,6 +34,7 @@ const noUsage = () => ({
 
 export class MemoryStore {
   readonly files = new Map<string, Uint8Array>();
+  readonly unreadable = new Set<string>();
   /** Requests, listed names, and bytes of files. */
   usage = noUsage();
 
@@ -51,6 +52,7 @@ export class MemoryStore {
       read: (name, _ahead, onChunk) => {
         const data = files.get(prefix + name);
         this.usage.gets += 1;
+        if (this.unreadable.has(prefix + name)) return 'permission denied';
         for (
           let at = 0, size = 300;
           data !== undefined && at < data.length;

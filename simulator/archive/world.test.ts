@@ -78,6 +78,17 @@ test('a store that loses every file gets only as many bases as the budget allows
   expect(restored()).toBe(4);
 });
 
+test('unreadable files are named, and block neither the archiver nor the restore of a later series', () => {
+  start();
+  for (const name of world.store.files.keys()) world.store.unreadable.add(name);
+  expect(restored()).toContain('permission denied');
+  world.processes.clear();
+  world.start();
+  writeFor(3);
+  expect(world.report).toMatchObject({ isCurrent: true, hasGap: true });
+  expect(restored()).toBe(7);
+});
+
 test('damage is named, and spares the earlier revisions', () => {
   start();
   flipBit(nameOf(1, 2));

@@ -182,9 +182,9 @@ export class Archive {
     ahead: readonly string[],
     onChunk: (chunk: Uint8Array) => boolean,
   ): Steps<void> {
-    const exists =
+    const result =
       series.sizes.has(file) && (yield* store('read', fileName(series, file), ahead, onChunk));
-    if (!exists) throw this.damaged(series, file, 'it is missing');
+    if (result !== true) throw this.damaged(series, file, result || 'it is missing');
   }
 }
 

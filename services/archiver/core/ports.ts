@@ -12,10 +12,14 @@ export interface StoredFile {
 export interface StoreCalls {
   list(): readonly StoredFile[];
   /**
-   * Passes the bytes to `onChunk` while that returns true. Returns false if the file does not exist. The driver
-   * starts to fetch the files `ahead`, and forgets all others that it has fetched.
+   * Passes the bytes to `onChunk` while that returns true. Returns false if the file does not exist, and the reason if
+   * only an operator can make it readable. The driver starts to fetch the files `ahead`, and forgets all others that it has fetched.
    */
-  read(name: string, ahead: readonly string[], onChunk: (chunk: Uint8Array) => boolean): boolean;
+  read(
+    name: string,
+    ahead: readonly string[],
+    onChunk: (chunk: Uint8Array) => boolean,
+  ): boolean | string;
   /** Never overwrites. Returns false if the file has another content. After a failure, the file may exist. */
   create(file: StoredFile & { readonly sha256: string }, content: Uint8Array | 'scratch'): boolean;
   remove(names: readonly string[]): void;

@@ -7,6 +7,7 @@ import { DIRECTORY_MODE } from '../../../runtime/config/host/file-modes.js';
 import { metadataOf } from '../../../runtime/rpc/caller.js';
 import { clientTlsOptions } from '../../../runtime/rpc/transport/client-tls.js';
 import { openClient } from '../../../runtime/rpc/transport/open-client.js';
+import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import type { Invocation } from '../../client/cli/invocation.js';
 import { loadIdentity } from '../../client/library/tls.js';
 import { Archiver, SIZES, type Outcome } from '../core/archiver.js';
@@ -33,13 +34,15 @@ export async function runArchiver(invocation: Invocation, location: string): Pro
       pause: (ms: number) => sleep(ms, null, signal.aborted ? {} : { signal }).catch(() => null),
     },
   };
+  // It follows renewals, and keeps the last valid certificate while one is half written.
+  const identity = settings.tls && loadIdentity(settings.tls);
   const host: Host = {
     now: () => performance.now(),
     wallClock: () => Date.now(),
     createHash: createSha256,
     scratch,
     log: (text) => print.note(`${new Date().toISOString()} ${text}`),
-    report: (report) => sendReport(invocation, ports.cluster.token, report),
+    report: (report) => sendReport(invocation, identity, ports.cluster.token, report),
   };
   // Only the start creates the folder, and not its parent: a missing one may be a disk that is not mounted.
   if (!location.includes('://')) {
@@ -69,6 +72,7 @@ export async function runArchiver(invocation: Invocation, location: string): Pro
     signal.removeEventListener('abort', stop);
     for (const timer of timers) clearTimeout(timer);
     for (const end of Object.values(ends)) end.abort();
+    identity?.close();
     await ports.cluster.close();
   }
 }
@@ -86,14 +90,15 @@ function unlessAborted(signal: AbortSignal, perform: () => unknown): Promise<unk
 }
 
 /** It does not wait for answers: a proxy that is down must not delay the archive, and a lost report only raises the age. */
-function sendReport({ settings }: Invocation, token: string | undefined, report: Report): void {
+function sendReport(
+  { settings }: Invocation,
+  identity: TlsIdentity | null,
+  token: string | undefined,
+  report: Report,
+): void {
   for (const endpoint of settings.endpoints) {
-    const identity = settings.tls && loadIdentity(settings.tls);
     const proxy = openClient(ArchiveClient, endpoint, clientTlsOptions(identity, endpoint));
     const options = { deadline: Date.now() + REPORT_TIMEOUT_MS };
-    proxy.report(report, metadataOf({ token }), options, () => {
-      proxy.close();
-      identity?.close();
-    });
+    proxy.report(report, metadataOf({ token }), options, () => proxy.close());
   }
 }

@@ -6,7 +6,7 @@ import { buffer } from 'node:stream/consumers';
 import { FILE_MODE } from '../../../runtime/config/host/file-modes.js';
 import { WriteFailed } from '../../../runtime/lifecycle/atomic-file.js';
 import type { StoreCalls } from '../core/ports.js';
-import { FileMissing, type Target } from '../store/target.js';
+import { FileMissing, FileUnreadable, type Target } from '../store/target.js';
 import { toFailure, type Async } from './driver.js';
 
 /** A file in TMPDIR, which exists only while it has content. */
@@ -59,6 +59,7 @@ export function createStorePort(target: Target, scratch = new ScratchFile()): As
         return true;
       } catch (error) {
         if (error instanceof FileMissing) return false;
+        if (error instanceof FileUnreadable) return error.message;
         throw error;
       }
     },

@@ -25,8 +25,8 @@ test('a missing root is an error, and is not created', async () => {
   expect(existsSync(root)).toBe(false);
 });
 
-test('a listing leaves out deeper folders, and those of the system', async () => {
-  for (const folder of ['lost+found', '.Trashes', 'life/deeper']) {
+test('a listing leaves out deeper folders, and those of others', async () => {
+  for (const folder of ['lost+found', '.Trashes', 'photos', 'life/deeper']) {
     mkdirSync(join(root, folder), { recursive: true });
     writeFileSync(join(root, folder, 'a'), '');
   }

@@ -4,7 +4,14 @@ import { readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { DIRECTORY_MODE } from '../../../runtime/config/host/file-modes.js';
 import { AtomicFile, syncDirectory, WriteFailed } from '../../../runtime/lifecycle/atomic-file.js';
-import { FileMissing, hasContent, type StoredFile, type Target, type Upload } from './target.js';
+import {
+  FileMissing,
+  FileUnreadable,
+  hasContent,
+  type StoredFile,
+  type Target,
+  type Upload,
+} from './target.js';
 
 /** It never creates its root, because a missing one may be a disk that is not mounted. `create` throws `WriteFailed`. */
 export class Folder implements Target {
@@ -24,7 +31,9 @@ export class Folder implements Target {
     try {
       yield* createReadStream(join(this.#root, name), { signal: this.#signal });
     } catch (error) {
-      throw (error as NodeJS.ErrnoException).code === 'ENOENT' ? new FileMissing(name) : error;
+      const { code, message } = error as NodeJS.ErrnoException;
+      if (code === 'EACCES') throw new FileUnreadable(message);
+      throw code === 'ENOENT' ? new FileMissing(name) : error;
     }
   }
 
@@ -60,8 +69,8 @@ export class Folder implements Target {
       const name = prefix + entry;
       const stats = statSync(join(this.#root, name), { throwIfNoEntry: false });
       if (stats?.isFile()) groups.push([{ name, bytes: stats.size }]);
-      // Folders of the system, such as lost+found or .Trashes, are often unreadable.
-      else if (stats?.isDirectory() && prefix === '' && /^[\w-]+$/.test(entry))
+      // Other folders, such as lost+found, are often unreadable.
+      else if (stats?.isDirectory() && prefix === '' && entry.startsWith('life'))
         groups.push(await this.#list(`${name}/`));
     }
     return groups.flat();

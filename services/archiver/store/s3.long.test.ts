@@ -7,6 +7,7 @@ import { ArchiveBench } from '../../../testing/end-to-end/commands/archive-bench
 import { readModel } from '../../../testing/end-to-end/commands/random-history.js';
 import { portsOfCluster, until, withCluster } from '../../../testing/end-to-end/temporary.js';
 import { needs } from '../../../testing/jest/needs.js';
+import { createStorePort } from '../process/store-port.js';
 import { openTarget } from './index.js';
 import type { Target } from './target.js';
 import { sha256Of, testContract, uploadOf } from './testing/contract.js';
@@ -70,6 +71,14 @@ needs('weed, from the conda-forge package seaweedfs', HAS_SEAWEED)('a bucket', (
   afterEach(() => relay.close());
 
   testContract(() => target);
+
+  test('an object in Glacier is one unreadable file, and no failure of the store', async () => {
+    await putDirectly('a', 'old');
+    relay.chooseFault = ({ method }) =>
+      method === 'GET' ? s3Error(403, 'InvalidObjectState') : null;
+    expect(await createStorePort(target).read('a', [], () => true)).toContain('Glacier');
+    expect(await target.create('a', SMALL)).toBe(false);
+  });
 
   test.each(TEMPORARY_FAULTS)('each kind of request is retried after %j', async (fault) => {
     const seen = new Set<string>();

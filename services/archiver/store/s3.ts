@@ -7,6 +7,7 @@ import type { CompletedPart, S3 } from '@aws-sdk/client-s3';
 import { Retries, type S3Failure } from './s3-retries.js';
 import {
   FileMissing,
+  FileUnreadable,
   hasContent,
   InvalidLocation,
   type StoredFile,
@@ -85,6 +86,10 @@ export class Bucket implements Target {
         return;
       } catch (error) {
         if ((error as S3Failure).name === 'NoSuchKey') throw new FileMissing(name);
+        if ((error as S3Failure).name === 'InvalidObjectState')
+          throw new FileUnreadable(
+            'it is in cold storage, such as Glacier; restore it there first',
+          );
         await this.#pauseOrThrow(retries, error);
       }
     }

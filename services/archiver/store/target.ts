@@ -17,9 +17,9 @@ export interface Upload {
 
 /** Calls can run concurrently. A call rejects only after the target's own retries, or when its signal aborts. */
 export interface Target {
-  /** Returns the files of the location and of its direct folders, in any order. */
+  /** Returns the files of the location and of its direct folders, in any order. It may skip folders not named `life*`. */
   list(): Promise<StoredFile[]>;
-  /** Throws `FileMissing` if the file does not exist. */
+  /** Throws `FileMissing` if the file does not exist, or `FileUnreadable`. */
   read(name: string): AsyncIterable<Uint8Array>;
   /**
    * Writes a file durably, and completely or not at all. It never overwrites. Returns true if the file now has this content,
@@ -38,9 +38,17 @@ export class FileMissing extends Error {
   }
 }
 
+/** The file exists, but cannot be read until an operator acts. */
+export class FileUnreadable extends Error {}
+
 /** Reads the file, and compares it with the upload. */
 export async function hasContent(target: Target, name: string, upload: Upload): Promise<boolean> {
   const hash = createHash('sha256');
-  for await (const chunk of target.read(name)) hash.update(chunk);
+  try {
+    for await (const chunk of target.read(name)) hash.update(chunk);
+  } catch (error) {
+    if (error instanceof FileUnreadable) return false;
+    throw error;
+  }
   return hash.digest('hex') === upload.sha256;
 }

@@ -1,7 +1,7 @@
 /** The continuous backup with real clusters and a real folder. simulator/archive/ has the faults that need no process. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { credentials } from '@grpc/grpc-js';
 import { jest } from '@jest/globals';
@@ -283,5 +283,19 @@ test('the longest key stops neither `history` nor the archiver, which saves it a
       archiver.kill('SIGTERM');
     }
     expect(await closed).toEqual([0, null]);
+    expect((await bench.restoreModel()).size).toBe(1);
+  }));
+
+test('the archiver goes on while a renewal of its certificate is half written', () =>
+  withIdleCluster({ nodes: 1, tls: true }, async ({ cluster }) => {
+    await cluster.startAll();
+    const issued = join(cluster.nodes[0]?.dataDirectory ?? '', '../tls/clients/prompt');
+    const own = `${bench.folder}-tls`;
+    cpSync(issued, own, { recursive: true });
+    bench.endpoints = cluster.endpoints.join();
+    await bench.start('wrote the base', `--tls-dir=${own}`);
+    rmSync(join(own, 'client.key'));
+    await bench.run('set a 1', `--tls-dir=${issued}`);
+    await bench.stop();
     expect((await bench.restoreModel()).size).toBe(1);
   }));

@@ -1,6 +1,7 @@
 /** The tests that every target must pass. */
 import { createHash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
+import { lifeName } from '../../core/layout.js';
 import { FileMissing, type Target, type Upload } from '../target.js';
 
 const CHUNK_BYTES = 100_003;
@@ -36,6 +37,12 @@ export function testContract(open: () => Target): void {
     await target.remove('life/b');
     expect(await target.list()).toEqual([{ name: 'a', bytes: 1 }]);
     await expect(buffer(target.read('life/b'))).rejects.toThrow(FileMissing);
+  });
+
+  test('it lists the second life of a cluster that has kept its id', async () => {
+    const name = `${lifeName({ clusterId: '7', origin: null, clockMs: 0 }, 2)}/a`;
+    await open().create(name, uploadOf('1'));
+    expect(await open().list()).toEqual([{ name, bytes: 1 }]);
   });
 
   test('a second upload succeeds only with the same content, and overwrites nothing', async () => {

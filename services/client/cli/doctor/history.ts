@@ -26,6 +26,6 @@ export function checkHistory({ nodes, clockMs }: ClusterView): Finding[] {
   if (minutes >= (isFull ? SHORT_MINUTES : MINUTES_MIN)) return [okFinding('history', seen)];
   const cause = isFull
     ? 'heavy writers'
-    : 'heavy writers, HISTORY_REVISIONS or a compaction by a client';
+    : 'a restore, heavy writers, HISTORY_REVISIONS or a compaction by a client';
   return [warnFinding('history', `${seen}; it was shortened by ${cause}`, REMEDY)];
 }

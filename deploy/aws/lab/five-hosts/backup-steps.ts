@@ -165,8 +165,8 @@ export const restoreInPlace: Step<FiveHosts> = {
     await writeAndArchive(world, verify, login);
     const environment = '/proc/$(systemctl show -P MainPID relevo-archive)/environ';
     for (const look of ['ls /mnt/archive', `cat ${environment}`]) {
-      const { output } = await world.host('proxy').run(`runuser -u relevo -- ${look}`);
-      assert.match(output, /Permission denied/);
+      const { error } = await world.host('proxy').run(`runuser -u relevo -- ${look}`);
+      assert.match(error, /Permission denied/);
     }
     return "the keys and the users are back; the archive continues, and the proxy's user cannot read it";
   },

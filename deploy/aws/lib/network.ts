@@ -70,7 +70,8 @@ export class Network extends Construct {
   #addIngressRules(): void {
     const { nodes, proxies, clients } = this;
     nodes.addIngressRule(nodes, Port.tcp(PORTS.peer), 'Raft, only between nodes');
-    nodes.addIngressRule(proxies, Port.tcp(PORTS.session), 'Requests, only from proxies');
+    nodes.addIngressRule(nodes, Port.tcp(PORTS.session), 'An empty node asks for its cluster');
+    nodes.addIngressRule(proxies, Port.tcp(PORTS.session), 'Requests from proxies');
     proxies.addIngressRule(clients, Port.tcp(PORTS.proxy), 'Requests');
     proxies.addIngressRule(clients, Port.tcp(PORTS.proxyHttp), 'Health, metrics, dashboard');
   }

@@ -93,6 +93,7 @@ for (const each of CASES) {
       );
       const expected = [
         `Nodes Nodes ${PORTS.peer}`,
+        `Nodes Nodes ${PORTS.session}`,
         `Proxies Nodes ${PORTS.session}`,
         `Clients Proxies ${PORTS.proxy}`,
         `Clients Proxies ${PORTS.proxyHttp}`,

@@ -7,6 +7,7 @@ const SSH = 22;
 /** All allowed connections, by the kind of host. */
 const OPEN = new Set([
   `node -> node ${PORTS.peer}`,
+  `node -> node ${PORTS.session}`,
   `proxy -> node ${PORTS.session}`,
   `client -> proxy ${PORTS.proxy}`,
   `client -> proxy ${PORTS.proxyHttp}`,

@@ -11,6 +11,7 @@ import {
   syncDirectory,
   WriteFailed,
 } from '../../../../runtime/lifecycle/atomic-file.js';
+import { quoteForShell } from '../../../../runtime/lifecycle/file-owner.js';
 import { nodes as nodeList } from '../../../../runtime/config/node-list.js';
 import { createCluster, describeStart, type FirstNode } from '../backup/new-cluster.js';
 import { BackupWriter } from '../backup/backup-writer.js';
@@ -192,7 +193,7 @@ function printNextStep(
   if (print.isJson) return;
   print.line(
     file === undefined
-      ? `nothing was changed. To make a new cluster from it (add --nodes for more than one node): ${cli.command} recover ${directory} --new-cluster`
-      : `${file}: written. To make a new cluster from it: ${cli.command} restore ${file}`,
+      ? `nothing was changed. To make a new cluster from it (add --nodes for more than one node): ${cli.command} recover ${quoteForShell(directory)} --new-cluster`
+      : `${file}: written. To make a new cluster from it: ${cli.command} restore ${quoteForShell(file)}`,
   );
 }

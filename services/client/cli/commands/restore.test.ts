@@ -1,5 +1,13 @@
 /** `relevo restore` with a snapshot of etcd. core/kv/etcd-snapshot tests what the new state contains. */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
@@ -121,4 +129,14 @@ test.each<[string, Uint8Array, string[], RegExp]>([
   const { exit, err } = await restore(bytes, 1, ...options);
   expect([exit, err]).toEqual([ExitCode.usage, expect.stringMatching(message)]);
   expect(readdirSync(world.userDirectory)).toEqual(['snapshot']);
+});
+
+test('recover quotes the paths in the commands that it prints', async () => {
+  await restore(SNAPSHOT, 1);
+  const copy = join(world.userDirectory, 'my copy');
+  renameSync(join(world.userDirectory, 'node-1'), copy);
+  expect((await world.run('recover', copy)).out).toContain(`recover '${copy}' --new-cluster`);
+  expect((await world.run('recover', copy, `${copy}.jsonl`)).out).toContain(
+    `restore '${copy}.jsonl'`,
+  );
 });

@@ -65,7 +65,7 @@ export class SimulatedNode extends Process implements PeersOwner {
   private starting: NodeStart | null = null;
   /** The release of the current run. */
   private program: Program = PROGRAM;
-  private identity = { clusterId: '', storeId: '' };
+  private identity = { clusterId: this.world.clusterId, storeId: '' };
   /** What fails in a crash: only the process, or the power of the host; null: random. */
   private death: 'process' | 'power' | null = null;
 

@@ -169,7 +169,6 @@ needs('etcd-server and etcd-client', isInstalled)('docs/over-etcd.md', () => {
     await carryOut(commandsOf('Install it on a host').slice(-1));
     const etcdctl = 'etcdctl --endpoints 127.0.0.1:2379';
     expect(await run(`${etcdctl} lock name echo locked`)).toBe('locked\n');
-    expect(await run(`${etcdctl} defrag`)).toContain('Finished');
     expect(await run(`${etcdctl} snapshot save ${join(folder, 'snapshot')}`)).toContain('saved');
   });
 

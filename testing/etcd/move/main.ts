@@ -1,6 +1,6 @@
 /**
- * `npm run proof -- etcd-move`: moves a store from etcd to Relevo and on to a new etcd, by snapshots. Ends with exit status 1 if
- * a client can see a difference, and with 77 without etcd.
+ * `npm run proof -- etcd-move`: moves a store from etcd to Relevo and on to a new etcd, by snapshots. Then it moves
+ * another one under running programs. Ends with exit status 1 if a client can see a difference, and with 77 without etcd.
  */
 import { deepStrictEqual } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -14,6 +14,7 @@ import { EtcdMember } from '../etcd-member.js';
 import { isNewest } from '../releases.js';
 import { Contents } from './contents.js';
 import { Kubernetes } from './kubernetes.js';
+import { moveRunningPrograms } from './running-programs.js';
 import { save, startEtcd, startRelevo, type Programs, type Store } from './stores.js';
 
 /** `npm run proof -- etcd-clients` builds the newest release here. */
@@ -122,10 +123,11 @@ async function main(options: Options): Promise<number> {
   const move = new Move(programs, folder, options, await startEtcd(programs, folder, null));
   try {
     await move.run();
-    return 0;
   } finally {
     await move.stop();
   }
+  await moveRunningPrograms(programs, join(folder, 'running'), options.mib);
+  return 0;
 }
 
 const program = new Command('etcd-move')

@@ -29,7 +29,7 @@ export interface Store {
   stop(): Promise<void>;
 }
 
-async function run(program: string, ...words: readonly string[]): Promise<string> {
+export async function run(program: string, ...words: readonly string[]): Promise<string> {
   return (await promisify(execFile)(program, words)).stdout;
 }
 

@@ -8,6 +8,8 @@ export type Load = {
   /** The number of keys, watches or leases, depending on the kind. */
   readonly keys: number;
   readonly valueBytes: number;
+  /** The number of connections that share the watches of the kind `events`. Default: 1. */
+  readonly clients?: number;
 } & Pace;
 
 /** Each caller sends a request when it has its last response. With an interval, requests do not wait for responses. */
@@ -19,9 +21,10 @@ interface LoadResult {
   readonly failed: number;
   /** Operations per second. */
   readonly rate: number;
-  readonly p99Ms: number;
+  /** This and `pauseMs` are missing if no operation succeeded. */
+  readonly p99Ms?: number;
   /** The longest time between two successful operations. */
-  readonly pauseMs: number;
+  readonly pauseMs?: number;
   /** The result of the lists that ran beside the measured operations. */
   readonly beside?: LoadResult;
 }

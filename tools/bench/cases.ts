@@ -75,6 +75,11 @@ export const CASES: readonly Case[] = [
     load: { kind: 'events', ...SMALL, keys: 5_000, callers: 1 },
   },
   {
+    name: 'fan-out',
+    title: 'put of 1 kB, and wait for 5,000 events at 20 clients',
+    load: { kind: 'events', keys: 5_000, valueBytes: 1_000, callers: 1, clients: 20 },
+  },
+  {
     name: 'idle',
     title: 'one put a second',
     load: { kind: 'put', ...SMALL, keys: 1, intervalMs: 1_000 },
@@ -105,6 +110,16 @@ export const CASES: readonly Case[] = [
     name: 'pages',
     title: 'list 10,000 values of 2 KiB in pages of 500',
     load: { kind: 'pages', ...OBJECTS, callers: 1 },
+  },
+  {
+    name: 'stream',
+    title: 'RangeStream of 120 MB',
+    load: { kind: 'stream', keys: 12_000, valueBytes: 10_000, callers: 1 },
+  },
+  {
+    name: 'stream-large',
+    title: 'RangeStream of 1 GB',
+    load: { kind: 'stream', keys: 100_000, valueBytes: 10_000, callers: 1 },
   },
   {
     name: 'renew',

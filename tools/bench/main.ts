@@ -10,7 +10,7 @@ import { EtcdCluster } from './etcd/etcd-cluster.js';
 import { HOW_TO_BUILD, NEWEST_ETCD } from './etcd/go-programs.js';
 import { measureCase } from './measurement.js';
 import { formatReport } from './report.js';
-import { needsEtcd, prepareSystem } from './systems.js';
+import { isOnlyEtcd, needsEtcd, prepareSystem } from './systems.js';
 
 interface Options {
   readonly cases: readonly Case[];
@@ -29,6 +29,7 @@ Systems:
   .             three nodes and a proxy of the working tree
   COMMIT        the same of a commit, branch or tag
   etcd          three members of etcd
+  grpc-proxy    etcd's own proxy in front of etcd
   proxy:COMMIT  the proxy of a commit, or of ".", in front of etcd
 Settings follow a commit after commas: HEAD,FAST_HTTP2=false
 
@@ -77,8 +78,9 @@ async function compare(names: readonly string[], options: Options): Promise<void
     });
     console.log(formatReport(names, samples));
     rmSync(directory, { recursive: true, maxRetries: 3 });
-    // During a fault, etcd is expected to fail requests.
-    const checked = samples.filter((_, at) => each.fault === undefined || names[at] !== 'etcd');
+    // During a fault, etcd is expected to fail requests. Its proxy also refuses each RangeStream.
+    const mayEtcdFail = each.fault !== undefined || each.load.kind === 'stream';
+    const checked = samples.filter((_, at) => !mayEtcdFail || !isOnlyEtcd(names[at] ?? ''));
     if (checked.flat().some(({ failed }) => failed > 0)) process.exitCode = 1;
   }
 }

@@ -36,21 +36,33 @@ export async function measureCase({ load, fault }: Case, plan: Plan): Promise<Sa
       const system = await start(join(plan.directory, String(started.length + 1)));
       started.push({ system, callers: new Callers(plan.callersProgram, system.endpoints, load) });
     }
+    const watchCosts: Partial<Sample>[] = [];
     for (const { system, callers } of started) {
+      if (load.clients !== undefined) watchCosts.push(await measureWatches(system, callers));
       await callers.run(0, plan.warmUpMs);
       await waitUntilIdle(system);
     }
-    return await takeTurns(started, plan.rounds, ({ system, callers }) => {
+    const samples = await takeTurns(started, plan.rounds, ({ system, callers }) => {
       if (fault === undefined) return measureLoad(system, callers, plan.turnMs);
       if (fault === 'restart') return measureRestart(system);
       return measureFailover(system, callers, plan.turnMs, fault);
     });
+    return samples.map((rounds, at) => rounds.map((sample) => ({ ...sample, ...watchCosts[at] })));
   } finally {
     for (const { system, callers } of started) {
       callers.stop();
       await system.stop();
     }
   }
+}
+
+/** Opens the watches, and measures what they cost before the first event. This works only once for a cluster. */
+async function measureWatches(system: System, callers: Callers): Promise<Partial<Sample>> {
+  const before = sumUsage(system.nodes, 'memoryMiB');
+  await callers.run(0, 0);
+  await waitUntilIdle(system);
+  const watchMemoryMiB = sumUsage(system.nodes, 'memoryMiB') - before;
+  return { watchMemoryMiB, watchStreams: await system.watchStreams?.() };
 }
 
 async function measureLoad(system: System, callers: Callers, turnMs: number): Promise<Sample> {
@@ -114,10 +126,11 @@ async function measureRestart(system: System): Promise<Sample> {
   return { pauseMs, failed: 0, ...measureMemory(system) };
 }
 
-function measureMemory(system: System): Pick<Sample, 'memoryMiB' | 'nodeMemoryMiB'> {
+function measureMemory(system: System): Omit<Sample, 'failed'> {
   return {
     memoryMiB: sumUsage(processesOf(system), 'memoryMiB'),
     nodeMemoryMiB: sumUsage(system.nodes, 'memoryMiB') / system.nodes.length,
+    proxyMemoryMiB: system.proxies.length > 0 ? sumUsage(system.proxies, 'memoryMiB') : undefined,
   };
 }
 

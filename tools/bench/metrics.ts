@@ -7,7 +7,7 @@ export async function sumOfMetric(processes: Processes, name: string): Promise<n
   const lines = (await scrape(processes))
     .join('\n')
     .split('\n')
-    .filter((line) => line.startsWith(`${name}{`));
+    .filter((line) => line.startsWith(`${name}{`) || line.startsWith(`${name} `));
   if (lines.length === 0) throw new Error(`no process has the metric ${name}`);
   return lines.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
 }

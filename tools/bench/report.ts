@@ -13,6 +13,9 @@ const METRICS = [
   { name: 'proxyCpuUs', label: '  proxy', isCompared: false },
   { name: 'memoryMiB', label: 'resident memory, MiB', isCompared: false },
   { name: 'nodeMemoryMiB', label: '  each node', isCompared: false },
+  { name: 'proxyMemoryMiB', label: '  proxy', isCompared: false },
+  { name: 'watchStreams', label: 'watch streams at etcd', isCompared: false },
+  { name: 'watchMemoryMiB', label: "the nodes' memory for the watches, MiB", isCompared: true },
 ] as const;
 
 /** The result of one turn. `failed` counts requests. */

@@ -1,16 +1,20 @@
 /** The systems that the benchmark compares. Each has three nodes, and serves etcd's API. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { Cluster, ClusterProcess } from '../cluster/index.js';
+import { ClusterProcess, type Cluster } from '../cluster/index.js';
+import { choosePort } from '../cluster/ports.js';
 import { buildCommit } from './builds.js';
 import { EtcdCluster, untilItAnswers } from './etcd/etcd-cluster.js';
 import { proxyFor } from './etcd/etcd-proxy.js';
+import { sumOfMetric } from './metrics.js';
 
 export interface System {
   readonly endpoints: readonly string[];
   readonly nodes: readonly ClusterProcess[];
   readonly proxies: readonly ClusterProcess[];
   leader(): Promise<ClusterProcess | null>;
+  /** Counts the watch streams at all members. Only etcd has it. */
+  watchStreams?(): Promise<number>;
   /** Resolves when all nodes serve. */
   waitUntilReady(): Promise<unknown>;
   stop(): Promise<void>;
@@ -23,11 +27,16 @@ type Settings = Readonly<Record<string, string>>;
 
 const PROXY = 'proxy:';
 
-export const needsEtcd = (name: string): boolean => name === 'etcd' || name.startsWith(PROXY);
+/** Whether the system has no process of Relevo. */
+export const isOnlyEtcd = (name: string): boolean => name === 'etcd' || name === 'grpc-proxy';
+
+export const needsEtcd = (name: string): boolean => isOnlyEtcd(name) || name.startsWith(PROXY);
 
 /** Builds the system that a name of the command line describes. `etcd` is the path of etcd's program. */
 export function prepareSystem(name: string, etcd: string): StartSystem {
   if (name === 'etcd') return async (directory) => etcdSystem(await startEtcd(etcd, directory));
+  if (name === 'grpc-proxy')
+    return async (directory) => startGrpcProxy(await startEtcd(etcd, directory));
   const [revision = '', ...assignments] = name.replace(PROXY, '').split(',');
   const settings = Object.fromEntries(assignments.map(parseSetting));
   const build = buildCommit(revision);
@@ -72,17 +81,18 @@ function startEtcd(program: string, directory: string): Promise<EtcdCluster> {
 }
 
 function etcdSystem(etcd: EtcdCluster): System {
+  const ports = etcd.addresses.map((address) => ({ httpPort: Number(address.split(':')[1]) }));
   return {
     endpoints: etcd.addresses,
     nodes: etcd.members,
     proxies: [],
     leader: async () => {
-      for (const [at, address] of etcd.addresses.entries()) {
-        const metrics = await (await fetch(`http://${address}/metrics`)).text();
-        if (metrics.includes('\netcd_server_is_leader 1')) return etcd.member(at);
+      for (const [at, port] of ports.entries()) {
+        if ((await sumOfMetric([port], 'etcd_server_is_leader')) === 1) return etcd.member(at);
       }
       return null;
     },
+    watchStreams: () => sumOfMetric(ports, 'etcd_debugging_mvcc_watch_stream_total'),
     waitUntilReady: () => Promise.all(etcd.addresses.map(untilItAnswers)),
     stop: () => etcd.stop(true),
   };
@@ -91,6 +101,33 @@ function etcdSystem(etcd: EtcdCluster): System {
 async function startProxy(build: string, settings: Settings, etcd: EtcdCluster): Promise<System> {
   const { address, process: proxy } = await proxyFor(etcd, 'proxy', settings);
   proxy.settings = { ...proxy.settings, program: join(build, 'dist/services/proxy/main.js') };
+  return startInFront(etcd, proxy, address);
+}
+
+async function startGrpcProxy(etcd: EtcdCluster): Promise<System> {
+  const address = `127.0.0.1:${await choosePort(0, 'random', new Set())}`;
+  const proxy = new ClusterProcess({
+    ...etcd.member(0).settings,
+    name: 'grpc-proxy',
+    kind: 'proxy',
+    nativeArguments: [
+      'grpc-proxy',
+      'start',
+      `--endpoints=${etcd.addresses.join()}`,
+      `--listen-addr=${address}`,
+      `--advertise-client-url=${address}`,
+      `--data-dir=${join(etcd.directory, 'grpc-proxy')}`,
+    ],
+    logFile: join(etcd.directory, 'grpc-proxy.log'),
+  });
+  return startInFront(etcd, proxy, address);
+}
+
+async function startInFront(
+  etcd: EtcdCluster,
+  proxy: ClusterProcess,
+  address: string,
+): Promise<System> {
   await proxy.start();
   await untilItAnswers(address);
   return {

@@ -31,6 +31,7 @@ var kinds = map[string]func(*store) load{
 	"get":        func(s *store) load { s.fill(); return load{measured: s.get} },
 	"list":       func(s *store) load { s.fill(); return load{measured: s.list} },
 	"pages":      func(s *store) load { s.fill(); return load{measured: s.pages} },
+	"stream":     func(s *store) load { s.fill(); return load{measured: s.stream} },
 	"besideList": func(s *store) load { s.fill(); return load{measured: s.get, beside: s.list} },
 	"events":     (*store).events,
 	"guarded":    func(s *store) load { return load{measured: s.guarded()} },
@@ -94,6 +95,21 @@ func (s *store) list(ctx context.Context, _, _ int) error {
 	return s.expectAll(len(got.Kvs))
 }
 
+func (s *store) stream(ctx context.Context, _, _ int) error {
+	parts, err := s.GetStream(ctx, prefix, clientv3.WithPrefix())
+	if err != nil {
+		return err
+	}
+	keys := 0
+	for part := range parts {
+		if part.Err() != nil {
+			return part.Err()
+		}
+		keys += len(part.Kvs)
+	}
+	return s.expectAll(keys)
+}
+
 // As Kubernetes does it: all pages are of the revision of the first.
 func (s *store) pages(ctx context.Context, _, _ int) error {
 	from, end, revision, keys := prefix, clientv3.GetPrefixRangeEnd(prefix), int64(0), 0
@@ -122,7 +138,11 @@ func (s *store) expectAll(keys int) error {
 // One caller puts a key, and waits until each of its watches has the event.
 func (s *store) events() load {
 	var missing sync.WaitGroup
-	forEach(s.Keys, 100, func(int) { s.watch(s.key(0), func(*clientv3.Event) { missing.Done() }) })
+	clients := []*store{s}
+	for len(clients) < s.Clients {
+		clients = append(clients, connect(s.task))
+	}
+	forEach(s.Keys, 100, func(n int) { clients[n%len(clients)].watch(s.key(0), func(*clientv3.Event) { missing.Done() }) })
 	return load{measured: func(ctx context.Context, _, n int) error {
 		missing.Add(s.Keys)
 		must(s.Put(ctx, s.key(0), s.value(n)))
@@ -134,7 +154,8 @@ func (s *store) events() load {
 // Returns when the watch is created.
 func (s *store) watch(key string, take func(*clientv3.Event), options ...clientv3.OpOption) {
 	responses := s.Watch(background, key, append(options, clientv3.WithCreatedNotify())...)
-	<-responses
+	created := <-responses
+	check(created.Err())
 	go func() {
 		for response := range responses {
 			check(response.Err())

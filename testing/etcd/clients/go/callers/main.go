@@ -23,6 +23,8 @@ type task struct {
 	Kind      string
 	// Keys is also the number of watches or leases.
 	Keys, ValueBytes, Callers int
+	// The number of connections that share the watches of the kind "events".
+	Clients int
 	// If it is set, an operation starts at this interval, and there are no callers.
 	IntervalMs float64
 	// The load runs for RampMs before it is measured.
@@ -51,11 +53,14 @@ func main() {
 			if !isKnown {
 				log.Fatalf("there is no kind %q", given.Kind)
 			}
-			client := must(clientv3.New(clientv3.Config{Endpoints: given.Endpoints, MaxCallRecvMsgSize: math.MaxInt32, Logger: zap.NewNop()}))
-			prepared = new(prepare(&store{client, given}))
+			prepared = new(prepare(connect(given)))
 		}
 		check(output.Encode(run(*prepared, given)))
 	}
+}
+
+func connect(given task) *store {
+	return &store{must(clientv3.New(clientv3.Config{Endpoints: given.Endpoints, MaxCallRecvMsgSize: math.MaxInt32, Logger: zap.NewNop()})), given}
 }
 
 func run(work load, given task) map[string]any {
@@ -154,7 +159,7 @@ func (t *tally) record(err error, start, begin, end time.Time) {
 func (t *tally) result(measureMs float64) map[string]any {
 	all := t.latencies
 	if len(all) == 0 {
-		log.Fatal("no call succeeded")
+		return map[string]any{"operations": t.operations, "failed": t.failed, "rate": 0}
 	}
 	slices.Sort(all)
 	return map[string]any{

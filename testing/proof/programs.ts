@@ -74,6 +74,11 @@ export const PROGRAMS: readonly Program[] = [
     checks: 'data moves from etcd to Relevo and back, by snapshots',
   },
   {
+    name: 'etcd-tenants',
+    file: 'dist/testing/etcd/tenants/main.js',
+    checks: "many watches of several users at two small proxies, while etcd's leader is killed",
+  },
+  {
     name: 'etcd-clients',
     file: 'dist/testing/etcd/clients/main.js',
     checks: 'real clients of etcd, while the leader is killed',

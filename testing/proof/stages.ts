@@ -225,7 +225,7 @@ const ETCD = [
     tests(
       'newest-etcd',
       'alone',
-      'etcd/over-etcd.long etcd/library-faults.long commands/archive.long',
+      'etcd/over-etcd.long etcd/library-faults.long etcd/operator-commands.long commands/archive.long',
       `TEST_BACKEND=etcd ETCD=${NEWEST_ETCD}`,
       25,
     ),
@@ -236,6 +236,7 @@ const ETCD = [
     'npm run -s bench -- . etcd',
     '--cases event --rounds 2 --seconds 0.5 --warm-up 0.5',
   ),
+  needing(NEWEST_ETCD, program('etcd-tenants', 'alone', '--mb 10 --watches 200 --kills 1')),
   program('etcd-applications', 'alone'),
   program('kubernetes', 'alone', null),
   needing(

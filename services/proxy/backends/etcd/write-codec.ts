@@ -30,7 +30,7 @@ import type {
   Transaction,
   WriteCodec,
 } from './core/exactly-once/types.js';
-import { onlyIfChanged } from './change-conditions.js';
+import { onlyIfChanged, planSamples, readSample, shortenBySample } from './change-conditions.js';
 import { planHistoryReads } from './lost-responses.js';
 import { recordKey } from './reserved-keys.js';
 import {
@@ -124,19 +124,39 @@ class GuardedTransaction implements Transaction {
   readonly #codec: EtcdWriteCodec;
   /** A write without comparisons and without a failure branch needs no nested transaction. */
   readonly #isFlat: boolean;
+  readonly #sampleReads: Record<Branch, Operation[]>;
+  #samples: Record<Branch, Uint8Array | null> = { success: null, failure: null };
+  readonly sampleRead: Uint8Array | null;
 
   constructor(method: MethodName, txn: Txn, codec: EtcdWriteCodec) {
     this.#method = method;
     this.#txn = txn;
     this.#codec = codec;
     this.#isFlat = txn.compare.length + txn.failure.length === 0;
+    this.#sampleReads = {
+      success: planSamples(txn, 'success'),
+      failure: planSamples(txn, 'failure'),
+    };
+    const reads = [...this.#sampleReads.success, ...this.#sampleReads.failure];
+    this.sampleRead = reads.length === 0 ? null : encode(TxnRequest, { success: reads });
+  }
+
+  useSamples(response: Uint8Array): void {
+    const { responses } = decodeTxnResult(response);
+    const { length } = this.#sampleReads.success;
+    this.#samples = {
+      success: readSample(responses.slice(0, length)),
+      failure: readSample(responses.slice(length)),
+    };
   }
 
   attempt(guard: Guard, computeTag: (branch: Branch) => string, alwaysTags: boolean): Uint8Array {
     const withTag = (branch: Branch): Operation[] => {
       const operations = this.#txn[branch];
       const tag = this.#codec.putTag(guard.record, computeTag(branch));
-      return [...operations, ...(alwaysTags ? [tag] : onlyIfChanged(operations, tag))];
+      if (alwaysTags) return [...operations, tag];
+      const conditions = onlyIfChanged(operations, tag);
+      return [...operations, ...shortenBySample(conditions, this.#samples[branch], tag)];
     };
     const success = withTag('success');
     if (this.#isFlat) return this.#codec.encodeGuarded(guard, success);

@@ -83,6 +83,10 @@ export type GuardResult =
 
 /** One write of a client, in the form of a transaction. */
 export interface Transaction {
+  /** A transaction that reads one key of each range to delete, or null. Its response only makes attempts cheaper. */
+  readonly sampleRead: Uint8Array | null;
+  /** Takes the response to `sampleRead`, which may be out of date. */
+  useSamples(response: Uint8Array): void;
   /**
    * Encodes the guarded transaction, which also writes the tag of the executed branch into the record. Unless
    * `alwaysTags` is set, a branch that changes nothing writes no tag, and so does not raise etcd's revision.

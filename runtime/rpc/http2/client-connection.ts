@@ -39,6 +39,8 @@ export interface ClientOptions {
   readonly handshakeMs?: number;
   /** The handshake of TCP or TLS is complete. */
   readonly handshakeAdvanced?: () => void;
+  /** More bytes of the response to a unary call have arrived, but not all. */
+  readonly receiving?: () => void;
   /** An open connection to use, on which the preface was already sent. The fuzzer and tests pass one in memory. */
   readonly socket?: Socket;
 }
@@ -89,6 +91,9 @@ export class ClientConnection extends Connection {
   /** Calls that wait until the server accepts more streams, with their header blocks. */
   readonly #queuedCalls = new Map<Stream, Buffer>();
   #handshakeMsLeft: number;
+  /** Whether a part of a unary response has arrived since the last tick. */
+  #isReceiving = false;
+  readonly #onReceiving: () => void;
 
   /** Connects to `address` (`host:port`). Calls may begin at once. If the connection fails, they end as UNAVAILABLE. */
   constructor(address: string, options: ClientOptions = {}) {
@@ -116,6 +121,10 @@ export class ClientConnection extends Connection {
     this.#address = address;
     this.#isSecure = tls !== null;
     this.#handshakeMsLeft = handshakeMs;
+    this.#onReceiving = () => {
+      this.#isReceiving = true;
+      options.receiving?.();
+    };
     if (handshakeAdvanced !== undefined)
       this.socket.once('connect', handshakeAdvanced).once('secureConnect', handshakeAdvanced);
   }
@@ -161,6 +170,7 @@ export class ClientConnection extends Connection {
         received: (message) => {
           response = message;
         },
+        receiving: this.#onReceiving,
         buffered: (bytes) => {
           if (mayHold?.(bytes) === false) this.end(stream, NO_MEMORY);
         },
@@ -241,11 +251,16 @@ export class ClientConnection extends Connection {
     }
   }
 
-  /** Stops the keepalive clock while there is no call, because etcd closes an idle connection that sends PINGs. */
+  /**
+   * Stops the keepalive clock while there is no call, because etcd closes an idle connection that sends PINGs. It also
+   * stops while a long response arrives, because the answer to a PING waits behind that.
+   */
   protected override tick(ms: number): void {
     this.#handshakeMsLeft -= ms;
     if (!this.hasSettings && this.#handshakeMsLeft > 0) return;
-    super.tick(this.streams.size + this.#queuedCalls.size === 0 ? 0 : ms);
+    const isIdle = this.streams.size + this.#queuedCalls.size === 0;
+    super.tick(isIdle || this.#isReceiving ? 0 : ms);
+    this.#isReceiving = false;
   }
 
   protected override close(reason: CallStatus): void {

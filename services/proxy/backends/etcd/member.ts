@@ -48,6 +48,7 @@ import type { RouterEvent } from '../../core/types.js';
 import { ElectionWatch } from './election-watch.js';
 import { isTimeout, notConnectedError, toErrorReply, errorText, wasRefused } from './failures.js';
 import type { EtcdHistory } from './core/history.js';
+import { SlowReads } from './core/slow-reads.js';
 import type { OwnUser } from './core/own-user.js';
 import {
   createAuthHeaders,
@@ -140,6 +141,7 @@ export class EtcdMember {
   #seenBeforeDial: SeenRevision | null = null;
   /** The number of polls that have timed out since the member last answered anything. */
   #pollTimeouts = 0;
+  readonly #slowReads = new SlowReads();
   readonly #electionWatch = new ElectionWatch();
   readonly #dialTimeout = new ConnectTimeout(DIAL_TIMEOUT_MS);
   #backoffDoublings = 0;
@@ -246,11 +248,23 @@ export class EtcdMember {
     return response;
   };
 
-  async #readCommitIndex(): Promise<number> {
-    // Even a read that etcd refuses has waited for the leader's commit index.
+  /** Resolves when the member has reached the leader's commit index. Even a read that etcd refuses waits for that. */
+  async #catchUp(): Promise<void> {
     await this.readRevision().catch((error: unknown) => {
       if (!wasRefused(error)) throw error;
     });
+  }
+
+  /** Keeps the router from retrying calls that are only slow. */
+  readonly #recordProgress = (): void => {
+    if (!this.#isConnected || !this.#slowReads.recordProgress(performance.now())) return;
+    this.#pollTimeouts = 0;
+    // This is deferred, because the connection is still reading its frames.
+    process.nextTick(() => this.#cluster.emit({ type: 'node-receiving', node: this.id }));
+  };
+
+  async #readCommitIndex(): Promise<number> {
+    await this.#catchUp();
     const status = await this.asProxy(POLL_TIMEOUT_MS)('Status', NO_BYTES);
     return decode(StatusResponse, status).raftIndex;
   }
@@ -290,6 +304,7 @@ export class EtcdMember {
       names: this.#cluster.hostNames,
       messageBytesMax: Infinity,
       keepaliveMs,
+      receiving: this.#recordProgress,
       handshakeMs: this.#dialTimeout.ms,
     });
   }
@@ -313,6 +328,8 @@ export class EtcdMember {
     const method = methodWithNumber(request.method)?.name;
     let reply = emptyReply(id, Outcome.ok);
     reply.linearizable = kind !== RequestKind.staleRead;
+    const readsKeys = kind !== RequestKind.write && (method === 'Range' || method === 'Txn');
+    if (readsKeys) this.#slowReads.begin(performance.now());
     try {
       const { sessions } = this.#cluster;
       if (kind === RequestKind.openSession)
@@ -328,6 +345,7 @@ export class EtcdMember {
           ? failure(id, Outcome.refused, 'session-expired', 'the lease of the proxy has ended')
           : toErrorReply(id, error, isSentOnce);
     }
+    if (readsKeys) this.#slowReads.end(performance.now());
     this.reply(reply);
   }
 
@@ -397,6 +415,9 @@ export class EtcdMember {
       this.status = status;
       this.#tokens.advance(status.raftIndex);
       if (status.leader !== 0) this.#electionWatch.open(client);
+      // After a failed probe, the router moves the reads by itself.
+      if (this.#slowReads.startProbe(performance.now()))
+        this.#catchUp().then(this.#recordProgress, () => undefined);
       this.#cluster.recordStatus(this.id, status);
       if (!this.#isConnected) this.#onConnected(client, status);
       this.#cluster.emit({ type: 'node-state', node: this.id, state: this.#toNodeState(status) });

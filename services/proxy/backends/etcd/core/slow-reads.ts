@@ -1,0 +1,39 @@
+/**
+ * Tells a slow read of one member from a stuck one. The router moves reads away from a member that answers none. But
+ * etcd builds a whole response before its first byte, and a slow link needs long for the rest. Another member would
+ * only do that work again. Times are milliseconds.
+ */
+
+/** Both are well below the router's timeouts, for a silent member and for its reads (members.ts). */
+const REPORT_INTERVAL_MS = 50;
+const PROBE_AFTER_MS = 1_000;
+
+export class SlowReads {
+  #openCount = 0;
+  #probeAt = Infinity;
+  #reportAt = -Infinity;
+
+  begin(now: number): void {
+    if (this.#openCount++ === 0) this.#probeAt = now + PROBE_AFTER_MS;
+  }
+
+  end(now: number): void {
+    this.#openCount -= 1;
+    this.#probeAt = now + PROBE_AFTER_MS;
+  }
+
+  /** Records that bytes of a response have arrived, or that a probe has succeeded. Returns whether to tell the router. */
+  recordProgress(now: number): boolean {
+    if (now < this.#reportAt) return false;
+    this.#reportAt = now + REPORT_INTERVAL_MS;
+    this.#probeAt = now + PROBE_AFTER_MS;
+    return true;
+  }
+
+  /** Whether to send a *probe* now: a small linearizable read. A member that is frozen or cut off cannot answer it. */
+  startProbe(now: number): boolean {
+    if (this.#openCount === 0 || now < this.#probeAt) return false;
+    this.#probeAt = now + PROBE_AFTER_MS;
+    return true;
+  }
+}

@@ -11,6 +11,8 @@ export class Relay {
   roundTripMs = 0;
   /** A new connection gets no answer for this long, as from an overloaded process. */
   silenceMs = 0;
+  /** The rate of the target's bytes on each new connection, or null for no limit. */
+  bytesPerSecond: number | null = null;
   /** Called with the bytes of a client, after they were passed on. */
   onRequestBytes: ((bytes: Buffer) => void) | null = null;
   readonly #server = createServer({ noDelay: true });
@@ -56,9 +58,18 @@ export class Relay {
       roundTripMs + silenceMs === 0
         ? [onward]
         : [delay(roundTripMs / 2, roundTripMs), onward, delay(roundTripMs / 2, silenceMs)];
-    pipeline([socket, ...route, socket], () => this.#sockets.delete(socket));
+    const limit = this.bytesPerSecond === null ? [] : [throttle(this.bytesPerSecond)];
+    pipeline([socket, ...route, ...limit, socket], () => this.#sockets.delete(socket));
     socket.on('data', (bytes: Buffer) => this.onRequestBytes?.(bytes));
   }
+}
+
+function throttle(bytesPerSecond: number): Transform {
+  return new Transform({
+    transform(chunk: Buffer, _encoding, done) {
+      setTimeout(() => done(null, chunk), (1_000 * chunk.length) / bytesPerSecond).unref();
+    },
+  });
 }
 
 /** Delays each chunk by `ms`, and keeps their order. No chunk starts its way during the first `closedMs`. */

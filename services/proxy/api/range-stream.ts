@@ -28,7 +28,7 @@ export function checkRangeStream(request: Uint8Array): void {
 /** The number of the field `kvs` in RangeResponse. */
 const PAIRS_FIELD = 2;
 /** As in etcd, a RangeStream with more pairs has more than one message. */
-const FIRST_MESSAGE_PAIRS_MAX = 10;
+export const FIRST_MESSAGE_PAIRS_MAX = 10;
 const MESSAGE_BYTES = 256 * 1024;
 
 /** Returns a RangeResponse that has only the pairs of this one. */

@@ -5,9 +5,10 @@
 import { METHODS, type Method, type MethodName } from '../../../../core/api/methods.js';
 import { isReservedLease } from '../../../../core/api/reserved.js';
 import { NO_BYTES } from '../../../../core/session/frames.js';
-import { decodeViews, encode, type MessageType } from '../../../../core/protobuf/index.js';
+import { decode, decodeViews, encode, type MessageType } from '../../../../core/protobuf/index.js';
 import {
   LeaseLeasesResponse,
+  RangeRequest,
   RangeStreamResponse,
   type Member,
 } from '../../../../proto/generated/messages.js';
@@ -20,10 +21,12 @@ import type {
   UnaryHandler,
 } from '../../api/handler.js';
 import { unaryMachineHandler } from '../../api/machines.js';
-import { checkRangeStream, splitPairs } from '../../api/range-stream.js';
+import { checkRangeStream, FIRST_MESSAGE_PAIRS_MAX } from '../../api/range-stream.js';
 import type { MachineMethodName } from '../../api/core/index.js';
 import type { RELEVO_PACKAGE } from './cluster.js';
 import { LoginCall } from './core/logins.js';
+import { RangePages } from './core/range-pages.js';
+import { relayRange } from './long-ranges.js';
 import { toClientError } from './failures.js';
 import { clientToken } from './login.js';
 import { createRemovalHandler } from './member-removal.js';
@@ -68,13 +71,20 @@ export function createEtcdHandlers(
   return {
     RangeStream: async (request, call, responses) => {
       checkRangeStream(request);
-      const response = await cluster.send(METHODS.Range, request, call);
-      unread.hold(response, call);
-      for (const rangeResponse of splitPairs(response)) {
-        if (call.signal.aborted) return;
+      const pages = new RangePages(decode(RangeRequest, request), FIRST_MESSAGE_PAIRS_MAX);
+      const write = (rangeResponse: Uint8Array): Promise<void> => {
         responses.write(encode(RangeStreamResponse, { rangeResponse }));
-        await responses.drained();
-      }
+        return responses.drained();
+      };
+      const last = await relayRange(pages, call, members.history, {
+        read: async (page, pageCall) => {
+          const response = await cluster.send(METHODS.Range, page, pageCall);
+          unread.hold(response, pageCall);
+          return response;
+        },
+        write: ({ pairs }) => write(pairs),
+      });
+      await write(Buffer.concat([last.summary, last.pairs]));
     },
     LeaseLeases: async (request, call) => {
       const response = await cluster.send(METHODS.LeaseLeases, request, call);

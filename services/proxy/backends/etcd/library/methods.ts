@@ -173,7 +173,6 @@ export class LibraryMethods {
 
 /** Returns the fields that etcd needs in order to treat a request as Relevo's nodes do, or null if there are none. */
 function findOverride(request: Request): object | null {
-  if (isStale(request)) return { serializable: true };
   // etcd 3.4 would store the empty password, with which everybody could log in.
   return forbidsPasswords(request)
     ? { password: randomBytes(RANDOM_PASSWORD_BYTES).toString('base64') }

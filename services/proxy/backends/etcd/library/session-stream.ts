@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { requestMemory } from '../../../../../core/admission/admission.js';
 import { pathOf } from '../../../../../core/admission/session-admission.js';
 import { METHODS } from '../../../../../core/api/methods.js';
-import { decodeViews, encode } from '../../../../../core/protobuf/index.js';
+import { decode, decodeViews, encode } from '../../../../../core/protobuf/index.js';
 import {
   copyRequest,
   countedRequestBytes,
@@ -31,10 +31,11 @@ import { apiError } from '../../../api/errors.js';
 import { OpenCall } from '../../../api/open-call.js';
 import * as errorReplies from '../../../core/requests/error-replies.js';
 import type { ProxyContext, SessionFilter, SessionPorts } from '../../backend.js';
-import { toFailureReply } from '../core/library/error-codes.js';
-import { PART_BYTES, splitRange } from '../core/library/range-parts.js';
+import { findCode, toFailureReply } from '../core/library/error-codes.js';
 import type { SessionTable } from '../core/library/session-table.js';
 import { toWatchResult, withoutEpoch } from '../core/library/watches.js';
+import { PAGE_BYTES, PART_BYTES, RangePages, type Page } from '../core/range-pages.js';
+import { relayRange } from '../long-ranges.js';
 import { hasOrderedProgress } from '../core/releases.js';
 import type { EtcdMembers } from '../members.js';
 import { hideReservedKeys } from '../reserved-keys.js';
@@ -46,6 +47,8 @@ import { digestOf, isStale, type LibraryMethods } from './methods.js';
 const CALL_BYTES = 8 * 1024;
 const REQUEST_COPIES = 3;
 const SESSION_ID_END = 2 ** 48;
+/** Most ranges have fewer pairs, and so take one call of etcd. */
+const FIRST_PAGE_PAIRS = 100;
 const UNREAD_POLL_MS = 10;
 const TIMED_OUT = failure(0, Outcome.notDone, 'timeout', 'the request timed out; try again');
 /** A larger reply would break the client's connection, again at each retry. */
@@ -222,11 +225,15 @@ export class SessionStream implements SessionFilter {
     this.#reply(id, mapResult(timeout.hasPassed && reply.code === 'cancelled' ? TIMED_OUT : reply));
     // The API counts a large response until its call ends. That makes further large reads wait for a slow client.
     if (reply.number > 0 || reply.payload.length > SMALL_BYTES_MAX) {
-      do await sleep(UNREAD_POLL_MS);
-      while (!call.aborted && this.#ports.unreadBytes() > PART_BYTES);
+      await sleep(UNREAD_POLL_MS);
+      await this.#untilRead(call, PART_BYTES);
     }
     clearTimeout(timer);
     call.end();
+  }
+
+  async #untilRead(call: SessionCall, unreadBytesMax: number): Promise<void> {
+    while (!call.aborted && this.#ports.unreadBytes() > unreadBytesMax) await sleep(UNREAD_POLL_MS);
   }
 
   #answer(request: Request, call: SessionCall): Reply | Promise<Reply> {
@@ -253,29 +260,31 @@ export class SessionStream implements SessionFilter {
 
   /** Never rejects: an error becomes a reply. */
   async #execute(request: Request, call: SessionCall): Promise<Reply> {
-    const { members, methods, isStopping } = this.#shared;
+    const { methods, isStopping } = this.#shared;
     if (isStopping()) return errorReplies.stopping(request.id);
     try {
+      if (!call.isWrite && request.method === METHODS.Range.number)
+        return await this.#sendRange(request, call);
       const payload = await methods.answer(request, call);
-      const { header } = decodeViews(AnyResponse, payload);
-      const reply = emptyReply(request.id, Outcome.ok);
-      reply.servedBy = members.toNodeId(header?.memberId ?? 0);
-      reply.linearizable = !isStale(request);
-      reply.payload = header === undefined ? this.#addHeader(payload) : payload;
-      if (!call.isWrite && header !== undefined && header.revision < request.minRevision) {
-        throw apiError(
-          'timeout',
-          `etcd has not reached revision ${request.minRevision}; try again`,
-        );
-      }
-      const isLong =
-        !call.isWrite && request.method === METHODS.Range.number && payload.length > PART_BYTES;
-      if (isLong) return await this.#sendParts(reply, call);
+      const reply = this.#toReply(request, payload);
       if (payload.length <= REPLY_BYTES_MAX) return reply;
       return call.isWrite ? { ...TOO_LARGE, outcome: Outcome.unknown } : TOO_LARGE;
     } catch (error) {
       return toFailureReply(toFailure(error), call.isWrite);
     }
+  }
+
+  /** Throws a RelevoError if the response to a read is older than the client demands. */
+  #toReply(request: Request, payload: Uint8Array): Reply {
+    const { id, kind, minRevision } = request;
+    const { header } = decodeViews(AnyResponse, payload);
+    if (kind !== RequestKind.write && header !== undefined && header.revision < minRevision)
+      throw apiError('timeout', `etcd has not reached revision ${minRevision}; try again`);
+    const reply = emptyReply(id, Outcome.ok);
+    reply.servedBy = this.#shared.members.toNodeId(header?.memberId ?? 0);
+    reply.linearizable = !isStale(request);
+    reply.payload = header === undefined ? this.#addHeader(payload) : payload;
+    return reply;
   }
 
   #addHeader(response: Uint8Array): Uint8Array {
@@ -284,20 +293,43 @@ export class SessionStream implements SessionFilter {
     return Buffer.concat([encode(AnyResponse, { header }), response]);
   }
 
-  /** Sends all parts but the last, which is the result. They have no position, so a retry starts from the beginning. */
-  async #sendParts(whole: Reply, call: SessionCall): Promise<Reply> {
+  /** As at Relevo's nodes, a range of the newest keys begins again if its revision is compacted. */
+  async #sendRange(request: Request, call: SessionCall): Promise<Reply> {
+    const range = decode(METHODS.Range.request, request.payload);
+    range.serializable ||= isStale(request);
     call.addEventListener('abort', () => call.onCredit?.());
-    let part = whole;
-    let number = 0;
-    for (const { fields, isLast } of splitRange(whole.payload)) {
-      while (!isLast && call.credit <= 0 && !call.aborted) {
-        await new Promise<void>((resolve) => (call.onCredit = resolve));
+    for (;;) {
+      try {
+        return await this.#sendParts(request, new RangePages(range, FIRST_PAGE_PAIRS), call);
+      } catch (error) {
+        if (range.revision > 0 || findCode(toFailure(error)) !== 'revision-compacted') throw error;
       }
-      if (call.aborted) throw apiError('cancelled');
-      call.credit -= 1;
-      part = { ...whole, payload: Buffer.concat(fields), number: number++, more: !isLast };
-      if (!isLast) this.#ports.toClient(part);
     }
-    return part;
+  }
+
+  /** Sends all parts but the last, which is the result. They have no position, so a retry starts from the beginning. */
+  async #sendParts(request: Request, pages: RangePages, call: SessionCall): Promise<Reply> {
+    const { members, methods } = this.#shared;
+    let number = 0;
+    const toReply = ({ pairs, summary, isLast }: Page): Reply => ({
+      ...this.#toReply(request, summary),
+      payload: Buffer.concat([summary, pairs]),
+      number: number++,
+      more: !isLast,
+    });
+    const last = await relayRange(pages, call, members.history, {
+      read: (payload, pageCall) => methods.answer({ ...request, payload }, pageCall),
+      write: async (part) => {
+        while (call.credit <= 0 && !call.aborted) {
+          await new Promise<void>((resolve) => (call.onCredit = resolve));
+        }
+        if (call.aborted) return;
+        call.credit -= 1;
+        this.#ports.toClient(toReply(part));
+        // A client may grant any credit, and then read nothing.
+        await this.#untilRead(call, PAGE_BYTES);
+      },
+    });
+    return toReply(last);
   }
 }

@@ -21,7 +21,7 @@ import type { ApiCall } from './handler.js';
 const REFUSAL_DELAY_MS = 250;
 
 /** After exactly this text, etcd's Go client retries any call at its next endpoint (`isSafeRetryMutableRPC`). */
-const NO_CONNECTION_MESSAGE = 'there is no connection available';
+export const NO_CONNECTION_MESSAGE = 'there is no connection available';
 
 /** The error of a call that was refused before its handler ran. gRPC may retry such a call by itself. */
 export class RefusedCall extends RelevoError {

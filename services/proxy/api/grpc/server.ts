@@ -15,7 +15,7 @@ import { grpcStatus, unaryError, type UnaryError } from '../../../../runtime/rpc
 import { StreamingCall } from '../../../../runtime/rpc/http2/server-call.js';
 import { callerOf } from '../../../../runtime/rpc/caller.js';
 import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
-import { RefusedCall } from '../cut-off-calls.js';
+import { NO_CONNECTION_MESSAGE, RefusedCall } from '../cut-off-calls.js';
 import type { Endpoint } from '../dispatch.js';
 import { toApiFailure } from '../errors.js';
 import { API_VERSION, HAS_LEADER, OpenCall, REQUEST_ID } from '../open-call.js';
@@ -66,7 +66,11 @@ export function openCall(grpc: GrpcCall): OpenCall {
 
 export function toGrpcError(error: unknown): UnaryError {
   const failure = toApiFailure(error);
-  return { ...unaryError(failure), code: grpcStatus(failure.status) };
+  // After etcd's text "server stopped", the Go client fails a write, and ends a watch that needs a new login.
+  const isStopping = failure.code === 'stopping' || failure.code === 'closed';
+  const message =
+    isStopping && failure.outcome === 'not-done' ? NO_CONNECTION_MESSAGE : failure.message;
+  return { ...unaryError({ ...failure, message }), code: grpcStatus(failure.status) };
 }
 
 /** Makes a gRPC handler from an asynchronous function. `toError` converts whatever that throws. */

@@ -2,6 +2,7 @@
 import {
   encodeCommand,
   Store,
+  type Change,
   type LeaseId,
   type Pair,
   type Refused,
@@ -13,6 +14,16 @@ export const RECORDS = '\xff';
 
 export class ModelEtcd {
   readonly #store = new Store();
+  /** The changes of each revision. A compaction does not remove them, because members and checks lag behind it. */
+  readonly #changes = new Map<number, readonly Change[]>();
+
+  get compactedRevision(): number {
+    return this.#store.compactedRevision;
+  }
+
+  changesAt(revision: number): readonly Change[] {
+    return this.#changes.get(revision) ?? [];
+  }
 
   get revision(): number {
     return this.#store.revision;
@@ -36,6 +47,12 @@ export class ModelEtcd {
     }
     const numbers = { session: 0, sequence: 0, lowestAwaited: 0 };
     const text = encodeCommand({ kind: 'write', ...numbers, operation: request });
-    return store.apply(store.appliedIndex + 1, text) as EtcdResult | Refused;
+    const revision = store.revision + 1;
+    const result = store.apply(store.appliedIndex + 1, text) as EtcdResult | Refused;
+    if (store.revision === revision) {
+      const read = store.history.changesFrom({ revision, sub: 0, key: '' }, Infinity);
+      if ('changes' in read) this.#changes.set(revision, read.changes);
+    }
+    return result;
   }
 }

@@ -5,7 +5,7 @@ import { sized } from '../../testing/jest/size.js';
 /** `npm run simulate -- --over-etcd --seeds N` runs more. */
 const SEEDS = sized(150);
 
-test('no write in front of etcd is applied twice, lost, or answered wrongly', () => {
+test('in front of etcd, no write and no event is repeated, lost or wrong', () => {
   const seen = new Set<WorldEvent>();
   for (let seed = 1; seed <= SEEDS; seed++) {
     const violation = runOverEtcd(seed, { wire: etcdWire, note: (event) => void seen.add(event) });

@@ -1,4 +1,4 @@
-/** One seed: the production protocol for writes in front of etcd, between random clients and a model of etcd. */
+/** One seed: the production code for writes, and then for watches, in front of etcd, between random clients and a model of etcd. */
 import type { LeaseId } from '../../core/kv/index.js';
 import { ExactlyOnceSession } from '../../services/proxy/backends/etcd/core/exactly-once/session.js';
 import type {
@@ -19,6 +19,8 @@ import {
   PROXY_LEASE,
   type Wanted,
 } from './workload.js';
+import { WATCH_EVENTS } from './watches/events.js';
+import { WatchWorld } from './watches/world.js';
 
 const WRITES = 30;
 /** When the faults have ended, all writes must have their answers within this many steps. */
@@ -44,6 +46,7 @@ export const EVENTS = [
   'compaction',
   'lease end',
   'forgery',
+  ...WATCH_EVENTS,
 ] as const;
 export type WorldEvent = (typeof EVENTS)[number];
 
@@ -68,6 +71,7 @@ export function runOverEtcd(seed: number, options: WorldOptions): string | null 
   let violation: string | null;
   try {
     violation = new World(new Random(seed), options).run();
+    if (violation === null) new WatchWorld(new Random(seed), options.note).run();
   } catch (error) {
     violation = String(error);
   }

@@ -1,44 +1,54 @@
-/**
- * Runs the router's watches at one member of etcd, for `EtcdMember`. Each watch gets a gRPC stream of its own, so that
- * it has its client's login and its own flow control. `MemberWatch` translates the messages.
- */
+/** Does the I/O for the watches at one member of etcd. core/watches/ has the decisions. */
 import type { Client } from '@grpc/grpc-js';
 import { CLUSTER_REPLACED } from '../../../../core/api/errors.js';
 import type { ClientMemory } from '../../../../core/memory/client-memory.js';
-import { decode } from '../../../../core/protobuf/index.js';
+import { decode, encode } from '../../../../core/protobuf/index.js';
 import {
   failure,
   NO_BYTES,
   Outcome,
+  RequestKind,
   type Reply,
   type Request,
 } from '../../../../core/session/frames.js';
-import { Position, type StatusResponse } from '../../../../proto/generated/messages.js';
+import {
+  Position,
+  RangeRequest,
+  type StatusResponse,
+} from '../../../../proto/generated/messages.js';
 import type { ClientConnection } from '../../../../runtime/rpc/session/index.js';
 import type { EtcdHistory } from './core/history.js';
-import type { MemberWatch, MemberWatchPorts } from './core/member-watch.js';
-import { ProgressRounds } from './core/progress-rounds.js';
 import { hasOrderedProgress } from './core/releases.js';
-import { toErrorReply } from './failures.js';
+import type { WatchPorts } from './core/watches/ports.js';
+import { SharedWatches } from './core/watches/shared-watches.js';
+import { errorText, isMemberDown, isTimeout, notConnectedError, toErrorReply } from './failures.js';
 import { clientToken } from './login.js';
 import { openFastCall, openGrpcCall } from './watch-calls.js';
-import { WatchReader } from './watch-reader.js';
 
-/** A new stream takes grpc-js about a millisecond, so thousands at once would block the event loop. */
-const WATCHES_PER_TURN = 16;
+/** Each login needs a new stream, which takes grpc-js about a millisecond. Thousands would block the event loop. */
+const WATCHES_PER_TURN = 64;
 /** etcd punishes frequent PINGs on a quiet connection. The polls of the status find a lost member much earlier. */
 const KEEPALIVE_MS = 20_000;
+/** A cheap read, whose error shows whether a token is still valid. */
+const LOGIN_CHECK = encode(RangeRequest, {
+  key: '\0',
+  countOnly: true,
+  serializable: true,
+}).slice();
+const LOGIN_CHECK_TIMEOUT_MS = 2_000;
+const EXPIRED_PATTERN = /invalid auth token|revision (of auth store|in header) is old/;
 
 interface WatchedMember {
   readonly client: Client | null;
   readonly status: StatusResponse | null;
+  invoke(method: 'Range', message: Uint8Array, token: string, timeoutMs: number): Promise<unknown>;
   readRevision(): Promise<number>;
   checkToken(token: string): Promise<string>;
   openConnection(keepaliveMs: number): ClientConnection;
   reply(reply: Reply): void;
 }
 
-interface WatchedCluster extends Pick<MemberWatchPorts, 'recordHeader'> {
+interface WatchedCluster extends Pick<WatchPorts, 'recordHeader'> {
   readonly history: EtcdHistory;
   readonly memory: ClientMemory;
   readonly fastHttp2: boolean;
@@ -47,13 +57,16 @@ interface WatchedCluster extends Pick<MemberWatchPorts, 'recordHeader'> {
 export class MemberWatches {
   readonly #member: WatchedMember;
   readonly #cluster: WatchedCluster;
-  /** The watches that have a stream, by the id of their request. */
-  readonly #open = new Map<number, MemberWatch>();
-  /** The watches that wait for a stream. The router sends no further frame for them before their first reply. */
+  /** Each connection to the member has a new one, from its first watch on. */
+  #shared: SharedWatches | null = null;
+  /** The grants and cancellations of the router's current event. */
+  readonly #controls: Request[] = [];
+  /** The running checks, by token. Each resolves with the result for the refused watches, or null if the login is valid. */
+  readonly #loginChecks = new Map<string, Promise<Reply | null>>();
+  /** The watches that have not started. The router sends no further frame for them before their first reply. */
   readonly #waiting: Request[] = [];
   /** Watches have their own connections, so that they take no streams from other calls. */
   #connections: ClientConnection[] = [];
-  readonly progress = new ProgressRounds(this.#open);
 
   constructor(member: WatchedMember, cluster: WatchedCluster) {
     this.#member = member;
@@ -65,18 +78,31 @@ export class MemberWatches {
     if (this.#waiting.push(request) === 1) setImmediate(this.#startWaiting);
   }
 
-  find(requestId: number): MemberWatch | undefined {
-    return this.#open.get(requestId);
+  /** Handles a grant or a cancellation. It is deferred, because an eviction by the state machine may have caused it. */
+  control(request: Request): void {
+    if (this.#controls.push(request) > 1) return;
+    queueMicrotask(() => {
+      for (const { kind, id, credit } of this.#controls.splice(0)) {
+        if (kind === RequestKind.grant) this.#shared?.grant(id, credit);
+        else this.#shared?.cancel(id);
+      }
+    });
+  }
+
+  /** Call it after each poll of the status. */
+  tick(): void {
+    this.#shared?.tick(this.#member.status?.header?.revision ?? 0, performance.now());
   }
 
   /** Ends all watches with an error, because the cluster was wiped or restored. */
   failAll(): void {
-    for (const [id, watch] of this.#open) watch.end(clusterReplacedReply(id));
+    this.#shared?.endAll(clusterReplacedReply(0));
   }
 
   /** Forgets all watches after the loss of the connection. The router resumes them at another member. */
   clear(): void {
-    for (const watch of this.#open.values()) watch.cancel();
+    this.#shared?.endAll();
+    this.#shared = null;
     for (const connection of this.#connections.splice(0)) connection.destroy('the member is lost');
     this.#waiting.length = 0;
   }
@@ -99,34 +125,46 @@ export class MemberWatches {
       const token = await member.checkToken(clientToken(request.caller));
       // If the connection was lost during a read, the router resumes the watch at another member.
       if (member.client !== client) return;
-      if (isSameHistory) this.#startReader(client, request, token);
+      this.#shared ??= new SharedWatches(this.#createPorts(client));
+      if (isSameHistory) this.#shared.add(request, token);
       else member.reply(clusterReplacedReply(request.id));
     } catch (error) {
       if (member.client === client) member.reply(toErrorReply(request.id, error, false));
     }
   }
 
-  #startReader(client: Client, request: Request, token: string): void {
-    const { seenRevision: newest, seenEpoch: epoch } = this.#cluster.history.seen;
-    const isOrdered = hasOrderedProgress(this.#member.status?.version ?? '');
-    const reader = new WatchReader(
-      request,
-      { newest, epoch, isOrdered },
-      {
-        pool: this.#cluster.memory,
-        openCall: (events) =>
-          this.#cluster.fastHttp2
-            ? openFastCall(this.#findConnection(), token, events)
-            : openGrpcCall(client, token, events),
-        recordHeader: (header) => this.#cluster.recordHeader(header),
-        reply: (reply) => {
-          if (!reply.more) this.#open.delete(request.id);
-          if (this.#member.client === client) this.#member.reply(reply);
-        },
-      },
-    );
-    this.#open.set(request.id, reader.watch);
-    reader.open();
+  #createPorts(client: Client): WatchPorts {
+    const [member, cluster] = [this.#member, this.#cluster];
+    const reply = (message: Reply): void => {
+      if (member.client === client) member.reply(message);
+    };
+    return {
+      pool: cluster.memory,
+      openCall: (token, events) =>
+        cluster.fastHttp2
+          ? openFastCall(this.#findConnection(), token, events)
+          : openGrpcCall(client, token, events),
+      seen: () => cluster.history.seen,
+      hasOrderedProgress: hasOrderedProgress(member.status?.version ?? ''),
+      recordHeader: (header) => cluster.recordHeader(header),
+      reply,
+      replyRefused: (result, token) =>
+        void this.#checkLogin(token).then((error) =>
+          reply({ ...(error ?? result), id: result.id }),
+        ),
+    };
+  }
+
+  /** Older releases refuse a watch with "permission denied" also if its token has expired. A read tells the difference. */
+  #checkLogin(token: string): Promise<Reply | null> {
+    const check =
+      this.#loginChecks.get(token) ??
+      this.#member
+        .invoke('Range', LOGIN_CHECK, token, LOGIN_CHECK_TIMEOUT_MS)
+        .then(() => null, toLoginResult)
+        .finally(() => this.#loginChecks.delete(token));
+    this.#loginChecks.set(token, check);
+    return check;
   }
 
   #findConnection(): ClientConnection {
@@ -139,6 +177,15 @@ export class MemberWatches {
     ];
     return connection;
   }
+}
+
+/** After `login-expired`, the client logs in and resumes. If the check got no answer, the router retries the watch. */
+function toLoginResult(error: unknown): Reply | null {
+  const text = errorText(error);
+  if (EXPIRED_PATTERN.test(text)) return failure(0, Outcome.refused, 'login-expired', text);
+  return isMemberDown(error) || isTimeout(error)
+    ? toErrorReply(0, notConnectedError(), false)
+    : null;
 }
 
 function clusterReplacedReply(id: number): Reply {

@@ -209,10 +209,10 @@ export class EtcdMember {
 
   send(requests: readonly Request[]): void {
     for (const request of requests) {
-      const { id, kind, credit } = request;
+      const { kind } = request;
       if (kind === RequestKind.watch) this.watches.add(request);
-      else if (kind === RequestKind.grant) this.watches.find(id)?.grant(credit);
-      else if (kind === RequestKind.cancel) this.watches.find(id)?.cancel();
+      else if (kind === RequestKind.grant || kind === RequestKind.cancel)
+        this.watches.control(request);
       else void this.#answer(request);
     }
   }
@@ -400,7 +400,6 @@ export class EtcdMember {
       this.#cluster.recordStatus(this.id, status);
       if (!this.#isConnected) this.#onConnected(client, status);
       this.#cluster.emit({ type: 'node-state', node: this.id, state: this.#toNodeState(status) });
-      this.watches.progress.step(status.header?.revision ?? 0, performance.now());
     } catch (error) {
       if (this.#client !== client) return;
       this.#logPollError(error);
@@ -412,6 +411,7 @@ export class EtcdMember {
         return;
       }
     }
+    this.watches.tick();
     const hasLeader = this.status !== null && this.status.leader !== 0;
     const pauseMs = hasLeader ? POLL_MS : POLL_WITHOUT_LEADER_MS;
     this.#timer = setTimeout(() => void this.#poll(client), pauseMs);

@@ -118,8 +118,8 @@ export class EtcdMembers implements BackendStatus, MemberContext {
       forwarderStallMs: 1_500,
       // etcd does not say whether a member has restarted, so each broken connection would count as a crash.
       limitsLostAttempts: false,
-      // Each watch has a gRPC stream of its own.
-      watchBytes: 16 * 1024,
+      // A watch may also have two watchers and a queue (core/watches/).
+      watchBytes: 6 * 1024,
     };
   }
 

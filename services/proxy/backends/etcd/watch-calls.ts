@@ -3,26 +3,14 @@ import { status, type Client } from '@grpc/grpc-js';
 import { METHODS } from '../../../../core/api/methods.js';
 import type { ClientConnection } from '../../../../runtime/rpc/session/index.js';
 import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
+import type { WatchCall, WatchCallEvents } from './core/watches/ports.js';
+import { toErrorReply } from './failures.js';
 import { createAuthHeaders, createAuthMetadata } from './login.js';
 
 /** A member that ends a watch without an error shuts down. With this status, the router resumes the watch elsewhere. */
 const ENDED = { code: status.UNAVAILABLE, details: 'stream terminated' };
 
-export interface WatchCallEvents {
-  readonly received: (response: Uint8Array) => void;
-  /** Reports the memory of the responses that are not delivered yet. */
-  readonly buffered: (bytes: number) => void;
-  readonly ended: (error: unknown) => void;
-}
-
-export interface WatchCall {
-  /** Whether it ever calls `buffered`. */
-  readonly reportsMemory: boolean;
-  send(request: Uint8Array): void;
-  /** Resumes or pauses the delivery of responses. */
-  read(isReading: boolean): void;
-  cancel(): void;
-}
+const toResult = (error: unknown) => toErrorReply(0, error, false);
 
 export function openFastCall(
   connection: ClientConnection,
@@ -31,7 +19,7 @@ export function openFastCall(
 ): WatchCall {
   const stream = connection.open(
     METHODS.Watch.path,
-    { ...events, ended: (end) => events.ended(end.code === 0 ? ENDED : end) },
+    { ...events, ended: (end) => events.ended(toResult(end.code === 0 ? ENDED : end)) },
     createAuthHeaders(token),
   );
   // `buffered` then gets the whole size of a response with its first frame.
@@ -39,7 +27,7 @@ export function openFastCall(
   return {
     reportsMemory: true,
     send: (request) => stream.write(request, null),
-    read: (isReading) => (isReading ? stream.resume() : stream.pause()),
+    read: (isReading) => (isReading ? queueMicrotask(() => stream.resume()) : stream.pause()),
     cancel: () => connection.end(stream, ENDED),
   };
 }
@@ -48,8 +36,8 @@ export function openGrpcCall(client: Client, token: string, events: WatchCallEve
   const metadata = createAuthMetadata(token);
   const stream = client.makeBidiStreamRequest(METHODS.Watch.path, asBuffer, asBuffer, metadata);
   stream.on('data', events.received);
-  stream.on('error', events.ended);
-  stream.on('end', () => events.ended(ENDED));
+  stream.on('error', (error) => events.ended(toResult(error)));
+  stream.on('end', () => events.ended(toResult(ENDED)));
   return {
     reportsMemory: false,
     send: (request) => void stream.write(request),

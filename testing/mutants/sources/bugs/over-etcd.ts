@@ -3,7 +3,7 @@ import type { SourceBug } from '../bug.js';
 
 const SIMULATOR = {
   file: 'simulator/over-etcd/world.test.ts',
-  name: 'no write in front of etcd is applied twice, lost, or answered wrongly',
+  name: 'in front of etcd, no write and no event is repeated, lost or wrong',
 };
 
 export const OVER_ETCD: readonly SourceBug[] = [

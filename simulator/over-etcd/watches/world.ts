@@ -64,6 +64,7 @@ export class WatchWorld {
   readonly #dependencies: MemberDependencies;
   readonly #members: Member[];
   readonly #attempts = new Map<number, Attempt>();
+  readonly #nextTurn: (() => void)[] = [];
   readonly #unsent: Client[] = [];
   /** A token is a user and a number. Tokens with a lower number have expired. */
   #loginNumber = 1;
@@ -141,7 +142,7 @@ export class WatchWorld {
       );
     }
     for (const [id, { member }] of this.#attempts) member.proxy.cancel(id);
-    check(this.#attempts.size === 0, 'a cancelled watch has no result');
+    this.#await('a cancelled watch has no result', () => this.#attempts.size === 0);
     check(
       streams().length + this.#pool.bytes === 0,
       'a stream or memory remains after the last watch',
@@ -149,7 +150,7 @@ export class WatchWorld {
   }
 
   #await(violation: string, holds: () => boolean): void {
-    for (let steps = 0; this.#unsent.length > 0 || !holds(); steps++) {
+    for (let steps = 0; this.#unsent.length + this.#nextTurn.length > 0 || !holds(); steps++) {
       check(steps < CALM_STEPS_MAX, violation);
       this.#step(1);
     }
@@ -157,6 +158,7 @@ export class WatchWorld {
 
   #step(pace: number): void {
     this.#nowMs += STEP_MS;
+    for (const task of this.#nextTurn.splice(0)) task();
     for (const client of this.#unsent.splice(0)) this.#send(client);
     for (const { model, proxy } of this.#members) {
       model.step(pace);
@@ -175,6 +177,7 @@ export class WatchWorld {
       pool: this.#pool,
       hasOrderedProgress: this.#dependencies.hasOrderedProgress,
       openCall: (token, events) => model.open(token, events),
+      nextTurn: (task) => void this.#nextTurn.push(task),
       seen: () => ({ seenRevision: this.#knownRevision, seenEpoch: 1 }),
       recordHeader: ({ revision }) =>
         void (this.#knownRevision = Math.max(this.#knownRevision, revision)),

@@ -144,6 +144,7 @@ export class MemberWatches {
         cluster.fastHttp2
           ? openFastCall(this.#findConnection(), token, events)
           : openGrpcCall(client, token, events),
+      nextTurn: (task) => void setImmediate(task),
       seen: () => cluster.history.seen,
       hasOrderedProgress: hasOrderedProgress(member.status?.version ?? ''),
       recordHeader: (header) => cluster.recordHeader(header),

@@ -24,10 +24,19 @@ export function openFastCall(
   );
   // `buffered` then gets the whole size of a response with its first frame.
   stream.bufferFactor = Infinity;
+  let shouldRead = true;
   return {
     reportsMemory: true,
     send: (request) => stream.write(request, null),
-    read: (isReading) => (isReading ? queueMicrotask(() => stream.resume()) : stream.pause()),
+    read: (isReading) => {
+      shouldRead = isReading;
+      if (!isReading) stream.pause();
+      // `resume` delivers at once, which the state machine does not expect.
+      else
+        queueMicrotask(() => {
+          if (shouldRead) stream.resume();
+        });
+    },
     cancel: () => connection.end(stream, ENDED),
   };
 }

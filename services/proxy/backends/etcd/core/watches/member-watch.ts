@@ -12,6 +12,7 @@ import {
   WatchRequest,
 } from '../../../../../../proto/generated/messages.js';
 import { WatchMessage, type EventMessage } from './messages.js';
+import type { Outbox } from './outbox.js';
 import type { WatchPorts } from './ports.js';
 
 /** etcd's filters NOPUT and NODELETE. It ignores other numbers. */
@@ -29,8 +30,10 @@ export class MemberWatch {
   /** The id of the router's request. */
   readonly id: number;
   readonly selection: Selection;
+  /** Names the connection of its client. */
+  readonly connection: string;
   readonly #ports: WatchPorts;
-  readonly #connection: string;
+  readonly #outbox: Outbox;
   /** The newest revision that the client could know when it sent the request. */
   readonly #knownRevision: number;
   /** `resumed`: it has begun in an earlier request. `confirmed`: this request has got its first message. */
@@ -45,7 +48,11 @@ export class MemberWatch {
   #stalledSince: number | null = null;
 
   /** Throws a `MalformedMessage` if its payload or its position can't be decoded. */
-  constructor({ id, payload, position, credit, caller }: Request, ports: WatchPorts) {
+  constructor(
+    { id, payload, position, credit, caller }: Request,
+    ports: WatchPorts,
+    outbox: Outbox,
+  ) {
     const { key, rangeEnd, filters, prevKv, startRevision } =
       decode(WatchRequest, payload).createRequest ?? decode(WatchCreateRequest, NO_BYTES);
     const resumeRevision = decode(Position, position ?? NO_BYTES).revision;
@@ -58,7 +65,8 @@ export class MemberWatch {
       prevKv,
     };
     this.#ports = ports;
-    this.#connection = caller?.connection ?? '';
+    this.#outbox = outbox;
+    this.connection = caller?.connection ?? '';
     this.#knownRevision = ports.seen().seenRevision;
     this.#state = resumeRevision > 0 ? 'resumed' : 'new';
     this.#credit = credit === 0 ? Infinity : credit;
@@ -107,7 +115,7 @@ export class MemberWatch {
     else {
       const isFull =
         this.#queue.length >= QUEUED_MESSAGES_MAX || this.#queuedBytes >= QUEUED_BYTES_MAX;
-      if (isFull || !message.tryHold(this.#ports.pool, this.#connection)) return false;
+      if (isFull || !message.tryHold(this.#ports.pool, this.connection)) return false;
       this.#queue.push(message);
       this.#queuedBytes += message.payload.length;
     }
@@ -178,6 +186,6 @@ export class MemberWatch {
     reply.position = position;
     this.#reportedRevision = nextRevision - 1;
     this.#credit -= 1;
-    this.#ports.reply(reply);
+    this.#outbox.add(this.connection, reply);
   }
 }

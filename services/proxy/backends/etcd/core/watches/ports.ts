@@ -28,6 +28,8 @@ export interface WatchCall {
 export interface WatchPorts {
   readonly pool: ClientMemory;
   openCall(token: string, events: WatchCallEvents): WatchCall;
+  /** Runs the task in the next turn of the event loop. */
+  nextTurn(task: () => void): void;
   /** Returns the newest revision that a client can know, and its epoch (../history.ts). */
   seen(): SeenRevision;
   /** Whether the member answers a progress request only after it has sent the events (../releases.ts). */
@@ -35,7 +37,7 @@ export interface WatchPorts {
   /** Gets the header of each response, as the member has sent it. */
   recordHeader(header: ResponseHeader): void;
   /** Gives the router a message or the result of a watch. */
-  reply(reply: Reply): void;
+  readonly reply: (reply: Reply) => void;
   /** Like `reply`, if etcd refuses to resume a watch. The cause may be that `token` has expired. */
   replyRefused(result: Reply, token: string): void;
 }

@@ -49,6 +49,7 @@ export interface StreamOwner<Watcher> {
   readonly token: string;
   /** The client address that is charged for the memory. */
   readonly address: string;
+  readonly outbox: { readonly isFull: boolean };
   /** Returns the request for a watcher, just before it is sent. */
   prepare(watcher: Watcher): Partial<WatchCreateRequest>;
   created(watcher: Watcher, revision: number): void;
@@ -91,6 +92,7 @@ export class SharedStream<Watcher> {
   /** Memory for which the stream has waited stays reserved until it forwards events or progress. */
   #awaitedBytes = 0;
   #awaitsProgress = false;
+  #isReading = true;
   #isStopped = false;
 
   /** Opens the call. The stream ends when its last watcher is removed. */
@@ -151,7 +153,13 @@ export class SharedStream<Watcher> {
 
   /** Resumes or pauses the responses of all watchers. */
   read(isReading: boolean): void {
-    this.#call?.read(isReading);
+    this.#isReading = isReading;
+    this.updateReading();
+  }
+
+  /** Call it when the outbox has become full, or has room again. */
+  updateReading(): void {
+    this.#call?.read(this.#isReading && !this.#owner.outbox.isFull);
   }
 
   #open(): void {
@@ -172,6 +180,7 @@ export class SharedStream<Watcher> {
       },
     });
     this.#call = call;
+    this.read(true);
     this.#wantsFragments ||= !call.reportsMemory;
     this.#sendCreations();
   }

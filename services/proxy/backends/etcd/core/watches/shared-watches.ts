@@ -38,11 +38,12 @@ export class SharedWatches {
 
   /** Starts or resumes a watch with the rights of `token`. Throws a `MalformedMessage`. */
   add(request: Request, token: string): void {
-    const watch = new MemberWatch(request, this.#ports);
     const address = request.caller?.address ?? '';
     const isShared = request.payload.length <= SHARED_REQUEST_BYTES_MAX;
-    const name = isShared ? `${chooseGroup(address)} ${token}` : `watch ${watch.id}`;
-    const entry = this.#groups.get(name) ?? this.#addGroup(name, token, address);
+    const name = isShared ? `${chooseGroup(address)} ${token}` : `watch ${request.id}`;
+    const entry = this.#groups.get(name) ?? this.#createGroup(name, token, address);
+    const watch = new MemberWatch(request, this.#ports, entry.group.outbox);
+    this.#groups.set(name, entry);
     entry.watchCount += 1;
     this.#watches.set(watch.id, { watch, group: entry.group });
     entry.group.serve(watch);
@@ -86,7 +87,7 @@ export class SharedWatches {
     }
   }
 
-  #addGroup(
+  #createGroup(
     name: string,
     token: string,
     address: string,
@@ -96,7 +97,6 @@ export class SharedWatches {
       if (--entry.watchCount === 0) this.#groups.delete(name);
     });
     const entry = { group, watchCount: 0 };
-    this.#groups.set(name, entry);
     return entry;
   }
 }

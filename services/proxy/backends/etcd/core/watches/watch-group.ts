@@ -13,6 +13,7 @@ import {
 } from '../../../../api/core/watches/watch-updates.js';
 import { ALL_FILTERS, type MemberWatch, type Selection } from './member-watch.js';
 import { EventMessage } from './messages.js';
+import { Outbox } from './outbox.js';
 import type { WatchPorts } from './ports.js';
 import { SharedStream, type StreamOwner } from './shared-stream.js';
 
@@ -38,6 +39,7 @@ interface Watcher {
 export class WatchGroup implements StreamOwner<Watcher> {
   readonly token: string;
   readonly address: string;
+  readonly outbox: Outbox;
   readonly #ports: WatchPorts;
   readonly #onEnded: (watch: MemberWatch) => void;
   /** A watch without a live watcher is *detached*. It is attached again when its client reads. */
@@ -58,6 +60,9 @@ export class WatchGroup implements StreamOwner<Watcher> {
   ) {
     this.token = token;
     this.address = address;
+    this.outbox = new Outbox(ports, address, () => {
+      for (const stream of this.#streams) stream.updateReading();
+    });
     this.#ports = ports;
     this.#onEnded = onEnded;
   }
@@ -76,13 +81,12 @@ export class WatchGroup implements StreamOwner<Watcher> {
 
   end(watch: MemberWatch, result: Reply): void {
     this.#forget(watch);
-    this.#ports.reply({ ...result, id: watch.id });
+    this.outbox.add(watch.connection, { ...result, id: watch.id });
   }
 
   /** Cancels all calls for good. The caller must then end all watches. */
   stop(): void {
-    this.#liveStream?.stop();
-    for (const stream of this.#replayStreams) stream.stop();
+    for (const stream of this.#streams) stream.stop();
   }
 
   /** Detaches the watch if its client has stopped reading, and repeats its progress request. Call it after `tick`. */
@@ -159,7 +163,9 @@ export class WatchGroup implements StreamOwner<Watcher> {
       const result = { ...emptyReply(watch.id, Outcome.ok), payload };
       if (compactRevision === 0 && !watch.isNew) {
         this.#forget(watch);
-        this.#ports.replyRefused(result, this.token);
+        this.outbox.add(watch.connection, result, () =>
+          this.#ports.replyRefused(result, this.token),
+        );
       } else if (
         compactRevision !== 0 &&
         (watch.hasQueue || watch.isNew || watch.nextRevision >= compactRevision)
@@ -184,6 +190,10 @@ export class WatchGroup implements StreamOwner<Watcher> {
     const watches = [...this.#liveWatchers.keys()];
     for (const watch of watches) this.#leave(watch, this.#liveWatchers);
     for (const watch of watches) this.serve(watch);
+  }
+
+  get #streams(): Stream[] {
+    return [this.#liveStream, ...this.#replayStreams].filter((stream) => stream !== null);
   }
 
   /** etcd has created `own` for this watch, so the watch has the right to its keys. */

@@ -24,6 +24,8 @@ const SHARED_BUFFER_BYTES = 8 * 1024;
 const HEAD_BYTES_MAX = 15;
 const GROWTH_FACTOR = 3;
 const SPARE_BYTES = 1024;
+const INT64_MIN = -(2n ** 63n);
+const UINT64_MAX = 2n ** 64n - 1n;
 const UTF8 = new TextEncoder();
 
 class BackwardWriter {
@@ -119,15 +121,17 @@ class BackwardWriter {
   }
 
   #writeBigVarint(value: bigint): void {
-    if (value < -(2n ** 63n) || value >= 2n ** 64n) {
+    if (value < INT64_MIN || value > UINT64_MAX) {
       throw new RangeError(`${value} can't be sent: it has more than 64 bits`);
     }
-    const bytes: number[] = [];
-    let rest = BigInt.asUintN(64, value);
-    for (; rest >= 0x80n; rest >>= 7n) bytes.push(Number(rest & 0x7fn) | 0x80);
-    bytes.push(Number(rest));
-    this.#start -= bytes.length;
-    this.#bytes.set(bytes, this.#start);
+    // Each step with a bigint is slow, and the header of each response has two. So the rest uses two numbers.
+    const unsigned = BigInt.asUintN(64, value);
+    const high = Number(unsigned >> 28n);
+    const low = Number(BigInt.asUintN(28, unsigned));
+    this.#writeVarint(high === 0 ? low : high);
+    if (high === 0) return;
+    for (let shift = 21; shift >= 0; shift -= 7)
+      this.#bytes[--this.#start] = ((low >> shift) & 0x7f) | 0x80;
   }
 
   /** Moves the message to the end of a new buffer, with room for `needed` bytes before it. */

@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { Client, credentials } from '@grpc/grpc-js';
+import { Client, credentials, Metadata } from '@grpc/grpc-js';
 import { NO_BYTES, RequestKind } from '../../core/session/frames.js';
 import { decode } from '../../core/protobuf/index.js';
 import {
@@ -82,14 +82,21 @@ async function proxyBefore(
   return { proxy, address, client: await clientOf(address) };
 }
 
-/** Returns a list that grows: the key of each event, `progress` for a message without events, and `ended`. */
-async function watch(address: string, keys: Partial<WatchCreateRequest>): Promise<string[]> {
+/** Returns a list that grows: the key of each event, `progress` for a message without events, `ended` for a cancellation, and `broken`. */
+async function watch(
+  address: string,
+  keys: Partial<WatchCreateRequest>,
+  token = '',
+): Promise<string[]> {
   const client = new Client(address, credentials.createInsecure(), {
     'grpc.max_receive_message_length': -1,
   });
   const { path, requestSerialize } = WatchService.watch;
-  const stream = client.makeBidiStreamRequest(path, requestSerialize, (bytes) =>
-    WatchResponse.decode(bytes),
+  const stream = client.makeBidiStreamRequest(
+    path,
+    requestSerialize,
+    (bytes) => WatchResponse.decode(bytes),
+    Metadata.fromHttp2Headers(token === '' ? {} : { token }),
   );
   endings.push(
     () => client.close(),
@@ -97,7 +104,7 @@ async function watch(address: string, keys: Partial<WatchCreateRequest>): Promis
   );
   const seen: string[] = [];
   let isCreated = false;
-  stream.on('error', () => seen.push('ended'));
+  stream.on('error', () => seen.push('broken'));
   stream.on('data', ({ created, canceled, events }: WatchResponse) => {
     isCreated ||= created;
     seen.push(...events.map((event) => Buffer.from(event.kv?.key ?? []).toString()));
@@ -297,6 +304,66 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
     },
   );
 
+  test(
+    'watches share a stream, but no refusal and no expired login',
+    async () => {
+      const etcd = await startEtcd(() => ['--bcrypt-cost=4', '--max-request-bytes=10000']);
+      const { place, decorate } = watchPlace();
+      const { address, client } = await proxyBefore(
+        etcd.addresses,
+        { BACKEND_USER: 'root:secret' },
+        decorate,
+      );
+      const key = Buffer.from('a');
+      await client.call('Auth/RoleAdd', { name: 'app' });
+      await client.call('Auth/RoleGrantPermission', { name: 'app', perm: { key } });
+      for (const name of ['root', 'app']) {
+        await client.call('Auth/UserAdd', { name, password: 'secret', options: {} });
+        await client.call('Auth/UserGrantRole', { user: name, role: name });
+      }
+      await client.call('Auth/AuthEnable');
+      const post = async (path: string, body: object, authorization = '', to = address) => {
+        const request = { method: 'POST', body: JSON.stringify(body), headers: { authorization } };
+        const response = await fetch(`http://${to}/v3/${path}`, request);
+        expect(response.status).toBe(200);
+        return (await response.json()) as { token: string };
+      };
+      const { token: root } = await post('auth/authenticate', { name: 'root', password: 'secret' });
+      const { token } = await post('auth/authenticate', { name: 'app', password: 'secret' });
+      const watches = await Promise.all(
+        Array.from({ length: 12 }, () => watch(address, { key }, token)),
+      );
+      const { member } = place;
+      await until('the member has at most one watcher', async () =>
+        /_watcher_total [01]\n/.test(
+          await (await fetch(`http://${etcd.addresses[member] ?? ''}/metrics`)).text(),
+        ),
+      );
+      for (const refused of [Buffer.from('forbidden'), Buffer.alloc(600_000)])
+        expect(await watch(address, { key: refused }, token)).toEqual(['ended']);
+      await post('kv/put', { key: btoa('a') }, root);
+      await until('each watch has a response', () => watches.every(({ length }) => length > 0));
+      expect(watches).toEqual(watches.map(() => ['a']));
+
+      // This ends the token. A linearizable read shows that a member has applied it.
+      await post('auth/user/changepw', { name: 'app', password: 'other' }, root);
+      for (const to of etcd.addresses) await post('kv/range', { key: btoa('a') }, root, to);
+      expect(await watch(address, { key }, token)).toEqual(['ended']);
+      // Clients log in and resume after a broken stream, but not after a cancellation.
+      for (const each of etcd.members) {
+        await each.kill();
+        await each.start();
+      }
+      await until(
+        'each watch is over',
+        () => watches.every((seen) => seen.includes('broken') || seen.includes('ended')),
+        TEST_MS_MAX,
+      );
+      expect(watches.flat()).not.toContain('ended');
+    },
+    TEST_MS_MAX,
+  );
+
   test.each(['true', 'false'])(
     'watches get a history that exceeds the memory of the proxy (FAST_HTTP2=%s)',
     async (FAST_HTTP2) => {
@@ -315,7 +382,7 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
       // A slow host may need minutes, so only a standstill is a failure.
       while (watches.some(({ length }) => length < keys.length)) {
         const received = watches.flat();
-        expect(received).not.toContain('ended');
+        expect(received.filter((key) => !keys.includes(key))).toEqual([]);
         await until('more events come', () => watches.flat().length > received.length, TEST_MS_MAX);
       }
       expect(watches).toEqual(watches.map(() => keys));

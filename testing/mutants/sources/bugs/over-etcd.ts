@@ -1,4 +1,4 @@
-/** Bugs of writes in front of etcd. The simulator finds them, and prints the line that replays its run. */
+/** Bugs of writes and watches in front of etcd. The simulator finds them, and prints the line that replays its run. */
 import type { SourceBug } from '../bug.js';
 
 const SIMULATOR = {
@@ -30,6 +30,87 @@ export const OVER_ETCD: readonly SourceBug[] = [
         replacement: '`${writeNumber} ${branch}`',
       },
     ],
+    test: SIMULATOR,
+  },
+  {
+    name: 'watch-rights-cached',
+    what: 'A watch joins an equal watcher without a check of its rights.',
+    file: 'services/proxy/backends/etcd/core/watches/watch-group.ts',
+    edits: [
+      {
+        text: 'this.#liveStream ??= new SharedStream(this.#ports, this);',
+        replacement:
+          'const equal = this.#joinable.get(nameOf(watch.selection, 0)); if (equal) return this.#admit(watch, equal, equal.nextRevision - 1); this.#liveStream ??= new SharedStream(this.#ports, this);',
+      },
+    ],
+    test: SIMULATOR,
+  },
+  {
+    name: 'logins-share-a-stream',
+    what: 'A watch runs with the token of another user.',
+    file: 'services/proxy/backends/etcd/core/watches/shared-watches.ts',
+    edits: [
+      { text: '`${chooseGroup(address)} ${token}`', replacement: '`${chooseGroup(address)}`' },
+    ],
+    test: SIMULATOR,
+  },
+  {
+    name: 'replay-stream-not-sealed',
+    what: 'A new replay takes the answer to an earlier progress request, and skips its events.',
+    file: 'services/proxy/backends/etcd/core/watches/watch-group.ts',
+    edits: [{ text: '!this.#trySeal(stream, REPLAY_STREAMS_MAX) || ', replacement: '' }],
+    test: SIMULATOR,
+  },
+  {
+    name: 'replay-left-early',
+    what: 'A watch moves to its live watcher before it has caught up.',
+    file: 'services/proxy/backends/etcd/core/watches/watch-group.ts',
+    edits: [
+      {
+        text: 'live.isConfirmed && watch.nextRevision >= live.nextRevision',
+        replacement: 'live.isConfirmed',
+      },
+    ],
+    test: SIMULATOR,
+  },
+  {
+    name: 'unordered-progress-trusted',
+    what: 'The progress of an older etcd moves a watch past events that are still on their way.',
+    file: 'services/proxy/backends/etcd/core/watches/watch-group.ts',
+    edits: [{ text: 'isNotification || this.#ports.hasOrderedProgress', replacement: 'true' }],
+    test: SIMULATOR,
+  },
+  {
+    name: 'slow-watch-not-detached',
+    what: 'A watch with a full queue misses events.',
+    file: 'services/proxy/backends/etcd/core/watches/watch-group.ts',
+    edits: [
+      {
+        text: 'if (!watch.offer(message)) this.#detach(watch);',
+        replacement: 'watch.offer(message);',
+      },
+    ],
+    test: SIMULATOR,
+  },
+  {
+    name: 'dropped-queue-not-replayed',
+    what: 'A watch resumes after the events that it has dropped.',
+    file: 'services/proxy/backends/etcd/core/watches/member-watch.ts',
+    edits: [{ text: 'this.#nextRevision = oldest.firstRevision;', replacement: '' }],
+    test: SIMULATOR,
+  },
+  {
+    name: 'half-revision-forwarded',
+    what: 'A fragment counts as a complete revision.',
+    file: 'services/proxy/backends/etcd/core/watches/shared-stream.ts',
+    edits: [{ text: 'held.events.splice(0, completeCount)', replacement: 'held.events.splice(0)' }],
+    test: SIMULATOR,
+  },
+  {
+    name: 'progress-request-not-repeated',
+    what: 'After etcd has dropped one progress request, the stream sends no other.',
+    file: 'services/proxy/backends/etcd/core/watches/watch-group.ts',
+    edits: [{ text: 'this.#liveStream?.forgetProgressRequest();', replacement: '' }],
     test: SIMULATOR,
   },
 ];

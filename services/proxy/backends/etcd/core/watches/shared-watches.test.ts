@@ -1,0 +1,104 @@
+/** The costs of many watches. simulator/over-etcd checks their events under faults. */
+import { ClientMemory } from '../../../../../../core/memory/client-memory.js';
+import { encode } from '../../../../../../core/protobuf/index.js';
+import { emptyRequest, RequestKind, type Reply } from '../../../../../../core/session/frames.js';
+import { WatchRequest } from '../../../../../../proto/generated/messages.js';
+import { Random } from '../../../../../../simulator/cluster/random.js';
+import { ModelEtcd } from '../../../../../../simulator/over-etcd/etcd.js';
+import { ModelMember } from '../../../../../../simulator/over-etcd/watches/member.js';
+import { hasOrderedProgress } from '../releases.js';
+import { SharedWatches } from './shared-watches.js';
+
+const MB = 1_000_000;
+
+function start() {
+  const etcd = new ModelEtcd();
+  const pool = new ClientMemory(120 * MB);
+  const counts = { watches: 0, rightsChecks: 0, bytesMax: 0 };
+  const replies: Reply[] = [];
+  const tasks: (() => void)[] = [];
+  const member = new ModelMember({
+    etcd,
+    random: new Random(1),
+    note: () => undefined,
+    hasOrderedProgress: true,
+    reportsMemory: true,
+    permits: () => ++counts.rightsChecks > 0,
+  });
+  const reply = (message: Reply) => void replies.push(message);
+  const proxy = new SharedWatches({
+    pool,
+    hasOrderedProgress: true,
+    openCall: (token, events) => member.open(token, events),
+    nextTurn: (task) => void tasks.push(task),
+    seen: () => ({ seenRevision: etcd.revision, seenEpoch: 1 }),
+    recordHeader: () => undefined,
+    reply,
+    replyRefused: reply,
+  });
+  /** Returns the id. */
+  const watch = (
+    key: string,
+    { connection = 'one', address = '10.0.0.1', credit = 8 } = {},
+  ): number => {
+    const payload = encode(WatchRequest, { createRequest: { key } });
+    const request = emptyRequest(++counts.watches, RequestKind.watch);
+    proxy.add({ ...request, payload, credit, caller: { address, connection } }, 'token');
+    return request.id;
+  };
+  /** Runs until this many replies have come, and returns them. */
+  const take = (count: number): Reply[] => {
+    for (let step = 0; replies.length < count && step < 100_000; step++) {
+      for (const task of tasks.splice(0)) task();
+      member.step(1);
+      counts.bytesMax = Math.max(counts.bytesMax, pool.bytes);
+    }
+    expect(replies.length).toBe(count);
+    return replies.splice(0);
+  };
+  const put = (key: string, bytes: number) =>
+    etcd.apply({ kind: 'put', key, value: 'x'.repeat(bytes), lease: 0, prevKv: false });
+  return { member, proxy, counts, watch, take, put };
+}
+
+test('4,000 watches of a 1 MB value share one copy, and another client does not wait for them', () => {
+  const { member, counts, watch, take, put } = start();
+  for (let count = 0; count < 4_000; count++) watch('large');
+  const other = watch('small', { connection: 'other' });
+  take(4_001);
+  put('large', MB);
+  put('small', 1);
+  const replies = take(4_001);
+  expect(replies.findIndex(({ id }) => id === other)).toBeLessThan(2_000);
+  expect(new Set(replies.map(({ payload }) => payload)).size).toBe(2);
+  expect(counts.bytesMax).toBeLessThan(4 * MB);
+  expect(counts.rightsChecks).toBe(4_001);
+  expect([...member.streams].map(({ watchers }) => watchers.size)).toEqual([2]);
+});
+
+test('a watch that is not read has a bounded queue, and later gets the rest from etcd', () => {
+  const { proxy, counts, watch, take, put } = start();
+  const slow = watch('key', { credit: 1 });
+  watch('key', { credit: 100 });
+  take(2);
+  for (let count = 0; count < 9; count++) {
+    put('key', MB);
+    take(1);
+  }
+  expect(counts.bytesMax).toBeLessThan(7 * MB);
+  proxy.grant(slow, 100);
+  expect(take(6).map(({ payload }) => Math.round(payload.length / MB))).toEqual([1, 1, 1, 1, 1, 4]);
+});
+
+test('the watches of 200 addresses have eight streams', () => {
+  const { member, watch } = start();
+  for (let host = 0; host < 200; host++) watch(`key-${host}`, { address: `10.0.0.${host}` });
+  expect(member.streams.size).toBe(8);
+});
+
+test('only releases with the fix are trusted about progress', () => {
+  const fixed = ['3.4.31', '3.5.13', '3.6.0', '3.7.4'];
+  expect([...fixed, '3.4.23', '3.4.30', '3.5.7', '3.5.12', ''].filter(hasOrderedProgress)).toEqual(
+    fixed,
+  );
+});

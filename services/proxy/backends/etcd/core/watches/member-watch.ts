@@ -22,6 +22,8 @@ const QUEUED_MESSAGES_MAX = 1_024;
 const QUEUED_BYTES_MAX = 4 * 1024 * 1024;
 /** A client that does not read keeps its queue for this long. */
 const STALL_MS_MAX = 2_000;
+/** The first message waits this long for etcd to accept a replay. The router would soon try another member. */
+const CONFIRMATION_MS_MAX = 500;
 
 /** Which events a watch gets. */
 export type Selection = Pick<WatchCreateRequest, 'key' | 'rangeEnd' | 'filters' | 'prevKv'>;
@@ -45,6 +47,7 @@ export class MemberWatch {
   #wantsProgress = false;
   readonly #queue: EventMessage[] = [];
   #queuedBytes = 0;
+  #confirmAt: number | null = null;
   #stalledSince: number | null = null;
 
   /** Throws a `MalformedMessage` if its payload or its position can't be decoded. */
@@ -107,6 +110,12 @@ export class MemberWatch {
     if (this.#state === 'confirmed') return;
     this.#sendPosition(revision, Math.max(revision, this.#knownRevision), false);
     this.#state = 'confirmed';
+  }
+
+  /** Call it at each tick of a replay, which may wait for memory or behind other replays. */
+  confirmIfLate(nowMs: number): void {
+    this.#confirmAt ??= nowMs + CONFIRMATION_MS_MAX;
+    if (nowMs >= this.#confirmAt) this.confirm(this.#ports.seen().seenRevision);
   }
 
   /** Sends or queues the next events. Returns false, and changes nothing, if the queue is full. */

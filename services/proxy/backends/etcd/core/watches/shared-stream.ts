@@ -60,7 +60,9 @@ export interface StreamOwner<Watcher> {
   /** etcd has refused or ended the watcher. */
   canceled(watcher: Watcher, response: WatchUpdate): void;
   failed(watcher: Watcher, result: Reply): void;
-  /** A response did not fit, so the call was cancelled. The stream will create its remaining watchers again. */
+  /** Whether the watchers of this stream can continue on another call. */
+  canResume(stream: SharedStream<Watcher>): boolean;
+  /** A response was too large, so the call was cancelled. The stream will create its remaining watchers again. */
   overflowed(stream: SharedStream<Watcher>): void;
 }
 
@@ -209,8 +211,10 @@ export class SharedStream<Watcher> {
       this.#awaitsProgress = false;
       this.#awaitedBytes = 0;
       for (const each of this.#byId.values()) this.#owner.progressed(each, revision, false);
-    } else if (watcher === undefined) return;
-    else if (update.canceled) this.#owner.canceled(watcher, update);
+    } else if (watcher === undefined) {
+      // etcd would send all of a cancelled watcher's response, which may have a gigabyte.
+      if (update.fragment && this.#owner.canResume(this)) this.#reopen(0);
+    } else if (update.canceled) this.#owner.canceled(watcher, update);
     else if (update.events.length === 0) this.#owner.progressed(watcher, revision, true);
     else this.#receiveEvents(watcher, update);
   }

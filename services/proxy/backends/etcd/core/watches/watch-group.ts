@@ -91,6 +91,7 @@ export class WatchGroup implements StreamOwner<Watcher> {
 
   /** Detaches the watch if its client has stopped reading, and repeats its progress request. Call it after `tick`. */
   tickWatch(watch: MemberWatch, nowMs: number): void {
+    if (this.#replayWatchers.has(watch)) watch.confirmIfLate(nowMs);
     if (watch.dropIfStalled(nowMs)) this.#detach(watch);
     else if (watch.awaitsProgress) this.serve(watch);
   }
@@ -181,8 +182,12 @@ export class WatchGroup implements StreamOwner<Watcher> {
     for (const watch of watcher.watches) this.end(watch, result);
   }
 
+  canResume(stream: Stream): boolean {
+    return stream !== this.#liveStream;
+  }
+
   overflowed(stream: Stream): void {
-    if (stream !== this.#liveStream) {
+    if (this.canResume(stream)) {
       this.#trySeal(stream, SLOW_REPLAY_STREAMS_MAX);
       return;
     }

@@ -63,6 +63,7 @@ export class EtcdCluster implements Cluster {
     const upstream = this.#upstream;
     if (route !== 'write' && route !== 'sentOnce') {
       return upstream.unread.read(call, (reserve) => {
+        reserve(call.expectedBytes ?? 0, true);
         const caller = new ReadingCaller(call.caller, reserve);
         const read = { caller, deadline: call.deadline, signal: call.signal, requestId: null };
         return upstream

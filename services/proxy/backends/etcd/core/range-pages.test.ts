@@ -84,6 +84,15 @@ test('etcd does not count the whole rest of the range for each page', () => {
   expect(calls).toBeLessThan(150);
 });
 
+test('the expected size of a page covers pairs like those before', () => {
+  const keys = ['a', 'b', 'c', 'd'];
+  const pages = new RangePages(toRange({ rangeEnd: 'z' }), 1);
+  const read = () =>
+    encode(RangeResponse, answer(keys, nextOf(pages), REVISION, new Uint8Array(1_000)));
+  pages.receive(read());
+  expect(pages.expectedBytes / read().length).toBeCloseTo(1.1, 1);
+});
+
 test.each([
   { sortOrder: SortOrder.DESCEND },
   { sortTarget: SortTarget.MOD },

@@ -18,6 +18,7 @@ export const PART_BYTES = 256 * 1024;
 /** etcd limits only the number of pairs. So each limit follows from the size of the page before. */
 export const PAGE_BYTES = 2 * 1024 * 1024;
 const PAGE_PAIRS_MAX = 10_000;
+const SIZE_MARGIN = 1.125;
 /** The limit grows by at most this factor, and shrinks by it if a page does not fit into memory. */
 const LIMIT_FACTOR = 16;
 /** If etcd has counted the keys of more pages than this, the next page gets a nearer end. */
@@ -61,6 +62,8 @@ export class RangePages {
   /** The next page ends with the keys that share this many bytes with its first key (`#chooseEnd`). */
   #prefixLength = 0;
   #tokenRetries = 0;
+  /** The mean size of a pair in the last full page. */
+  #pairBytes = 0;
 
   /** The first page has up to `firstLimit` pairs. A request that is not pageable has one page. */
   constructor(range: RangeRequest, firstLimit: number) {
@@ -80,6 +83,11 @@ export class RangePages {
     return encode(RangeRequest, this.#next);
   }
 
+  /** The likely size of the next page, with a margin. It is 0 for the first. */
+  get expectedBytes(): number {
+    return Math.min(Math.ceil(SIZE_MARGIN * this.#pairBytes * this.#next.limit), 2 * PAGE_BYTES);
+  }
+
   /** Takes the encoded RangeResponse. Throws if it is malformed, or if the range has fewer keys than etcd first counted. */
   receive(response: Uint8Array): Page {
     const { pairs, pairCount, lastPair, rest } = dissect(response);
@@ -90,7 +98,8 @@ export class RangePages {
     if (page.isLast) return page;
     const next = this.#next;
     if (rest.more && lastPair !== null) {
-      const fitting = Math.ceil((pairCount * PAGE_BYTES) / pairs.length);
+      this.#pairBytes = pairs.length / pairCount;
+      const fitting = Math.ceil(PAGE_BYTES / this.#pairBytes);
       next.key = `${decode(KeyValue, lastPair).key}\0`;
       next.limit = Math.min(fitting, LIMIT_FACTOR * pairCount, PAGE_PAIRS_MAX);
       if (rest.count > COUNTED_PAGES_MAX * next.limit) this.#prefixLength += 1;

@@ -29,7 +29,12 @@ export class Forger {
     }
     if (way === 'repeats') this.#put(record, record.value);
     if (way === 'replays') this.#put(record, this.#random.pick(this.#seen));
-    if (way === 'guesses') this.#put(record, this.#guess());
+    if (way === 'guesses') {
+      // The forger does not know which record the guessed write uses.
+      const guess = this.#guess();
+      for (const each of records) this.#put(each, guess);
+      return `guesses ${guess} in all records`;
+    }
     // With the same value and the same version.
     for (let version = 0; way === 'rebuilds' && version < record.version; version++) {
       this.#put(record, record.value);

@@ -3,7 +3,7 @@ import { EVENTS, runOverEtcd, type WorldEvent } from './world.js';
 import { sized } from '../../testing/jest/size.js';
 
 /** `npm run simulate -- --over-etcd --seeds N` runs more. */
-const SEEDS = sized(150);
+const SEEDS = sized(150, 100);
 
 test('no write in front of etcd is applied twice, lost, or answered wrongly', () => {
   const seen = new Set<WorldEvent>();

@@ -3,7 +3,7 @@ import { EVENTS, runOverEtcd, type WorldEvent } from './world.js';
 import { sized } from '../../testing/jest/size.js';
 
 /** `npm run simulate -- --over-etcd --seeds N` runs more. */
-const SEEDS = sized(150);
+const SEEDS = sized(150, 100);
 
 test('in front of etcd, no write and no event is repeated, lost or wrong', () => {
   const seen = new Set<WorldEvent>();

@@ -111,15 +111,15 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     return {
       nodes: [...this.#byNodeId.keys()],
       nodeSilenceMs: SILENCE_TIMEOUT_MS,
-      // etcd sends a large range as one message, so a read may be silent for long.
+      // This leaves time for the probe that shows that a read is only slow (core/slow-reads.ts).
       readStallMs: 3_000,
       // Followers of etcd may need some seconds to notice that their leader is gone.
       unreachableFactor: 8,
       forwarderStallMs: 1_500,
       // etcd does not say whether a member has restarted, so each broken connection would count as a crash.
       limitsLostAttempts: false,
-      // Each watch has a gRPC stream of its own.
-      watchBytes: 16 * 1024,
+      // A watch may also have two watchers and a queue (core/watches/).
+      watchBytes: 6 * 1024,
     };
   }
 

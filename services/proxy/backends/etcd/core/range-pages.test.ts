@@ -132,3 +132,8 @@ describe('after the first page', () => {
     expect(() => begin().receive(encode(RangeResponse, {}))).toThrow('1 more keys');
   });
 });
+
+test('a page names no order, because older releases would load the whole range to sort it', () => {
+  const pages = new RangePages(toRange({ sortOrder: SortOrder.ASCEND }), 10);
+  expect(nextOf(pages)).toMatchObject({ sortOrder: SortOrder.NONE, limit: 10 });
+});

@@ -70,6 +70,9 @@ export class RangePages {
     const { key, rangeEnd, limit } = range;
     this.#range = range;
     this.#next = { ...range };
+    // The order is the same, but older releases load all values of the range if a request names one.
+    if (isPageable(range) && range.sortOrder === SortOrder.ASCEND)
+      this.#next.sortOrder = SortOrder.NONE;
     if (isPageable(range) && (limit <= 0 || limit > firstLimit)) this.#next.limit = firstLimit;
     while (
       this.#prefixLength < key.length &&

@@ -37,6 +37,10 @@ const JOINED_BYTES_MAX = 2 * 1024 * 1024;
 const WHOLE_BYTES_MAX = 16 * 1024 * 1024;
 /** etcd does not split a response that is ready before it has confirmed the watcher. So a retry may get fragments. */
 const UNSPLIT_RESPONSES_MAX = 4;
+/** A stream waits this long for memory that other uses hold. Some of them, such as idle watches, never free it. */
+const WAIT_MS_MAX = 3_000;
+/** It waits without a limit for this fraction of the pool, so that a full pool ends no watch with ordinary events. */
+const ORDINARY_FRACTION = 1 / 4;
 const TOO_LARGE = failure(
   0,
   Outcome.refused,
@@ -75,10 +79,20 @@ interface Fragments<Watcher> {
   searchAtBytes: number;
 }
 
+/** A response for which the stream awaits memory. */
+interface Shortage<Watcher> {
+  /** It is known only if the response has fragments. */
+  readonly watcher: Watcher | undefined;
+  readonly knownBytes: number;
+  readonly wantedBytes: number;
+  sinceMs?: number;
+}
+
 export class SharedStream<Watcher> {
   readonly #ports: WatchPorts;
   readonly #owner: StreamOwner<Watcher>;
-  readonly #memory: Reservation;
+  #memory: Reservation;
+  #shortage: Shortage<Watcher> | null = null;
   /** It is null while the stream waits for memory, and after its end. */
   #call: WatchCall | null = null;
   /** All watchers. The id is null until etcd has confirmed the watcher. */
@@ -164,7 +178,30 @@ export class SharedStream<Watcher> {
     this.#call?.read(this.#isReading && !this.#owner.outbox.isFull);
   }
 
+  /** Call it at each tick. If the awaited memory is out of reach, it asks for less, or ends the watcher that needs it. */
+  limitWait(nowMs: number): void {
+    const shortage = this.#shortage;
+    if (shortage === null || nowMs - (shortage.sinceMs ??= nowMs) < WAIT_MS_MAX) return;
+    const { pool } = this.#ports;
+    const { watcher, knownBytes, wantedBytes } = shortage;
+    const reachableBytes = Math.max(
+      pool.bytesMax - pool.bytes + pool.bytesOf('prefetched'),
+      pool.bytesMax * ORDINARY_FRACTION,
+    );
+    if (wantedBytes <= reachableBytes) return;
+    // Only a release ends the wait.
+    this.#memory.release();
+    this.#memory = pool.open({ address: this.#owner.address }, 'prefetched');
+    if (knownBytes > reachableBytes && watcher !== undefined)
+      this.#owner.failed(watcher, TOO_LARGE);
+    if (this.size === 0) return;
+    const bytes = knownBytes > reachableBytes ? 0 : knownBytes;
+    this.#shortage = { watcher, knownBytes, wantedBytes: bytes };
+    this.#reopen(bytes);
+  }
+
   #open(): void {
+    this.#shortage = null;
     if (this.#isStopped) return;
     this.#awaitedBytes = this.#memory.bytes;
     const call = this.#ports.openCall(this.#owner.token, {
@@ -276,7 +313,9 @@ export class SharedStream<Watcher> {
       else this.#fail(TOO_LARGE);
     } else if (bytes > SMALL_BYTES_MAX && !this.#memory.tryGrow(bytes)) {
       // A revision in fragments may be larger still.
-      this.#reopen(Math.min(bytes + heldBytes, grantBytesMax));
+      const wantedBytes = Math.min(bytes + heldBytes, grantBytesMax);
+      this.#shortage = { watcher: this.#fragments?.watcher, knownBytes: bytes, wantedBytes };
+      this.#reopen(wantedBytes);
     } else this.#memory.resize(bytes);
   }
 

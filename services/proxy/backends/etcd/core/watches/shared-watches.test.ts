@@ -11,9 +11,9 @@ import { SharedWatches } from './shared-watches.js';
 
 const MB = 1_000_000;
 
-function start() {
+function start(poolBytes = 120 * MB) {
   const etcd = new ModelEtcd();
-  const pool = new ClientMemory(120 * MB);
+  const pool = new ClientMemory(poolBytes);
   const counts = { watches: 0, rightsChecks: 0, bytesMax: 0 };
   const replies: Reply[] = [];
   const tasks: (() => void)[] = [];
@@ -39,9 +39,9 @@ function start() {
   /** Returns the id. */
   const watch = (
     key: string,
-    { connection = 'one', address = '10.0.0.1', credit = 8 } = {},
+    { connection = 'one', address = '10.0.0.1', credit = 8, fields = {} } = {},
   ): number => {
-    const payload = encode(WatchRequest, { createRequest: { key } });
+    const payload = encode(WatchRequest, { createRequest: { key, ...fields } });
     const request = emptyRequest(++counts.watches, RequestKind.watch);
     proxy.add({ ...request, payload, credit, caller: { address, connection } }, 'token');
     return request.id;
@@ -56,9 +56,19 @@ function start() {
     expect(replies.length).toBe(count);
     return replies.splice(0);
   };
+  let nowMs = 0;
+  /** Runs for this many ticks, and returns the replies. Each tick comes before `steps` steps of the member. */
+  const run = (ticks: number, steps = 200): Reply[] => {
+    for (let step = 0; step < ticks * steps; step++) {
+      if (step % steps === 0) proxy.tick(etcd.revision, (nowMs += 100));
+      for (const task of tasks.splice(0)) task();
+      member.step(1);
+    }
+    return replies.splice(0);
+  };
   const put = (key: string, bytes: number) =>
     etcd.apply({ kind: 'put', key, value: 'x'.repeat(bytes), lease: 0, prevKv: false });
-  return { member, proxy, counts, watch, take, put };
+  return { etcd, pool, run, member, proxy, counts, watch, take, put };
 }
 
 test('4,000 watches of a 1 MB value share one copy, and another client does not wait for them', () => {
@@ -88,6 +98,47 @@ test('a watch that is not read has a bounded queue, and later gets the rest from
   expect(counts.bytesMax).toBeLessThan(7 * MB);
   proxy.grant(slow, 100);
   expect(take(6).map(({ payload }) => Math.round(payload.length / MB))).toEqual([1, 1, 1, 1, 1, 4]);
+});
+
+test.each([
+  { heldAfterwards: 0.3 * MB, keys: 20, code: 'response-too-large' },
+  { heldAfterwards: 0.2 * MB, keys: 14, code: '' },
+])(
+  'a revision that waits for memory blocks no watch for ever: %j',
+  ({ heldAfterwards, keys, code }) => {
+    const { etcd, pool, run, watch, put } = start(MB);
+    const held = pool.open({ address: 'others' }, 'watches');
+    held.resize(0.4 * MB);
+    for (let count = 0; count < keys; count++) put(`big/${count}`, 50_000);
+    run(1);
+    const large = watch('big/', { fields: { rangeEnd: 'big0', prevKv: true } });
+    const other = watch('key', { connection: 'other', credit: 100 });
+    run(1);
+    etcd.apply({ kind: 'delete', key: 'big/', end: 'big0', prevKv: false });
+    run(5);
+    held.resize(heldAfterwards);
+    put('key', 50_000);
+    const replies = run(100).filter(({ more, payload }) => !more || payload.length > 50_000);
+    expect(replies.sort((a, b) => a.id - b.id).map((reply) => [reply.id, reply.code])).toEqual([
+      [large, code],
+      [other, ''],
+    ]);
+  },
+);
+
+test('slow replays leave a stream on which another replay learns that it is complete', () => {
+  const { proxy, run, watch, take, put } = start();
+  for (let count = 0; count < 40; count++) put('key', 1);
+  run(1);
+  for (let count = 0; count < 5; count++) {
+    watch('key', { credit: 1, fields: { startRevision: 1 } });
+    take(1);
+    run(1);
+  }
+  const other = watch('idle', { connection: 'other', fields: { startRevision: 1 } });
+  take(1);
+  proxy.grant(other, 0);
+  expect(run(5).map(({ id }) => id)).toEqual([other]);
 });
 
 test('the watches of 200 addresses have eight streams', () => {

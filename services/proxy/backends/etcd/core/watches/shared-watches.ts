@@ -71,7 +71,7 @@ export class SharedWatches {
 
   /** Call it several times a second, with the newest revision of the member. */
   tick(revision: number, nowMs: number): void {
-    for (const { group } of this.#groups.values()) group.tick();
+    for (const { group } of this.#groups.values()) group.tick(nowMs);
     if (this.#ports.hasOrderedProgress) this.#continueRound(revision, nowMs);
     for (const { watch, group } of this.#watches.values()) group.tickWatch(watch, nowMs);
   }

@@ -96,8 +96,9 @@ export class WatchGroup implements StreamOwner<Watcher> {
     else if (watch.awaitsProgress) this.serve(watch);
   }
 
-  /** Asks whether the replays are complete. */
-  tick(): void {
+  /** Ends hopeless waits for memory, and asks whether the replays are complete. */
+  tick(nowMs: number): void {
+    for (const stream of this.#streams) stream.limitWait(nowMs);
     this.#liveStream?.forgetProgressRequest();
     if (!this.#ports.hasOrderedProgress) return;
     for (const stream of this.#replayStreams) {
@@ -245,7 +246,10 @@ export class WatchGroup implements StreamOwner<Watcher> {
     }
     const isUnread =
       stream.size === 1 && watches.size > 0 && [...watches].every(({ hasQueue }) => hasQueue);
-    if (isUnread && this.#trySeal(stream, SLOW_REPLAY_STREAMS_MAX)) stream.read(false);
+    if (!isUnread) return;
+    // A progress request may have sealed more streams than slow replays may keep.
+    const isAmongOldest = [...this.#replayStreams].indexOf(stream) + 1 < SLOW_REPLAY_STREAMS_MAX;
+    if (isAmongOldest && this.#trySeal(stream, SLOW_REPLAY_STREAMS_MAX)) stream.read(false);
   }
 
   /** Returns whether the replay stream is sealed now. */

@@ -16,7 +16,8 @@ export class Relay {
   /** Called with the bytes of a client, after they were passed on. */
   onRequestBytes: ((bytes: Buffer) => void) | null = null;
   readonly #server = createServer({ noDelay: true });
-  readonly #sockets = new Set<Socket>();
+  /** The socket of each client, with its socket to the target. */
+  readonly #sockets = new Map<Socket, Socket>();
 
   /** `target`: `host:port`. `port`: its own; 0 for any. */
   static async open(target: string, port = 0): Promise<Relay> {
@@ -30,7 +31,7 @@ export class Relay {
   /** Ends all connections, and refuses new ones. */
   close(): void {
     this.#server.close();
-    for (const socket of this.#sockets) socket.destroy();
+    for (const socket of this.#sockets.keys()) socket.destroy();
   }
 
   refuseNew(): void {
@@ -39,20 +40,20 @@ export class Relay {
 
   /** From now on, the target's bytes do not reach the clients that are connected. */
   dropResponses(): void {
-    for (const socket of this.#sockets) socket.cork();
+    for (const onward of this.#sockets.values()) onward.unpipe();
   }
 
   /** Resets all connections, and returns their number. */
   reset(): number {
-    const open = [...this.#sockets].filter(({ destroyed }) => !destroyed);
+    const open = [...this.#sockets.keys()].filter(({ destroyed }) => !destroyed);
     for (const socket of open) socket.resetAndDestroy();
     return open.length;
   }
 
   #pass(socket: Socket, target: string): void {
     const [host = '', port] = target.split(':');
-    this.#sockets.add(socket);
     const onward = connect({ host, port: Number(port), noDelay: true });
+    this.#sockets.set(socket, onward);
     const { roundTripMs, silenceMs } = this;
     const route =
       roundTripMs + silenceMs === 0

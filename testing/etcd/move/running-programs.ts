@@ -5,6 +5,7 @@
 import { deepStrictEqual, equal } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
+import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Relevo, RelevoError } from '../../../services/client/index.js';
 import { Cluster, until } from '../../../tools/cluster/index.js';
@@ -52,6 +53,7 @@ export async function moveRunningPrograms(
     await proxy.start();
   };
   const end = new AbortController();
+  process.once('exit', () => end.abort());
   try {
     for (const line of [`user add ${ROOT_USER}`, 'user grant-role root root', 'auth enable']) {
       await run(programs.etcdctl, `--endpoints=${address}`, ...line.split(' '));

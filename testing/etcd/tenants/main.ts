@@ -98,9 +98,9 @@ async function prove(): Promise<void> {
     ok(Math.max(...peaks) <= PROXY_MIB, `a proxy has used more than ${PROXY_MIB} MiB`);
   };
   await report('start');
-  load.stdin.write('\n');
-  await report('before the kills');
   for (let kill = 1; kill <= kills; kill++) {
+    load.stdin.write('burst\n');
+    await report(`before kill ${kill}`);
     const leader = await poll(STEP_MS_MAX, findLeader);
     ok(leader !== null, 'etcd has no leader');
     await leader.kill();

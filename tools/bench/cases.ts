@@ -117,11 +117,6 @@ export const CASES: readonly Case[] = [
     load: { kind: 'stream', keys: 12_000, valueBytes: 10_000, callers: 1 },
   },
   {
-    name: 'stream-large',
-    title: 'RangeStream of 1 GB',
-    load: { kind: 'stream', keys: 100_000, valueBytes: 10_000, callers: 1 },
-  },
-  {
     name: 'renew',
     title: '1,000 keep-alives on a stream, 100,000 leases',
     load: { kind: 'renew', ...LEASES, callers: 3 },

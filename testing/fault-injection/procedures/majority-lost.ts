@@ -9,7 +9,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Cluster, ClusterNode } from '../../../tools/cluster/index.js';
 import { nodeThatIs, procedure, type World } from '../faults/fault.js';
 import { REPOSITORY } from '../repository.js';
-import { addVoter, relevo } from './operator.js';
+import { relevo } from './operator.js';
 
 const RUNBOOK = join(REPOSITORY, 'docs/runbooks/quorum-lost.md');
 /** The directory in the commands of the runbook. */
@@ -45,7 +45,7 @@ export const loseMajority = procedure(async (world) => {
   await client.close();
   const servedMs = Math.round(performance.now() - began);
   if (servedMs > SERVED_MS_MAX) problems.push(`the data was served only after ${servedMs} ms`);
-  for (const node of cluster.nodes) if (node.name !== survivor.name) await addVoter(cluster, node);
+  await cluster.waitUntilReady();
   return `${unreached} acknowledged puts had not reached ${survivor.name}; served again after ${servedMs} ms`;
 });
 
@@ -67,10 +67,16 @@ function printedCommands(): readonly string[] {
 
 async function carryOut(cluster: Cluster, { name, dataDirectory }: ClusterNode, line: string) {
   const [program, ...args] = line.replace(/^sudo -u relevo /, '').split(/ +/);
+  const actual: Record<string, string> = {
+    [PRINTED_DIRECTORY]: dataDirectory,
+    $NODES: cluster.environment.RELEVO_NODES,
+  };
   if (line === 'sudo systemctl stop relevo-node') await cluster.stop(name);
   else if (line === 'sudo systemctl start relevo-node') await cluster.start(name);
-  else if (program !== 'relevo') throw new Error(`the runbook has an unknown command: ${line}`);
-  else await relevo(args.map((arg) => (arg === PRINTED_DIRECTORY ? dataDirectory : arg)));
+  else if (/^sudo bash install\.sh follower .*--join/.test(line)) {
+    for (const node of cluster.nodes) if (node.name !== name) await cluster.start(node.name);
+  } else if (program !== 'relevo') throw new Error(`the runbook has an unknown command: ${line}`);
+  else await relevo(args.map((arg) => actual[arg] ?? arg));
 }
 
 /** Reads the files as text, because the code that recovers them is under test. */

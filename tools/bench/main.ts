@@ -42,14 +42,16 @@ const command: Command = new Command('npm run bench --')
   .description('Compares systems in short turns. Ratios refer to the first system, and to etcd.')
   .argument('[systems...]', 'the systems to compare', ['.', 'etcd'])
   .addOption(
-    new Option('--cases <names>', 'names with commas between them, or "all"')
+    new Option('--cases <names>', 'a list, or "all"')
       .argParser(parseCases)
       .default(parseCases(DEFAULT_CASES), DEFAULT_CASES),
   )
   .option('--rounds <count>', 'the number of turns of each system', parsePositive, 10)
   .option('--seconds <seconds>', `the length of a turn (usually ${TURN_SECONDS})`, parsePositive)
   .option('--warm-up <seconds>', 'the length of the load before the turns', parsePositive, 5)
-  .option('--etcd <path>', "etcd's program", NEWEST_ETCD)
+  .addOption(
+    new Option('--etcd <path>', "etcd's program").default(NEWEST_ETCD, 'the built one, or etcd'),
+  )
   .addHelpText('after', HELP)
   .action(compare);
 

@@ -7,6 +7,7 @@ import type { PeerMessage } from '../../../services/node/core/ports.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
 import { validateMessage } from '../../../core/raft/message-validation.js';
 import { greetingMismatch } from '../../../runtime/rpc/peer/greeting.js';
+import { sendable } from '../../../runtime/rpc/session/sendable.js';
 import { splice } from '../mutations/bytes.js';
 import { mutateWire } from '../../attacker/inputs/mutations.js';
 import { somePeerMessage, wireOf } from '../sources/messages.js';
@@ -55,13 +56,13 @@ export const peerMessages: Target = {
     if (message === null) return 'refused';
     const isFlawed = message.type === 'raft' && validateMessage(message.message) !== null;
     if (isFlawed) return 'refused';
-    checkSame(peerMessageOf(rechained(message)), message, 'it differs after it was forwarded');
+    // A node truncates a long error text before it sends a reply.
+    const sent =
+      message.type === 'forward-reply' ? { ...message, reply: sendable(message.reply) } : message;
+    checkSame(peerMessageOf(wireOf(message)), sent, 'it differs after it was forwarded');
     return 'accepted';
   },
 };
-
-/** Encodes its entries with the checksum chain of another log. Their content must stay the same. */
-const rechained = (message: PeerMessage): Uint8Array => wireOf(message);
 
 const OURS: PeerGreeting = {
   ...PROGRAM,

@@ -59,7 +59,7 @@ export class AuthCalls {
   }
 
   /**
-   * Turns authentication on. The user root gets `rootPassword`, and is created if it does not exist. This takes up to four
+   * Turns authentication on. The user root gets `rootPassword`, and is created if it does not exist. This takes several
    * writes, and is safe to retry.
    */
   async enable(rootPassword?: string, options: CallOptions = {}): Promise<void> {
@@ -67,13 +67,17 @@ export class AuthCalls {
     const root = users.find(({ name }) => name === ROOT);
     if (rootPassword === undefined) {
       if (root?.roles.includes(ROOT) !== true) await this.grantRole(ROOT, ROOT, options);
-    } else if (enabled) {
-      return this.setPassword(ROOT, rootPassword, options);
     } else {
-      // A user who was added without a password cannot get one later.
-      if (root !== undefined) await this.removeUser(ROOT, options);
+      if (root !== undefined) {
+        // This refuses an invalid password before root is removed.
+        await this.setPassword(ROOT, rootPassword, options);
+        if (enabled) return;
+        // It has no effect on a user who was added without a password, and etcd does not tell who was.
+        await this.removeUser(ROOT, options);
+      }
       await this.addUser(ROOT, rootPassword, options);
-      await this.grantRole(ROOT, ROOT, options);
+      for (const role of new Set([ROOT, ...(root?.roles ?? [])]))
+        await this.grantRole(ROOT, role, options);
     }
     await callMethod(this.#calls, 'AuthEnable', {}, options);
   }

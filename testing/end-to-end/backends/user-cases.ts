@@ -17,13 +17,14 @@ export function userCases(clients: Clients): void {
     await auth.grantRole(APP.name, 'app');
     expect(await auth.status()).toMatchObject({ enabled: false, all: true });
     await auth.addUser(ROOT.name, null);
+    await auth.grantRole(ROOT.name, 'app');
     await auth.enable(ROOT.password);
     expect(await auth.status()).toMatchObject({ enabled: true, all: false, users: [] });
     const [root, app] = [await connect({ user: ROOT }), await connect({ user: APP })];
     expect(await root.auth.status()).toMatchObject({
       enabled: true,
       all: true,
-      users: [{ name: 'app' }, { name: 'root' }],
+      users: [{ name: 'app' }, { name: 'root', roles: ['app', 'root'] }],
     });
     expect(await app.auth.status()).toMatchObject({
       all: false,

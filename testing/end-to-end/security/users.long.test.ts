@@ -38,6 +38,15 @@ const FOR_EVERY_USER = {
 
 const forbidden = { ...MAY_NOT, ...DASHBOARD };
 
+test('a refused password for root leaves the users as they were', async () => {
+  const { auth } = await shared().connect();
+  await auth.addUser('root', 'earlier');
+  const before = await auth.status({ secrets: true });
+  await expect(auth.enable('x'.repeat(73))).rejects.toMatchObject({ code: 'password-too-long' });
+  expect(await auth.status({ secrets: true })).toEqual(before);
+  await auth.removeUser('root');
+});
+
 test('a user who may only read a prefix is refused everything else, everywhere', async () => {
   const { connect, cluster } = shared();
   const before = await connect();

@@ -17,6 +17,7 @@ export {
   COMMITTED,
   DATA,
   IDENTITY,
+  isEssentialName,
   KEYS,
   LOG,
   numberInName,

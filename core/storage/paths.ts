@@ -42,6 +42,12 @@ export function numberInName(name: string): number | null {
   return Number.isSafeInteger(value) ? value : null;
 }
 
+/** Whether a node cannot do without its file of this name. `name` has no directory. */
+export const isEssentialName = (name: string): boolean =>
+  NUMBERED_NAME.test(name) ||
+  [IDENTITY, VOTE, COMMITTED].includes(name) ||
+  `${LOG}/${name}` === CUT;
+
 /** Returns the numbers of the segments or snapshots in a directory listing, in ascending order. */
 export const parseFileNumbers = (names: readonly string[]): number[] =>
   names.flatMap((name) => numberInName(name) ?? []).sort((a, b) => a - b);

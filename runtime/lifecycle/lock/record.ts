@@ -2,12 +2,25 @@
  * Reads and writes lock.json, which says which process holds a data directory, or held it last. The file is one line of a fixed
  * length, so that the holder can overwrite it in place. Other processes only replace the whole file.
  */
+import { readFileSync } from 'node:fs';
 import { readFile, type FileHandle } from 'node:fs/promises';
 import path from 'node:path';
 
 export const LOCK_FILE = 'lock.json';
 /** Matches all files of the lock: lock.json, the holder's socket (.sock), and a new record before its rename (.next). */
 export const LOCK_FILES = /^lock(\.json|-.*\.(sock|next))$/;
+
+/** Whether this entry of the directory belongs to its lock. Other programs also have files named lock.json. */
+export function isLockFile(directory: string, name: string): boolean {
+  if (name !== LOCK_FILE) return LOCK_FILES.test(name);
+  try {
+    // A power failure can leave the file empty, or fill it with zeros.
+    return /^(?:\{"lock":\{"token":|\0*$)/.test(readFileSync(path.join(directory, name), 'utf8'));
+  } catch {
+    // The attempt to take the lock reports a file that cannot be read.
+    return true;
+  }
+}
 
 export interface LockRecord {
   /** A random id of this lock. A process gets a new one each time it takes a directory. */

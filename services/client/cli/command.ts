@@ -1,8 +1,9 @@
 /** The interface of a command. The files in `commands/` implement it, and `run-command.ts` registers them. */
 import { existsSync, realpathSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename } from 'node:path';
 import type { Command as Parser } from 'commander';
-import { IDENTITY } from '../../../core/storage/index.js';
+import { isEssentialName } from '../../../core/storage/index.js';
+import { LOCK_FILES } from '../../../runtime/lifecycle/lock/record.js';
 import type { ServiceState } from './cluster/services.js';
 import type { Invocation } from './invocation.js';
 import { UsageError, type ExitCode } from './exit-code.js';
@@ -35,9 +36,10 @@ In a shell, put the value in single quotes: relevo set k '{"a": 1}'.`;
 /** Throws a UsageError if the file exists, unless the user gave `--force` and it is not a file of a node. */
 export function refuseExisting(file: string, force: boolean): void {
   if (!existsSync(file)) return;
-  const folder = dirname(realpathSync(file));
-  if ([folder, dirname(folder)].some((each) => existsSync(join(each, IDENTITY))))
-    throw new UsageError(`${file} is in the data directory of a node; name a file outside it`);
+  // The name decides, and not the folder, because links can put the folders of a node anywhere.
+  const names = [basename(file), basename(realpathSync.native(file))];
+  if (names.some((name) => isEssentialName(name) || LOCK_FILES.test(name)))
+    throw new UsageError(`${file} may be a file of a node; choose another name`);
   if (!force)
     throw new UsageError(`${file} already exists; choose another name, or replace it with --force`);
 }

@@ -7,7 +7,7 @@ import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { LineTooLong, restoreDirectory } from '../../../../core/storage/index.js';
 import { quorumSize } from '../../../../runtime/config/node-list.js';
-import { LOCK_FILES } from '../../../../runtime/lifecycle/index.js';
+import { isLockFile } from '../../../../runtime/lifecycle/index.js';
 import { UsageError } from '../exit-code.js';
 import { makeDirectory } from '../files/disk-operations.js';
 import { whileLocked } from '../files/locked-directory.js';
@@ -49,7 +49,7 @@ export async function createCluster(node: FirstNode, lines: Iterable<string>): P
 /** Throws a UsageError unless the directory is missing, or has only lock files. */
 export function requireEmpty(directory: string): void {
   if (!existsSync(directory)) return;
-  if (listEntries(directory).every((name) => LOCK_FILES.test(name))) return;
+  if (listEntries(directory).every((name) => isLockFile(directory, name))) return;
   throw new UsageError(
     `${directory} is not empty, and nothing was changed. A restore makes a new cluster: name a new directory with --data-dir. ` +
       'To bring back keys in a running cluster, use: relevo undo',

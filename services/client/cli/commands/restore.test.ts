@@ -10,7 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { databaseOf, putAt } from '../../../../core/kv/etcd-snapshot/testing/databases.js';
 import { ExitCode } from '../exit-code.js';
@@ -142,15 +142,36 @@ test('recover quotes the paths in the commands that it prints', async () => {
   );
 });
 
-test('no backup replaces a file of a node, even with --force', async () => {
+test('no backup replaces a file of a node, even with --force, wherever links put it', async () => {
   await restore(SNAPSHOT, 1);
   const node = join(world.userDirectory, 'node-1');
-  const link = join(world.userDirectory, 'link');
-  symlinkSync(join(node, 'log'), link, 'junction');
-  for (const file of [join(node, 'vote.json'), join(link, readdirSync(link)[0] ?? '')]) {
+  const otherDisk = join(world.userDirectory, 'other-disk');
+  renameSync(join(node, 'log'), otherDisk);
+  symlinkSync(otherDisk, join(node, 'log'), 'junction');
+  const [segment = ''] = readdirSync(otherDisk);
+  const files = [join(node, 'vote.json'), join(node, 'log', segment), join(otherDisk, segment)];
+  for (const file of files) {
     for (const command of [['recover', node], ['backup']]) {
       const { exit, err } = await world.run(...command, file, '--force');
-      expect([exit, err]).toEqual([2, expect.stringContaining('name a file outside')]);
+      expect([exit, err]).toEqual([2, expect.stringContaining('may be a file of a node')]);
     }
   }
+});
+
+test('--force replaces an earlier backup, also beside the files of a node', async () => {
+  await restore(SNAPSHOT, 1);
+  const node = join(world.userDirectory, 'node-1');
+  const file = join(node, 'nightly.jsonl');
+  writeFileSync(file, 'earlier');
+  expect((await world.run('recover', node, file, '--force')).exit).toBe(0);
+  expect(readFileSync(file, 'utf8')).toMatch(/^{"backup":/);
+});
+
+test('a restore leaves the lock.json of another program alone', async () => {
+  const lock = join(world.userDirectory, 'node-1', 'lock.json');
+  mkdirSync(dirname(lock));
+  writeFileSync(lock, '{"mine":1}');
+  const { exit, err } = await restore(SNAPSHOT, 1);
+  expect([exit, err]).toEqual([2, expect.stringContaining('is not empty')]);
+  expect(readFileSync(lock, 'utf8')).toBe('{"mine":1}');
 });

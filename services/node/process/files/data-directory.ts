@@ -7,7 +7,7 @@ import { mkdir } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { DIRECTORY_MODE } from '../../../../runtime/config/index.js';
 import { ownerProblem, StartRefused, userName } from '../../../../runtime/lifecycle/index.js';
-import { LOCK_FILES } from '../../../../runtime/lifecycle/lock/record.js';
+import { isLockFile } from '../../../../runtime/lifecycle/lock/record.js';
 import { syncDirectory, errorCode } from './disk.js';
 import process from 'node:process';
 import { shellQuote } from '../../../../core/text/shell-quote.js';
@@ -49,13 +49,13 @@ function isEtcdDataDirectory(directory: string): boolean {
 
 /** A node overwrites or removes these files. */
 const CHANGED_FILES =
-  /^(?:(?:README|keys)\.txt|(?:vote|committed|addresses)\.json|.*\.(?:tmp|part))$/i;
+  /^(?:(?:README|keys)\.txt|(?:vote|committed|addresses|lock)\.json|.*\.(?:tmp|part))$/i;
 
 /** Returns a name that a node would change in a directory that no node has used, or null. */
 function findForeignFile(directory: string): string | null {
   const names = listIfReadable(directory);
   // A node takes its lock before it creates any other file, so that also marks a first start that has crashed.
-  if (names.some((name) => name === 'identity.json' || LOCK_FILES.test(name))) return null;
+  if (names.some((name) => name === 'identity.json' || isLockFile(directory, name))) return null;
   // An empty folder may be the mount point of another disk.
   const isUsedFolder = (name: string): boolean =>
     /^(?:log|data)$/i.test(name) &&

@@ -13,10 +13,10 @@ const at = (revision: number, pairBytes = 0) => ({
 });
 
 /** The file of revision 5 was written at time 0. */
-function afterWrite(bytes: number): KeysFileSchedule {
+function afterWrite(bytes: number, slices = 1): KeysFileSchedule {
   const schedule = new KeysFileSchedule(0, 0);
   expect(schedule.poll(at(5), 0)).toBe('write');
-  schedule.onWritten(bytes, 0);
+  schedule.onWritten(bytes, slices, 0);
   return schedule;
 }
 
@@ -26,7 +26,7 @@ function countWrites(from: number, to: number, pairBytes: number, fileBytes = pa
   let count = 0;
   for (let second = from; second < to; second++) {
     if (schedule.poll(at(second + 1, pairBytes), second * 1_000) !== 'write') continue;
-    schedule.onWritten(fileBytes, second * 1_000);
+    schedule.onWritten(fileBytes, 1, second * 1_000);
     count++;
   }
   return count;
@@ -69,6 +69,14 @@ test.each([HOUR_S, DAY_S])('after a rest of %d s, nine changes to 4 MiB appear a
 
 test('a store that has shrunk does not wait for the debt of its large file', () => {
   expect(afterWrite(500 * MIB).poll(at(6, 4 * KIB), 1_000)).toBe('write');
+});
+
+test('a small file that took a second to skip deleted keys is written only every 20 s', () => {
+  const schedule = afterWrite(KIB, 1_000);
+  const steps = [1_000, 19_999, 20_000].map((now) => schedule.poll(at(6, KIB), now));
+  expect(steps).toEqual(['mark', null, 'write']);
+  schedule.onWritten(KIB, 1, 20_000);
+  expect(schedule.poll(at(7, KIB), 21_000)).toBe('write');
 });
 
 test('a file that must wait is marked, and checked every ten seconds', () => {

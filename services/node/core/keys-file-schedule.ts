@@ -15,6 +15,11 @@ const MIB = 1024 * KIB;
 const BUDGET = { bytesPerSecond: 16 * KIB, initialBytes: 8 * MIB, savedBytesMax: 32 * MIB };
 /** The minimum time between the starts of two writes. */
 const INTERVAL_MS_MIN = 1_000;
+/**
+ * A slice of the listing takes about 1 ms, also if it only skips deleted keys, which cost no bytes. So the interval grows
+ * with the slices, and the file gets about a twentieth of a processor.
+ */
+const INTERVAL_MS_PER_SLICE = 20;
 /** If a change must wait longer than this, the file is marked as outdated. */
 const UNMARKED_MS_MAX = 2_000;
 /** Each line has ` = ` and a line feed. */
@@ -36,6 +41,7 @@ export class KeysFileSchedule {
   /** The revision that the file shows, or `OUTDATED`. */
   #fileRevision = OUTDATED;
   #lastWriteAt = -Infinity;
+  #intervalMs = INTERVAL_MS_MIN;
   #markAt = -Infinity;
   #retryAt = -Infinity;
   #leader: number | null = null;
@@ -75,9 +81,10 @@ export class KeysFileSchedule {
     this.#leader = leader;
   }
 
-  /** Call it after each write, also after an incomplete one. */
-  onWritten(bytes: number, now: number): void {
+  /** Call it after each write, also after an incomplete one. `slices` is the number of slices that it read. */
+  onWritten(bytes: number, slices: number, now: number): void {
     this.#budget.spend(bytes, now);
+    this.#intervalMs = Math.max(INTERVAL_MS_MIN, slices * INTERVAL_MS_PER_SLICE);
   }
 
   /** Call it when a snapshot has replaced the store, another program has changed the file, or the disk is full. */
@@ -97,7 +104,7 @@ export class KeysFileSchedule {
     if (this.#lastWriteAt === -Infinity) return affordableAt;
     // Escapes may have made the last file larger than expected. A store that has shrunk since does not wait for that debt.
     const paidAt = this.#lastWriteAt + this.#budget.msToEarn(bytes * ESCAPE_FACTOR_MAX);
-    return Math.max(this.#lastWriteAt + INTERVAL_MS_MIN, Math.min(affordableAt, paidAt));
+    return Math.max(this.#lastWriteAt + this.#intervalMs, Math.min(affordableAt, paidAt));
   }
 }
 

@@ -1,10 +1,11 @@
+import { jest } from '@jest/globals';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Store } from '../../../../core/kv/index.js';
-import { Driver, put } from '../../../../core/kv/testing/driver.js';
+import { KeyListing, Store } from '../../../../core/kv/index.js';
+import { Driver, put, remove } from '../../../../core/kv/testing/driver.js';
 import { PERMANENT_LEASE } from '../../../../runtime/lifecycle/index.js';
 import { KeysFile } from './keys-file.js';
 
@@ -70,6 +71,22 @@ test('it is written again if a snapshot with the same revision replaces the stor
   await until(() => existsSync(path));
 
   expect(readFileSync(path, 'utf8')).toMatch(/^# revision 11\n/);
+});
+
+test('other events are handled between its slices, also if these only skip deleted keys', async () => {
+  const driver = new Driver();
+  for (let key = 0; key < 5_000; key++) driver.do(put(`many/${key}`, 'v'));
+  driver.do(remove('many/', 'many0'));
+  const next = jest.spyOn(KeyListing.prototype, 'next');
+  const slicesAtEachTurn = new Set<number>();
+  begin(driver.store);
+  await until(() => {
+    slicesAtEachTurn.add(next.mock.calls.length);
+    return existsSync(path);
+  });
+  next.mockRestore();
+
+  expect([...slicesAtEachTurn]).toEqual(expect.arrayContaining([3, 4, 5]));
 });
 
 test('a stop in the middle leaves the old file, and no unfinished one', async () => {

@@ -7,7 +7,7 @@ import { constants, type Stats } from 'node:fs';
 import { open, rm, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { KeyListing, type Store } from '../../../../core/kv/index.js';
 import { KEYS, UNFINISHED } from '../../../../core/storage/index.js';
 import { FILE_MODE } from '../../../../runtime/config/index.js';
@@ -161,13 +161,16 @@ export class KeysFile {
   async #writeListing(file: FileHandle, listing: KeyListing, store: Store): Promise<boolean> {
     let writtenBytes = 0;
     let syncedBytes = 0;
+    let slices = 0;
     try {
       for (;;) {
         if (this.#isClosed || listing.isAborted || store !== this.#source.store) return false;
         const lines = listing.next();
         if (lines === null) break;
+        slices++;
         writtenBytes += lines.length;
-        await file.writeFile(lines);
+        // A write of no bytes resolves at once, and would keep the node from handling other events.
+        await (lines.length > 0 ? file.writeFile(lines) : nextTurn());
         const pauseMs = this.#schedule.pausedUntil - performance.now();
         if (pauseMs > 0) await pause(pauseMs);
         if (writtenBytes - syncedBytes < UNSYNCED_BYTES_MAX) continue;
@@ -176,7 +179,7 @@ export class KeysFile {
         await this.#assertFreeSpace(store, writtenBytes);
       }
     } finally {
-      this.#schedule.onWritten(writtenBytes, performance.now());
+      this.#schedule.onWritten(writtenBytes, slices, performance.now());
     }
     await file.datasync();
     return true;

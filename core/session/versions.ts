@@ -24,7 +24,7 @@ export interface Program extends Versions {
 
 /** This release. `npm version` copies `release` from package.json. */
 export const PROGRAM: Program = Object.freeze({
-  release: '1.0.0-rc.1',
+  release: '1.0.0',
   protocolMin: 1,
   protocolMax: 1,
   formatMax: 2,

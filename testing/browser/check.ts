@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
-import { Cluster, ControlSocket } from '../../tools/cluster/index.js';
+import { Cluster, ControlSocket, type ClusterOptions } from '../../tools/cluster/index.js';
 import { WatchedPage } from './watched-page.js';
 
 export interface Place {
@@ -34,11 +34,11 @@ export interface Check {
 export async function withPlace<Result>(
   browser: Browser,
   body: (place: Place) => Promise<Result>,
-  size: { readonly nodes?: number; readonly proxies?: number } = {},
+  options: Pick<ClusterOptions, 'nodes' | 'proxies' | 'environment'> = {},
 ): Promise<Result> {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'relevo-page-'));
   const control = new ControlSocket();
-  const cluster = await Cluster.start({ dataDirectory, ports: 'random', control, ...size });
+  const cluster = await Cluster.start({ dataDirectory, ports: 'random', control, ...options });
   try {
     await control.serve(cluster);
     const { name = '' } = cluster.proxies[0] ?? {};

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { ended, live, type Check } from './check.js';
+import { ended, live, withPlace, type Check, type Place } from './check.js';
 import { WatchedPage } from './watched-page.js';
 
 /** The height of text that the last row of a lecture hall can read on a screen of 1080 px, in px. */
@@ -86,20 +86,28 @@ const cutsALine: Check = {
     await page.locator('.link.cut').nth(1).waitFor({ state: 'attached' });
     await line.click();
     await page.locator('.link.cut').first().waitFor({ state: 'detached' });
-    const leader = await watched.leader();
-    await watched.row(leader).click();
-    await page.getByLabel('value').fill('no');
-    // Nothing may come between these two: the leader steps down after an election timeout.
-    await watched.press('isolate');
-    await watched.press('set');
-    const own = page.locator('.logs tbody tr').filter({ hasText: leader });
-    await own.locator('td.entry.open', { hasText: '=no' }).waitFor();
-    await watched.press('remove all faults');
-    await own.locator('td.entry.open').first().waitFor({ state: 'detached' });
     await ended(watched);
-    return undefined;
+    // An isolated leader steps down after an election timeout, and two clicks can take seconds on a busy host.
+    const environment = { ELECTION_TIMEOUT: '15000-18000ms' };
+    return withPlace(place.browser, writeToIsolatedLeader, { environment });
   },
 };
+
+async function writeToIsolatedLeader(place: Place): Promise<undefined> {
+  const watched = await live(place);
+  const { page } = watched;
+  const leader = await watched.leader();
+  await watched.row(leader).click();
+  await page.getByLabel('value').fill('no');
+  await watched.press('isolate');
+  await watched.press('set');
+  const own = page.locator('.logs tbody tr').filter({ hasText: leader });
+  await own.locator('td.entry.open', { hasText: '=no' }).waitFor();
+  await watched.press('remove all faults');
+  await own.locator('td.entry.open').first().waitFor({ state: 'detached' });
+  await ended(watched);
+  return undefined;
+}
 
 const LESSON = `# My lesson
 It is short.

@@ -40,17 +40,24 @@ export class OwnUser {
    * has forgotten it.
    */
   *steps(): Generator<LoginStep, Uint8Array, Uint8Array> {
+    if (this.#user === null) return yield { type: 'request', token: '' };
     const token = this.#token;
-    try {
-      return yield { type: 'request', token };
-    } catch (error) {
-      if (this.#user === null || !isTokenError(error)) throw error;
-      // Another request may have logged in meanwhile.
-      if (this.#token === token) {
-        const request = encode(AuthenticateRequest, this.#user);
-        this.#token = decode(AuthenticateResponse, yield { type: 'authenticate', request }).token;
-      }
-      return yield { type: 'request', token: this.#token };
-    }
+    let response = yield* tryToken(token);
+    // Another request may have logged in meanwhile, but perhaps at another member, and this one may lag behind it.
+    if (response === null && this.#token !== token) response = yield* tryToken(this.#token);
+    if (response !== null) return response;
+    const request = encode(AuthenticateRequest, this.#user);
+    this.#token = decode(AuthenticateResponse, yield { type: 'authenticate', request }).token;
+    return yield { type: 'request', token: this.#token };
+  }
+}
+
+/** Returns the response, or null if etcd refuses the token. */
+function* tryToken(token: string): Generator<LoginStep, Uint8Array | null, Uint8Array> {
+  try {
+    return yield { type: 'request', token };
+  } catch (error) {
+    if (isTokenError(error)) return null;
+    throw error;
   }
 }

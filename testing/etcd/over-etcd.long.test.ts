@@ -30,6 +30,7 @@ import { IS_FULL_SIZE } from '../jest/size.js';
 const program = process.env['ETCD'] ?? 'etcd';
 const version = EtcdCluster.installed(program) ?? '';
 const TEST_MS_MAX = 120_000;
+const ROOT = { name: 'root', password: 'secret' };
 
 const endings: (() => unknown)[] = [];
 afterEach(async () => {
@@ -54,6 +55,24 @@ async function clientOf(address = '') {
     PutResponse.decode(await call('KV/Put', { key: Buffer.from(key), lease })).header?.revision ??
     0;
   return { call, put, status: async () => StatusResponse.decode(await call('Maintenance/Status')) };
+}
+
+async function enableAuth({ call }: Awaited<ReturnType<typeof clientOf>>): Promise<void> {
+  await call('Auth/UserAdd', { ...ROOT, options: {} });
+  await call('Auth/UserGrantRole', { user: 'root', role: 'root' });
+  await call('Auth/AuthEnable');
+}
+
+/** Returns the body of the response, also after an error. */
+async function postJson(address: string, path: string, body: object, token = ''): Promise<string> {
+  const request = { method: 'POST', body: JSON.stringify(body), headers: { authorization: token } };
+  return (await fetch(`http://${address}/v3/${path}`, request)).text();
+}
+
+/** Returns the token. */
+async function logInAsRoot(address: string): Promise<string> {
+  const response = await postJson(address, 'auth/authenticate', ROOT);
+  return (JSON.parse(response) as { token: string }).token;
 }
 
 async function proxyBefore(
@@ -247,9 +266,7 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
       expect(await statusOf('state')).toBe(200);
       for (const path of ['keys', 'files/1', 'action']) expect(await statusOf(path)).toBe(403);
 
-      await direct.call('Auth/UserAdd', { name: 'root', password: 'secret', options: {} });
-      await direct.call('Auth/UserGrantRole', { user: 'root', role: 'root' });
-      await direct.call('Auth/AuthEnable');
+      await enableAuth(direct);
       // Older releases give their status to everybody.
       const expected = await Promise.all([direct.status(), direct.call('Cluster/MemberList')]).then(
         () => 200,
@@ -288,22 +305,44 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
     async (settings) => {
       const etcd = await startEtcd(() => ['--bcrypt-cost=4']);
       const { address, client } = await proxyBefore(etcd.addresses, settings);
-      const root = { name: 'root', password: 'secret' };
-      await client.call('Auth/UserAdd', { ...root, options: {} });
-      await client.call('Auth/UserGrantRole', { user: 'root', role: 'root' });
-      await client.call('Auth/AuthEnable');
-      const post = async (path: string, body: object, authorization = ''): Promise<string> => {
-        const request = { method: 'POST', body: JSON.stringify(body), headers: { authorization } };
-        return (await fetch(`http://${address}/v3/${path}`, request)).text();
-      };
+      await enableAuth(client);
       for (const path of ['kv/put', 'kv/range']) {
-        expect(await post(path, { key: 'YQ==' }, 'forged.99999999')).toContain(
+        expect(await postJson(address, path, { key: 'YQ==' }, 'forged.99999999')).toContain(
           'invalid auth token',
         );
       }
-      const { token } = JSON.parse(await post('auth/authenticate', root)) as { token: string };
-      expect(await post('kv/put', { key: 'YQ==' }, token)).toContain('revision');
+      const token = await logInAsRoot(address);
+      expect(await postJson(address, 'kv/put', { key: 'YQ==' }, token)).toContain('revision');
     },
+  );
+
+  test(
+    'a new token works for watches and serializable reads at a follower that lags behind its login',
+    async () => {
+      const etcd = await startEtcd(() => ['--bcrypt-cost=4']);
+      const { proxy, address, client } = await proxyBefore(etcd.addresses, {
+        BACKEND_USER: 'root:secret',
+      });
+      await enableAuth(client);
+      const read = { key: btoa('a'), serializable: true };
+      for (let round = 0; round < 20; round++) {
+        await until('both followers serve reads', () => proxy.view().readers.length === 2);
+        const { readers } = proxy.view();
+        const follower = etcd.member((readers[0] ?? 0) - 1);
+        follower.pause();
+        const token = await logInAsRoot(address);
+        // Each follower gets one request. The paused one finds it together with the login's entry.
+        const errors = readers.map(async () =>
+          round % 2 === 0
+            ? watch(address, { key: Buffer.from('a') }, token)
+            : (/"message".*/.exec(await postJson(address, 'kv/range', read, token)) ?? []),
+        );
+        await Promise.race(errors);
+        follower.resume();
+        expect(await Promise.all(errors)).toEqual([[], []]);
+      }
+    },
+    TEST_MS_MAX,
   );
 
   test(

@@ -136,7 +136,7 @@ export class EtcdMember {
   /** Without our own HTTP/2, pages use this, because grpc-js limits the size only for a whole channel. It opens lazily. */
   #pageClient: Client | null = null;
   /** Each connection has a new one, because a wiped member has a shorter log. */
-  #tokens = new TokenCheck(() => this.#readCommitIndex());
+  #tokens = new TokenCheck(() => this.#readCurrentStatus());
   /** Our faster HTTP/2 client, for keep-alives and the KV service, which are nearly all calls. It opens lazily. */
   #fastConnection: ClientConnection | null = null;
   /** The replies of this turn of the event loop, which become one event of the router. */
@@ -216,7 +216,7 @@ export class EtcdMember {
     this.#electionWatch.close();
     const client = this.#client;
     this.#client = null;
-    this.#tokens = new TokenCheck(() => this.#readCommitIndex());
+    this.#tokens = new TokenCheck(() => this.#readCurrentStatus());
     this.watches.clear();
     client?.close();
     this.#pageClient?.close();
@@ -249,9 +249,7 @@ export class EtcdMember {
   ): Promise<Uint8Array> {
     const call = (checked: string) =>
       this.#call(method, message, checked, timeoutMs, tryReserve, hasPageLimit);
-    const response = this.#tokens.isHarmless(token)
-      ? call(token)
-      : this.checkToken(token).then(call);
+    const response = this.#tokens.isReady(token) ? call(token) : this.checkToken(token).then(call);
     return method === 'Authenticate' ? response.then(this.#recordLogin) : response;
   }
 
@@ -262,7 +260,8 @@ export class EtcdMember {
 
   readonly #recordLogin = (response: Uint8Array): Uint8Array => {
     const { token } = decode(AuthenticateResponse, response);
-    for (const member of this.#cluster.connectedMembers) member.#tokens.recordLogin(token);
+    for (const member of this.#cluster.connectedMembers)
+      member.#tokens.recordLogin(token, member === this ? 'this-member' : 'other-member');
     return response;
   };
 
@@ -281,10 +280,11 @@ export class EtcdMember {
     process.nextTick(() => this.#cluster.emit({ type: 'node-receiving', node: this.id }));
   };
 
-  async #readCommitIndex(): Promise<number> {
-    await this.#catchUp();
+  async #readCurrentStatus(): Promise<StatusResponse> {
+    // A learner serves no linearizable read.
+    if (this.status?.isLearner !== true) await this.#catchUp();
     const status = await this.asProxy(POLL_TIMEOUT_MS)('Status', NO_BYTES);
-    return decode(StatusResponse, status).raftIndex;
+    return decode(StatusResponse, status);
   }
 
   #call(
@@ -440,7 +440,7 @@ export class EtcdMember {
       this.#lastPollError = '';
       this.#pollTimeouts = 0;
       this.status = status;
-      this.#tokens.advance(status.raftIndex);
+      this.#tokens.recordStatus(status);
       if (status.leader !== 0) this.#electionWatch.open(client);
       // After a failed probe, the router moves the reads by itself.
       if (this.#slowReads.startProbe(performance.now()))

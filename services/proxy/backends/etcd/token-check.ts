@@ -1,12 +1,18 @@
 /**
- * Keeps forged tokens from blocking the calls to one member of etcd. A simple token of etcd ends with the log index of
- * its login, as in `aBcD.17`. Before the member checks it, it waits until it has applied that index, without a time limit
- * (`isValidSimpleToken` in etcd's server/auth). Calls with a huge index would thus fill the proxy's streams and windows.
+ * Holds a token back until one member of etcd can judge it. A simple token of etcd ends with a log index, as in `aBcD.17`.
+ * Before the member checks it, it waits until it has applied that index (`isValidSimpleToken` in etcd's server/auth).
+ *
+ * - That wait has no time limit, so forged tokens with a huge index would fill the proxy's streams and windows.
+ * - In newer releases, it ends one entry before the login. A follower that lags would refuse a valid token.
  */
+import type { StatusResponse } from '../../../../proto/generated/messages.js';
+import { waitsForLogin } from './core/releases.js';
 import { isMemberDown, isTimeout, notConnectedError } from './failures.js';
 
 /** etcd refuses this token at once, or ignores it if it has no users. */
 export const INVALID_TOKEN = 'invalid';
+
+export type LogStatus = Pick<StatusResponse, 'version' | 'raftIndex' | 'raftAppliedIndex'>;
 
 /** Returns the index for which etcd would wait, or Infinity for a token that etcd cannot have made. */
 function awaitedIndex(token: string): number {
@@ -19,32 +25,41 @@ function awaitedIndex(token: string): number {
 }
 
 export class TokenCheck {
-  readonly #readCommitIndex: () => Promise<number>;
+  readonly #readStatus: () => Promise<LogStatus>;
   /** The log is committed at least up to this index. */
-  #knownIndex = 0;
+  #commitIndex = 0;
+  /** The member has applied the logins of all tokens up to this index. */
+  #appliedTokenIndex = 0;
+  #waitsForLogin = false;
   #lastRead: Promise<unknown> = Promise.resolve();
   /** The read that has not begun yet. All tokens that arrive until then share it. */
   #nextRead: Promise<void> | null = null;
 
-  /** `readCommitIndex` must be linearizable, because the login may have happened at another member. */
-  constructor(readCommitIndex: () => Promise<number>) {
-    this.#readCommitIndex = readCommitIndex;
+  /** `readStatus` must be linearizable, because the login may have happened at another member. */
+  constructor(readStatus: () => Promise<LogStatus>) {
+    this.#readStatus = readStatus;
   }
 
   /** Whether the token can be sent without `check`. */
-  isHarmless(token: string): boolean {
-    return awaitedIndex(token) <= this.#knownIndex;
+  isReady(token: string): boolean {
+    return (
+      awaitedIndex(token) <= (this.#waitsForLogin ? this.#commitIndex : this.#appliedTokenIndex)
+    );
   }
 
-  /** Records the commit index in the member's status. */
-  advance(index: number): void {
-    this.#knownIndex = Math.max(this.#knownIndex, index);
+  recordStatus({ version, raftIndex, raftAppliedIndex }: LogStatus): void {
+    this.#waitsForLogin = waitsForLogin(version);
+    this.#commitIndex = Math.max(this.#commitIndex, raftIndex);
+    this.#appliedTokenIndex = Math.max(this.#appliedTokenIndex, raftAppliedIndex - 1);
   }
 
-  /** Records a token that etcd has just issued. It needs no read, which the proxy may lack the right for. */
-  recordLogin(token: string): void {
+  /** Records a token that etcd has just issued. It then passes even if the proxy may not read the status. */
+  recordLogin(token: string, issuer: 'this-member' | 'other-member'): void {
     const index = awaitedIndex(token);
-    if (index !== Infinity) this.advance(index);
+    if (index === Infinity) return;
+    this.#commitIndex = Math.max(this.#commitIndex, index);
+    if (issuer === 'this-member')
+      this.#appliedTokenIndex = Math.max(this.#appliedTokenIndex, index);
   }
 
   /**
@@ -53,21 +68,21 @@ export class TokenCheck {
    */
   async check(token: string): Promise<string> {
     if (awaitedIndex(token) === Infinity) return INVALID_TOKEN;
-    if (!this.isHarmless(token)) {
+    if (!this.isReady(token)) {
       await this.#read().catch((error: unknown) => {
         const isUnanswered = isMemberDown(error) || isTimeout(error);
-        if (isUnanswered && !this.isHarmless(token)) throw notConnectedError();
+        if (isUnanswered && !this.isReady(token)) throw notConnectedError();
       });
     }
-    return this.isHarmless(token) ? token : INVALID_TOKEN;
+    return awaitedIndex(token) <= this.#commitIndex ? token : INVALID_TOKEN;
   }
 
-  /** Reads the commit index after the running read has ended, because that one may have begun before the login. */
+  /** Reads the status after the running read has ended, because that one may have begun before the login. */
   #read(): Promise<void> {
     if (this.#nextRead !== null) return this.#nextRead;
     this.#nextRead = this.#lastRead.then(async () => {
       this.#nextRead = null;
-      this.advance(await this.#readCommitIndex());
+      this.recordStatus(await this.#readStatus());
     });
     this.#lastRead = this.#nextRead.catch(() => undefined);
     return this.#nextRead;

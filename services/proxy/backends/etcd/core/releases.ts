@@ -19,6 +19,14 @@ export function hasOrderedProgress(version: string): boolean {
   return hasFix(version, { '3.4': 31, '3.5': 13 });
 }
 
+/**
+ * Whether a member waits for the login of a simple token before it checks the token. Since 3.5.3, the token has the index
+ * of the entry before its login (`Authenticate` in etcd's server/etcdserver/apply), so the member waits only for that one.
+ */
+export function waitsForLogin(version: string): boolean {
+  return /^3\.(4\.|5\.[012]\b)/.test(version);
+}
+
 /** `firstPatches` has the first fixed patch release of each series. Later series have the fix from their start. */
 function hasFix(version: string, firstPatches: Readonly<Record<string, number>>): boolean {
   const [major = 0, minor = 0, patch = 0] = version.split('.').map(Number);

@@ -75,6 +75,16 @@ test('a token needs a read until the member has applied the entry after its inde
   expect(tokens.isReady('new.10')).toBe(true);
 });
 
+test('a token stops waiting for the read when a status shows that its login is applied', async () => {
+  const { tokens } = atIndex10();
+  const passed: string[] = [];
+  for (const token of ['first.10', 'second.11'])
+    void tokens.check(token).then((checked) => passed.push(checked));
+  tokens.recordStatus(statusAt(11));
+  await setImmediate();
+  expect(passed).toEqual(['first.10']);
+});
+
 test('a member that cannot catch up does not get a new token', async () => {
   const { tokens, reads } = atIndex10();
   tokens.recordLogin('new.10', 'other-member');

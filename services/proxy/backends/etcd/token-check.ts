@@ -34,6 +34,7 @@ export class TokenCheck {
   #lastRead: Promise<unknown> = Promise.resolve();
   /** The read that has not begun yet. All tokens that arrive until then share it. */
   #nextRead: Promise<void> | null = null;
+  readonly #waiters = new Set<{ readonly token: string; readonly resolve: () => void }>();
 
   /** `readStatus` must be linearizable, because the login may have happened at another member. */
   constructor(readStatus: () => Promise<LogStatus>) {
@@ -51,6 +52,7 @@ export class TokenCheck {
     this.#waitsForLogin = waitsForLogin(version);
     this.#commitIndex = Math.max(this.#commitIndex, raftIndex);
     this.#appliedTokenIndex = Math.max(this.#appliedTokenIndex, raftAppliedIndex - 1);
+    for (const { token, resolve } of this.#waiters) if (this.isReady(token)) resolve();
   }
 
   /** Records a token that etcd has just issued. It then passes even if the proxy may not read the status. */
@@ -69,12 +71,23 @@ export class TokenCheck {
   async check(token: string): Promise<string> {
     if (awaitedIndex(token) === Infinity) return INVALID_TOKEN;
     if (!this.isReady(token)) {
-      await this.#read().catch((error: unknown) => {
+      await this.#waitForMember(token).catch((error: unknown) => {
         const isUnanswered = isMemberDown(error) || isTimeout(error);
         if (isUnanswered && !this.isReady(token)) throw notConnectedError();
       });
     }
     return awaitedIndex(token) <= this.#commitIndex ? token : INVALID_TOKEN;
+  }
+
+  /** Waits for a read, or until a status makes the token ready. Without a leader, only the status arrives. */
+  #waitForMember(token: string): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const waiter = { token, resolve };
+      this.#waiters.add(waiter);
+      this.#read()
+        .finally(() => this.#waiters.delete(waiter))
+        .then(resolve, reject);
+    });
   }
 
   /** Reads the status after the running read has ended, because that one may have begun before the login. */

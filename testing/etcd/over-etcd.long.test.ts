@@ -4,11 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
-import { NO_BYTES, RequestKind } from '../../core/session/frames.js';
+import { NO_BYTES, NodeRole, RequestKind } from '../../core/session/frames.js';
 import { decode } from '../../core/protobuf/index.js';
 import {
   DeleteRangeResponse,
   LeaseKeepAliveResponse,
+  MemberListResponse,
   PutResponse,
   StatusResponse,
   WatchCreateRequest,
@@ -19,7 +20,7 @@ import { Position } from '../../proto/generated/messages.js';
 import { loadProxyConfig } from '../../runtime/config/index.js';
 import { hasOrderedProgress } from '../../services/proxy/backends/etcd/core/releases.js';
 import { startProxy, type PortsDecorator } from '../../services/proxy/process/start.js';
-import { answers, EtcdCluster } from '../../tools/bench/etcd/etcd-cluster.js';
+import { answers, EtcdCluster, untilItAnswers } from '../../tools/bench/etcd/etcd-cluster.js';
 import { EtcdConnection } from '../../tools/bench/etcd/etcd-connection.js';
 import { choosePort } from '../../tools/cluster/ports.js';
 import { until } from '../end-to-end/temporary.js';
@@ -212,6 +213,46 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
       expect(seen).toEqual([]);
       await client.call('Lease/LeaseRevoke', { ID: 7 });
       await until('the key is deleted', () => seen.includes('leased'));
+    },
+    TEST_MS_MAX,
+  );
+
+  test(
+    'no read and no watch fails while etcd has a learner',
+    async () => {
+      // Without this flag, etcd refuses changes of members in its first seconds.
+      const etcd = await startEtcd(() => ['--strict-reconfig-check=false']);
+      const { proxy, address, client } = await proxyBefore(etcd.addresses);
+      await until('both followers serve reads', () => proxy.view().readers.length === 2);
+      const member = etcd.member((proxy.view().readers[0] ?? 0) - 1);
+      const { members } = MemberListResponse.decode(await client.call('Cluster/MemberList'));
+      const { ID, peerURLs } = members.find(({ name }) => name === member.name) ?? {};
+      await member.kill();
+      await client.call('Cluster/MemberRemove', { ID });
+      // etcd can drop a change of members that directly follows another.
+      await client.put('between');
+      await client.call('Cluster/MemberAdd', { peerURLs, isLearner: true });
+      // The learner may ask any member for the list. A linearizable read shows that a member has applied the change.
+      for (const voter of etcd.addresses.filter((_, at) => etcd.member(at) !== member))
+        await untilItAnswers(voter);
+      rmSync(join(etcd.directory, member.name), { recursive: true });
+      member.settings = {
+        ...member.settings,
+        environment: { ETCD_INITIAL_CLUSTER_STATE: 'existing' },
+      };
+      await member.start();
+      await until(
+        'the learner knows the leader',
+        () =>
+          proxy
+            .view()
+            .nodes.some(({ state }) => state?.role === NodeRole.learner && state.leader !== 0),
+        TEST_MS_MAX,
+      );
+      for (let count = 0; count < 4; count++) {
+        expect(await postJson(address, 'kv/range', { key: btoa('a') })).toContain('revision');
+        expect(await watch(address, { key: Buffer.from('a') })).toEqual([]);
+      }
     },
     TEST_MS_MAX,
   );

@@ -41,6 +41,20 @@ describe('on its own', () => {
 });
 
 describe('in the router', () => {
+  test.each(['read', 'staleRead', 'watch'] as const)(
+    'without readFromLearners, a node gets a %s only after its promotion',
+    (kind) => {
+      const bench = threeNodes({ readFromLearners: false });
+      const request = (id: number) => ({ ...read(id), kind: RequestKind[kind] });
+      bench.state(3, { role: NodeRole.learner, leader: 1 });
+      bench.request(CLIENT, request(1), request(2));
+      expect([count(bench, 2), count(bench, 3)]).toEqual([2, 0]);
+      bench.state(3, { role: NodeRole.follower, leader: 1 });
+      bench.request(CLIENT, request(3), request(4));
+      expect([count(bench, 2), count(bench, 3)]).toEqual([1, 1]);
+    },
+  );
+
   test('R47 300 single reads are split evenly between two followers, and the leader gets none', () => {
     const bench = threeNodes();
     for (let id = 1; id <= 300; id += 1) {

@@ -66,9 +66,12 @@ export class ReadBalancing {
   /** Finds the candidates among `nodes`, which must be ascending by id. */
   update(nodes: readonly TrackedNode[], leader: TrackedNode | null): void {
     const previous = this.#readers;
-    const readers = this.#findReaders(nodes, leader);
+    const eligible = this.#config.readFromLearners
+      ? nodes
+      : nodes.filter((node) => node.state?.role !== NodeRole.learner);
+    const readers = this.#findReaders(eligible, leader);
     this.#readers = readers;
-    this.#staleReaders = findStaleReaders(nodes);
+    this.#staleReaders = findStaleReaders(eligible);
     if (readers.length !== previous.length || readers.some((node) => !previous.includes(node))) {
       this.#report({ type: 'readers', nodes: readers.map((node) => node.id) });
     }

@@ -28,6 +28,8 @@ export interface RouterConfig {
   readonly readStallMs: number;
   /** If no follower can serve linearizable reads, they go to the leader. */
   readonly readFromLeader: boolean;
+  /** Whether learners get reads and watches. */
+  readonly readFromLearners: boolean;
   /** Whether the router stops retrying a request whose nodes keep failing (requests/lost-attempts.ts). */
   readonly limitsLostAttempts: boolean;
   /** How long a request may wait while there is no node for it. For a busy node, it waits until its own timeout. */
@@ -57,6 +59,7 @@ export const ROUTER_DEFAULTS: Omit<RouterConfig, 'nodes'> = Object.freeze({
   // Normal reads take milliseconds.
   readStallMs: 200,
   readFromLeader: true,
+  readFromLearners: true,
   limitsLostAttempts: true,
   queueTimeoutMs: 15_000,
   queueRequestsAtOnce: 1_024,

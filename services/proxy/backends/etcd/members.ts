@@ -111,6 +111,8 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     return {
       nodes: [...this.#byNodeId.keys()],
       ...FAILURE_DETECTION,
+      // etcd's learners refuse linearizable reads and watches.
+      readFromLearners: false,
       // A watch may also have two watchers and a queue (core/watches/).
       watchBytes: 4 * 1024,
     };
@@ -236,7 +238,8 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   }
 
   #preferredMember(): EtcdMember {
-    const member = this.connectedMembers.at(-1);
+    const connected = this.connectedMembers;
+    const member = connected.findLast(isVoter) ?? connected.at(-1);
     if (member === undefined) throw apiError('no-leader');
     return member;
   }
@@ -301,7 +304,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
 
   async #refreshMembers(): Promise<void> {
     // Prefer the leader, which is last: a partitioned follower has an old list. Learners refuse the call.
-    const source = this.connectedMembers.findLast(({ status }) => status?.isLearner === false);
+    const source = this.connectedMembers.findLast(isVoter);
     if (source === undefined) return;
     try {
       const response = await source.asProxy(CALL_TIMEOUT_MS)('MemberList', NO_BYTES);
@@ -342,6 +345,8 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     for (const member of added) member.dial();
   }
 }
+
+const isVoter = ({ status }: EtcdMember): boolean => status?.isLearner === false;
 
 /** Returns the `host:port` of an HTTP URL as a list of one, and an empty list for a Unix socket. */
 function parseAddress(url: string): string[] {

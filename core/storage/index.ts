@@ -14,6 +14,7 @@ export {
   LinesMalformed,
 } from './log/entry-line.js';
 export {
+  CHANGED_FILES,
   COMMITTED,
   DATA,
   IDENTITY,

@@ -22,6 +22,10 @@ export const UNFINISHED = '.tmp';
 /** The suffix of a snapshot that is being received. Recovery removes it too. */
 export const PARTIAL = '.part';
 
+/** A node overwrites or removes these files. */
+export const CHANGED_FILES =
+  /^(?:(?:README|keys)\.txt|(?:vote|committed|addresses|lock)\.json|.*\.(?:tmp|part))$/i;
+
 const SUFFIX = '.jsonl';
 
 /** Leading zeros make the names sort like their numbers. */

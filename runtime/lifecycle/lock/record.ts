@@ -14,8 +14,8 @@ export const LOCK_FILES = /^lock(\.json|-.*\.(sock|next))$/;
 export function isLockFile(directory: string, name: string): boolean {
   if (name !== LOCK_FILE) return LOCK_FILES.test(name);
   try {
-    // A power failure can leave the file empty, or fill it with zeros.
-    return /^(?:\{"lock":\{"token":|\0*$)/.test(readFileSync(path.join(directory, name), 'utf8'));
+    // A record is synced before it gets this name, so an empty file is not ours.
+    return readFileSync(path.join(directory, name), 'utf8').startsWith('{"lock":{"token":');
   } catch {
     // The attempt to take the lock reports a file that cannot be read.
     return true;

@@ -1,8 +1,8 @@
 /** The interface of a command. The files in `commands/` implement it, and `run-command.ts` registers them. */
 import { existsSync, realpathSync } from 'node:fs';
-import { basename } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { Command as Parser } from 'commander';
-import { isEssentialName } from '../../../core/storage/index.js';
+import { CHANGED_FILES, IDENTITY, isEssentialName } from '../../../core/storage/index.js';
 import { LOCK_FILES } from '../../../runtime/lifecycle/lock/record.js';
 import type { ServiceState } from './cluster/services.js';
 import type { Invocation } from './invocation.js';
@@ -33,14 +33,21 @@ At the prompt, JSON needs no quotes: set k {"a": 1}. Put quotes around a value w
 the value: set k "two words". To write quotes, add another pair: set k '"quoted"'.
 In a shell, put the value in single quotes: relevo set k '{"a": 1}'.`;
 
-/** Throws a UsageError if the file exists, unless the user gave `--force` and it is not a file of a node. */
+/** Whether a node may read, overwrite or remove a file with this path. */
+function mayBelongToNode(file: string): boolean {
+  const name = basename(file);
+  // For these, the name alone decides, because links can put the folders of a node anywhere.
+  if (isEssentialName(name) || LOCK_FILES.test(name)) return true;
+  const hasIdentity = (folder: string) => existsSync(join(dirname(file), folder, IDENTITY));
+  return CHANGED_FILES.test(name) && ['.', '..'].some(hasIdentity);
+}
+
+/** Throws a UsageError if the file may belong to a node, or if it exists and the user did not give `--force`. */
 export function refuseExisting(file: string, force: boolean): void {
-  if (!existsSync(file)) return;
-  // The name decides, and not the folder, because links can put the folders of a node anywhere.
-  const names = [basename(file), basename(realpathSync.native(file))];
-  if (names.some((name) => isEssentialName(name) || LOCK_FILES.test(name)))
+  const exists = existsSync(file);
+  if (mayBelongToNode(file) || (exists && mayBelongToNode(realpathSync.native(file))))
     throw new UsageError(`${file} may be a file of a node; choose another name`);
-  if (!force)
+  if (exists && !force)
     throw new UsageError(`${file} already exists; choose another name, or replace it with --force`);
 }
 

@@ -158,6 +158,22 @@ test('no backup replaces a file of a node, even with --force, wherever links put
   }
 });
 
+test.each(['log/cut.json', 'keys.txt', 'README.txt', 'nightly.tmp', 'data/nightly.part'])(
+  'no backup is written to %s of a node, which the node would read, overwrite or remove',
+  async (name) => {
+    await restore(SNAPSHOT, 1);
+    const node = join(world.userDirectory, 'node-1');
+    const { exit, err } = await world.run('recover', node, join(node, name), '--force');
+    expect([exit, err]).toEqual([2, expect.stringContaining('may be a file of a node')]);
+  },
+);
+
+test('outside a node, a backup may have the name of a temporary file', async () => {
+  await restore(SNAPSHOT, 1);
+  const [node, file] = [join(world.userDirectory, 'node-1'), join(world.userDirectory, 'b.tmp')];
+  expect((await world.run('recover', node, file)).exit).toBe(0);
+});
+
 test('--force replaces an earlier backup, also beside the files of a node', async () => {
   await restore(SNAPSHOT, 1);
   const node = join(world.userDirectory, 'node-1');

@@ -61,6 +61,8 @@ test.each(['keys.txt', 'README.txt', 'lock.json', 'notes.tmp', 'data/x.tmp', 'lo
     for (const file of [name, 'lock-notes.md']) await writeFile(path.join(root, file), 'mine');
     await expect(makeDataDirectory(root)).rejects.toThrow('is not the directory of a node');
     await writeFile(path.join(root, 'lock.json'), '');
+    await expect(makeDataDirectory(root)).rejects.toThrow('is not the directory of a node');
+    await writeFile(path.join(root, 'lock.json'), '{"lock":{"token":"1","state":"held"}}');
     await expect(makeDataDirectory(root)).resolves.toEqual([tmpdir()]);
   },
 );

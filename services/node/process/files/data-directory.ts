@@ -10,6 +10,7 @@ import { ownerProblem, StartRefused, userName } from '../../../../runtime/lifecy
 import { isLockFile } from '../../../../runtime/lifecycle/lock/record.js';
 import { syncDirectory, errorCode } from './disk.js';
 import process from 'node:process';
+import { CHANGED_FILES } from '../../../../core/storage/index.js';
 import { shellQuote } from '../../../../core/text/shell-quote.js';
 
 /**
@@ -46,10 +47,6 @@ function isEtcdDataDirectory(directory: string): boolean {
   const has = (...path: string[]): boolean => existsSync(join(directory, ...path));
   return has('member', 'snap', 'db') && !has('identity.json');
 }
-
-/** A node overwrites or removes these files. */
-const CHANGED_FILES =
-  /^(?:(?:README|keys)\.txt|(?:vote|committed|addresses|lock)\.json|.*\.(?:tmp|part))$/i;
 
 /** Returns a name that a node would change in a directory that no node has used, or null. */
 function findForeignFile(directory: string): string | null {

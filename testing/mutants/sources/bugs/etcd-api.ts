@@ -144,7 +144,7 @@ export const ETCD_API: readonly SourceBug[] = [
     name: 'own-login-not-renewed',
     what: 'The proxy logs in at etcd only once.',
     file: 'services/proxy/backends/etcd/core/own-user.ts',
-    edits: [{ text: 'this.#token === token', replacement: "this.#token === ''" }],
+    edits: [{ text: 'this.#token = decode(', replacement: 'this.#token ||= decode(' }],
     test: LOGINS,
   },
   {

@@ -2,15 +2,12 @@
 // dashboard loads nothing from other hosts. The worker contains the production core and is a separate file.
 import { build } from 'esbuild';
 import { createHash } from 'node:crypto';
-import { gzipSync } from 'node:zlib';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
 const OUT = 'dist/site';
-/** Size limit for all JavaScript of the dashboard, gzipped, in bytes. Most of it is the production core. */
-const SCRIPT_BYTES_MAX = 352_000;
 
 const ESBUILD_OPTIONS = {
   bundle: true,
@@ -29,7 +26,7 @@ const ESBUILD_OPTIONS = {
   jsxImportSource: 'preact',
 };
 
-/** Throws if the JavaScript is larger than SCRIPT_BYTES_MAX. */
+/** testing/repository/bundles.test.ts limits the size of the result. */
 export async function buildDashboard() {
   mkdirSync(OUT, { recursive: true });
   const worker = await bundle('src/sources/worker.ts');
@@ -42,18 +39,6 @@ export async function buildDashboard() {
     .replace('STYLE_FILE', style)
     .replace('SCRIPT_FILE', main);
   writeFileSync(join(OUT, 'index.html'), html);
-  checkBytes([worker, main]);
-}
-
-function checkBytes(scripts) {
-  const bytes = scripts
-    .map((name) => gzipSync(readFileSync(join(OUT, name)), { level: 9 }).length)
-    .reduce((sum, each) => sum + each, 0);
-  if (bytes <= SCRIPT_BYTES_MAX) return;
-  throw new Error(
-    `the dashboard's JavaScript takes ${bytes} bytes gzipped, more than the ${SCRIPT_BYTES_MAX} that are allowed: ` +
-      'see what it contains (esbuild --analyze), or raise SCRIPT_BYTES_MAX in dashboard/build.js and say why',
-  );
 }
 
 /**

@@ -3,7 +3,7 @@
 
 const { isPure, isNotPure } = require('./scripts/pure-files.cjs');
 
-const TEST = '\\.test\\.ts$|^testing/|/testing/';
+const TEST = '\\.(test|topic)\\.ts$|^testing/|/testing/';
 const MAIN = '(^|/)main\\.ts$';
 /** Messages of the protocol. Pure code uses only `messages.ts`, `shapes.ts`, and the types of the others. */
 const MESSAGES = 'proto/generated';

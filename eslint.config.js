@@ -109,7 +109,7 @@ export default defineConfig(
     rules: OURS,
   },
   {
-    files: ['**/*.test.ts'],
+    files: ['**/*.{test,topic}.ts'],
     plugins: { jest },
     rules: {
       // A `describe` may hold all tests of a file, and a test is easier to read in one piece.
@@ -130,6 +130,11 @@ export default defineConfig(
       'jest/no-focused-tests': 'error',
       'jest/no-disabled-tests': 'error',
     },
+  },
+  {
+    // The topics of a suite share one Jest file. A hook outside of a `describe` would run for all of them.
+    files: ['**/*.topic.ts'],
+    rules: { 'jest/require-top-level-describe': 'error' },
   },
   {
     files: pureFiles,

@@ -35,7 +35,7 @@ function filesIn(folder) {
 export function sources() {
   return folders
     .flatMap(filesIn)
-    .filter((name) => name.endsWith('.ts') && !name.endsWith('.test.ts') && !name.endsWith('.d.ts'))
+    .filter((name) => name.endsWith('.ts') && !/\.(test|topic|d)\.ts$/.test(name))
     .filter((name) => !name.startsWith('testing/generated/'))
     .sort();
 }

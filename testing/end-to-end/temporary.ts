@@ -1,4 +1,4 @@
-/** Real clusters for one test, in temporary directories. They are always removed afterwards. */
+/** Real clusters in temporary directories. Tests get them through fixture.ts. This part needs no Jest, so programs can use it too. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ export interface TemporaryOptions extends Omit<ClusterOptions, 'dataDirectory' |
 /** What a test works with. */
 export interface Temporary {
   readonly cluster: Cluster;
-  /** A client of the proxies, or of the node with this name. It is closed when the test ends. */
+  /** A client of the node with this name. The default is the proxies, or else the first node. It is closed when the test ends. */
   readonly connect: (node?: string, options?: ConnectOptions) => Promise<Relevo>;
 }
 
@@ -36,17 +36,19 @@ const QUICK: TemporaryOptions = {
 /**
  * Ports for one cluster. Tests run in several processes, and each may have several clusters. The port of a stopped node
  * looks free to other tests. So each test process has its own range, and its clusters use the parts of that range in
- * turn.
+ * turn. The part of a cluster that still exists is skipped.
  */
 export function portsOfCluster(): PortRange {
   const worker = Number(process.env['JEST_WORKER_ID'] ?? 0) % WORKERS;
   const part = clustersMade % PARTS;
   clustersMade += 1;
   const first = FIRST_PORT + (worker * PARTS + part) * PORTS_OF_CLUSTER;
-  return { first, end: first + PORTS_OF_CLUSTER };
+  const isInUse = [...firstPortsInUse.values()].includes(first);
+  return isInUse ? portsOfCluster() : { first, end: first + PORTS_OF_CLUSTER };
 }
 
 let clustersMade = 0;
+const firstPortsInUse = new Map<Cluster, number>();
 
 /** No range begins with a port that `fetch` blocks, such as 6000. */
 const FIRST_PORT = 5_001;
@@ -57,33 +59,70 @@ const WORKERS = 7;
 
 const CLOSE_MS_MAX = 1_000;
 
-/** Runs `body` with a cluster of which no process runs yet. */
-export async function withIdleCluster(
-  { timers = 'quick', ...options }: TemporaryOptions,
-  body: (temporary: Temporary) => Promise<void>,
-): Promise<void> {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'relevo-test-'));
+/** Returns a cluster of which no process runs yet. End it with `removeCluster`. */
+export async function createCluster({
+  timers = 'quick',
+  ...options
+}: TemporaryOptions): Promise<Cluster> {
   const defaults = timers === 'quick' ? QUICK : {};
+  const ports = portsOfCluster();
   const cluster = await Cluster.create({
     ...defaults,
     ...options,
     environment: { NODE_COMPILE_CACHE, ...defaults.environment, ...options.environment },
-    dataDirectory,
-    ports: portsOfCluster(),
+    dataDirectory: mkdtempSync(join(tmpdir(), 'relevo-test-')),
+    ports,
   });
+  firstPortsInUse.set(cluster, ports.first);
+  return cluster;
+}
+
+/** Starts all processes, and waits until the cluster is ready. */
+export async function startCluster(cluster: Cluster, options: TemporaryOptions): Promise<void> {
+  await cluster.startAll();
+  await cluster.waitUntilReady();
+  if (options.hasInitialLeader !== false) await awaitFirstLeader(cluster);
+}
+
+/** Kills the processes, which is faster than a clean stop, and removes their files. */
+export async function removeCluster(cluster: Cluster): Promise<void> {
+  const processes = [...cluster.nodes, ...cluster.proxies].map((one) => one.process);
+  const running = processes.filter((process) => process.state !== 'stopped');
+  await Promise.all(running.map((process) => process.kill()));
+  await cluster.stopAll();
+  rmSync(cluster.dataDirectory, { recursive: true, force: true });
+  firstPortsInUse.delete(cluster);
+}
+
+/** `close` closes all clients that `connect` has made. */
+export function clientsOf(cluster: Cluster): Pick<Temporary, 'connect'> & {
+  readonly close: () => Promise<unknown>;
+} {
   const clients: Relevo[] = [];
-  const connect: Temporary['connect'] = async (node, settings) => {
-    const to = node === undefined ? cluster.connect(settings) : cluster.connectTo(node, settings);
-    const client = await to;
-    clients.push(client);
-    return client;
+  const defaultNode = cluster.proxies.length === 0 ? cluster.nodes[0]?.name : undefined;
+  return {
+    connect: async (node = defaultNode, settings = {}) => {
+      const to = node === undefined ? cluster.connect(settings) : cluster.connectTo(node, settings);
+      const client = await to;
+      clients.push(client);
+      return client;
+    },
+    close: () => Promise.all(clients.map((client) => client.close(CLOSE_MS_MAX))),
   };
+}
+
+/** Runs `body` with a cluster of which no process runs yet. */
+export async function withIdleCluster(
+  options: TemporaryOptions,
+  body: (temporary: Temporary) => Promise<void>,
+): Promise<void> {
+  const cluster = await createCluster(options);
+  const { connect, close } = clientsOf(cluster);
   try {
     await body({ cluster, connect });
   } finally {
-    await Promise.all(clients.map((client) => client.close(CLOSE_MS_MAX)));
-    await endAll(cluster);
-    rmSync(dataDirectory, { recursive: true, force: true });
+    await close();
+    await removeCluster(cluster);
   }
 }
 
@@ -93,9 +132,7 @@ export async function withCluster(
   body: (temporary: Temporary) => Promise<void>,
 ): Promise<void> {
   await withIdleCluster(options, async (temporary) => {
-    await temporary.cluster.startAll();
-    await temporary.cluster.waitUntilReady();
-    if (options.hasInitialLeader !== false) await awaitFirstLeader(temporary.cluster);
+    await startCluster(temporary.cluster, options);
     await body(temporary);
   });
 }
@@ -155,15 +192,7 @@ export function recoveringCluster(options: TemporaryOptions): () => Temporary {
   return shared;
 }
 
-/** This is not a clean stop, but it is the fastest one. */
-async function endAll(cluster: Cluster): Promise<void> {
-  const processes = [...cluster.nodes, ...cluster.proxies].map((one) => one.process);
-  const running = processes.filter((process) => process.state !== 'stopped');
-  await Promise.all(running.map((process) => process.kill()));
-  await cluster.stopAll();
-}
-
-/** Waits for a leader, and returns its name. */
+/** Waits until the proxy knows a leader, and returns its name. */
 export async function leaderOf(cluster: Cluster): Promise<string> {
   const leaders: string[] = [];
   await until('there is a leader', async () => {

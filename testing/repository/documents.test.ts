@@ -47,7 +47,7 @@ test('each page that code, a message or an alert names exists', () => {
 function testNames(): string {
   const call = /\b(?:test|posixTest|it|describe)(?:\.each\([^]*?\))?\(\s*(['"`])(.*?)\1/g;
   return repositoryFiles()
-    .filter((file) => file.endsWith('.test.ts'))
+    .filter((file) => /\.(test|topic)\.ts$/.test(file))
     .flatMap((file) => [...textOf(file).matchAll(call)].map(([, , name]) => name))
     .join('\n');
 }

@@ -22,11 +22,13 @@ export default {
     ...(isRequested(/deploy.aws/) ? [] : ['/deploy/aws/test/']),
   ],
   transform: {
-    '\\.ts$': ['@swc/jest', { jsc: { target: 'es2022' }, inlineSourcesContent: false }],
+    '\\.ts$': [
+      '@swc/jest',
+      { jsc: { target: 'es2022' }, sourceMaps: true, inlineSourcesContent: false },
+    ],
   },
   extensionsToTreatAsEsm: ['.ts'],
-  // Imports use the name of the built .js file.
-  moduleNameMapper: { '^(\\.{1,2}/.*)\\.js$': '$1' },
+  resolver: './testing/jest/resolver.cjs',
   testEnvironment: './testing/jest/environment.js',
   testEnvironmentOptions: { globalsCleanup: 'off' },
   setupFilesAfterEnv: ['./testing/jest/setup.js'],

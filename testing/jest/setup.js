@@ -1,9 +1,5 @@
 // Runs before each test file.
 import { expect } from '@jest/globals';
-import fc from 'fast-check';
-import { SEED } from './seed.js';
-
-fc.configureGlobal({ seed: SEED });
 
 // The CDK's validation takes seconds for each template, and only warns. deploy/aws/test/synthesis.test.ts runs it in its strict form.
 process.env.CDK_VALIDATION = 'false';

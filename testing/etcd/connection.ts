@@ -75,7 +75,7 @@ export class Connection {
     return new Connection(await EtcdConnection.open(address));
   }
 
-  /** Rejects with a `StatusError`, or with another error if the connection is lost. */
+  /** Rejects with a `StatusError`. */
   async call(method: Method, request: object, token = ''): Promise<object> {
     const definition = METHODS.get(method);
     if (definition === undefined) throw new Error(`there is no method ${method}`);
@@ -83,10 +83,6 @@ export class Connection {
     return definition.responseDeserialize(
       await this.#connection.call(definition.path, message, token),
     );
-  }
-
-  get isClosed(): boolean {
-    return this.#connection.isClosed;
   }
 
   close(): void {

@@ -235,6 +235,13 @@ module.exports = {
       to: { path: '^(tools/)?exercises/' },
     },
     {
+      name: 'services-load-no-wrong-rule',
+      comment: 'The simulator, the tools and the tests have wrong rules. No service may load them.',
+      severity: 'error',
+      from: { path: '^services/[^/]+/main[.]ts$' },
+      to: { path: '^(simulator|tools|testing)/', reachable: true },
+    },
+    {
       name: 'nothing-imports-main',
       comment:
         'A main.ts starts a process as soon as it is loaded; move shared code to another file.',

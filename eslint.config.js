@@ -166,6 +166,32 @@ export default defineConfig(
     },
   },
   {
+    // Commands write only through the modules that handle a full disk, a short write and a second run.
+    files: ['services/client/cli/**/*.ts', 'runtime/tls/authority/**/*.ts'],
+    ignores: [
+      '**/*.test.ts',
+      // Pure code has stricter rules.
+      ...pureFiles,
+      // These are such modules, or write only temporary files.
+      '**/cli/{output/standard-stream,files/disk-operations,undo/saved-plan,backup/plain-file,doctor/disk}.ts',
+    ],
+    rules: {
+      'no-console': 'error',
+      'no-restricted-syntax': [
+        'error',
+        ...BANNED_EVERYWHERE,
+        banned(
+          'Identifier[name=/^(writeSync|(write|append|copy)File(Sync)?|createWriteStream)$/]',
+          'Write a file with `AtomicFile`.',
+        ),
+        banned(
+          'MemberExpression[object.object.name="process"][property.name="write"]',
+          'Print with `Printer`.',
+        ),
+      ],
+    },
+  },
+  {
     files: ['**/*.js', '**/*.cjs'],
     rules: {
       eqeqeq: 'error',

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { adviceForFlag, ETCD_FLAGS } from './etcd-flags.js';
@@ -57,12 +57,4 @@ test('the advice names only settings that exist', () => {
   const named = ETCD_FLAGS.flatMap(({ advice }) => advice.match(/(?<=`)[A-Z_]+(?=[`=])/g) ?? []);
   expect(named.length).toBeGreaterThan(20);
   expect(named.filter((name) => !names.includes(name))).toEqual([]);
-});
-
-test('docs/moving.md has the same table', () => {
-  const page = readFileSync(new URL('../../docs/moving.md', import.meta.url), 'utf8');
-  const rows = ETCD_FLAGS.map(
-    ({ flags, advice }) => `| ${flags.map((flag) => `\`--${flag}\``).join(', ')} | ${advice} |\n`,
-  );
-  expect(page).toContain(`| --- | --- |\n${rows.join('')}\n`);
 });

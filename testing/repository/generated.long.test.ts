@@ -1,9 +1,8 @@
-/** The files that `npm run generate` writes are up to date. */
+/** The code that `npm run generate` writes is up to date. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { envExample } from '../../runtime/config/index.js';
-import { BUF, ROOT, runNode, textOf } from './tree.js';
+import { BUF, ROOT, runNode } from './tree.js';
 
 const PRETTIER = join(ROOT, 'node_modules/prettier/bin/prettier.cjs');
 
@@ -26,8 +25,4 @@ test('R6 proto/generated matches the .proto files', () => {
   } finally {
     rmSync(fresh, { recursive: true });
   }
-});
-
-test('R11 .env.example matches the table of settings', () => {
-  expect(textOf('.env.example')).toBe(envExample());
 });

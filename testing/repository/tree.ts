@@ -15,8 +15,8 @@ export function textOf(file: string): string {
 }
 
 export interface PackageJson {
+  readonly version: string;
   readonly scripts: Readonly<Record<string, string>>;
-  readonly bin: Readonly<Record<string, string>>;
 }
 
 export function packageJson(): PackageJson {

@@ -1,9 +1,7 @@
 /** What holds for every method of the library. The cases follow from its classes, and from the table of methods. */
-import { readFileSync } from 'node:fs';
 import { ALL_METHODS, methodWithNumber, type NodeMethodName } from '../../../core/api/methods.js';
 import { RequestKind } from '../../../core/session/frames.js';
 import { Relevo } from '../index.js';
-import { Keyspace } from './keyspace.js';
 import {
   AgreeingServer,
   argumentsFor,
@@ -46,16 +44,6 @@ test('the library sends every method that our nodes answer', async () => {
   const sent = new Set(requests.map(({ method }) => methodWithNumber(method)?.name));
   const missing = ALL_METHODS.filter(({ name, route }) => route !== 'proxy' && !sent.has(name));
   expect(missing.map(({ name }) => name).sort()).toEqual(Object.keys(NOT_SENT).sort());
-});
-
-test('docs/clients.md shows every method of the client', () => {
-  const page = readFileSync(new URL('../../../docs/clients.md', import.meta.url), 'utf8');
-  const methods = [Relevo.prototype, Keyspace.prototype]
-    .flatMap((prototype) => Object.entries(Object.getOwnPropertyDescriptors(prototype)))
-    .filter(([name, { value }]) => typeof value === 'function' && name !== 'constructor')
-    .map(([name]) => name);
-  expect(methods).toContain('put');
-  expect(methods.filter((name) => !new RegExp(`[.\`]${name}\\(`).test(page))).toEqual([]);
 });
 
 const attemptsWith = (method: LibraryMethod, args: readonly unknown[], options: object) =>

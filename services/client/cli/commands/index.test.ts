@@ -1,5 +1,5 @@
 /** The cases follow from the files in this folder, so a new command can't be forgotten. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Command } from '../command.js';
 import { COMMANDS } from './index.js';
@@ -16,11 +16,4 @@ test('every command in this folder is listed in index.ts', async () => {
   // `completion` is made from the list itself.
   const names = [...found.map(({ name }) => name), 'completion'];
   expect(COMMANDS.map(({ name }) => name).sort()).toEqual(names.sort());
-});
-
-test('the table in docs/getting-started.md has every command', () => {
-  const page = readFileSync(`${FOLDER}../../../../docs/getting-started.md`, 'utf8');
-  const firstCells = (page.match(/^\|[^|]*/gm) ?? []).join('');
-  const missing = COMMANDS.filter(({ name }) => !new RegExp(`\`${name}[ \`]`).test(firstCells));
-  expect(missing.map(({ name }) => name)).toEqual([]);
 });

@@ -30,6 +30,8 @@ const SHARED_CLUSTERS_MAX = 2;
 export interface Fixture extends Temporary {
   /** Runs the command in this process (`relevo` of command.ts), with the cluster's endpoints and certificates. */
   readonly relevo: (...words: string[]) => Promise<Answered>;
+  /** The address of the first proxy, or else of the first node. */
+  readonly endpoint: string;
   /** The variables with which a command finds the cluster, for `spawnRelevo`. */
   readonly environment: Readonly<Record<string, string>>;
   /** A prefix for keys that no other test has. It ends with a slash. */
@@ -90,6 +92,18 @@ export async function sharedCluster(options: SharedOptions = {}): Promise<Fixtur
   return fixtureOf(cluster);
 }
 
+/** A shared cluster without keys and leases, for a test that reads all keys, or expects that only its own writes make revisions. */
+export async function emptyCluster(options: SharedOptions = {}): Promise<Fixture> {
+  const fixture = await sharedCluster(options);
+  const client = await fixture.connect();
+  // A lease may expire before it is revoked.
+  await Promise.allSettled(
+    (await client.lease.list()).map(({ lease }) => client.lease.revoke(lease)),
+  );
+  await client.delete({ all: true });
+  return fixture;
+}
+
 /** A ready cluster for this test alone. Take the smallest that shows the point. */
 export async function ownCluster(options: TemporaryOptions): Promise<Fixture> {
   const fixture = await idleCluster(options);
@@ -121,8 +135,9 @@ function fixtureOf(cluster: Cluster): Fixture {
   afterTest(close);
   const directory = temporaryDirectory();
   const { proxies, nodes, tlsDirectory } = cluster;
+  const endpoints = (proxies.length > 0 ? proxies : nodes).map(({ address }) => address);
   const environment = {
-    RELEVO_ENDPOINTS: (proxies.length > 0 ? proxies : nodes).map(({ address }) => address).join(),
+    RELEVO_ENDPOINTS: endpoints.join(),
     ...(tlsDirectory !== undefined && { RELEVO_TLS_DIR: tlsDirectory }),
   };
   prefixesMade += 1;
@@ -130,6 +145,7 @@ function fixtureOf(cluster: Cluster): Fixture {
     cluster,
     connect,
     relevo: (...words) => relevo(words, { directory, environment }),
+    endpoint: endpoints[0] ?? '',
     environment,
     prefix: `test-${prefixesMade}/`,
     directory,

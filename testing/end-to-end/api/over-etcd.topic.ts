@@ -3,7 +3,7 @@
  * needs no other program. `npm run proof -- etcd-check --over` and `npm run proof -- faults over-etcd` use a real etcd.
  */
 import { tmpdir } from 'node:os';
-import { credentials, Metadata, status } from '@grpc/grpc-js';
+import { Metadata, status } from '@grpc/grpc-js';
 import { METHODS, type MethodName } from '../../../core/api/methods.js';
 import { NO_BYTES, emptyRequest, RequestKind } from '../../../core/session/frames.js';
 import {
@@ -26,20 +26,22 @@ import {
   WriteSessions,
   WriteTarget,
 } from '../../../services/proxy/backends/etcd/write-sessions.js';
-import { startProxy, type RunningProxy } from '../../../services/proxy/process/start.js';
+import { startProxy } from '../../../services/proxy/process/start.js';
 import { EtcdConnection } from '../../../tools/bench/etcd/etcd-connection.js';
 import { choosePort } from '../../../tools/cluster/ports.js';
-import { sharedCluster, until } from '../temporary.js';
+import { afterTest, emptyCluster, ownCluster, until } from '../fixture.js';
+import { openClient } from './calls.js';
 
-const shared = sharedCluster({ nodes: 1 });
 const EVERYTHING = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 /** A direct connection to the cluster that acts as etcd. */
 let direct: EtcdConnection;
-beforeAll(async () => {
-  direct = await EtcdConnection.open(shared().cluster.endpoints[0] ?? '');
-});
-afterAll(() => direct.close());
+
+async function connectTo(address: string): Promise<EtcdConnection> {
+  const connection = await EtcdConnection.open(address);
+  afterTest(() => connection.close());
+  return connection;
+}
 
 const call = (method: MethodName, message: Uint8Array, to = direct): Promise<Uint8Array> =>
   to.call(METHODS[method].path, message);
@@ -61,8 +63,8 @@ async function read(key: string, to = direct) {
 }
 
 describe('a write whose answer is lost', () => {
-  const sessions = new WriteSessions(() => undefined);
-  /** All transactions so far, which may come again at any time. */
+  let sessions: WriteSessions;
+  /** All transactions of this test, which may come again at any time. */
   const copies: Uint8Array[] = [];
   const ask = (method: MethodName, message: Uint8Array): Promise<Uint8Array> => {
     if (method === 'Txn') copies.push(message);
@@ -97,8 +99,20 @@ describe('a write whose answer is lost', () => {
   }
 
   let opened = 0;
-  beforeAll(async () => {
+  beforeEach(async () => {
+    direct = await connectTo((await emptyCluster({ nodes: 1 })).endpoint);
+    sessions = new WriteSessions(() => undefined);
     opened = await sessions.open(ask);
+  });
+
+  // In each case, a copy that comes late changes nothing.
+  afterEach(async () => {
+    const state = async () => RangeResponse.decode(await call('Range', range(EVERYTHING))).kvs;
+    const before = await state();
+    expect(copies).not.toEqual([]);
+    // Those with an expired lease are refused.
+    await Promise.allSettled(copies.splice(0).map((copy) => call('Txn', copy)));
+    expect(await state()).toEqual(before);
   });
 
   test('a put is applied once, and has its revision and the pair before', async () => {
@@ -179,42 +193,33 @@ describe('a write whose answer is lost', () => {
     await send(working);
     expect(await read('forged')).toEqual([['second', 2]]);
   });
-
-  test('a copy that comes late changes nothing', async () => {
-    const state = (): Promise<Uint8Array> => call('Range', range(EVERYTHING));
-    const before = RangeResponse.decode(await state());
-    expect(copies.length).toBeGreaterThan(8);
-    // Those with an expired lease are refused.
-    await Promise.allSettled(copies.map((copy) => call('Txn', copy)));
-    expect(RangeResponse.decode(await state()).kvs).toEqual(before.kvs);
-  });
 });
 
-describe('clients of the proxy', () => {
-  let proxy: RunningProxy;
-  let client: EtcdConnection;
+/** Starts a proxy in this process, and returns its address and the events that it logs. */
+async function startProxyFor(endpoint: string) {
+  const port = await choosePort(0, 'random', new Set());
+  const httpPort = await choosePort(0, 'random', new Set([port]));
+  const words = [
+    `--backend=etcd://${endpoint}`,
+    `--proxy-port=${port}`,
+    `--proxy-http-port=${httpPort}`,
+  ];
   const logged: string[] = [];
-  beforeAll(async () => {
-    const port = await choosePort(0, 'random', new Set());
-    const httpPort = await choosePort(0, 'random', new Set([port]));
-    const backend = `etcd://${shared().cluster.endpoints[0] ?? ''}`;
-    const words = [
-      '--backend',
-      backend,
-      '--proxy-port',
-      `${port}`,
-      '--proxy-http-port',
-      `${httpPort}`,
-    ];
-    proxy = await startProxy(
-      loadProxyConfig(words, { BACKEND_USER: 'root:pw' }, tmpdir()),
-      (_level, event) => void logged.push(event),
-    );
-    client = await EtcdConnection.open(`127.0.0.1:${port}`);
-  });
-  afterAll(async () => {
-    client.close();
-    await proxy.stop();
+  const proxy = await startProxy(
+    loadProxyConfig(words, { BACKEND_USER: 'root:pw' }, tmpdir()),
+    (_level, event) => void logged.push(event),
+  );
+  afterTest(() => proxy.stop());
+  return { address: `127.0.0.1:${port}`, logged };
+}
+
+describe('clients of a proxy in front of etcd', () => {
+  let address: string;
+  let client: EtcdConnection;
+  beforeEach(async () => {
+    const { endpoint } = await emptyCluster({ nodes: 1 });
+    ({ address } = await startProxyFor(endpoint));
+    [direct, client] = await Promise.all([connectTo(endpoint), connectTo(address)]);
   });
 
   test('see no record of the proxy, and can change none', async () => {
@@ -242,11 +247,10 @@ describe('clients of the proxy', () => {
 
   test('get a range as a stream', async () => {
     await call('Put', put('streamed', '1'), client);
-    const kv = new KVClient(`127.0.0.1:${proxy.port}`, credentials.createInsecure());
+    const kv = openClient(KVClient, address);
     const request = RangeRequest.decode(range({ key: Buffer.from('streamed') }));
     const parts: RangeStreamResponse[] = [];
     for await (const part of kv.rangeStream(request)) parts.push(part as RangeStreamResponse);
-    kv.close();
     const pairs = parts.flatMap(({ rangeResponse }) => rangeResponse?.kvs ?? []);
     expect(pairs.map(({ value }) => Buffer.from(value).toString())).toEqual(['1']);
     expect(parts.at(-1)?.rangeResponse?.header?.revision).toBeGreaterThan(0);
@@ -270,11 +274,14 @@ describe('clients of the proxy', () => {
     const login = Buffer.from('0a0161' + '8a808080100162', 'hex');
     await expect(call('Authenticate', login, client)).rejects.toThrow('invalid number');
   });
+});
 
-  // It enables authentication, so it is the last one.
-  test('cannot hide a wrong password by ending the call before its answer', async () => {
-    await (await shared().connect()).auth.enable('pw');
-    const auth = new AuthClient(`127.0.0.1:${proxy.port}`, credentials.createInsecure());
+describe('a proxy in front of an etcd with users', () => {
+  test('logs a wrong password even if the client ends the call before its answer', async () => {
+    const { endpoint, connect } = await ownCluster({ nodes: 1 });
+    const { address, logged } = await startProxyFor(endpoint);
+    await (await connect()).auth.enable('pw');
+    const auth = openClient(AuthClient, address);
     const guess = { name: 'root', password: 'guess' };
     const isLogged = (): boolean => logged.includes('wrong-password');
     await until(
@@ -286,7 +293,7 @@ describe('clients of the proxy', () => {
         return isLogged();
       },
       30_000,
-    ).finally(() => auth.close());
+    );
     expect(isLogged()).toBe(true);
   });
 });

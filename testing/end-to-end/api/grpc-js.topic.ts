@@ -1,7 +1,7 @@
 /** With FAST_HTTP2=false, grpc-js carries all calls. Other tests of real processes use the fast path at the client ports. */
 import { once } from 'node:events';
 import { connect as connectHttp2, type IncomingHttpHeaders } from 'node:http2';
-import { leaderOf, withCluster } from '../temporary.js';
+import { leaderOf, ownCluster } from '../fixture.js';
 
 /** Only node:http2, on which grpc-js runs, sends a date. */
 async function usesGrpcJs(address: string): Promise<boolean> {
@@ -11,8 +11,9 @@ async function usesGrpcJs(address: string): Promise<boolean> {
   return headers.date !== undefined;
 }
 
-test('without the fast path, each write is applied once while the leader is killed', async () => {
-  await withCluster({ environment: { FAST_HTTP2: 'false' } }, async ({ cluster, connect }) => {
+describe('grpc-js at the client ports', () => {
+  test('without the fast path, each write is applied once while the leader is killed', async () => {
+    const { cluster, connect } = await ownCluster({ environment: { FAST_HTTP2: 'false' } });
     expect(await usesGrpcJs(cluster.endpoints[0] ?? '')).toBe(true);
     const client = await connect();
     const leader = await leaderOf(cluster);
@@ -24,8 +25,6 @@ test('without the fast path, each write is applied once while the leader is kill
     });
     await Promise.all(writers);
     expect(await leaderOf(cluster)).not.toBe(leader);
-    await cluster.start(leader);
-    await cluster.waitUntilReady();
     expect((await client.get('key'))?.version).toBe(400);
   });
 });

@@ -1,15 +1,18 @@
 /** Third-party clients. Each makes unary calls of the API in another language. */
-import { execFile, execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import process from 'node:process';
-import { fileURLToPath } from 'node:url';
+import { execa } from 'execa';
+import { REPOSITORY } from '../../../fault-injection/repository.js';
 
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
-export const BUF = join(ROOT, 'node_modules/@bufbuild/buf/bin/buf');
-const PYTHON_CLIENT = join(ROOT, 'testing/end-to-end/other-languages/python/kv_client.py');
-const CALL_MS_MAX = 30_000;
+const BUF = join(REPOSITORY, 'node_modules/@bufbuild/buf/bin/buf');
+const PYTHON_CLIENT = join(
+  REPOSITORY,
+  'testing/end-to-end/api/other-languages/python/kv_client.py',
+);
+
+export function buf(words: readonly string[], { input = '', reject = true } = {}) {
+  return execa(BUF, words, { cwd: REPOSITORY, input, reject });
+}
 
 export interface ForeignCall {
   /** Such as `etcdserverpb.KV/Put`. */
@@ -35,26 +38,32 @@ export interface Answer {
 export interface ForeignClient {
   /** Why it can't run on this machine, and what to install; null if it can. */
   readonly missing: string | null;
-  /** Makes the calls one after the other. */
-  call(address: string, calls: readonly ForeignCall[]): Promise<readonly Answer[]>;
+  /** Makes the calls one after the other. `descriptors`: a file with the compiled .proto files. */
+  call(
+    address: string,
+    descriptors: string,
+    calls: readonly ForeignCall[],
+  ): Promise<readonly Answer[]>;
 }
 
 /** Go: `buf curl`, from a package that the project has anyway. */
 export const goClient: ForeignClient = {
   missing: null,
-  async call(address, calls) {
+  async call(address, descriptors, calls) {
     const answers: Answer[] = [];
-    for (const call of calls) answers.push(await curl(address, call));
+    for (const call of calls) answers.push(await curl(address, descriptors, call));
     return answers;
   },
 };
 
-async function curl(address: string, { method, request, requestId }: ForeignCall): Promise<Answer> {
-  const options = ['--schema', 'proto', '--protocol', 'grpc', '--http2-prior-knowledge', '-v'];
-  const { failed, stdout, stderr } = await run(
-    process.execPath,
+async function curl(
+  address: string,
+  descriptors: string,
+  { method, request, requestId }: ForeignCall,
+): Promise<Answer> {
+  const options = ['--schema', descriptors, '--protocol', 'grpc', '--http2-prior-knowledge', '-v'];
+  const { failed, stdout, stderr } = await buf(
     [
-      BUF,
       'curl',
       ...options,
       ...(requestId === undefined ? [] : ['-H', `relevo-request-id: ${requestId}`]),
@@ -62,7 +71,7 @@ async function curl(address: string, { method, request, requestId }: ForeignCall
       '--data=@-',
       `http://${address}/${method}`,
     ],
-    JSON.stringify(request),
+    { input: JSON.stringify(request), reject: false },
   );
   if (!failed) return { response: JSON.parse(stdout) as Record<string, unknown> };
   const status = /\{\s*"code"[^]*\}\s*$/.exec(stderr)?.[0] ?? '{"code": "?", "message": "?"}';
@@ -80,27 +89,11 @@ export const pythonClient: ForeignClient = {
     python === null
       ? 'Python has no gRPC here; apt-get install python3-grpcio python3-protobuf, and run it again.'
       : null,
-  async call(address, calls) {
+  async call(address, descriptors, calls) {
     if (python === null) throw new Error('there is no Python with gRPC');
-    const directory = mkdtempSync(join(tmpdir(), 'relevo-descriptors-'));
-    try {
-      const descriptors = join(directory, 'relevo.binpb');
-      const build = [BUF, 'build', '--as-file-descriptor-set', '-o', descriptors];
-      execFileSync(process.execPath, build, { cwd: ROOT });
-      const input = calls.map((call) => `${JSON.stringify(call)}\n`).join('');
-      const { failed, stdout, stderr } = await run(
-        python,
-        [PYTHON_CLIENT, descriptors, address],
-        input,
-      );
-      if (failed) throw new Error(`kv_client.py failed:\n${stderr}`);
-      return stdout
-        .trimEnd()
-        .split('\n')
-        .map((line) => JSON.parse(line) as Answer);
-    } finally {
-      rmSync(directory, { recursive: true, force: true });
-    }
+    const input = calls.map((call) => `${JSON.stringify(call)}\n`).join('');
+    const { stdout } = await execa(python, [PYTHON_CLIENT, descriptors, address], { input });
+    return stdout.split('\n').map((line) => JSON.parse(line) as Answer);
   },
 };
 
@@ -115,21 +108,4 @@ function pythonWithGrpc(): string | null {
     }
   }
   return null;
-}
-
-interface Ran {
-  readonly failed: boolean;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-function run(program: string, args: readonly string[], input = ''): Promise<Ran> {
-  return new Promise((resolve) => {
-    const options = { cwd: ROOT, timeout: CALL_MS_MAX };
-    const child = execFile(program, args, options, (error, stdout, stderr) => {
-      resolve({ failed: error !== null, stdout, stderr });
-    });
-    // If it ends before it has read this, its exit status says why.
-    child.stdin?.on('error', () => undefined).end(input);
-  });
 }

@@ -6,10 +6,9 @@ import { ALL_METHODS, METHODS, type Method, type MethodName } from '../../../cor
 import { encode } from '../../../core/protobuf/index.js';
 import { toJson } from '../../../services/proxy/api/gateway/json-responses.js';
 import { ETCD_VERSION, needsEtcd, sharedEtcd } from '../backends/backends.js';
-import { sharedCluster } from '../temporary.js';
+import { ownCluster, sharedCluster } from '../fixture.js';
 
-const shared = sharedCluster({ nodes: 1 });
-const overNodes = (): string => shared().cluster.endpoints[0] ?? '';
+const overNodes = async (): Promise<string> => (await sharedCluster({ nodes: 1 })).endpoint;
 
 /** For the methods whose empty request has no response, or another one each time. */
 const REQUESTS: Partial<Record<MethodName, object>> = {
@@ -166,35 +165,45 @@ const EXPECTED_OF_ETCD_3_4: typeof EXPECTED = {
 
 const isExtension = ({ path }: Method): boolean => path.startsWith('/relevo.v1.');
 
-function expectOutline(results: Result[], expected: object = ANSWERED): void {
-  expect(results.map(outlineOf)).toEqual(results.map(() => expected));
-  for (const result of results) {
-    if ('code' in result) expect(result.code).toMatch(/^(?!malformed$)[a-z0-9-]+$/);
+/** One test calls all methods, because a result depends on the calls before it. */
+async function expectResults(
+  address: string,
+  expectedOf: (method: Method) => object | undefined,
+): Promise<void> {
+  for (const method of ALL_METHODS) {
+    const results = await resultsAt(address, method);
+    const expected = results.map(() => expectedOf(method) ?? ANSWERED);
+    expect({ [method.name]: results.map(outlineOf) }).toEqual({ [method.name]: expected });
+    for (const result of results) {
+      if ('code' in result) expect(result.code).toMatch(/^(?!malformed$)[a-z0-9-]+$/);
+    }
   }
 }
 
 const withId = (id: string): Headers => ({ 'relevo-request-id': id });
-const all = (results: Result[], wanted: object): void =>
+const expectAll = (results: Result[], wanted: object): void =>
   expect(results).toMatchObject(results.map(() => wanted));
 
-test.each(ALL_METHODS)('$name gives its result on every way', async (method) => {
-  expectOutline(await resultsAt(overNodes(), method), EXPECTED[method.name]);
+describe("the table of methods on Relevo's nodes", () => {
+  test('each method gives its result on every way', async () => {
+    // FindRevision needs a history that no other test has compacted.
+    const { endpoint } = await ownCluster({ nodes: 1 });
+    await expectResults(endpoint, ({ name }) => EXPECTED[name]);
+  });
 });
 
-needsEtcd('in front of etcd', () => {
+needsEtcd('the table of methods in front of etcd', () => {
   const overEtcd = sharedEtcd(1).clients.endpoint;
   const expected = ETCD_VERSION?.startsWith('3.4.') ? EXPECTED_OF_ETCD_3_4 : EXPECTED;
   const writes = ALL_METHODS.filter((method) => method.route === 'write' && !isExtension(method));
 
-  test.each(ALL_METHODS)('$name gives its result on every way', async (method) => {
-    expectOutline(
-      await resultsAt(overEtcd(), method),
+  test('each method gives its result on every way', () =>
+    expectResults(overEtcd(), (method) =>
       isExtension(method) ? refused('UNIMPLEMENTED') : expected[method.name],
-    );
-  });
+    ));
 
   test.each([...writes, METHODS.Txn])('a request id on $name is refused', async (method) => {
-    all(await resultsAt(overEtcd(), method, withId('1:1')), {
+    expectAll(await resultsAt(overEtcd(), method, withId('1:1')), {
       outcome: 'refused',
       message: expect.stringContaining('relevo-request-id') as string,
     });
@@ -207,7 +216,7 @@ describe('a request id', () => {
   test.each(['', '7', '7:0', '0:1', 'a:b', '1:1:1', '9007199254740993:1'])(
     'that is %j is refused',
     async (id) => {
-      all(await resultsAt(overNodes(), METHODS.Put, withId(id)), {
+      expectAll(await resultsAt(await overNodes(), METHODS.Put, withId(id)), {
         status: status.INVALID_ARGUMENT,
         outcome: 'refused',
         message: expect.stringContaining('SESSION:SEQUENCE') as string,
@@ -217,15 +226,17 @@ describe('a request id', () => {
 
   test('of an ended session is refused for good', async () => {
     const put = encode(METHODS.Put.request, { key: 'k' });
-    expect(await overGrpc(overNodes(), METHODS.Put, put, withId('99999999:1'))).toMatchObject({
-      status: status.FAILED_PRECONDITION,
-      outcome: 'refused',
-      code: 'session-expired',
-    });
+    expect(await overGrpc(await overNodes(), METHODS.Put, put, withId('99999999:1'))).toMatchObject(
+      {
+        status: status.FAILED_PRECONDITION,
+        outcome: 'refused',
+        code: 'session-expired',
+      },
+    );
   });
 
   test.each(ofProxy)('on $name, which the proxy answers, is refused', async (method) => {
-    all(await resultsAt(overNodes(), method, withId('1:1')), {
+    expectAll(await resultsAt(await overNodes(), method, withId('1:1')), {
       status: status.INVALID_ARGUMENT,
       message: expect.stringContaining("can't be repeated safely") as string,
     });

@@ -1,17 +1,7 @@
 /**
  * etcd's services Lock and Election, which the clients for Java and Rust use: in front of Relevo's nodes, and of an etcd cluster.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import {
-  credentials,
-  makeClientConstructor,
-  status,
-  type Client,
-  type ServiceDefinition,
-  type ServiceError,
-} from '@grpc/grpc-js';
+import { makeClientConstructor, status, type Client, type ServiceDefinition } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 import type {
   CampaignResponse,
@@ -20,67 +10,39 @@ import type {
 } from '../../generated/etcd/election.js';
 import type { LockClient, LockResponse } from '../../generated/etcd/lock.js';
 import { ETCD_FILES, protoDirectory } from '../../../runtime/telemetry/index.js';
-import { behindProxy } from '../../etcd/behind-proxy.js';
 import { Connection } from '../../etcd/connection.js';
-import { EtcdMember } from '../../etcd/etcd-member.js';
-import { sharedCluster, until } from '../temporary.js';
-import { needs } from '../../jest/needs.js';
+import { needsEtcd, sharedEtcd } from '../backends/backends.js';
+import { afterTest, emptyCluster, until } from '../fixture.js';
+import { call, openClient, postTo } from './calls.js';
 
 const LARGEST_LEASE = String(2n ** 63n - 1n);
 const LOADED = loadSync([...ETCD_FILES], { includeDirs: [protoDirectory()], longs: String });
 
-describe("in front of Relevo's nodes", () => {
-  const shared = sharedCluster({ nodes: 1 });
-  testServices(() => shared().cluster.endpoints[0] ?? '');
+describe("locks and elections in front of Relevo's nodes", () => {
+  testServices(async () => (await emptyCluster({ nodes: 1 })).endpoint);
 });
 
-const isInstalled = EtcdMember.version('etcd') !== null;
-
-needs('etcd-server', isInstalled)('in front of an etcd cluster', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'relevo-etcd-'));
-  let proxy: Awaited<ReturnType<typeof behindProxy>> | undefined;
-  beforeAll(async () => {
-    proxy = await behindProxy(await EtcdMember.start('etcd', folder), folder);
-  });
-  afterAll(async () => {
-    await proxy?.stop();
-    rmSync(folder, { recursive: true });
-  });
-  testServices(() => proxy?.address ?? '');
+needsEtcd('locks and elections in front of etcd', () => {
+  const { clients } = sharedEtcd(1);
+  testServices(() => Promise.resolve(clients.endpoint()));
 });
-
-function call<Response>(
-  start: (done: (error: ServiceError | null, response: Response) => void) => unknown,
-): Promise<Response> {
-  return new Promise((resolve, reject) => {
-    start((error, response) => {
-      if (error === null) resolve(response);
-      else reject(error);
-    });
-  });
-}
 
 function hexOf(lease: string): string {
   return BigInt(lease).toString(16);
 }
 
-function testServices(address: () => string): void {
-  const clients: Pick<Client, 'close'>[] = [];
+function testServices(findAddress: () => Promise<string>): void {
+  let address: string;
   let connection: Connection;
-  beforeAll(async () => {
-    connection = await Connection.open(address());
-    clients.push(connection);
-  });
-  afterAll(() => {
-    for (const client of clients) client.close();
+  beforeEach(async () => {
+    address = await findAddress();
+    connection = await Connection.open(address);
+    afterTest(() => connection.close());
   });
 
-  function open(service: string): Client {
-    const Kind = makeClientConstructor(LOADED[service] as ServiceDefinition, service);
-    const client = new Kind(address(), credentials.createInsecure());
-    clients.push(client);
-    return client;
-  }
+  const post = (path: string, body: object) => postTo(address, path, body);
+  const open = (service: string): Client =>
+    openClient(makeClientConstructor(LOADED[service] as ServiceDefinition, service), address);
 
   async function grant(ID = '0'): Promise<string> {
     const response = await connection.call('LeaseGrant', { ID, TTL: 60 });
@@ -93,15 +55,6 @@ function testServices(address: () => string): void {
       readonly kvs?: readonly { readonly key: Buffer }[];
     };
     return kvs.map(({ key }) => key.toString());
-  }
-
-  async function post(path: string, body: object): Promise<unknown> {
-    const response = await fetch(`http://${address()}/v3/${path}`, {
-      method: 'POST',
-      headers: { connection: 'close' },
-      body: JSON.stringify(body),
-    });
-    return response.json();
   }
 
   test.each(['lock/lock', 'election/campaign'])(
@@ -180,8 +133,8 @@ function testServices(address: () => string): void {
   });
 
   test('the JSON gateway has both services, and ids of leases stay exact', async () => {
-    const [lease, name, value] = [await grant(LARGEST_LEASE), base64('json'), base64('ada')];
-    const key = base64(`json/${hexOf(LARGEST_LEASE)}`);
+    const [lease, name, value] = [await grant(LARGEST_LEASE), btoa('json'), btoa('ada')];
+    const key = btoa(`json/${hexOf(LARGEST_LEASE)}`);
     const header = { revision: expect.stringMatching(/^[1-9]/) as string };
     expect(await post('election/campaign', { name, lease, value })).toMatchObject({
       header,
@@ -193,8 +146,4 @@ function testServices(address: () => string): void {
     expect(await post('lock/unlock', { key })).toMatchObject({ header });
     expect(await keysBelow('json/')).toEqual([]);
   });
-}
-
-function base64(text: string): string {
-  return Buffer.from(text).toString('base64');
 }

@@ -1,15 +1,11 @@
 /** Debian's `etcdctl` (3.4) works with a cluster as with etcd, also while the leader dies. */
-import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from 'node:child_process';
-import { leaderOf, sharedCluster, until } from '../temporary.js';
+import { spawnSync } from 'node:child_process';
+import { execa } from 'execa';
+import type { Cluster } from '../../../tools/cluster/index.js';
+import { afterTest, emptyCluster, leaderOf, until } from '../fixture.js';
 import { needs } from '../../jest/needs.js';
 
 const isInstalled = spawnSync('etcdctl', ['version']).status === 0;
-
-interface Ended {
-  readonly status: number | null;
-  readonly out: string;
-  readonly err: string;
-}
 
 /** The part of the answers that the tests read. */
 interface Json {
@@ -21,34 +17,27 @@ interface Json {
 }
 
 needs('etcd-client', isInstalled)('etcdctl', () => {
-  const shared = sharedCluster({});
+  let cluster: Cluster;
+  beforeEach(async () => {
+    ({ cluster } = await emptyCluster());
+  });
 
-  function start(words: readonly string[]): ChildProcessWithoutNullStreams {
-    const endpoints = shared().cluster.endpoints.join(',');
-    return spawn('etcdctl', ['--endpoints', endpoints, ...words], {
-      env: { PATH: process.env['PATH'], ETCDCTL_API: '3' },
+  function run(words: readonly string[], input = '') {
+    const child = execa('etcdctl', ['--endpoints', cluster.endpoints.join(), ...words], {
+      env: { ETCDCTL_API: '3' },
+      input,
+      reject: false,
+      stripFinalNewline: false,
     });
-  }
-
-  function run(words: readonly string[], input = ''): Promise<Ended> {
-    const child = start(words);
-    let out = '';
-    let err = '';
-    child.stdout.on('data', (data: Buffer) => (out += data.toString()));
-    child.stderr.on('data', (data: Buffer) => (err += data.toString()));
-    // A command that reads no input may have ended already.
-    child.stdin.on('error', () => undefined).end(input);
-    return new Promise((resolve, reject) => {
-      child.once('error', reject);
-      child.once('close', (status) => resolve({ status, out, err }));
-    });
+    afterTest(() => child.kill());
+    return child;
   }
 
   /** The output of a command that succeeds. */
   async function etcdctl(...words: string[]): Promise<string> {
-    const { status, out, err } = await run(words);
-    if (status !== 0) throw new Error(`etcdctl ${words.join(' ')}: ${err}`);
-    return out;
+    const { exitCode, stdout, stderr } = await run(words);
+    if (exitCode !== 0) throw new Error(`etcdctl ${words.join(' ')}: ${stderr}`);
+    return stdout;
   }
 
   async function json(...words: string[]): Promise<Json> {
@@ -56,8 +45,8 @@ needs('etcd-client', isInstalled)('etcdctl', () => {
   }
 
   async function errorOf(...words: string[]): Promise<string> {
-    const { err } = await run(words);
-    return /^Error: (.*)$/m.exec(err)?.[1] ?? `no error: ${err}`;
+    const { stderr } = await run(words);
+    return /^Error: (.*)$/m.exec(stderr)?.[1] ?? `no error: ${stderr}`;
   }
 
   const keys = ({ kvs = [] }: Json): string =>
@@ -95,11 +84,11 @@ needs('etcd-client', isInstalled)('etcdctl', () => {
     await etcdctl('put', 't', '1');
     const branches = 'put t 2\nget t\n\nget t\n\n';
     const succeeded = await run(['txn'], `value("t") = "1"\n\n${branches}`);
-    expect(succeeded.out).toBe('SUCCESS\n\nOK\n\nt\n2\n');
+    expect(succeeded.stdout).toBe('SUCCESS\n\nOK\n\nt\n2\n');
     const failed = await run(['txn'], `mod("t") = "1"\n\n${branches}`);
-    expect(failed.out).toBe('FAILURE\n\nt\n2\n');
+    expect(failed.stdout).toBe('FAILURE\n\nt\n2\n');
     const twice = await run(['txn'], '\n\nput t 3\nput t 4\n\n\n');
-    expect(twice.err).toContain('etcdserver: duplicate key given in txn request');
+    expect(twice.stderr).toContain('etcdserver: duplicate key given in txn request');
   });
 
   test('compaction', async () => {
@@ -131,7 +120,6 @@ needs('etcd-client', isInstalled)('etcdctl', () => {
   });
 
   test('member list, endpoint status and health, alarm list, move-leader', async () => {
-    const { cluster } = shared();
     const urls = cluster.endpoints.map((endpoint) => `http://${endpoint}`);
     const { members = [] } = await json('member', 'list');
     expect(members.map(({ ID, clientURLs }) => [ID, clientURLs])).toEqual(
@@ -139,8 +127,8 @@ needs('etcd-client', isInstalled)('etcdctl', () => {
     );
     expect(await etcdctl('endpoint', 'status')).toMatch(/, 3\.7\.4, [\d.]+ k?B, true, false, /);
     expect(await run(['endpoint', 'health'])).toMatchObject({
-      status: 0,
-      err: expect.stringContaining('is healthy') as string,
+      exitCode: 0,
+      stderr: expect.stringContaining('is healthy') as string,
     });
     expect(await etcdctl('alarm', 'list')).toBe('');
     const leader = cluster.node(await leaderOf(cluster)).id;
@@ -153,8 +141,7 @@ needs('etcd-client', isInstalled)('etcdctl', () => {
   });
 
   test('when the leader is killed, no put fails, a watch misses nothing, and a lease is kept alive', async () => {
-    const { cluster } = shared();
-    const watcher = start(['watch', '--prefix', 'w/']);
+    const watcher = run(['watch', '--prefix', 'w/']);
     let events = '';
     watcher.stdout.on('data', (data: Buffer) => (events += data.toString()));
     await until('the watch has begun', async () => {
@@ -166,15 +153,15 @@ needs('etcd-client', isInstalled)('etcdctl', () => {
     let isOver = false;
     const writer = async (name: number): Promise<void> => {
       for (let count = 1; !isOver; count += 1) {
-        const { status, err } = await run(['put', `w/${name}`, String(count)]);
-        if (status !== 0) failures.push(err);
+        const { exitCode, stderr } = await run(['put', `w/${name}`, String(count)]);
+        if (exitCode !== 0) failures.push(stderr);
         puts += 1;
       }
     };
     const writers = [1, 2, 3, 4].map(writer);
     const lease = / (\w+) /.exec(await etcdctl('lease', 'grant', '3'))?.[1] ?? '';
     await etcdctl('put', 'kept', 'x', '--lease', lease);
-    const keeper = start(['lease', 'keep-alive', lease]);
+    const keeper = run(['lease', 'keep-alive', lease]);
     let kept = 0;
     keeper.stdout.on('data', () => (kept += 1));
     const morePuts = (): Promise<void> => {
@@ -185,27 +172,23 @@ needs('etcd-client', isInstalled)('etcdctl', () => {
     const killed = await leaderOf(cluster);
     await cluster.kill(killed);
     await morePuts();
+    isOver = true;
+    await Promise.all(writers);
+    expect(failures).toEqual([]);
     // Each one comes a second after the last, so the lease would have ended without them.
     const goal = kept + 5;
     await until('the lease is kept alive', () => kept >= goal, 60_000);
     expect(await etcdctl('get', 'kept')).toBe('kept\nx\n');
-    keeper.kill();
-    isOver = true;
-    await Promise.all(writers);
-    expect(failures).toEqual([]);
     const seenOf = (name: number): number[] =>
       [...events.matchAll(new RegExp(`^PUT\\nw/${name}\\n(\\d+)$`, 'gm'))].map((found) =>
         Number(found[1]),
       );
     await until('all events are there', () => [1, 2, 3, 4].flatMap(seenOf).length >= puts);
-    watcher.kill();
     for (const name of [1, 2, 3, 4]) {
       const seen = seenOf(name);
       expect(seen).toEqual(seen.map((_, at) => at + 1));
     }
     expect([1, 2, 3, 4].flatMap(seenOf)).toHaveLength(puts);
     expect(await leaderOf(cluster)).not.toBe(killed);
-    await cluster.start(killed);
-    await cluster.waitUntilReady();
   });
 });

@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { format } from 'node:util';
 import { compileFunction } from 'node:vm';
-import ts from 'typescript';
+import { transform } from 'esbuild';
 import * as library from '../../../services/client/package/index.js';
-import { sharedCluster, withCluster } from '../temporary.js';
+import { emptyCluster, ownCluster } from '../fixture.js';
 
 const page = readFileSync(new URL('../../../docs/clients.md', import.meta.url), 'utf8');
 const examples = page.split(/^## /m).flatMap((section) => {
@@ -17,15 +17,15 @@ const isAboutTls = ([title]: readonly string[]): boolean => title === 'TLS and l
 
 /** Returns the lines that the example prints. `given`: variables that it may use. */
 async function run(code: string, given: object): Promise<readonly string[]> {
-  const compilerOptions = { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ESNext };
   const body = code.replace(/^import (\{.*\}) from 'relevo';$/m, 'const $1 = library;');
-  const { outputText } = ts.transpileModule(`async function example() {\n${body}\n}`, {
-    compilerOptions,
+  const built = await transform(`async function example() {\n${body}\n}`, {
+    loader: 'ts',
+    target: 'es2022',
   });
   const printed: string[] = [];
   const log = (...values: unknown[]): number => printed.push(format(...values));
   const scope = { library, console: { log, error: log }, ...given };
-  const start = compileFunction(`${outputText}\nreturn example();`, Object.keys(scope));
+  const start = compileFunction(`${built.code}\nreturn example();`, Object.keys(scope));
   await (start as (...values: unknown[]) => Promise<void>)(...Object.values(scope));
   return printed;
 }
@@ -33,22 +33,19 @@ async function run(code: string, given: object): Promise<readonly string[]> {
 const promised = (code: string): readonly string[] =>
   [...code.matchAll(/\/\/ prints: (.*)/g)].map(([, text = '']) => text);
 
-describe('the examples', () => {
-  const shared = sharedCluster({ nodes: 1 });
-
+describe('the examples of the library', () => {
   test('are found', () => {
     expect([examples.length > 6, examples.filter(isAboutTls).length]).toEqual([true, 1]);
   });
 
   test.each(examples.filter((each) => !isAboutTls(each)))('%s', async (_, code) => {
-    const { cluster, connect } = shared();
+    const { cluster, connect } = await emptyCluster({ nodes: 1 });
     const local = code.replace('127.0.0.1:2379', cluster.endpoints.join());
     expect(await run(local, { relevo: await connect() })).toEqual(promised(code));
   });
-});
 
-test('the example with TLS and a login', () =>
-  withCluster({ nodes: 1, tls: true }, async ({ cluster, connect }) => {
+  test('TLS and logins', async () => {
+    const { cluster, connect } = await ownCluster({ nodes: 1, tls: true });
     const { auth } = await connect();
     await auth.addRole('app');
     await auth.permit('app', 'read-write', { prefix: 'app/' });
@@ -64,4 +61,5 @@ test('the example with TLS and a login', () =>
     await run(code, { process: { env: { APP_PASSWORD: 'a password' } } });
     const root = await connect(undefined, { user: { name: 'root', password: 'secret' } });
     expect((await root.get('app/started'))?.text).toBe('yes');
-  }));
+  });
+});

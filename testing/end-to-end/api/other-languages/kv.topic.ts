@@ -1,7 +1,8 @@
 /** R6: the API, called by clients in other languages that know only the .proto files. */
-import { withCluster } from '../temporary.js';
-import { goClient, pythonClient, type Answer, type ForeignCall } from './foreign-client.js';
-import { needs } from '../../jest/needs.js';
+import { join } from 'node:path';
+import { emptyCluster } from '../../fixture.js';
+import { buf, goClient, pythonClient, type Answer, type ForeignCall } from './foreign-client.js';
+import { needs } from '../../../jest/needs.js';
 
 const bytes = (text: string): string => Buffer.from(text).toString('base64');
 const CLIENTS = [
@@ -46,41 +47,41 @@ function callsOf(session: string): Record<string, ForeignCall> {
 
 for (const { language, client } of CLIENTS) {
   needs(client.missing ?? '', client.missing === null)('keys over gRPC', () => {
-    test(
-      `R6 R57 a client in ${language}`,
-      async () => {
-        await withCluster({}, async ({ cluster }) => {
-          const [address = ''] = cluster.endpoints;
-          const open = { method: 'relevo.v1.Extensions/OpenSession', request: {} };
-          const [opened] = await client.call(address, [open]);
-          const calls = callsOf(opened?.response?.['session'] as string);
-          const names = Object.keys(calls);
-          const answers = await client.call(address, Object.values(calls));
-          expect(answers.length).toBe(names.length);
-          check(Object.fromEntries(names.map((name, position) => [name, answers[position] ?? {}])));
-        });
-      },
-      // The client in Go starts a large program for each call.
-      300_000,
-    );
+    test(`R6 R57 a client in ${language}`, async () => {
+      const { endpoint, connect, directory } = await emptyCluster({ nodes: 1 });
+      const { revision } = await (await connect()).range({ all: true });
+      const descriptors = join(directory, 'relevo.binpb');
+      await buf(['build', '--as-file-descriptor-set', '-o', descriptors]);
+      const open = { method: 'relevo.v1.Extensions/OpenSession', request: {} };
+      const [opened] = await client.call(endpoint, descriptors, [open]);
+      const calls = callsOf(opened?.response?.['session'] as string);
+      const names = Object.keys(calls);
+      const answers = await client.call(endpoint, descriptors, Object.values(calls));
+      expect(answers.length).toBe(names.length);
+      check(
+        Object.fromEntries(names.map((name, position) => [name, answers[position] ?? {}])),
+        revision,
+      );
+    });
   });
 }
 
 type Answers = Readonly<Record<string, Answer>>;
 
-function check(answers: Answers): void {
-  checkWrites(answers);
+/** `before`: the revision before the first call. */
+function check(answers: Answers, before: number): void {
+  checkWrites(answers, before);
   checkReads(answers);
   checkErrors(answers);
   // The service still works after the previous errors.
   expect(answers['after']?.response).toMatchObject({ kvs: [{ value: bytes('yes') }] });
 }
 
-function checkWrites({ put, putAgain, repeated, txn, remove }: Answers): void {
-  expect(put?.response).toMatchObject({ header: { revision: '2' } });
+function checkWrites({ put, putAgain, repeated, txn, remove }: Answers, before: number): void {
+  expect(put?.response).toMatchObject({ header: { revision: String(before + 1) } });
   for (const answer of [putAgain, repeated]) {
     expect(answer?.response).toMatchObject({
-      header: { revision: '5' },
+      header: { revision: String(before + 4) },
       prevKv: { value: bytes('значение'), version: '1' },
     });
   }

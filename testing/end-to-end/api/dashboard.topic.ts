@@ -1,0 +1,239 @@
+/** The proxy's side of the dashboard on a real cluster: what it shows, what it does, and which requests it refuses. */
+import { ControlSocket, type Cluster } from '../../../tools/cluster/index.js';
+import { request } from 'node:http';
+import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1/status.js';
+import { afterTest, leaderOf, ownCluster, sharedCluster, until } from '../fixture.js';
+
+interface LiveEvent {
+  readonly status: ClusterStatus;
+  readonly feed: readonly FeedLine[];
+  readonly from: number;
+}
+
+interface Answer {
+  readonly status: number;
+  readonly text: string;
+  readonly headers: Readonly<Record<string, unknown>>;
+}
+
+/** fetch() does not allow setting Host and Origin. */
+function ask(
+  cluster: Cluster,
+  path: string,
+  headers: Readonly<Record<string, string>> = {},
+  body?: string,
+): Promise<Answer> {
+  const port = cluster.proxies[0]?.httpPort ?? 0;
+  const method = body === undefined ? 'GET' : 'POST';
+  return new Promise((resolve, reject) => {
+    const asked = request({ host: '127.0.0.1', port, path, method, headers }, (response) => {
+      let text = '';
+      response.setEncoding('utf8');
+      response.on('data', (piece: string) => (text += piece));
+      response.on('end', () => {
+        resolve({ status: response.statusCode ?? 0, text, headers: response.headers });
+      });
+    });
+    asked.on('error', reject);
+    asked.end(body);
+  });
+}
+
+async function state(cluster: Cluster): Promise<LiveEvent> {
+  return JSON.parse((await ask(cluster, '/api/state')).text) as LiveEvent;
+}
+
+/** Reads the given number of events from a stream. */
+function events(
+  cluster: Cluster,
+  count: number,
+  lastId = '',
+): Promise<readonly (readonly [id: string, event: LiveEvent])[]> {
+  const port = cluster.proxies[0]?.httpPort ?? 0;
+  const headers = lastId === '' ? {} : { 'last-event-id': lastId };
+  return new Promise((resolve, reject) => {
+    const asked = request({ host: '127.0.0.1', port, path: '/api/events', headers }, (response) => {
+      let text = '';
+      response.setEncoding('utf8');
+      response.on('data', (piece: string) => {
+        text += piece;
+        const found = [...text.matchAll(/^id: (.*)\ndata: (.*)\n\n/gm)];
+        if (found.length < count) return;
+        asked.destroy();
+        resolve(found.map(([, id = '', data = '']) => [id, JSON.parse(data) as LiveEvent]));
+      });
+    });
+    asked.on('error', reject);
+    asked.end();
+  });
+}
+
+const JSON_TYPE = { 'content-type': 'application/json' };
+
+describe('a dashboard that may act', () => {
+  test('R58 R59 R60 R62 R63 sees every node, acts on keys, links, timers, disks and processes, and gets the reasons', async () => {
+    const control = new ControlSocket();
+    afterTest(() => control.close());
+    const { cluster } = await ownCluster({ control });
+    await control.serve(cluster);
+    const [first, second] = cluster.nodes;
+    if (first === undefined || second === undefined) throw new Error('there are two nodes');
+    const act = async (what: unknown, named: Readonly<Record<string, string>> = {}) => {
+      const headers = { ...JSON_TYPE, authorization: `Bearer ${control.token}`, ...named };
+      const { text } = await ask(cluster, '/api/action', headers, JSON.stringify(what));
+      return JSON.parse(text) as {
+        readonly ok: boolean;
+        readonly reason?: string;
+        readonly value?: string;
+      };
+    };
+    await until('all nodes are seen, and one leads', async () => {
+      const { members } = (await state(cluster)).status;
+      return (
+        members.every(({ status, state: is }) => is === 'up' && status !== undefined) &&
+        members.filter(({ status }) => status?.role === 'leader').length === 1 &&
+        members.every(({ status }) => status?.leader !== 0)
+      );
+    });
+    const { members } = (await state(cluster)).status;
+    expect(members.map(({ name }) => name)).toEqual(cluster.nodes.map(({ name }) => name));
+    const follower = members.find(({ status }) => status?.role === 'follower')?.status;
+    expect(follower?.timers.map(({ name }) => name)).toContain('election');
+    const leading = members.find(({ status }) => status?.role === 'leader')?.status;
+    const votes = members.filter(
+      ({ status }) => status?.term === leading?.term && status?.votedFor === leading?.leader,
+    );
+    expect(votes.length).toBeGreaterThanOrEqual(2);
+
+    expect(await act({ type: 'set', key: 'x', value: '1' })).toMatchObject({ ok: true });
+    expect(await act({ type: 'get', key: 'x', via: second.id })).toMatchObject({
+      ok: true,
+      value: '1',
+    });
+    await until('what was committed was timed, by the leader', async () => {
+      const timed = (await state(cluster)).status.members.filter(
+        ({ counters }) => (counters?.commits ?? 0) > 0 && (counters?.commitMs ?? 0) > 0,
+      );
+      return timed.some(({ status }) => status?.role === 'leader');
+    });
+    const keys = JSON.parse((await ask(cluster, '/api/keys?prefix=x')).text) as unknown;
+    expect(keys).toMatchObject({ count: 1, pairs: [{ key: btoa('x') }] });
+
+    // Repeat the request, as a browser does if its connection ended before the answer.
+    const again = { 'idempotency-key': 'one' };
+    const once = await act({ type: 'set', key: 'y', value: '1' }, again);
+    expect(await act({ type: 'set', key: 'y', value: '1' }, again)).toEqual(once);
+    const written = await fetch(
+      `http://127.0.0.1:${cluster.proxies[0]?.httpPort}/api/v3/kv/range`,
+      {
+        method: 'POST',
+        body: JSON.stringify({ key: btoa('y') }),
+      },
+    );
+    expect(await written.json()).toMatchObject({ kvs: [{ version: '1' }] });
+
+    expect(await act({ type: 'cut', from: first.id, to: second.id })).toEqual({ ok: true });
+    await until('the cut is seen, in that direction alone', async () => {
+      const { links } = (await state(cluster)).status;
+      const cut = links.filter((link) => link.cut);
+      return cut.length === 1 && cut[0]?.from === first.id && cut[0].to === second.id;
+    });
+    expect(await act({ type: 'heal' })).toEqual({ ok: true });
+    await until(
+      'nothing is broken any more',
+      async () => !(await state(cluster)).status.links.some((link) => link.cut),
+    );
+
+    const leader = await cluster.leader();
+    const patient = cluster.nodes.find(({ name }) => name !== leader);
+    if (patient === undefined) throw new Error('somebody follows');
+    expect(await act({ type: 'expire', node: patient.id })).toEqual({ ok: true });
+    await until('it says what it did, and why', async () => {
+      const { feed } = await state(cluster);
+      return feed.some(({ node, text }) => node === patient.id && text.includes('pre-votes'));
+    });
+
+    expect(await act({ type: 'kill', node: patient.id })).toEqual({ ok: true });
+    await until('it is seen down', async () => {
+      const down = (await state(cluster)).status.members.filter(({ state: is }) => is === 'down');
+      return down.length === 1 && down[0]?.node === patient.id;
+    });
+    const files = `/api/files/${patient.id}`;
+    const { text } = await ask(cluster, files);
+    const listed = (JSON.parse(text) as { files: { path: string }[] }).files;
+    expect(listed.map(({ path }) => path)).toContain('vote.json');
+    const identity = JSON.parse((await ask(cluster, `${files}/identity.json`)).text) as unknown;
+    expect(identity).toMatchObject({ text: expect.stringContaining(patient.name) as unknown });
+    expect(await ask(cluster, `${files}/..%2F..%2Fx.json`)).toMatchObject({ status: 502 });
+    expect(await act({ type: 'start', node: patient.id })).toEqual({ ok: true });
+    expect(await act({ type: 'start', node: patient.id })).toMatchObject({
+      ok: false,
+      reason: expect.stringContaining('is already running') as unknown,
+    });
+    expect(await act({ type: 'disk', node: patient.id, how: 'melts' }).catch(() => 'refused')).toBe(
+      'refused',
+    );
+  });
+});
+
+describe('a dashboard of a deployment', () => {
+  test('R62 shows the cluster, resumes a broken stream, does not act, and shows nothing to strangers', async () => {
+    const { cluster } = await sharedCluster();
+    const first = await events(cluster, 3);
+    const [lastId = '', newest] = first.at(-1) ?? [];
+    expect(newest?.status.members).toHaveLength(3);
+    const [next] = await events(cluster, 1, lastId);
+    // It resumes at the first line that the first stream had not sent.
+    expect(next?.[1].from).toBeGreaterThanOrEqual(Number(lastId.split('.')[1]));
+    const [anew] = await events(cluster, 1, 'other.5');
+    expect(anew?.[1].from).toBe(0);
+
+    const refused = async (headers: Readonly<Record<string, string>>, path = '/api/state') =>
+      (await ask(cluster, path, headers)).status;
+    expect(await refused({ host: 'evil.example' })).toBe(421);
+    expect(await refused({ origin: 'http://evil.example' })).toBe(403);
+    expect(await refused({ 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'cors' })).toBe(403);
+    const write = '{"type":"set","key":"x","value":"1"}';
+    const { status, text } = await ask(cluster, '/api/action', JSON_TYPE, write);
+    expect(status).toBe(403);
+    expect(text).toContain('CONTROL=true');
+
+    const page = await ask(cluster, '/');
+    expect(page.headers['content-security-policy']).toContain("default-src 'none'");
+    expect(await refused({}, '/api/files/6787/../../etc/passwd')).toBe(404);
+    const node = cluster.nodes[0]?.id ?? 0;
+    const outside = await ask(cluster, `/api/files/${String(node)}/log/..%2f..%2fidentity.json`);
+    expect(outside.status).toBe(502);
+    const vote = await ask(cluster, `/api/files/${String(node)}/vote.json`);
+    expect(JSON.parse(vote.text)).toMatchObject({
+      text: expect.stringContaining('"vote"') as unknown,
+    });
+  });
+
+  test('a leader that was killed and restarted is not shown with the state of its dead process', async () => {
+    const { cluster } = await sharedCluster();
+    const leader = await leaderOf(cluster);
+    const shownIncarnation = async (): Promise<string | undefined> => {
+      const member = (await state(cluster)).status.members.find(({ name }) => name === leader);
+      return member?.state === 'up' ? member.status?.incarnation : undefined;
+    };
+    let killed: string | undefined;
+    await until(
+      'the leader is shown',
+      async () => (killed = await shownIncarnation()) !== undefined,
+    );
+
+    await cluster.kill(leader);
+    await until('the proxy knows another leader', async () => {
+      const { members } = (await state(cluster)).status;
+      return members.some(
+        ({ status }) => status?.role === 'leader' && status.incarnation !== killed,
+      );
+    });
+    expect(await shownIncarnation()).toBeUndefined();
+
+    await cluster.start(leader);
+    await until('it is shown again', async () => (await shownIncarnation()) !== undefined);
+    expect(await shownIncarnation()).not.toBe(killed);
+  });
+});

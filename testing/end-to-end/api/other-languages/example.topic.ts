@@ -1,0 +1,37 @@
+/** The Python program in docs/clients.md, as it is printed there, while a proxy and the leader are killed. */
+import { spawnSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { REPOSITORY } from '../../../fault-injection/repository.js';
+import { afterTest, emptyCluster, leaderOf, until } from '../../fixture.js';
+import { needs } from '../../../jest/needs.js';
+
+/** Debian's packages are installed for this interpreter. */
+const PYTHON = '/usr/bin/python3';
+const hasGrpcTools = spawnSync(PYTHON, ['-c', 'import grpc_tools']).status === 0;
+
+needs('python3-grpc-tools', hasGrpcTools)('in Python', () => {
+  test('each write of the example happens once, whichever process dies', async () => {
+    const { cluster, connect, directory } = await emptyCluster({ proxies: 2, timers: 'shipped' });
+    const text = readFileSync(join(REPOSITORY, 'docs/clients.md'), 'utf8');
+    const program = /```python\n([^]*?)```/.exec(text)?.[1] ?? '';
+    const compile = /^# {3}python3 (-m grpc_tools.*)$/m.exec(program)?.[1] ?? 'no such line';
+    await execa(PYTHON, compile.replaceAll('=.', `=${directory}`).split(' '), { cwd: REPOSITORY });
+    writeFileSync(join(directory, 'counter.py'), program);
+    const counter = execa(PYTHON, ['counter.py', ...cluster.endpoints], {
+      cwd: directory,
+      reject: false,
+    });
+    afterTest(() => counter.kill());
+    const relevo = await connect();
+    const atLeast = (count: number) => async (): Promise<boolean> =>
+      ((await relevo.get('counter'))?.version ?? 0) >= count;
+    await until('the counter runs', atLeast(50));
+    const [proxy] = cluster.proxies;
+    await proxy?.process.kill();
+    await until('it runs on', atLeast(150));
+    await cluster.kill(await leaderOf(cluster));
+    expect(await counter).toMatchObject({ exitCode: 0, stdout: '500', stderr: '' });
+  });
+});

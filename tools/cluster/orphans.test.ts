@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { until } from './until.js';
 
 const ESBUILD = pathToFileURL(join(process.cwd(), 'node_modules/esbuild/lib/main.js')).href;
 
@@ -47,10 +48,6 @@ setInterval(() => {}, 1e6);
 `;
 
 /** Jest's time limit ends the wait if the condition never holds. */
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 5));
-}
-
 test('children end when their parent is killed with SIGKILL, a frozen one too', async () => {
   writeFileSync(join(folder, 'child.mjs'), CHILD);
   writeFileSync(join(folder, 'parent.mjs'), parent());
@@ -59,7 +56,10 @@ test('children end when their parent is killed with SIGKILL, a frozen one too', 
   running.stderr.on('data', (data: Buffer) => {
     writeFileSync(log, data);
   });
-  await until(() => existsSync(join(folder, 'ready')) || running.exitCode !== null);
+  await until(
+    'the parent is ready',
+    () => existsSync(join(folder, 'ready')) || running.exitCode !== null,
+  );
   expect(existsSync(log) ? readFileSync(log, 'utf8') : '').toBe('');
   const ended = (): boolean[] =>
     ['runs', 'frozen'].map((name) => existsSync(join(folder, `${name}.ended`)));
@@ -67,6 +67,6 @@ test('children end when their parent is killed with SIGKILL, a frozen one too', 
 
   running.kill('SIGKILL');
 
-  await until(() => ended().every(Boolean));
+  await until('the children have ended', () => ended().every(Boolean));
   expect(ended()).toEqual([true, true]);
 });

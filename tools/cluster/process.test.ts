@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { tailOfLog } from './log-reader.js';
 import { ClusterProcess } from './process.js';
+import { until } from './until.js';
 
 const POSIX = process.platform !== 'win32';
 
@@ -38,14 +39,10 @@ async function run(source: string): Promise<void> {
 }
 
 async function logShows(text: string): Promise<void> {
-  await until(() => readFileSync(logFile(), 'utf8').includes(text));
+  await until(`the log has ${text}`, () => readFileSync(logFile(), 'utf8').includes(text));
 }
 
 /** Jest's time limit ends the wait if the condition never holds. */
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 5));
-}
-
 /** The state `T` means stopped. */
 function stateOf(pid: number | null): string {
   if (process.platform !== 'linux') {
@@ -90,7 +87,7 @@ describe('a process of the cluster', () => {
     });
     writeFileSync(join(folder, 'go'), '');
 
-    await until(() => child.state === 'stopped');
+    await until('it has ended', () => child.state === 'stopped');
 
     expect(child.died).toBe(true);
     expect(child.exit).toMatchObject({ code: 3 });
@@ -116,11 +113,11 @@ describe('a process of the cluster', () => {
       return;
     }
     child.pause();
-    await until(() => stateOf(child.pid) === 'T');
+    await until('it is frozen', () => stateOf(child.pid) === 'T');
     expect(child.state).toBe('paused');
 
     child.resume();
-    await until(() => stateOf(child.pid) !== 'T');
+    await until('it runs again', () => stateOf(child.pid) !== 'T');
     expect(child.state).toBe('running');
 
     child.pause();

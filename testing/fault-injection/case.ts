@@ -39,6 +39,8 @@ export interface Case<Fault extends string = string, Check extends string = stri
   /** The load runs for this many seconds before the faults begin. */
   readonly warmUp: number;
 
+  /** These occur in turn before the random faults. */
+  readonly firstFaults: readonly Fault[];
   readonly faults: readonly Fault[];
   /** 0: the faults occur one after the other, `runs` times. Otherwise this many occur at once, at random, for `seconds`. */
   readonly lanes: number;

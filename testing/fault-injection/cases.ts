@@ -57,6 +57,7 @@ const DEFAULTS: Omit<Row, 'about' | 'faults'> = {
   warmUp: 0,
   lanes: 0,
   needsEveryFault: false,
+  firstFaults: [],
   lastFaults: [],
   runs: 1,
   seconds: 60,
@@ -102,6 +103,34 @@ const OVER_ETCD: Omit<Row, 'about'> = {
 };
 
 export const CASES = {
+  'each-fault': {
+    ...NEMESIS,
+    about: 'for CI: single hosts fail, and no call does; then each random fault occurs once',
+    nodes: 3,
+    settings: { SNAPSHOT_ENTRIES: '1000', QUIET_SNAPSHOT: '2s' },
+    clients: ['relevo', 'etcd-api'],
+    mix: { ...WRITERS, connections: 1, slots: { once: 8, counter: 6, register: 8, pair: 3 } },
+    rate: 150,
+    firstFaults: [
+      'kill-leader',
+      'stop-leader',
+      'kill-proxy',
+      'freeze-leader',
+      'hang-leader-disk',
+      'vanish-leader',
+    ],
+    needsEveryFault: true,
+    seconds: 1,
+    checks: [...NEMESIS.checks, 'first-faults-unnoticed'],
+  },
+  'each-fault-over-etcd': {
+    ...OVER_ETCD,
+    about: 'for CI: each fault of etcd or a proxy occurs once, and no call fails',
+    rate: 150,
+    faults: ['kill-leader', 'kill-proxy', 'freeze-leader', 'vanish-leader', 'reset-etcd'],
+    seconds: 5,
+    checks: [...OVER_ETCD.checks, 'etcd-history'],
+  },
   series: {
     ...DEFAULTS,
     about: 'one fault after the other: no call fails, and writes pause only briefly',
@@ -243,14 +272,6 @@ export const CASES = {
     faults: ['reset-etcd'],
     seconds: 120,
     checks: [...CORRECT, 'etcd-history', 'no-failed-call'],
-  },
-  'etcd-alone': {
-    ...OVER_ETCD,
-    about: 'for comparison with over-etcd: the report counts the calls that fail without proxies',
-    system: 'etcd',
-    proxies: [],
-    faults: ['kill-leader', 'freeze-leader', 'isolate-leader'],
-    checks: CORRECT,
   },
   calibration: {
     ...NEMESIS,

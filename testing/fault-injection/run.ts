@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Random } from '../../simulator/cluster/random.js';
 import type { Row } from './cases.js';
 import { violationsOf, type Evidence } from './checks/index.js';
-import { FAULTS, needsOf } from './faults/index.js';
+import { faultsOf, needsOf } from './faults/index.js';
 import { injectFaults } from './faults/schedule.js';
 import { Hardware } from './hosts/hardware.js';
 import { Load } from './load/load.js';
@@ -65,8 +65,7 @@ async function exercise(row: Row, system: System): Promise<Evidence> {
   const random = new Random(row.seed);
   const load = new Load(row, system, random);
   const problems: string[] = [];
-  for (const fault of new Set([...row.faults, ...row.lastFaults]))
-    await FAULTS[fault].prepare?.(system, row);
+  for (const fault of faultsOf(row)) await fault.prepare?.(system, row);
   const startMs = monotonicMs();
   await load.start();
   await pause(row.warmUp * 1_000);

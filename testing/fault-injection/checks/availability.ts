@@ -41,6 +41,13 @@ export function failedCalls(evidence: Run & Pick<Evidence, 'calls'>): string[] {
     );
 }
 
+/** No call fails during the `firstFaults`. Later ones may fail, because a random fault can hit a majority or the client's network. */
+export function failedFirstCalls(evidence: Run & Pick<Evidence, 'calls'>): string[] {
+  const { row, events, calls } = evidence;
+  const endMs = events[row.firstFaults.length - 1]?.toMs ?? Infinity;
+  return failedCalls({ ...evidence, calls: calls.filter(({ invokedAt }) => invokedAt <= endMs) });
+}
+
 /**
  * No call fails, except for writes at the quota. That refusal is the right answer only for a while: each client must have
  * an acknowledged write at least once in `FULL_MS_MAX`.

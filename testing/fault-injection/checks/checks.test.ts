@@ -111,6 +111,15 @@ test('a call may lose its connection to a killed proxy', async () => {
 });
 
 test.each([
+  ['during the first faults is found', 600, 1],
+  ['after them is excused', 1_500, 0],
+])('a failed call %s', async (_, atMs, found) => {
+  const row = { ...CASES['each-fault'], firstFaults: ['kill-proxy'] };
+  const changes = { row, ...failed('UNAVAILABLE', atMs) };
+  expect(await check('first-faults-unnoticed', changes)).toHaveLength(found);
+});
+
+test.each([
   ['to that proxy is excused', '10.77.0.31:2379', 600, 0],
   ['to the other proxy is not excused', '10.77.0.32:2379', 600, 1],
   ['after the return of the proxy is not excused', '10.77.0.31:2379', 1_500, 1],

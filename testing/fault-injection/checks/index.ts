@@ -5,6 +5,7 @@ import { sessionOrderViolation } from '../../../simulator/cluster/oracle/session
 import {
   everyClientWrote,
   failedCalls,
+  failedFirstCalls,
   followersRead,
   leaderChanges,
   longPauses,
@@ -38,6 +39,7 @@ export const CHECKS = {
   'committed-log': compareWithCommittedLog,
   'etcd-history': compareWithEtcdHistory,
   'no-failed-call': failedCalls,
+  'first-faults-unnoticed': failedFirstCalls,
   'always-served': unservedCalls,
   /** Each process ran in its control group, and the kernel killed none, also no command of the operator. */
   'within-limits': ({ system }) =>

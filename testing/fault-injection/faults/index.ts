@@ -67,7 +67,12 @@ const ALL = {
 export type FaultName = keyof typeof ALL;
 export const FAULTS: Readonly<Record<FaultName, Fault>> = ALL;
 
-export function needsOf({ needs, faults, clients }: Case<FaultName>): ReadonlySet<Need> {
-  const all = new Set([...needs, ...faults.flatMap((name) => FAULTS[name].needs ?? [])]);
-  return clients.includes('etcd-go') ? all.add('go') : all;
+/** Each fault of the case, once. */
+export function faultsOf({ firstFaults, faults, lastFaults }: Case<FaultName>): readonly Fault[] {
+  return [...new Set([...firstFaults, ...faults, ...lastFaults])].map((name) => FAULTS[name]);
+}
+
+export function needsOf(row: Case<FaultName>): ReadonlySet<Need> {
+  const all = new Set([...row.needs, ...faultsOf(row).flatMap(({ needs = [] }) => needs)]);
+  return row.clients.includes('etcd-go') ? all.add('go') : all;
 }

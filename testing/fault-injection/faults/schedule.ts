@@ -28,7 +28,7 @@ const RATE_SHARE_MIN = 2 / 3;
 /** Resolves when all faults have occurred and are healed. */
 export async function injectFaults(
   run: Run,
-  { faults, lastFaults }: Case<FaultName>,
+  { firstFaults, faults, lastFaults }: Case<FaultName>,
   random: Random,
 ): Promise<FaultEvent[]> {
   const { row, system } = run;
@@ -37,10 +37,13 @@ export async function injectFaults(
   const shapes = new Deck(shapesFor(system.hosts), random.fork());
   const newWorld = (): World => ({ ...run, random: random.fork(), budget, shapes });
   if (row.lanes === 0) return inTurn(newWorld(), faults);
+  const first = firstFaults.length === 0 ? [] : await inTurn(newWorld(), firstFaults);
+  // No call from the time of these faults may still be in flight when the random ones begin.
+  if (first.length > 0) await run.load.untilEveryCallerContinues();
   const endMs = monotonicMs() + row.seconds * 1_000;
   const missing = new Set(row.needsEveryFault ? faults : []);
   const lanes = Array.from({ length: row.lanes }, () => atRandom(newWorld(), deck, missing, endMs));
-  const events = (await Promise.all(lanes)).flat();
+  const events = [...first, ...(await Promise.all(lanes)).flat()];
   return lastFaults.length === 0 ? events : [...events, ...(await inTurn(newWorld(), lastFaults))];
 }
 
@@ -70,7 +73,10 @@ async function warmUp({ row, load, problems }: World, kind: FaultName): Promise<
   problems.push(`before ${kind}, fewer than ${Math.round(rateMin)} calls per second succeeded`);
 }
 
-/** The faults come from a shuffled deck, so each occurs once before any occurs twice. Those in `missing` also occur after `endMs`. */
+/**
+ * The faults come from a shuffled deck, so each occurs once before any occurs twice. Those in `missing` also occur after `endMs`, and last
+ * their full time.
+ */
 async function atRandom(
   world: World,
   deck: Deck<FaultName>,
@@ -85,7 +91,7 @@ async function atRandom(
     if (kind === undefined) return events;
     const wasMissing = missing.delete(kind);
     budget.storm = random.chance(STORM_CHANCE);
-    const event = await inject(world, kind, endMs);
+    const event = await inject(world, kind, wasMissing ? Infinity : endMs);
     if (event === null && wasMissing) missing.add(kind);
     if (event === null) deck.putBack(kind);
     else events.push(event);

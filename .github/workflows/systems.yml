@@ -1,4 +1,4 @@
-# The README's two commands on each system. This workflow has not run yet: see docs/status.md#systems.
+# The README's two commands on each system, and the checks of the sources. This workflow has not run yet: see docs/status.md#systems.
 name: systems
 on: [push, pull_request, workflow_dispatch]
 permissions:
@@ -28,3 +28,15 @@ jobs:
       - run: npm start -- --smoke
       - run: npm test
         if: ${{ !cancelled() }}
+  verify:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npm ci --ignore-scripts
+      - run: npm run verify

@@ -81,7 +81,7 @@ console.log(
 async function findObstacle(): Promise<string | null> {
   const works = (line: string): boolean => spawnSync(line, { shell: true }).status === 0;
   if (!works('docker info'))
-    return 'no Docker engine answers. Start Docker, or try a private engine: npm run proof -- --long containers arm';
+    return 'no Docker engine answers. Start Docker, or try a private engine: npm run proof -- --only containers arm';
   if (!works('docker compose version') || !works('docker buildx version'))
     return 'Docker needs its plugins compose and buildx';
   for (const port of [2379, 8080])

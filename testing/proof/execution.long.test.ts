@@ -2,28 +2,16 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { until } from '../end-to-end/temporary.js';
-import { execute, type Conditions } from './execution.js';
-import type { Result, Stage } from './stage.js';
+import { execute, type Conditions, type Result } from './execution.js';
 import { summaryOf } from './summary.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'relevo-proof-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-function run(
-  name: string,
-  command: string,
-  own: Partial<Stage & Conditions> = {},
-): Promise<Result> {
-  const stage: Stage = { name, lane: 'paired', short: command, long: command, ...own };
+function run(name: string, command: string, own: Partial<Conditions> = {}): Promise<Result> {
   const { signal } = new AbortController();
-  return execute(stage, command, {
-    folder,
-    seed: 7,
-    limitMs: 60_000,
-    signal,
-    mustRun: false,
-    ...own,
-  });
+  const conditions = { folder, seed: 7, signal, mustRun: false, isBackground: false, ...own };
+  return execute({ name, command }, conditions);
 }
 
 function writesReport(passed: number, failed: number, unloaded: number, more = {}): string {
@@ -40,7 +28,7 @@ function writesReport(passed: number, failed: number, unloaded: number, more = {
 }
 
 const lastLineOf = (results: readonly Result[]): string | undefined =>
-  summaryOf(results, 2, 'again').split('\n').at(-1);
+  summaryOf(results, 'again').split('\n').at(-1);
 
 test('a stage gets the seed, and its output is kept', async () => {
   expect(await run('seed', 'echo "seed $SEED"; echo remark >&2')).toMatchObject({
@@ -55,14 +43,10 @@ test('the processor time includes that of child processes', async () => {
 });
 
 test('a stage without its tools says that it did not run, and counts as neither passed nor failed', async () => {
-  const results = [
-    await run('needs', 'exit 1', { needs: ['no-such-program'] }),
-    await run('says', 'echo "NOT RUN: no browser"; exit 77'),
-  ];
-  const summary = summaryOf(results, 2, 'again');
-  expect(summary).toMatch(/needs +NOT RUN: this machine has no no-such-program\n/);
+  const result = await run('says', 'echo "NOT RUN: no browser"; exit 77');
+  const summary = summaryOf([result], 'again');
   expect(summary).toMatch(/says +NOT RUN: no browser\n/);
-  expect(summary).toMatch(/NOT RUN on this machine: needs says\n0 passed, 0 failed$/);
+  expect(summary).toMatch(/NOT RUN on this machine: says\n0 passed, 0 failed$/);
 });
 
 test.each([
@@ -83,10 +67,10 @@ test('the summary counts tests and other stages, and repeats the end of what fai
     await run('good', 'true'),
     await run('bad', 'echo "a write is lost"; exit 3'),
   ];
-  const summary = summaryOf(results, 2, 'npm run proof -- --short');
+  const summary = summaryOf(results, 'npm run proof -- --ci');
   expect(summary).toContain('=== bad failed; its last lines:\na write is lost\n');
   expect(summary).toMatch(/ 12 {2}slow\.test\.ts\n/);
-  expect(summary).toMatch(/again: npm run proof -- --short tests bad\n11 passed, 4 failed$/);
+  expect(summary).toMatch(/again: npm run proof -- --ci --only tests bad\n11 passed, 4 failed$/);
 });
 
 test('the last 22 lines have the end of each failed stage', async () => {
@@ -94,7 +78,7 @@ test('the last 22 lines have the end of each failed stage', async () => {
     await run('first', 'seq 100; echo "a write is lost"; exit 1'),
     await run('second', 'seq 100; echo "a read is stale"; exit 1'),
   ];
-  expect(summaryOf(results, 2, 'again').split('\n').slice(-22)).toEqual(
+  expect(summaryOf(results, 'again').split('\n').slice(-22)).toEqual(
     expect.arrayContaining([
       '=== first failed; its last lines:',
       'a write is lost',
@@ -108,19 +92,16 @@ test('a stage that fails counts as a failure, even if all of its tests passed', 
   expect(lastLineOf([result])).toBe('10 passed, 1 failed');
 });
 
-test('a stage that takes too long fails', async () => {
-  expect(await run('hangs', 'sleep 600', { limitMs: 100 })).toMatchObject({
-    verdict: 'FAILED',
-    reason: 'not done after 0.1 s',
-  });
-});
-
 test('an interruption ends the processes of a stage, which can clean up first', async () => {
   const interruption = new AbortController();
   const cleans = `node -e 'process.on("SIGTERM", () => { console.log("cleaned"); process.exit(0); }); console.log("ready"); setInterval(() => {}, 1e6)'`;
   const result = run('interrupted', cleans, { signal: interruption.signal });
   const log = join(folder, 'interrupted.log');
   await until('it is ready', () => existsSync(log) && readFileSync(log, 'utf8') !== '');
-  interruption.abort();
-  expect(await result).toMatchObject({ verdict: 'FAILED', output: 'ready\ncleaned\n' });
+  interruption.abort('too late');
+  expect(await result).toMatchObject({
+    verdict: 'FAILED',
+    reason: 'too late',
+    output: 'ready\ncleaned\n',
+  });
 });

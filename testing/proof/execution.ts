@@ -3,17 +3,41 @@ import { spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import process from 'node:process';
-import type { Result, Stage } from './stage.js';
+import type { Stage } from './stages.js';
 
 export interface Conditions {
   /** An empty folder for the output and the report of each stage. */
   readonly folder: string;
   readonly seed: number;
-  readonly limitMs: number;
+  /** The stage gets a processor only when no other process wants it. */
+  readonly isBackground: boolean;
   /** For CI: a stage fails if it, or a part of it, did not run. */
   readonly mustRun: boolean;
-  /** Ends the stage early. */
+  /** Ends the stage early, and gives the reason. */
   readonly signal: AbortSignal;
+}
+
+export interface Counts {
+  readonly passed: number;
+  readonly failed: number;
+}
+
+export interface Result {
+  readonly name: string;
+  readonly verdict: 'ok' | 'FAILED' | 'NOT RUN';
+  /** Why it failed or did not run; otherwise empty. */
+  readonly reason: string;
+  /** Standard output and standard error together. */
+  readonly output: string;
+  /** From the start of the run to the start of the stage. */
+  readonly startSeconds: number;
+  readonly seconds: number;
+  /** Of all processes that the stage waited for. */
+  readonly processorSeconds: number;
+  /** Null: the stage wrote no report of Jest. */
+  readonly tests: Counts | null;
+  /** From the report of Jest. */
+  readonly testFiles: readonly { readonly path: string; readonly seconds: number }[];
 }
 
 const NOT_RUN = 77;
@@ -26,31 +50,31 @@ const YIELD =
   '{ renice 19 -p $$; chrt --idle -p 0 $$; echo 19 >/proc/self/autogroup; } >/dev/null 2>&1';
 
 /** Never rejects because of the command: the result says what happened. */
-export async function execute(stage: Stage, command: string, given: Conditions): Promise<Result> {
-  const file = (suffix: string): string => join(given.folder, `${stage.name}.${suffix}`);
+export async function execute({ name, command }: Stage, given: Conditions): Promise<Result> {
+  const file = (suffix: string): string => join(given.folder, `${name}.${suffix}`);
   const startSeconds = process.uptime();
   const log = openSync(file('log'), 'w');
-  const child = spawn('bash', ['-c', scriptOf(stage, command), stage.name, file('times')], {
+  // With a trap, bash waits for its command after SIGTERM. `$1` is the file for the processor time.
+  const traps = `trap 'exit 143' TERM; trap 'times >"$1"' EXIT`;
+  const script = [given.isBackground ? YIELD : '', traps, command].join('\n');
+  const child = spawn('bash', ['-c', script, name, file('times')], {
     env: { ...process.env, SEED: String(given.seed), REPORT: file('json') },
     stdio: ['ignore', log, log],
     detached: true,
   });
   closeSync(log);
   let reason = '';
-  const end = (why: string): void => {
-    reason = why;
+  const end = (): void => {
+    reason = String(given.signal.reason);
     signalGroup(child.pid, 'SIGTERM');
     setTimeout(() => signalGroup(child.pid, 'SIGKILL'), GRACE_MS).unref();
   };
-  const interrupt = (): void => end('interrupted');
-  const timer = setTimeout(end, given.limitMs, `not done after ${given.limitMs / 1_000} s`);
-  given.signal.addEventListener('abort', interrupt);
+  given.signal.addEventListener('abort', end);
   const status = await new Promise<number | string>((resolve) => {
     child.once('error', (error) => resolve(error.message));
     child.once('exit', (code, signal) => resolve(code ?? String(signal)));
   });
-  clearTimeout(timer);
-  given.signal.removeEventListener('abort', interrupt);
+  given.signal.removeEventListener('abort', end);
   const output = textOf(file('log'));
   const report = JSON.parse(textOf(file('json')) || 'null') as JestReport | null;
   if (status === NOT_RUN) reason = output.trim().split('\n').at(-1)?.trim() ?? '';
@@ -58,8 +82,7 @@ export async function execute(stage: Stage, command: string, given: Conditions):
   else if (given.mustRun) reason ||= PART_NOT_RUN.exec(output)?.[0] ?? gapIn(report);
   const isExcused = status === NOT_RUN && !given.mustRun;
   return {
-    stage,
-    command,
+    name,
     verdict: isExcused ? 'NOT RUN' : status === 0 && reason === '' ? 'ok' : 'FAILED',
     reason: reason.replace(/^NOT RUN: /, ''),
     output,
@@ -68,20 +91,6 @@ export async function execute(stage: Stage, command: string, given: Conditions):
     processorSeconds: processorSecondsOf(textOf(file('times'))),
     ...testsOf(report),
   };
-}
-
-/** With a trap, bash waits for its command after SIGTERM. `$1` is the file for the processor time. */
-function scriptOf({ lane, needs = [] }: Stage, command: string): string {
-  return [
-    ...needs.map(
-      (name) =>
-        `command -v ${name} >/dev/null || { echo 'NOT RUN: this machine has no ${name}'; exit ${NOT_RUN}; }`,
-    ),
-    lane === 'idle' ? YIELD : '',
-    `trap 'exit 143' TERM`,
-    `trap 'times >"$1"' EXIT`,
-    command,
-  ].join('\n');
 }
 
 function signalGroup(leader: number | undefined, signal: NodeJS.Signals): void {

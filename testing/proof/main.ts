@@ -11,11 +11,11 @@ if (program !== undefined) {
   process.argv.splice(1, 2, file);
   await import(pathToFileURL(file).href);
 } else if (first === undefined || first.startsWith('-')) {
-  await import('./all-stages.js');
+  await import('./run-stages.js');
 } else {
   console.error(
     `There is no test program "${first}". npm run proof -- --list shows the programs and the stages; ` +
-      'npm run proof -- --long NAME runs a stage.',
+      'npm run proof -- --only NAME runs a stage.',
   );
   process.exitCode = 2;
 }

@@ -1,4 +1,4 @@
-/** The test programs. `npm run proof -- NAME [OPTIONS]` runs one, and `stages.ts` gives each its options for CI. */
+/** The test programs. `npm run proof -- NAME [OPTIONS]` runs one, and `stages.ts` gives each its options. */
 
 export interface Program {
   readonly name: string;

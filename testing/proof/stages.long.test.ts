@@ -1,30 +1,44 @@
-import { execSync } from 'node:child_process';
 import { relative } from 'node:path';
+import { execa } from 'execa';
+import { CASES } from '../fault-injection/cases.js';
 import { repositoryFiles, ROOT, textOf } from '../repository/tree.js';
-import { STAGES } from './stages.js';
+import { PROGRAMS } from './programs.js';
+import { CI, PROOF, type Plan } from './stages.js';
 
-const shortFormOf = (stage: string): string =>
-  STAGES.find(({ name }) => name === stage)?.short ?? '';
+const commandsOf = ({ foreground, background }: Plan): string[] =>
+  [...foreground, ...background].map(({ command }) => command);
 
-/** Asks Jest which files the stage runs. */
-function filesOf(stage: string): string[] {
-  const command = shortFormOf(stage).replace(/--outputFile=\S+/, '--listTests');
-  const paths = JSON.parse(execSync(command, { cwd: ROOT, encoding: 'utf8' })) as string[];
-  return paths.map((path) => relative(ROOT, path));
+/** The word after each occurrence of `prefix` in the commands of CI and the proof. */
+function namesAfter(prefix: string): Set<string> {
+  const commands = [...commandsOf(CI), ...commandsOf(PROOF)].join('\n');
+  return new Set(commands.match(new RegExp(`(?<=${prefix} )[\\w-]+`, 'g')));
 }
 
-test('CI runs every test file of the repository', () => {
-  const all = repositoryFiles().filter((file) => /[._](test|spec)\.\w+$/.test(file));
-  expect(shortFormOf('alerts')).toContain('alerts_test.yml');
-  expect(shortFormOf('kubernetes-checks')).toContain('tally_test.go');
-  expect(textOf('testing/end-to-end/releases/examples.long.test.ts')).toContain(
-    'failover.test.mjs',
-  );
-  const inCi = [
-    'examples/failover.test.mjs',
-    ...['test', 'long-tests', 'long-node-20', 'computing-tests', 'aws-tests'].flatMap(filesOf),
-    'deploy/monitoring/prometheus/alerts_test.yml',
-    'testing/etcd/kubernetes/go/client/tally_test.go',
-  ];
-  expect(inCi.sort()).toEqual(all);
+/** Asks Jest which files the command runs. */
+async function filesOf(command: string): Promise<string[]> {
+  const listing = command.replace(/--outputFile=\S+/, '--listTests');
+  const { stdout } = await execa('bash', ['-c', listing], { cwd: ROOT });
+  return (JSON.parse(stdout) as string[]).map((path) => relative(ROOT, path));
+}
+
+test('CI runs each Jest file of the repository once', async () => {
+  const runs = commandsOf(CI).filter((command) => command.includes('$REPORT'));
+  const inCi = (await Promise.all(runs.map(filesOf))).flat();
+  expect(inCi.sort()).toEqual(repositoryFiles().filter((file) => /\.test\.tsx?$/.test(file)));
+});
+
+test('the stages run every program and every case of faults, and no others', () => {
+  expect(namesAfter('proof --')).toEqual(new Set(PROGRAMS.map(({ name }) => name)));
+  expect(namesAfter('proof -- faults')).toEqual(new Set(Object.keys(CASES)));
+});
+
+test('CI has fixed seeds', () => {
+  expect(commandsOf(CI).filter((command) => command.includes('$SEED'))).toEqual([]);
+});
+
+test('CI uses the Node of the image, and the oldest one that package.json allows', () => {
+  const [, major] = /^ARG BASE=node:(\d+)/m.exec(textOf('deploy/docker/Dockerfile')) ?? [];
+  const [, oldest] = /"node": ">=(.*)"/.exec(textOf('package.json')) ?? [];
+  expect(textOf('.ci/run')).toContain(`on-node.sh ${major} `);
+  expect(commandsOf(CI)).toContainEqual(expect.stringContaining(`on-node.sh ${oldest}.0 `));
 });

@@ -1,5 +1,5 @@
 /** The text at the end of a proof: where the time went, what failed, and the count. */
-import type { Counts, Result } from './stage.js';
+import type { Counts, Result } from './execution.js';
 
 /** The last lines of the failed stages are printed again at the end. Together they have this many, because CI may show only 22. */
 const LINES_AGAIN = 19;
@@ -21,24 +21,24 @@ export function verdictText({ verdict, reason }: Result): string {
 }
 
 /** `again`: the command that repeats this run, without names of stages. The last line is `N passed, N failed`. */
-export function summaryOf(results: readonly Result[], processors: number, again: string): string {
+export function summaryOf(results: readonly Result[], again: string): string {
   const { passed, failed } = countsOf(results);
   const named = (verdict: Result['verdict']): string =>
-    results.flatMap((one) => (one.verdict === verdict ? one.stage.name : [])).join(' ');
+    results.flatMap((one) => (one.verdict === verdict ? one.name : [])).join(' ');
   return [
     ...slowestFiles(results),
-    ...timeLines(results, processors),
+    ...timeLines(results),
     ...failureLines(results.filter(({ verdict }) => verdict === 'FAILED')),
     ...(named('NOT RUN') === '' ? [] : [`NOT RUN on this machine: ${named('NOT RUN')}`]),
-    ...(named('FAILED') === '' ? [] : [`FAILED; again: ${again} ${named('FAILED')}`]),
+    ...(named('FAILED') === '' ? [] : [`FAILED; again: ${again} --only ${named('FAILED')}`]),
     `${passed} passed, ${failed} failed`,
   ].join('\n');
 }
 
 function failureLines(failures: readonly Result[]): string[] {
   const count = Math.max(LINES_AGAIN_MIN, Math.floor(LINES_AGAIN / failures.length) - 1);
-  return failures.flatMap(({ stage, output }) => [
-    `=== ${stage.name} failed; its last lines:`,
+  return failures.flatMap(({ name, output }) => [
+    `=== ${name} failed; its last lines:`,
     ...output
       .split('\n')
       .filter((line) => line.trim() !== '')
@@ -55,30 +55,18 @@ function slowestFiles(results: readonly Result[]): string[] {
   return lines.length === 0 ? [] : ['\n=== the slowest test files, in seconds', ...lines];
 }
 
-function timeLines(results: readonly Result[], processors: number): string[] {
+function timeLines(results: readonly Result[]): string[] {
   const row = (one: Result): string =>
     `${[one.startSeconds, one.seconds, one.processorSeconds].map(column).join('')}  ` +
-    `${one.stage.lane.padEnd(8)}${one.stage.name.padEnd(17)} ${verdictText(one)}`;
-  const lanes = [...new Set(results.map(({ stage }) => stage.lane))].map((lane) => {
-    const own = results.filter(({ stage }) => stage.lane === lane);
-    return `${spanOf(own).map(column).join('')}  ${lane.padEnd(8)}all of this lane`;
-  });
-  const [, seconds, worked] = spanOf(results);
-  const busy = Math.round((100 * worked) / (seconds * processors));
+    `${one.name.padEnd(21)} ${verdictText(one)}`;
+  const seconds = Math.max(...results.map((one) => one.startSeconds + one.seconds));
+  const processorSeconds = sum(results, (one) => one.processorSeconds);
   return [
     '\n=== the stages, in seconds',
-    '  start   took    cpu  lane    stage',
+    '  start   wall    cpu  stage',
     ...[...results].sort((a, b) => a.startSeconds - b.startSeconds).map(row),
-    ...lanes,
-    `${(seconds / 60).toFixed(1)} minutes in all; the ${processors} processors were ${busy} % busy`,
+    `${(seconds / 60).toFixed(1)} minutes in all, and ${processorSeconds.toFixed(0)} processor seconds`,
   ];
-}
-
-/** The start of the first stage, the time until the end of the last, and their processor time. */
-function spanOf(results: readonly Result[]): [start: number, took: number, worked: number] {
-  const start = Math.min(...results.map(({ startSeconds }) => startSeconds));
-  const end = Math.max(...results.map(({ startSeconds, seconds }) => startSeconds + seconds));
-  return [start, end - start, sum(results, ({ processorSeconds }) => processorSeconds)];
 }
 
 const column = (seconds: number): string => seconds.toFixed(0).padStart(7);

@@ -1,12 +1,11 @@
 /**
  * `npm run proof -- patroni`: PostgreSQL with Patroni, whose leader lock is in Relevo, set up as docs/patroni.md says. Hosts of
- * both die. `--short` runs only the first two checks. Ends with exit status 1 if something does not hold, and with 77 if this machine lacks the programs.
+ * both die. Ends with exit status 1 if something does not hold, and with 77 if this machine lacks the programs.
  */
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { parseArgs } from 'node:util';
 import { CHECKS } from './checks.js';
 import { findPrograms, type Programs } from './programs.js';
 import { World } from './world.js';
@@ -14,7 +13,6 @@ import { World } from './world.js';
 /** Data in memory, because the hosts need not survive a power failure here. */
 const ROOT = existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
 
-const { values: options } = parseArgs({ options: { short: { type: 'boolean' } } });
 process.on('SIGTERM', () => process.exit(143));
 process.on('SIGINT', () => process.exit(130));
 const programs = await findPrograms();
@@ -31,7 +29,7 @@ async function main(installed: Programs): Promise<number> {
   const world = await World.create(folder, installed);
   process.prependListener('exit', () => world.killDatabases());
   try {
-    for (const { name, run } of options.short === true ? CHECKS.slice(0, 2) : CHECKS) {
+    for (const { name, run } of CHECKS) {
       const begun = performance.now();
       const measured = await run(world);
       const seconds = ((performance.now() - begun) / 1_000).toFixed(1);

@@ -3,7 +3,7 @@ export { run, runPlan } from './run.js';
 export type { RunFailure, RunCounters, RunOptions, RunResult } from './run.js';
 export type { FaultKind, PlannedFault } from './faults/kinds.js';
 export type { WorldRules } from './state-machines.js';
-export { drawPlan } from './plan.js';
+export { drawPlan } from './draw-plan.js';
 export type { Plan, PlanOverrides } from './plan.js';
 export { shrink } from './shrink.js';
 export type { Shrunk, ShrinkOptions } from './shrink.js';

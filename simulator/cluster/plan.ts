@@ -3,14 +3,7 @@
  * be repeated with fewer faults or calls.
  */
 import type { MemoryBudget } from '../../core/memory/budget.js';
-import {
-  FIRST_KINDS,
-  LATER_KINDS,
-  MEMBERSHIP_KINDS,
-  OWN_DRAW_KINDS,
-  type FaultKind,
-  type PlannedFault,
-} from './faults/kinds.js';
+import type { FaultKind, PlannedFault } from './faults/kinds.js';
 import type { NetworkConditions } from './network.js';
 import { Random } from './random.js';
 
@@ -92,6 +85,10 @@ export interface Plan {
   readonly directChance: number;
   /** Include large deletions and large binary values. */
   readonly large: boolean;
+  /** The share of the drawn calls to a hundred keys at once that are made. Absent: all. */
+  readonly crowdCallChance?: number;
+  /** Multiplies the size and the timeout of a flood, and the limits for sessions. Absent: 1. */
+  readonly floodScale?: number;
   /** The maximum work of a node in one event, in units. With a low value, large operations take several events. */
   readonly sliceUnits: number;
   /** Encode all messages with the production codecs. */
@@ -109,6 +106,8 @@ export interface EtcdClients {
 
 /** Values that are set instead of drawn from the seed. */
 export interface PlanOverrides {
+  /** Draw a heavy world. Default: a light one. */
+  readonly heavy?: boolean;
   readonly nodes?: number;
   /** Inject only these kinds of faults. */
   readonly kinds?: readonly FaultKind[];
@@ -118,151 +117,18 @@ export interface PlanOverrides {
 /** The parameters that can be set individually: speed, reliability and load of the world. */
 export type Parameters = Omit<Plan, 'seed' | 'nodes' | 'strikes' | 'calls'>;
 
-export function drawPlan(seed: number, overrides: PlanOverrides = {}): Plan {
-  const source = new Random(seed);
-  const random = source.fork();
-  // Draws that were added later. They must not change the earlier ones.
-  const later = source.fork();
-  const { fixed = {} } = overrides;
-  const nodes = overrides.nodes ?? random.pick([1, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 7]);
-  const faultsMs = fixed.faultsMs ?? random.integer(4_000, 15_000);
-  const spares = fixed.spares ?? (nodes > 1 && random.chance(0.5) ? 3 : 0);
-  const electionTimeoutMsMin = fixed.electionTimeoutMsMin ?? random.pick([300, 500, 1_000]);
-  const capacity = ownRandom(seed, 'capacity').pick([0, 0, 0, 0, 15_000, 40_000]);
-  return {
-    seed,
-    nodes,
-    spares,
-    proxies: random.integer(1, 2),
-    clients: random.integer(1, 5),
-    callersPerClient: random.integer(1, 5),
-    faultsMs,
-    strikes: [
-      ...drawStrikes(random, faultsMs, spares > 0, FIRST_KINDS, [0.1, 0.2, 0.3, 0.5], overrides),
-      ...drawStrikes(later, faultsMs, spares > 0, LATER_KINDS, [0.4], overrides),
-      ...OWN_DRAW_KINDS.flatMap((kind) =>
-        drawStrikes(ownRandom(seed, kind), faultsMs, spares > 0, [kind], [0.2], overrides),
-      ),
-    ].sort((a, b) => a.at - b.at),
-    calls: null,
-    electionTimeoutMsMin,
-    electionTimeoutMsMax: 2 * electionTimeoutMsMin,
-    fixedElectionTimeouts: random.chance(0.1),
-    heartbeatMs: electionTimeoutMsMin / 10,
-    conditions: drawConditions(random),
-    ...drawRoughness(random),
-    chunkMs: random.pick([0, 0, 5, 100]),
-    chunkBytes: random.pick([1_024, 8_192, 262_144]),
-    batchBytesMax: random.pick([1, 1_000, 262_144]),
-    clockSkewMax: random.pick([0, 0, 0.01, 0.1]),
-    snapshotEntries: random.pick([20, 50, 100, 100, 1_000]),
-    snapshotQuietMs: random.pick([200, 2_000]),
-    trailingEntries: random.pick([0, 10, 100]),
-    historyRevisions: random.pick([20, 200, 10_000]),
-    sessionTimeoutMs: random.pick([2_000, 10_000, 60_000]),
-    callTimeoutMs: random.pick([500, 3_000, 10_000, 30_000]),
-    queueTimeoutMs: random.pick([1_000, 15_000]),
-    diskMsMean: random.pick([0.1, 1, 5, 20]),
-    thinkMs: random.pick([2, 5, 30]),
-    directChance: random.pick([0, 0.3, 0.7]),
-    transcode: random.chance(0.2),
-    readersPerNode: later.pick([0, 1, 1, 2]),
-    readerThinkMs: later.pick([20, 50, 200]),
-    trailingBytes: 1 << 20,
-    snapshotBytes: 1 << 20,
-    largeValueBytes: 0,
-    // Shorter than many outages, so that sessions expire while they have pending writes.
-    ...(later.chance(0.15) && { sessionTimeoutMs: 500 }),
-    large: later.chance(0.3),
-    sliceUnits: later.pick([10, 10, 1_000]),
-    // The byte limits, and not the number of entries, decide when snapshots are written and how much of the log stays.
-    ...(later.chance(0.2) && {
-      largeValueBytes: later.pick([2_000, 20_000]),
-      trailingBytes: later.pick([0, 10_000, 50_000]),
-      snapshotBytes: later.pick([20_000, 100_000]),
-    }),
-    ...(ownRandom(seed, 'requests').chance(0.25) && { requestsMax: seed % 2 === 0 ? 2 : 8 }),
-    leaseHolders: ownRandom(seed, 'leases').pick([0, 0, 2, 4]),
-    watchers: ownRandom(seed, 'watchers').pick([0, 0, 1, 3]),
-    capacity,
-    // A caller that chooses the faults looks for something else, unless it asks for these clients.
-    ...(overrides.kinds === undefined && drawEtcdClients(seed, fixed.capacity ?? capacity)),
-    ...(overrides.kinds === undefined && { adaptive: ownRandom(seed, 'timers').chance(0.6) }),
-    ...(overrides.kinds === undefined && { hasEpochs: true }),
-    ...fixed,
-  };
-}
-
-/** A cluster that is full can't add users. */
-function drawEtcdClients(
-  seed: number,
-  capacity: number,
-): Pick<Plan, 'etcdClients' | 'hasUsers' | 'maintainers'> {
-  const random = ownRandom(seed, 'etcd');
-  if (!random.chance(0.3)) return {};
-  const etcdClients = {
-    callers: random.pick([0, 1, 2]),
-    watchers: random.pick([0, 1, 2]),
-    contenders: random.pick([0, 2, 3]),
-  };
-  const hasUsers = capacity === 0 && random.chance(0.4);
-  return { etcdClients, hasUsers, maintainers: hasUsers ? random.pick([0, 1, 2]) : 0 };
-}
-
-/** A source for later additions, so that they do not change the earlier draws. */
-export function ownRandom(seed: number, kind: string): Random {
-  let mixed = seed;
-  for (const letter of kind) mixed = (Math.imul(mixed, 31) + letter.charCodeAt(0)) >>> 0;
-  return new Random(mixed);
-}
-
-/** Enables each kind at random, with a random frequency. */
-function drawStrikes(
-  random: Random,
-  faultsMs: number,
-  spares: boolean,
-  kinds: readonly FaultKind[],
-  shares: readonly number[],
-  only: PlanOverrides,
-): readonly PlannedFault[] {
-  const strikes: PlannedFault[] = [];
-  const share = random.pick(shares);
-  for (const kind of kinds) {
-    // Drawn even for disabled kinds, so that each kind keeps its draws.
-    const draw = random.fork();
-    const isOn = draw.chance(share);
-    if (!(only.kinds?.includes(kind) ?? isOn) || (MEMBERSHIP_KINDS.has(kind) && !spares)) continue;
-    const mean = draw.between(300, 5_000);
-    for (let at = draw.exponential(mean); at < faultsMs; at += draw.exponential(mean)) {
-      strikes.push({ at, kind, seed: draw.bits() });
-    }
-  }
-  return strikes;
-}
-
 /** The kinds of faults in the plan. */
 export function kindsOf(plan: Plan): ReadonlySet<FaultKind> {
   return new Set(plan.strikes.map(({ kind }) => kind));
 }
 
-function drawRoughness(
-  random: Random,
-): Pick<Plan, 'lossChance' | 'duplicateChance' | 'strayChance' | 'strayMs'> {
-  const rough = random.chance(0.4);
-  return {
-    lossChance: rough ? random.between(0, 0.3) : 0,
-    duplicateChance: rough ? random.between(0, 0.3) : 0,
-    strayChance: rough ? random.between(0, 0.3) : 0,
-    strayMs: random.pick([5, 50, 500]),
-  };
+export function scaledToFlood({ floodScale = 1 }: Plan, amount: number): number {
+  return Math.round(floodScale * amount);
 }
 
-function drawConditions(random: Random): NetworkConditions {
-  return {
-    delayMin: random.pick([0.05, 0.2, 1, 5]),
-    delayMean: random.pick([0.1, 0.5, 2, 10]),
-    spikeChance: random.pick([0, 0, 0.01, 0.05]),
-    spikeMs: random.pick([20, 100, 400]),
-    keepAliveMs: random.pick([1_000, 3_000, 8_000]),
-  };
+/** A generator for one part of a world. Its draws do not depend on the other parts, which `shrink` may remove. */
+export function ownRandom(seed: number, kind: string): Random {
+  let mixed = seed;
+  for (const letter of kind) mixed = (Math.imul(mixed, 31) + letter.charCodeAt(0)) >>> 0;
+  return new Random(mixed);
 }

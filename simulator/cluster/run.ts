@@ -10,7 +10,7 @@ import { Contender } from './etcd-api/index.js';
 import type { Status } from './oracle/index.js';
 import { PropertyBroken } from './invariants/index.js';
 import { ROUTER_DEFAULTS, type WorldRules } from './state-machines.js';
-import { drawPlan } from './plan.js';
+import { drawPlan } from './draw-plan.js';
 import type { Plan, PlanOverrides } from './plan.js';
 import type { ProgramMaker, ReplicaMaker } from './process.js';
 import { Trace } from './trace.js';
@@ -91,7 +91,6 @@ export function runPlan(plan: Plan, options: RunOptions = {}): RunResult {
   } catch (error) {
     failure = failureOf(error);
   }
-  const nodes = options.nodes === undefined ? '' : ` --nodes ${String(options.nodes)}`;
   const { calls } = world.history;
   return {
     seed: plan.seed,
@@ -110,12 +109,18 @@ export function runPlan(plan: Plan, options: RunOptions = {}): RunResult {
         ? null
         : {
             ...failure,
-            replay: `npm run simulate -- --seed ${String(plan.seed)}${nodes}`,
+            replay: replayCommand(plan.seed, options),
             lines: trace.latest(options.linesKept ?? LINES),
             at: world.now,
             calls: world.workload.drawn,
           },
   };
+}
+
+/** The command that runs a seed again. Only the overrides that the command line knows are part of it. */
+export function replayCommand(seed: number, { nodes, heavy }: PlanOverrides): string {
+  const nodesOption = nodes === undefined ? '' : ` --nodes ${String(nodes)}`;
+  return `npm run simulate -- --seed ${String(seed)}${nodesOption}${heavy === true ? ' --heavy' : ''}`;
 }
 
 function failureOf(error: unknown): Pick<RunFailure, 'property' | 'reason'> {

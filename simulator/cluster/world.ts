@@ -13,7 +13,7 @@ import { Invariants, type InvariantsOptions } from './invariants/index.js';
 import { LeaseTerms } from './invariants/lease-terms.js';
 import { LeaseHolder } from './clients/lease-holder.js';
 import { Losses, type Memberships } from './faults/losses.js';
-import { namedNode } from './node/config.js';
+import { boundsOf, namedNode } from './node/config.js';
 import type { SimulatedNode } from './node/node.js';
 import { NodeObserver } from './node/observer.js';
 import { Operator, type OperatorView } from './faults/operator.js';
@@ -75,6 +75,7 @@ export class World extends Simulation<WorldEvent> {
       plan.calls,
       plan.large ? new Random(plan.seed) : null,
       plan.largeValueBytes,
+      plan.crowdCallChance,
     );
     super(plan, trace, wire, random, options);
     this.workload = options.workload ?? drawn;
@@ -93,6 +94,7 @@ export class World extends Simulation<WorldEvent> {
       {
         trailingBytes: plan.trailingBytes,
         plan,
+        sessionsMax: boundsOf(plan).sessionsMax,
         ...(options.broken && { broken: options.broken }),
       },
     );

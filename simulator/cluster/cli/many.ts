@@ -53,14 +53,14 @@ class Batch {
 
   /** Returns null if no further seed may start. */
   next(): Task | null {
-    const { start, seeds, hours, nodes, keepGoing } = this.options;
+    const { start, seeds, hours, overrides, keepGoing } = this.options;
     const isEnough =
       hours === null ? this.#startedCount >= seeds : this.#tally.simulatedMs >= hours * HOUR_MS;
     if (isEnough || this.#stopReason !== null || (this.#failed.length > 0 && !keepGoing))
       return null;
     const seed = start + this.#startedCount++;
     this.#running.add(seed);
-    return { seed, nodes, twice: seed % TWICE_EVERY === 0 };
+    return { seed, overrides, twice: seed % TWICE_EVERY === 0 };
   }
 
   take(result: RunResult): void {

@@ -1,6 +1,7 @@
 /** The command-line options of `npm run simulate`. */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
+import type { PlanOverrides } from '../plan.js';
 
 export const USAGE = `Usage: npm run simulate -- [options]
 
@@ -13,6 +14,7 @@ simulator/cluster/README.md explains it.
   --minutes M   starts no further seed after M minutes
   --nightly     100,000 seeds
   --nodes K     the number of nodes (default: drawn from the seed)
+  --heavy       heavy worlds: longer, with more calls and larger floods; a seed can take minutes
   --workers W   how many run in parallel (default: one for each core)
   --keep-going  after a failure
   --life H      instead: one quiet cluster for H simulated hours, in which nothing may grow
@@ -39,7 +41,8 @@ export interface Options {
   readonly detection: number | null;
   readonly overEtcd: boolean;
   readonly archive: boolean;
-  readonly nodes: number | undefined;
+  /** What changes the plan of a seed. */
+  readonly overrides: PlanOverrides;
   readonly workers: number;
   readonly trace: boolean;
   readonly shrink: boolean;
@@ -67,6 +70,7 @@ export function readOptions(args: readonly string[]): Options {
       nightly: { type: 'boolean' },
       'over-etcd': { type: 'boolean' },
       archive: { type: 'boolean' },
+      heavy: { type: 'boolean' },
       trace: { type: 'boolean' },
       shrink: { type: 'boolean' },
       'keep-going': { type: 'boolean' },
@@ -84,6 +88,7 @@ export function readOptions(args: readonly string[]): Options {
   if (whole('life') === 0) throw new TypeError('--life is 0; at least one hour is needed');
   if (whole('detection') === 0)
     throw new TypeError('--detection is 0; at least one minute is needed');
+  const nodes = whole('nodes');
   return {
     seed: whole('seed') ?? null,
     plan: values.plan ?? null,
@@ -95,7 +100,7 @@ export function readOptions(args: readonly string[]): Options {
     detection: whole('detection') ?? null,
     overEtcd: values['over-etcd'] ?? false,
     archive: values.archive ?? false,
-    nodes: whole('nodes'),
+    overrides: { heavy: values.heavy ?? false, ...(nodes !== undefined && { nodes }) },
     workers: Math.max(1, whole('workers') ?? availableParallelism()),
     trace: values.trace ?? false,
     shrink: values.shrink ?? false,

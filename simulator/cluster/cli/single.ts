@@ -1,7 +1,8 @@
 /** Runs a single seed or plan, prints its trace on request, and shrinks it if it fails. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { shellQuote } from '../../../core/text/shell-quote.js';
-import { drawPlan, type Plan } from '../plan.js';
+import { drawPlan } from '../draw-plan.js';
+import type { Plan } from '../plan.js';
 import { runPlan } from '../run.js';
 import type { RunResult } from '../run.js';
 import { shrink } from '../shrink.js';
@@ -20,7 +21,7 @@ export function runSingle(options: Options): number {
   const result = runPlan(plan, {
     wire: productionWire,
     ...(options.trace ? { sink: print } : {}),
-    ...(options.nodes === undefined ? {} : { nodes: options.nodes }),
+    ...options.overrides,
   });
   tell(result);
   if (result.failure !== null && options.shrink) shrinkAndShow(plan);
@@ -39,9 +40,9 @@ export function tell({ failure, seed, hash }: RunResult): void {
   console.log(`replay: ${replay} --trace\nshrink: ${replay} --shrink`);
 }
 
-function planOf({ plan, seed, nodes }: Options): Plan {
+function planOf({ plan, seed, overrides }: Options): Plan {
   if (plan !== null) return JSON.parse(readFileSync(plan, 'utf8')) as Plan;
-  return drawPlan(seed ?? 1, nodes === undefined ? {} : { nodes });
+  return drawPlan(seed ?? 1, overrides);
 }
 
 function shrinkAndShow(plan: Plan): void {

@@ -1,18 +1,19 @@
 /** A worker thread that runs seeds and returns the results. */
 import { parentPort } from 'node:worker_threads';
-import { run } from '../run.js';
+import type { PlanOverrides } from '../plan.js';
+import { replayCommand, run } from '../run.js';
 import type { RunResult } from '../run.js';
 import { productionWire } from '../wire.js';
 
 export interface Task {
   readonly seed: number;
-  readonly nodes: number | undefined;
+  readonly overrides: PlanOverrides;
   /** Run the seed twice. Both runs must have the same trace. */
   readonly twice: boolean;
 }
 
-function perform({ seed, nodes, twice }: Task): RunResult {
-  const options = { wire: productionWire, ...(nodes === undefined ? {} : { nodes }) };
+function perform({ seed, overrides, twice }: Task): RunResult {
+  const options = { wire: productionWire, ...overrides };
   const result = run(seed, options);
   if (!twice || result.failure !== null) return result;
   const { hash } = run(seed, options);
@@ -22,7 +23,7 @@ function perform({ seed, nodes, twice }: Task): RunResult {
     failure: {
       property: 'determinism',
       reason: `the same seed gave two traces, ${result.hash} and ${hash}`,
-      replay: `npm run simulate -- --seed ${String(seed)}`,
+      replay: replayCommand(seed, overrides),
       lines: [],
       at: 0,
       calls: [],

@@ -21,6 +21,8 @@ export interface ClientObserver {
 }
 
 const REPEATS_MAX = 3;
+/** The mean pause of a caller that may not call, ms. With its usual pause, it would cause most events of a run. */
+const IDLE_MS = 200;
 
 export class SimulatedClient extends ClientProcess {
   /** While this is true, the callers make new calls. */
@@ -77,7 +79,8 @@ export class SimulatedClient extends ClientProcess {
 
   private pause(caller: Caller): void {
     const { thinkMs, readerThinkMs } = this.world.plan;
-    const wait = this.random.exponential(this.onlyReads ? readerThinkMs : thinkMs);
+    const pauseMs = this.onlyReads ? readerThinkMs : thinkMs;
+    const wait = this.random.exponential(this.calling ? pauseMs : IDLE_MS);
     const timer = { kind: 'call', caller: this.callers.indexOf(caller) } as const;
     this.world.schedule(this, wait, { type: 'timer', timer });
   }

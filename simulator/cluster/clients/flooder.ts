@@ -5,6 +5,7 @@
 import { emptyRequest, Outcome, RequestKind, type Request } from '../../../core/session/frames.js';
 import { encodeRequest } from '../../../services/client/core/encoded-request.js';
 import type { Stream } from '../network.js';
+import { scaledToFlood } from '../plan.js';
 import { Process } from '../process.js';
 import type { WireMessage, Signal } from '../process.js';
 
@@ -55,12 +56,13 @@ export class Flooder extends Process {
   private opened(stream: Stream<WireMessage>): void {
     const read = encodeRequest('Range', EVERYTHING);
     const staleRead = encodeRequest('Range', EVERYTHING, true);
+    const scaled = (count: number): number => scaledToFlood(this.world.plan, count);
     const requests = [
-      ...this.requests(SESSIONS, { kind: RequestKind.openSession }),
-      ...this.requests(FAR_READS, { ...staleRead, minRevision: FAR_REVISION }),
+      ...this.requests(scaled(SESSIONS), { kind: RequestKind.openSession }),
+      ...this.requests(scaled(FAR_READS), { ...staleRead, minRevision: FAR_REVISION }),
       // Request one part, and never grant another.
       ...this.requests(1, { ...staleRead, credit: 1 }),
-      ...this.requests(READS, read),
+      ...this.requests(scaled(READS), read),
     ];
     const message: WireMessage = { type: 'requests', requests: this.requestsOnWire(requests) };
     this.world.network.send(stream.id, 0, message, this.world.now);
@@ -69,7 +71,7 @@ export class Flooder extends Process {
   private requests(count: number, asked: Partial<Request> & Pick<Request, 'kind'>): Request[] {
     return Array.from({ length: count }, () => ({
       ...emptyRequest(this.nextId++, asked.kind),
-      timeoutMs: TIMEOUT_MS,
+      timeoutMs: scaledToFlood(this.world.plan, TIMEOUT_MS),
       ...asked,
     }));
   }

@@ -42,9 +42,10 @@ export class Workload {
   constructor(
     private readonly random: Random,
     kept: readonly number[] | null = null,
-    /** For crowds and large binary values; null: none. A separate generator, so that other worlds do not change. */
+    /** For crowds and large binary values; null: none. */
     private readonly large: Random | null = null,
     private readonly largeValueBytes = 0,
+    private readonly crowdCallChance = 1,
   ) {
     this.kept = kept === null ? null : new Set(kept);
     const count = random.integer(2, 6);
@@ -77,7 +78,7 @@ export class Workload {
     return this.write(crowd);
   }
 
-  /** Returns null if the key already has the maximum number of callers that the check can handle. */
+  /** Returns null if the key already has the maximum number of callers that the check can handle, or if a call to a crowd is left out. */
   private draw(revision: number, onlyReads: boolean): Action | null {
     const { random } = this;
     if (!onlyReads && random.chance(0.08)) {
@@ -91,6 +92,7 @@ export class Workload {
     }
     const subject = random.pick(this.active);
     if (subject.inFlight >= CALLERS_PER_KEY_MAX) return null;
+    if (subject.kind === 'crowd' && this.large?.chance(this.crowdCallChance) === false) return null;
     subject.inFlight += 1;
     subject.calls += 1;
     const reads = onlyReads || random.chance(0.45);

@@ -19,14 +19,11 @@ const FORBIDDEN: readonly Attempt[] = [
   ['Campaign', encoded('Campaign', { name: 'election', lease: 1 })],
   ['Observe', encoded('Observe', { name: 'election' })],
   ['UserGrantRole', encoded('UserGrantRole', { user: 'eve', role: 'root' })],
-];
-/** This request is allowed only for eve, and only as long as her login lasts. */
-const ALLOWED: Attempt = ['Range', encoded('Range', RIGHTS.eve)];
-/** These are tried only in worlds with maintainers, so that the other worlds keep their random draws. */
-const FOR_MAINTAINERS: readonly Attempt[] = [
   ['ChangeMember', encoded('ChangeMember', { action: 'add', address: 'eve:1' })],
   ['TransferLeadership', encoded('TransferLeadership', {})],
 ];
+/** This request is allowed only for eve, and only as long as her login lasts. */
+const ALLOWED: Attempt = ['Range', encoded('Range', RIGHTS.eve)];
 const GUESSES = ['guess', 'secret', '12345'].map((password) =>
   encoded('Authenticate', { name: 'root', password }),
 );
@@ -47,7 +44,6 @@ export class Intruder extends ApiClient {
 
   protected *work(): Script {
     const { random } = this;
-    const forbidden = this.world.plan.maintainers ? [...FORBIDDEN, ...FOR_MAINTAINERS] : FORBIDDEN;
     while (this.calling) {
       yield* this.pause(random.exponential(PAUSE_MS));
       if (!this.administrator.hasEnabled) continue;
@@ -61,10 +57,10 @@ export class Intruder extends ApiClient {
       } else if (random.chance(0.3)) {
         yield* this.mustFail(
           random.pick(['', 'forged']),
-          random.pick([ALLOWED, ...forbidden]),
+          random.pick([ALLOWED, ...FORBIDDEN]),
           'no login',
         );
-      } else yield* this.mustFail(token, random.pick(forbidden), "eve's login");
+      } else yield* this.mustFail(token, random.pick(FORBIDDEN), "eve's login");
     }
   }
 

@@ -6,9 +6,11 @@ import type { Store } from '../../../core/kv/index.js';
 import type { SimulatedNode } from '../node/node.js';
 import type { HistoryCall } from '../oracle/history.js';
 import { verify } from '../oracle/index.js';
-import { drawPlan, type Parameters, type Plan } from '../plan.js';
+import { drawPlan } from '../draw-plan.js';
+import type { Parameters, Plan } from '../plan.js';
 import { finalStatuses } from '../run.js';
 import type { SimulationOptions } from '../simulation.js';
+import { ROUTER_DEFAULTS } from '../state-machines.js';
 import { Trace } from '../trace.js';
 import { World } from '../world.js';
 
@@ -60,6 +62,8 @@ const QUIET: Partial<Parameters> = {
   readersPerNode: 0,
   readerThinkMs: 0,
   watchers: 0,
+  leaseHolders: 0,
+  requestsMax: ROUTER_DEFAULTS.requestsPerConnection,
 };
 
 export interface FaultImpact {

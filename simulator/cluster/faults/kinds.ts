@@ -1,5 +1,5 @@
 /** The kinds of faults. The seed enables each kind, and determines how often it happens. */
-export const FIRST_KINDS = [
+export const FAULT_KINDS = [
   'crash-node',
   'crash-leader',
   'crash-all',
@@ -32,13 +32,7 @@ export const FIRST_KINDS = [
   'wipe',
   'add-member',
   'remove-member',
-] as const;
-
-/** Drawn separately, so that the plans of saved seeds change only by these faults. */
-export const LATER_KINDS = ['mislead-leader'] as const;
-
-/** Each has its own random generator, made from the seed and its name. So a new kind changes no other draws. */
-export const OWN_DRAW_KINDS = [
+  'mislead-leader',
   'older-disk',
   'hang-leader-disk',
   'cut-leader-from-proxy',
@@ -46,8 +40,6 @@ export const OWN_DRAW_KINDS = [
   'sleep-client',
   'new-disk',
 ] as const;
-
-export const FAULT_KINDS = [...FIRST_KINDS, ...LATER_KINDS, ...OWN_DRAW_KINDS] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];
 

@@ -17,6 +17,8 @@ export class BoundedLoad implements Property {
   /** How many session expiries each node had proposed. */
   private readonly expired = new Map<number, number>();
 
+  constructor(private readonly sessionsMax = BOUNDS.sessionsMax) {}
+
   started({ id }: NodeView): void {
     this.expired.set(id, 0);
   }
@@ -30,7 +32,7 @@ export class BoundedLoad implements Property {
       throw new PropertyBroken('bounded load', text);
     };
     // A proxy gets its own session even if the clients have used up all others.
-    check('sessions', sessions - replica.store.countSessions(PROXY_OWNER), BOUNDS.sessionsMax);
+    check('sessions', sessions - replica.store.countSessions(PROXY_OWNER), this.sessionsMax);
     // Nothing may wait without a reservation.
     check('reads and watches', waitingReads + watches, Math.floor(clientBytes / REQUEST_BYTES));
     check('ranges open', openRanges, OPEN_RANGES_MAX);

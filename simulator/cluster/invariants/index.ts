@@ -36,6 +36,8 @@ export interface InvariantsOptions {
   readonly broken?: (error: PropertyBroken) => void;
   /** Determines how much work one event may do. Default: the limits of production. */
   readonly plan?: WorkPlan;
+  /** How many sessions a node may have. Default: that of `BOUNDS`. */
+  readonly sessionsMax?: number;
 }
 
 export class Invariants {
@@ -87,7 +89,7 @@ export class Invariants {
       new EqualState(),
       new FormatRead(),
       new BoundedWork(plan),
-      new BoundedLoad(),
+      new BoundedLoad(options.sessionsMax),
     ];
   }
 

@@ -5,7 +5,7 @@ import { PROGRAM } from '../../../core/session/versions.js';
 import type { ReplicaConfig, ReplicaRules } from '../state-machines.js';
 import { requestsMaxOf } from '../invariants/unanswered.js';
 import { LOGIN_TIMEOUT_MS } from '../etcd-api/users.js';
-import { kindsOf, type Plan } from '../plan.js';
+import { kindsOf, scaledToFlood, type Plan } from '../plan.js';
 
 export interface Named {
   readonly id: NodeId;
@@ -31,12 +31,21 @@ interface Configured extends Named {
 }
 
 /** Low limits, so that a flood reaches them. */
-export const BOUNDS: NonNullable<ReplicaConfig['bounds']> = {
-  sessionsMax: 500,
-  sessionsPerConnection: 100,
-};
+export const BOUNDS = { sessionsMax: 500, sessionsPerConnection: 100 };
 
-/** Returns the size of each node's pool for clients. In a flood, a caller may have about 1,000 small reads waiting. */
+/** A smaller flood needs lower limits. */
+export function boundsOf(plan: Plan): typeof BOUNDS {
+  if (!kindsOf(plan).has('flood')) return BOUNDS;
+  return {
+    sessionsMax: scaledToFlood(plan, BOUNDS.sessionsMax),
+    sessionsPerConnection: scaledToFlood(plan, BOUNDS.sessionsPerConnection),
+  };
+}
+
+/**
+ * Returns the size of each node's pool for clients. In a flood, a caller may have about 1,000 small reads waiting. A
+ * smaller flood can't have a smaller pool, because one sorted range reserves more than 2 MiB.
+ */
 export function clientBytesOf(plan: Plan): number {
   return (kindsOf(plan).has('flood') ? 4 : 128) * 1024 * 1024;
 }
@@ -87,7 +96,7 @@ export function replicaConfigOf(
       requestBytesMax: 1.5 * 1_048_576,
       txnOperationsMax: 128,
     },
-    bounds: BOUNDS,
+    bounds: boundsOf(plan),
     readTimeoutMs: plan.callTimeoutMs,
     // Small parts, so that a range that the flooder does not read stays open.
     ...(kindsOf(plan).has('flood') && { partKeys: 1, partPauseMs: 4 }),

@@ -16,7 +16,7 @@ import type { RelevoClient } from '../../services/client/index.js';
 import { REPOSITORY } from '../fault-injection/repository.js';
 import { NODE_COMPILE_CACHE } from './compile-cache.js';
 
-const RELEVO = join(REPOSITORY, 'services/client/bin/relevo.js');
+export const RELEVO = join(REPOSITORY, 'services/client/bin/relevo.js');
 
 export interface CommandOptions {
   /** Where the command looks for a `.env`, and saves the plans of `undo`. The default is the system's temporary directory. */
@@ -27,6 +27,10 @@ export interface CommandOptions {
   readonly input?: string | Uint8Array;
   /** Interrupts the command, as Ctrl+C does. */
   readonly signal?: AbortSignal;
+  /** Gets each piece of standard error at once, for a command that keeps running. */
+  readonly onStderr?: (text: string) => void;
+  /** Gets each client that the command has connected. */
+  readonly onConnect?: (client: RelevoClient) => void;
 }
 
 export interface Answered {
@@ -47,9 +51,11 @@ export async function relevo(
     environment = {},
     input = '',
     signal = new AbortController().signal,
+    onStderr,
+    onConnect,
   }: CommandOptions = {},
 ): Promise<Answered> {
-  const [stdout, stderr] = [new RecordedOutput(), new RecordedOutput()];
+  const [stdout, stderr] = [new RecordedOutput(), new RecordedOutput(onStderr)];
   const clients: Promise<RelevoClient>[] = [];
   const cli: CliEnvironment = {
     ...realEnvironment(),
@@ -62,9 +68,10 @@ export async function relevo(
     stderr,
     openInput: () => Readable.from([Buffer.from(input)]),
     ask: undefined,
-    connect: (endpoints, options) => {
+    connect: async (endpoints, options) => {
       const client = realEnvironment().connect(endpoints, options);
       clients.push(client);
+      onConnect?.(await client);
       return client;
     },
   };
@@ -79,7 +86,7 @@ export async function relevo(
   return { status, out: stdout.text, err: stderr.text };
 }
 
-export interface SpawnOptions extends Omit<CommandOptions, 'signal'> {
+export interface SpawnOptions extends Pick<CommandOptions, 'directory' | 'environment' | 'input'> {
   /** A prefix for the command, such as `ip netns exec ada`. */
   readonly launcher?: readonly string[];
   /** The script to run, such as that of an unpacked release. The default is the command of this repository. */
@@ -139,8 +146,11 @@ class RecordedOutput implements Output {
   readonly columns = 80;
   readonly #chunks: Buffer[] = [];
 
+  constructor(readonly onWrite?: (text: string) => void) {}
+
   write(data: string | Uint8Array): void {
     this.#chunks.push(Buffer.from(data));
+    this.onWrite?.(Buffer.from(data).toString());
   }
 
   get text(): string {

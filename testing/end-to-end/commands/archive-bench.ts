@@ -3,13 +3,11 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseStateLine, type StateLine } from '../../../core/kv/index.js';
-import { StatusClient } from '../../../services/client/cli/cluster/status-client.js';
-import { TestWorld, type Ran } from '../../../services/client/cli/testing/test-world.js';
-import { Relevo } from '../../../services/client/index.js';
+import { outputOf, relevo, type Answered, type CommandOptions } from '../command.js';
 import { until } from '../temporary.js';
 import type { Model } from './random-history.js';
 
-/** Create it outside a test. Each test gets an empty folder. */
+/** Create it within a `describe` block. Each test gets an empty folder. */
 export class ArchiveBench {
   endpoints = '';
   folder = '';
@@ -42,13 +40,16 @@ export class ArchiveBench {
 
   /** Starts the archiver, and waits for this text in its log. */
   async start(expected: string, ...flags: string[]): Promise<void> {
-    const [world, interrupt] = [this.#createWorld(), new AbortController()];
+    const interrupt = new AbortController();
     this.log = '';
-    world.stderr.write = (text) => void (this.log += String(text));
-    const ended = world.runUntil(interrupt.signal, 'archive', 'run', this.folder, ...flags);
+    const ended = relevo(['archive', 'run', this.folder, ...flags], {
+      ...this.#options,
+      signal: interrupt.signal,
+      onStderr: (text) => (this.log += text),
+    });
     this.stop = async () => {
       interrupt.abort();
-      expect((await ended).exit).toBe(0);
+      expect((await ended).status).toBe(0);
     };
     await this.untilLogged(expected);
   }
@@ -64,18 +65,16 @@ export class ArchiveBench {
   }
 
   /** The word ARCHIVE stands for the folder. */
-  run(line: string, ...more: string[]): Promise<Ran> {
+  run(line: string, ...more: string[]): Promise<Answered> {
     const words = line.split(' ').map((word) => (word === 'ARCHIVE' ? this.folder : word));
-    const world = this.#createWorld();
-    return world.run(...words, ...more).finally(() => world.close());
+    return relevo([...words, ...more], this.#options);
   }
 
   /** Restores a data directory, and returns the lines of its state. Rejects with the message of the command. */
   async restore(at?: number | string, location = this.folder): Promise<StateLine[]> {
     const directory = mkdtempSync(join(this.#directory, 'node-'));
     const flags = at === undefined ? [] : [`--at=${at}`];
-    const { exit, err } = await this.run('restore --node-id 6787', location, directory, ...flags);
-    if (exit !== 0) throw new Error(err);
+    await outputOf(this.run('restore --node-id 6787', location, directory, ...flags));
     const [snapshot = ''] = readdirSync(join(directory, 'data'));
     const lines = readFileSync(join(directory, 'data', snapshot), 'utf8').split('\n');
     return lines.slice(1, -2).map(parseStateLine);
@@ -95,11 +94,8 @@ export class ArchiveBench {
     });
   }
 
-  #createWorld(): TestWorld {
-    const world = new TestWorld();
-    world.environment = { RELEVO_ENDPOINTS: this.endpoints, RELEVO_ARCHIVE_INTERVAL: '30ms' };
-    world.connect = (endpoints, options) => Relevo.connect(endpoints, options);
-    world.openStatus = (...args) => new StatusClient(...args);
-    return world;
+  get #options(): CommandOptions {
+    const environment = { RELEVO_ENDPOINTS: this.endpoints, RELEVO_ARCHIVE_INTERVAL: '30ms' };
+    return { directory: this.#directory, environment };
   }
 }

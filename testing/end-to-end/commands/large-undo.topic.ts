@@ -2,15 +2,21 @@
  * Deletes many keys of 1 KiB, and brings them back beside another client. It prints the time, which it does not check.
  * `TEST_SIZE=20` gives 100,000 keys.
  */
-import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { once } from 'node:events';
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
-import { hasCode, type Relevo } from '../../../services/client/index.js';
+import { hasCode, Relevo } from '../../../services/client/index.js';
 import { sized } from '../../jest/size.js';
-import { Clients, COMMAND, needsEtcd, sharedEtcd } from '../backends/backends.js';
-import { sharedCluster } from '../temporary.js';
+import { needsEtcd, sharedEtcd } from '../backends/backends.js';
+import {
+  afterTest,
+  emptyCluster,
+  ONE_NODE,
+  outputOf,
+  ownCluster,
+  spawnRelevo,
+  temporaryDirectory,
+} from '../fixture.js';
 
 const KEYS_PER_WRITE = 100;
 const KEYS = KEYS_PER_WRITE * sized(50);
@@ -32,9 +38,15 @@ async function useCluster(client: Relevo, signal: AbortSignal): Promise<number> 
   return longestMs;
 }
 
-function defineTest(name: string, { connect, relevo }: Clients): void {
+function defineTest(name: string, findEndpoint: () => Promise<string>): void {
   test(`${KEYS} deleted keys come back, and another client gets no error`, async () => {
-    const client = await connect();
+    const endpoint = await findEndpoint();
+    const client = await Relevo.connect(endpoint);
+    afterTest(() => client.close());
+    const options = {
+      directory: temporaryDirectory(),
+      environment: { RELEVO_ENDPOINTS: endpoint },
+    };
     const groups = Array.from({ length: KEYS / KEYS_PER_WRITE }, (_, group) =>
       Array.from({ length: KEYS_PER_WRITE }, (_, at) => keyOf(group * KEYS_PER_WRITE + at)),
     );
@@ -46,8 +58,8 @@ function defineTest(name: string, { connect, relevo }: Clients): void {
       const { deleted, revision } = await client.delete({ prefix: 'app/' });
       expect(deleted).toBe(KEYS);
       const startedMs = performance.now();
-      const finished = await relevo(`undo --prefix app/ --since ${revision} --deletions --yes`);
-      expect(finished).toEqual({ ...finished, exit: 0 });
+      const line = `undo --prefix app/ --since ${revision} --deletions --yes`;
+      await outputOf(spawnRelevo(line.split(' '), options));
       return performance.now() - startedMs;
     };
     const [longestMs, tookMs] = await Promise.all([
@@ -65,47 +77,48 @@ function defineTest(name: string, { connect, relevo }: Clients): void {
   }, 600_000);
 }
 
-describe("on Relevo's nodes", () => {
-  const shared = sharedCluster({ nodes: 3 });
-  defineTest('Relevo', new Clients(() => shared().cluster.endpoints.join()));
+describe("a large undo on Relevo's nodes", () => {
+  defineTest('Relevo', async () => (await emptyCluster()).endpoint);
 });
 
-needsEtcd('in front of etcd', () => defineTest('etcd', sharedEtcd(3).clients));
+needsEtcd('a large undo in front of etcd', () => {
+  const { clients } = sharedEtcd(1);
+  defineTest('etcd', () => Promise.resolve(clients.endpoint()));
+});
 
-describe('at 90 % of the quota', () => {
-  const shared = sharedCluster({ nodes: 1, environment: { MAX_DATA_BYTES: '1MiB' } });
-  const clients = new Clients(() => shared().cluster.endpoints.join());
-  const { connect, relevo } = clients;
+describe('near the quota', () => {
+  /** 90 % of the quota. */
   const keys = 720;
 
+  async function clusterWith(count: number) {
+    const fixture = await ownCluster({ ...ONE_NODE, environment: { MAX_DATA_BYTES: '1MiB' } });
+    const client = await fixture.connect();
+    const written = Array.from({ length: count }, (_, index) => keyOf(index));
+    await Promise.all(written.map((key) => client.put(key, valueOf(key))));
+    return { ...fixture, client };
+  }
+
   test('an undo that is killed after it has compacted its own source loses nothing', async () => {
-    const client = await connect();
-    for (let index = 0; index < keys; index++)
-      await client.put(keyOf(index), valueOf(keyOf(index)));
+    const { client, directory, environment, relevo } = await clusterWith(keys);
     const { revision } = await client.delete({ prefix: 'app/' });
     const line = `undo --prefix app/ --rev ${revision} --yes --batch 1`;
-    const child = spawn(process.execPath, [COMMAND, ...line.split(' ')], {
-      cwd: clients.directory,
-      env: { RELEVO_ENDPOINTS: clients.endpoint(), RELEVO_UNDO_DIR: 'plans' },
-      stdio: 'ignore',
-    });
-    const ended = once(child, 'exit');
+    const killed = spawnRelevo(line.split(' '), { directory, environment });
+    const { child } = killed;
     while (child.exitCode === null && (await client.describeRevisions([])).oldest < revision)
       await pause(1);
     child.kill('SIGKILL');
-    expect(await ended).toEqual([null, 'SIGKILL']);
+    expect(await killed).toMatchObject({ status: null });
 
-    const { stderr } = await relevo(line);
-    expect(stderr).toContain('the history no longer has');
-    const finished = await relevo(`${/undo --resume .*/.exec(stderr)?.[0]} --yes --batch 10`);
-    expect(finished).toEqual({ ...finished, exit: 0 });
+    const { err } = await relevo(...line.split(' '));
+    expect(err).toContain('the history no longer has');
+    const resume = `${/undo --resume .*/.exec(err)?.[0]} --yes --batch 10`;
+    await outputOf(relevo(...resume.split(' ')));
     const { pairs } = await client.range({ prefix: 'app/' });
     expect(pairs.filter(({ key, value }) => value.equals(valueOf(String(key))))).toHaveLength(keys);
   });
 
   test('doctor reports that a heavy writer has shortened the history', async () => {
-    const client = await connect();
-    await client.delete({ key: keyOf(keys / 2), end: keyOf(keys) });
+    const { client, relevo } = await clusterWith(keys / 2);
     for (let written = 0; written < 200;) {
       try {
         await client.put('busy', 'v'.repeat(5_000));
@@ -116,6 +129,6 @@ describe('at 90 % of the quota', () => {
         await pause(10);
       }
     }
-    expect((await relevo('doctor')).stdout).toMatch(/warn +history: .*heavy writers/);
+    expect((await relevo('doctor')).out).toMatch(/warn +history: .*heavy writers/);
   });
 });

@@ -1,17 +1,15 @@
 /** `relevo lock -- job` with real signals: the next owner never begins while a process of the job runs. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { listProcesses } from '../../../services/client/cli/lock/process-table.js';
 import { shellQuote } from '../../../core/text/shell-quote.js';
 import { needs } from '../../jest/needs.js';
-import { sharedCluster, until } from '../temporary.js';
-
-const RELEVO = fileURLToPath(new URL('../../../services/client/bin/relevo.js', import.meta.url));
-const LIMIT_MS = 120_000;
+import { sharedCluster, temporaryDirectory, until, type Fixture } from '../fixture.js';
+import { NODE_COMPILE_CACHE } from '../compile-cache.js';
+import { RELEVO } from '../command.js';
 
 /** These end no program of Node, are second names, or can't be caught. */
 const OTHER_SIGNALS =
@@ -28,16 +26,23 @@ while [ -e work ]; do sleep 0.1; done`;
 const canRun = process.platform === 'linux' && spawnSync('script', ['--version']).status === 0;
 
 needs('Linux with the program script', canRun)('a job under relevo lock', () => {
-  const shared = sharedCluster({ nodes: 1 });
+  let fixture: Fixture;
+  beforeEach(async () => {
+    fixture = await sharedCluster({ nodes: 1 });
+  });
 
   async function start(job: string, isInTerminal = false) {
-    const { cluster, connect } = shared();
-    const cwd = mkdtempSync(join(cluster.dataDirectory, 'job-'));
+    const { cluster, connect } = fixture;
+    const cwd = temporaryDirectory();
     writeFileSync(join(cwd, 'worker'), WORKER);
     const lock = ['--endpoints', cluster.endpoints.join(), 'lock', cwd, '--ttl', '10m'];
     const words = [RELEVO, ...lock, '--', 'sh', '-c', job];
     const line = `set -m; ${[process.execPath, ...words].map(shellQuote).join(' ')}; exit $?`;
-    const options = { cwd, env: { PATH: process.env['PATH'], SHELL: '/bin/sh' }, detached: true };
+    const options = {
+      cwd,
+      env: { PATH: process.env['PATH'], SHELL: '/bin/sh', NODE_COMPILE_CACHE },
+      detached: true,
+    };
     const child = isInTerminal
       ? spawn('script', ['-qec', line, '/dev/null'], options)
       : spawn(process.execPath, words, options);
@@ -67,16 +72,17 @@ needs('Linux with the program script', canRun)('a job under relevo lock', () => 
 
   const CLEANED = { runs: false, cleaned: true };
 
-  test.each(SIGNALS)(
-    'cleans up before the lock is free, after %s',
-    async (signal) => {
+  // The jobs run at the same time, because they mostly wait.
+  test('cleans up before the lock is free, after each fatal signal', async () => {
+    const results = SIGNALS.map(async (signal) => {
       const job = await start('sh worker; true');
       job.child.kill(signal as NodeJS.Signals);
-      expect(await job.atNextOwner()).toEqual(CLEANED);
-      expect(await job.exit).toBe(143);
-    },
-    LIMIT_MS,
-  );
+      return { signal, ...(await job.atNextOwner()), exit: await job.exit };
+    });
+    expect(await Promise.all(results)).toEqual(
+      SIGNALS.map((signal) => ({ signal, ...CLEANED, exit: 143 })),
+    );
+  });
 
   test.each(['setsid', 'env -i PATH="$PATH"'])(
     'includes a process that it leaves behind with %s',
@@ -87,43 +93,30 @@ needs('Linux with the program script', canRun)('a job under relevo lock', () => 
       job.finish();
       expect([await next, await job.exit]).toEqual([{ runs: false, cleaned: false }, 0]);
     },
-    LIMIT_MS,
   );
 
-  test(
-    'is killed if it ignores that the lock is lost',
-    async () => {
-      const job = await start('sh worker deaf; true');
-      await job.loseLock();
-      expect([await job.exit, job.runs()]).toEqual([4, false]);
-    },
-    LIMIT_MS,
-  );
+  test('is killed if it ignores that the lock is lost', async () => {
+    const job = await start('sh worker deaf; true');
+    await job.loseLock();
+    expect([await job.exit, job.runs()]).toEqual([4, false]);
+  });
 
-  test(
-    'is killed with the command',
-    async () => {
-      const job = await start('sh worker deaf &');
-      await job.prints('the lock is held until');
-      process.kill(-Number(job.child.pid), 'SIGKILL');
-      await until('the worker has ended', () => !job.runs());
-      expect(await job.exit).toBeNull();
-    },
-    LIMIT_MS,
-  );
+  test('is killed with the command', async () => {
+    const job = await start('sh worker deaf &');
+    await job.prints('the lock is held until');
+    process.kill(-Number(job.child.pid), 'SIGKILL');
+    await until('the worker has ended', () => !job.runs());
+    expect(await job.exit).toBeNull();
+  });
 
-  test(
-    'reads its terminal, goes on after Ctrl+Z, and cleans up after Ctrl+C',
-    async () => {
-      const job = await start('sh worker & read word </dev/tty; echo "got $word"; wait', true);
-      job.child.stdin.write('\x1a');
-      await job.prints('is not suspended');
-      job.child.stdin.write('tea\n');
-      await job.prints('got tea');
-      job.child.stdin.write('\x03');
-      expect(await job.atNextOwner()).toEqual(CLEANED);
-      expect(await job.exit).not.toBe(0);
-    },
-    LIMIT_MS,
-  );
+  test('reads its terminal, goes on after Ctrl+Z, and cleans up after Ctrl+C', async () => {
+    const job = await start('sh worker & read word </dev/tty; echo "got $word"; wait', true);
+    job.child.stdin.write('\x1a');
+    await job.prints('is not suspended');
+    job.child.stdin.write('tea\n');
+    await job.prints('got tea');
+    job.child.stdin.write('\x03');
+    expect(await job.atNextOwner()).toEqual(CLEANED);
+    expect(await job.exit).not.toBe(0);
+  });
 });

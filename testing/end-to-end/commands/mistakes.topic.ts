@@ -5,17 +5,10 @@ import { chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { jest } from '@jest/globals';
 import { cluster as makeCertificates } from '../../../runtime/tls/testing/certificates.js';
-import {
-  runRelevo,
-  startService,
-  writeDotEnv,
-  type Environment,
-  type Running,
-} from '../service.js';
+import { startService, writeDotEnv, type Environment, type Running } from '../service.js';
 import { ExitCode } from '../../../services/client/cli/exit-code.js';
-import { until } from '../temporary.js';
+import { spawnRelevo, until } from '../fixture.js';
 import { needs } from '../../jest/needs.js';
 
 /** Their addresses are 172.31.0.11 to 172.31.0.16, in this order. */
@@ -92,7 +85,8 @@ async function expectLogged(name: string, text: RegExp): Promise<void> {
   expect(logOf(name)).toMatch(text);
 }
 
-const relevo = (host: Host, ...words: string[]) => runRelevo(words, folder, on(host)).answered;
+const relevo = (host: Host, ...words: string[]) =>
+  spawnRelevo(words, { directory: folder, launcher: on(host) });
 
 async function expectSetToFail(host: Host, flags: string[], cause: RegExp): Promise<void> {
   const { status, err } = await relevo(host, ...flags, 'set', 'k', 'v');
@@ -174,8 +168,6 @@ const CLIENT_MISTAKES: Mistake[] = [
   },
 ];
 
-jest.setTimeout(120_000);
-
 needs('root on Linux, with ip and nft', canRun)('the usual mistakes on five hosts', () => {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'relevo-mistakes-'));
@@ -194,16 +186,12 @@ needs('root on Linux, with ip and nft', canRun)('the usual mistakes on five host
   describe('at the start of a service', () => {
     afterEach(removeServices);
 
-    test('nodes that have not started yet cause no warning', async () => {
-      start('proxy', on('proxy'), PROXY);
-      await expectLogged('proxy', /waits-for-a-node.*nothing listens at 172.31.0.13:6787/);
-      expect(logOf('proxy')).not.toContain('"warn"');
-    });
-
     test('if firewalls drop the port for peers, the messages name it until it is open on all nodes', async () => {
       for (const host of NODE_HOSTS) drop(host, 'tcp dport 16787');
       start('proxy', on('proxy'), PROXY);
-      await expectLogged('proxy', /waits-for-a-node/);
+      // Nodes that have not started yet cause no warning.
+      await expectLogged('proxy', /waits-for-a-node.*nothing listens at 172.31.0.13:6787/);
+      expect(logOf('proxy')).not.toContain('"warn"');
       for (const host of NODE_HOSTS) start(host, on(host), NODE);
       const dropped = /172.31.0.12:16787 does not answer, but port 6787 .* drops TCP port 16787/;
       await expectLogged('ada', dropped);
@@ -278,7 +266,8 @@ needs('root on Linux, with ip and nft', canRun)('the usual mistakes on five host
       'set names the cause, and outlasts a restart of %j',
       async (hosts) => {
         await stop(hosts);
-        const { child, answered } = runRelevo(['set', 'k', 'v'], folder, on('client'));
+        const answered = relevo('client', 'set', 'k', 'v');
+        const { child } = answered;
         await Promise.race([answered, child.stderr && once(child.stderr, 'data')]);
         for (const host of hosts) start(host, on(host), host === 'proxy' ? PROXY : NODE);
         const { status, err } = await answered;

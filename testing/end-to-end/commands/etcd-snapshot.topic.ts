@@ -5,8 +5,8 @@ import { METHODS } from '../../../core/api/methods.js';
 import { movedStore } from '../../../core/kv/etcd-snapshot/testing/databases.js';
 import { decodeViews } from '../../../core/protobuf/index.js';
 import { SnapshotResponse } from '../../../proto/generated/messages.js';
-import { until, type Cluster } from '../../../tools/cluster/index.js';
-import { withCluster, type Temporary } from '../temporary.js';
+import type { Cluster } from '../../../tools/cluster/index.js';
+import { emptyCluster, until, type Fixture } from '../fixture.js';
 
 /** More than the buffers between a node and the client hold. */
 const KEYS = 48;
@@ -32,17 +32,19 @@ async function download(cluster: Cluster, meanwhile?: () => Promise<void>) {
   return movedStore(database);
 }
 
-async function fill({ connect }: Temporary): Promise<void> {
-  const client = await connect();
+async function filledCluster(): Promise<Fixture> {
+  const fixture = await emptyCluster({ environment: { QUEUE_TIMEOUT: '3s' } });
+  const client = await fixture.connect();
   for (let n = 0; n < KEYS; n++) await client.put(`key ${n}`, VALUE);
+  return fixture;
 }
 
-test('a snapshot keeps its revision through writes, a compaction, and a pause of each node', async () => {
-  await withCluster({}, async (temporary) => {
-    const { cluster, connect } = temporary;
-    await fill(temporary);
+describe("a snapshot in etcd's format", () => {
+  test('a snapshot keeps its revision through writes, a compaction, and a pause of each node', async () => {
+    const { cluster, connect } = await filledCluster();
+    const client = await connect();
+    const filled = await client.getWithMeta('none');
     const store = await download(cluster, async () => {
-      const client = await connect();
       const { revision } = await client.delete({ all: true });
       const body = JSON.stringify({ revision });
       const url = `http://${cluster.endpoints[0]}/v3/kv/compaction`;
@@ -57,14 +59,11 @@ test('a snapshot keeps its revision through writes, a compaction, and a pause of
         await cluster.waitUntilReady();
       }
     });
-    expect([store.revision, store.keyCount]).toEqual([KEYS + 1, KEYS]);
+    expect([store.revision, store.keyCount]).toEqual([filled.revision, KEYS]);
   });
-}, 120_000);
 
-test('a snapshot fails if its node dies, and the last node still gives one', async () => {
-  await withCluster({ environment: { QUEUE_TIMEOUT: '3s' } }, async (temporary) => {
-    const { cluster } = temporary;
-    await fill(temporary);
+  test('a snapshot fails if its node dies, and the last node still gives one', async () => {
+    const { cluster } = await filledCluster();
     const leader = await cluster.leader();
     const followers = cluster.nodes.filter(({ name }) => name !== leader);
     const killed = download(cluster, async () => {
@@ -76,4 +75,4 @@ test('a snapshot fails if its node dies, and the last node still gives one', asy
     });
     expect((await download(cluster)).keyCount).toBe(KEYS);
   });
-}, 120_000);
+});

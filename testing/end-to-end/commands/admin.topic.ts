@@ -1,10 +1,10 @@
 /** The administrative calls to a proxy and to the nodes: their view of the cluster, and a transfer of the leadership. */
-import { Load, type Cluster } from '../../../tools/cluster/index.js';
+import { Load } from '../../../tools/cluster/index.js';
 import { StatusClient, ExitCode, exitCodeForError } from '../../../services/client/cli/index.js';
 import { Relevo, type Transfer } from '../../../services/client/index.js';
 import type { ClusterResponse } from '../../../proto/generated/relevo/v1/admin.js';
 import { NodeRole } from '../../../proto/generated/relevo/v1/session.js';
-import { followersOf, leaderOf, recoveringCluster, until } from '../temporary.js';
+import { followersOf, leaderOf, sharedCluster, until } from '../fixture.js';
 
 const TIMEOUT_MS = 10_000;
 
@@ -21,10 +21,10 @@ function knowsHowFar({ nodes, servedBy }: ClusterResponse): boolean {
 
 describe('administration', () => {
   // Only the transfers may change the leader, even on a busy machine or with a busy disk.
-  const shared = recoveringCluster({ electionTimeout: '2000-3000ms' });
+  const shared = () => sharedCluster({ electionTimeout: '2000-3000ms' });
 
   test('R10 R49 every node answers with its own view: itself, the leader, and the peers that it reaches', async () => {
-    const { cluster } = shared();
+    const { cluster } = await shared();
     let views: ClusterResponse[] = [];
     await until('all know the names of all, and name the same leader', async () => {
       views = await Promise.all(
@@ -55,7 +55,7 @@ describe('administration', () => {
   });
 
   test('R50 the leadership is transferred under load, through proxy, follower and leader: no request fails', async () => {
-    const { cluster, connect } = shared();
+    const { cluster, connect, endpoint } = await shared();
     const client = await connect();
     const load = new Load({ clients: [client], callers: 4, writesPerSecond: 0, prefix: 'load/' });
     load.start();
@@ -63,7 +63,7 @@ describe('administration', () => {
       const from = await leaderOf(cluster);
       const [to = '', other = ''] = await followersOf(cluster);
       const before = load.record.writesAcknowledged;
-      const at = way === 'proxy' ? proxyOf(cluster) : way === 'leader' ? from : other;
+      const at = way === 'proxy' ? endpoint : way === 'leader' ? from : other;
       const address = way === 'proxy' ? at : cluster.node(at).address;
       const answer = await transfer(address, cluster.node(to).id);
 
@@ -83,9 +83,8 @@ describe('administration', () => {
   });
 
   test('a failed transfer is reported, as refused for an unknown or silent node, and as not done without a leader', async () => {
-    const { cluster } = shared();
+    const { cluster, endpoint: proxy } = await shared();
     const leader = await leaderOf(cluster);
-    const proxy = proxyOf(cluster);
     const own = cluster.node(leader).id;
     const kept = await transfer(proxy, own);
     expect(kept).toMatchObject({ leader: own, previous: own, tookMs: 0 });
@@ -134,10 +133,4 @@ function failureOf(...request: Parameters<typeof transfer>): Promise<unknown> {
     () => null,
     (error: unknown) => error,
   );
-}
-
-function proxyOf(cluster: Cluster): string {
-  const [proxy] = cluster.proxies;
-  if (proxy === undefined) throw new Error('this cluster has no proxy');
-  return proxy.address;
 }

@@ -1,0 +1,309 @@
+/** The continuous backup with real clusters and a real folder. simulator/archive/ has the faults that need no process. */
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { credentials } from '@grpc/grpc-js';
+import { FIRST_LEASE, RECORDS_PREFIX } from '../../../core/api/reserved.js';
+import { ArchiveClient, ArchiveReport } from '../../../proto/generated/relevo/v1/admin.js';
+import { metadataOf } from '../../../runtime/rpc/caller.js';
+import { fileName } from '../../../services/archiver/core/layout.js';
+import type { Relevo } from '../../../services/client/index.js';
+import { untilItAnswers } from '../../../tools/bench/etcd/etcd-cluster.js';
+import { needsEtcd, onBothBackends, ROOT, sharedEtcd } from '../backends/backends.js';
+import { afterTest, idleCluster, emptyCluster, spawnRelevo, until } from '../fixture.js';
+import { ArchiveBench } from './archive-bench.js';
+import { readModel } from './random-history.js';
+
+/** In bytes, with the default of MAX_REQUEST_BYTES. */
+const LONGEST_KEY = 1_572_843;
+describe('the archive', () => {
+  const bench = new ArchiveBench();
+  const nameOf = (id: number, file: number): string => fileName({ folder: '', id }, file);
+  const untilSaved = (text: string) =>
+    until(`a file has ${text}`, () =>
+      bench.files.some((name) => readFileSync(join(bench.life, name)).includes(text)),
+    );
+  const verify = () => bench.run('archive verify ARCHIVE');
+  const untilDoctorSays = (text: string) =>
+    until(text, async () => (await bench.run('doctor')).out.includes(text));
+
+  /** Returns a time that is after all earlier writes, and before all later ones. */
+  async function takeTime(): Promise<string> {
+    const now = Date.now();
+    await until('the clock advances', () => Date.now() > now + 5);
+    return new Date(now + 2).toISOString();
+  }
+
+  onBothBackends((clients) => {
+    let client: Relevo;
+    const write = async (key: string, value: string) => {
+      const written = await client.put(key, value);
+      await bench.untilArchived(written);
+      return written.revision;
+    };
+    const compact = async (revision: number): Promise<void> => {
+      const request = { method: 'POST', body: JSON.stringify({ revision }) };
+      expect((await fetch(`http://${bench.endpoints}/v3/kv/compaction`, request)).ok).toBe(true);
+    };
+    const causeBase = async (series: number): Promise<void> => {
+      for (let n = 0; n < 17; n++) await client.put('large', 'x'.repeat(1_000_000));
+      await bench.untilLogged(nameOf(series, 0));
+    };
+
+    beforeEach(async () => {
+      bench.endpoints = clients.endpoint();
+      client = await clients.connect();
+      await client.delete({ all: true });
+      await client.put('app/m', 'in the base');
+      await bench.start('wrote the base');
+    });
+
+    test('undo and restore take a time that the cluster has compacted', async () => {
+      await client.put('app/a', 'leased', { ttl: 500 });
+      await write('app/z', 'good');
+      const [good, time] = [await readModel(client), await takeTime()];
+      const deletion = await client.delete({ prefix: 'app/' });
+      await compact(await write('other', 'stays'));
+      expect(await bench.restoreModel(time)).toEqual(good);
+      expect((await bench.restore(time)).at(-1)).toMatchObject({ lease: { ttl: 500 } });
+      for (const moment of [`--since ${time}`, `--rev ${deletion.revision}`]) {
+        const line = `undo ${moment} --prefix app/ --archive ARCHIVE --yes`;
+        expect(await bench.run(line)).toMatchObject({ status: 0 });
+        expect([...(await readModel(client))].slice(0, -1)).toEqual([...good].slice(1));
+        await client.delete({ prefix: 'app/' });
+      }
+      await expect(bench.restore('2001-01-01')).rejects.toThrow('it begins at revision');
+      await expect(bench.restore(1e9)).rejects.toThrow('it ends at revision');
+    });
+
+    test('it misses nothing while it is stopped, or its target is away', async () => {
+      await bench.stop();
+      const missed = await client.put('a', 'while stopped');
+      await bench.start('continuing');
+      await bench.untilArchived(missed);
+      renameSync(bench.folder, `${bench.folder}-away`);
+      const waiting = await client.put('b', 'while away');
+      await untilDoctorSays('warn  archive');
+      renameSync(`${bench.folder}-away`, bench.folder);
+      await bench.untilArchived(waiting);
+      await untilDoctorSays('ok    archive');
+      expect(await bench.restoreModel()).toEqual(await readModel(client));
+      expect((await verify()).status).toBe(0);
+    });
+
+    test('a stop saves the open interval, and a later time is refused', async () => {
+      await bench.stop();
+      await bench.start('continuing', '--archive-interval=10m');
+      for (let n = 0; n < 20; n++) await client.put(`app/${n}`, 'x');
+      await bench.stop();
+      expect(await bench.restoreModel()).toEqual(await readModel(client));
+      await client.put('app/late', 'good');
+      const undo = await bench.run(
+        `undo --prefix app/ --since ${await takeTime()} --archive ARCHIVE --yes`,
+      );
+      expect(undo.err).toContain('it ends at revision');
+      expect((await client.get('app/late'))?.text).toBe('good');
+    });
+
+    test('undo reads the archive of another cluster only if its life is named', async () => {
+      await bench.untilArchived(await client.delete('app/m'));
+      await bench.stop();
+      const { life } = bench;
+      const other = life.replace(/.$/, (digit) => (digit === '1' ? '2' : '1'));
+      renameSync(life, other);
+      const line = `undo --rev ${(await client.getWithMeta('app/m')).revision} --yes --archive`;
+      expect((await bench.run(`${line} ARCHIVE`)).err).toContain(`anyway, give ${other}`);
+      renameSync(other, life);
+      expect((await bench.run(line, life)).out).toContain('wrote 1 key');
+    });
+
+    test('a lost base is noticed, replaced, and reported as a gap', async () => {
+      await write('a', '1');
+      rmSync(join(bench.life, nameOf(1, 0)));
+      await untilDoctorSays('has a gap');
+      expect(await bench.restoreModel()).toEqual(await readModel(client));
+      expect((await verify()).status).toBe(1);
+    });
+
+    test('compacted history is a gap, until the series before it has expired', async () => {
+      await bench.stop();
+      const [lost, time] = [await client.put('a', '2'), await takeTime()];
+      await compact((await client.put('a', '3')).revision);
+      await bench.start('wrote the base');
+      await untilDoctorSays('has a gap');
+      for (const at of [lost.revision, time])
+        await expect(bench.restore(at)).rejects.toThrow('gap');
+      await causeBase(3);
+      expect((await verify()).out).toMatch(/\nrevisions.*\nGAP.*\nrevisions.*\n.*intact/);
+      await bench.stop();
+      await client.put('a', '4');
+      await bench.start('continuing', '--archive-days=0');
+      await until('two series are deleted', () => bench.files[0] === nameOf(3, 0));
+      await untilDoctorSays('ok    archive');
+      expect((await verify()).status).toBe(0);
+      expect(await bench.restoreModel()).toEqual(await readModel(client));
+    });
+
+    test('users come back with their passwords, and only root reports the age', async () => {
+      await bench.stop();
+      expect((await bench.run(`auth enable ${ROOT.password}`)).status).toBe(0);
+      const root = `--user=root:${ROOT.password}`;
+      afterTest(() => bench.run('auth disable', root));
+      expect((await bench.run('user add eve secret', root)).status).toBe(0);
+      await bench.start('only the role root', '--user=eve:secret');
+      await bench.stop();
+      await bench.start('continuing', root);
+      await untilSaved('"eve"');
+      expect(JSON.stringify(await bench.restore())).toMatch(/"enabled":true.*"verifier":"\$2/);
+      const { token = '' } = await clients.connect({ user: { name: 'eve', password: 'secret' } });
+      const proxy = new ArchiveClient(bench.endpoints, credentials.createInsecure());
+      const error = await new Promise((done) =>
+        proxy.report(ArchiveReport.decode(new Uint8Array()), metadataOf({ token }), done),
+      );
+      proxy.close();
+      expect(String(error)).toContain('permission denied');
+    });
+  });
+
+  needsEtcd('a direct client of etcd', () => {
+    const { etcd, clients } = sharedEtcd(1);
+    const post = async (path: string, body: object): Promise<void> => {
+      const request = { method: 'POST', body: JSON.stringify(body) };
+      expect((await fetch(`http://${etcd().addresses.join()}/v3/${path}`, request)).ok).toBe(true);
+    };
+
+    test('leaves the archive up to date when it writes a hidden key', async () => {
+      await (await clients.connect()).delete({ all: true });
+      bench.endpoints = clients.endpoint();
+      await bench.start('wrote the base');
+      await post('kv/put', { key: btoa(RECORDS_PREFIX) });
+      for (const file of [1, 2]) {
+        await post('auth/role/add', { name: `role-${file}` });
+        await untilSaved(`role-${file}`);
+      }
+      expect(await bench.restoreModel()).toEqual(new Map());
+    });
+
+    test('stops neither the archive nor an undo with a lease that proxies reserve', async () => {
+      const client = await clients.connect();
+      bench.endpoints = clients.endpoint();
+      await bench.start('wrote the base');
+      await post('lease/grant', { ID: FIRST_LEASE, TTL: 600 });
+      await post('kv/put', { key: btoa('app/a'), lease: FIRST_LEASE });
+      await bench.untilArchived(await client.put('app/b', 'precious'));
+      expect(await bench.restoreModel()).toEqual(await readModel(client));
+      const { revision } = await client.delete({ prefix: 'app/' });
+      expect(await bench.run(`undo --all --rev ${revision} --yes`)).toMatchObject({ status: 0 });
+      expect((await client.get('app/b'))?.text).toBe('precious');
+    });
+  });
+
+  needsEtcd('a wiped etcd', () => {
+    const { etcd, addProxy } = sharedEtcd(1);
+
+    test('does not get into the series, even if it has passed its revision unseen', async () => {
+      const [proxy, member, address = ''] = [
+        await addProxy(),
+        etcd().member(0),
+        etcd().addresses[0],
+      ];
+      const put = async (value: string): Promise<void> => {
+        const body = JSON.stringify({ key: btoa('a'), value: btoa(value) });
+        expect((await fetch(`http://${address}/v3/kv/put`, { method: 'POST', body })).ok).toBe(
+          true,
+        );
+      };
+      await put('precious');
+      bench.endpoints = proxy.address;
+      await bench.start('wrote the base', '--timeout=100s');
+      await untilDoctorSays('ok    archive');
+      const { files } = bench;
+      await proxy.process.kill();
+      await member.kill();
+      rmSync(join(etcd().directory, 'm0'), { recursive: true });
+      await member.start();
+      await untilItAnswers(address);
+      for (let n = 0; n < 20; n++) await put('other');
+      await proxy.process.start();
+      await until(
+        'the archiver continues or begins a life',
+        () => bench.files.length > files.length || readdirSync(bench.folder).length === 2,
+      );
+      expect(bench.files).toEqual(files);
+    });
+  });
+
+  test('a restored cluster gets a new life, and a restore then lists the lives', async () => {
+    const { cluster, connect } = await idleCluster({ nodes: 1, clusterName: 'lost' });
+    const { id = 0, port = 0, name = '', dataDirectory = '' } = cluster.nodes[0] ?? {};
+    const replaceData = async (create: () => Promise<unknown>): Promise<Relevo> => {
+      await cluster.kill(name);
+      rmSync(dataDirectory, { recursive: true });
+      await create();
+      await cluster.start(name);
+      return connect();
+    };
+    // After `waitUntilReady`, a wiped node would wait for its old cluster.
+    await cluster.startAll();
+    bench.endpoints = cluster.endpoints.join();
+    await bench.start('wrote the base', '--archive-days=0');
+    await bench.untilArchived(await (await connect()).put('a', 'precious'));
+    const { life } = bench;
+    const restored = await replaceData(async () => {
+      const flags = [`--nodes=${id}=127.0.0.1:${port}`, `--node-id=${id}`, '--cluster-name=lost'];
+      expect(await bench.run('restore ARCHIVE', dataDirectory, ...flags)).toMatchObject({
+        status: 0,
+      });
+    });
+    expect((await restored.get('a'))?.value.toString()).toBe('precious');
+    await bench.untilArchived(await restored.put('a', 'changed'));
+    const written = await restored.put('b', 'new');
+    await bench.untilArchived(written);
+    await bench.stop();
+    const { status, err } = await bench.run(
+      'restore ARCHIVE --node-id 6787',
+      `${bench.folder}-node`,
+    );
+    const [first, second] = [...err.matchAll(/(\S+) +ends at revision/g)].map(([, path]) => path);
+    expect({ status, first }).toEqual({ status: 2, first: life });
+    expect((await bench.restoreModel(undefined, first)).size).toBe(1);
+    expect(await bench.restoreModel(undefined, second)).toEqual(await readModel(restored));
+    expect(
+      (await bench.run(`undo b --rev ${written.revision} --archive ARCHIVE --yes`)).status,
+    ).toBe(0);
+    expect((await readModel(restored)).size).toBe(1);
+  });
+
+  test('the longest key stops neither `history` nor the archiver, which saves it at SIGTERM', async () => {
+    const { cluster, connect } = await emptyCluster({ nodes: 1 });
+    const client = await connect();
+    bench.endpoints = cluster.endpoints.join();
+    const words = ['archive', 'run', bench.folder, '--endpoints', bench.endpoints];
+    const archiver = spawnRelevo(words);
+    try {
+      await untilDoctorSays('ok    archive');
+      await expect(client.put('k'.repeat(LONGEST_KEY + 1), '')).rejects.toThrow(
+        'MAX_REQUEST_BYTES',
+      );
+      await client.put('k'.repeat(LONGEST_KEY), '');
+      expect((await bench.run('history')).status).toBe(0);
+    } finally {
+      archiver.child.kill('SIGTERM');
+    }
+    expect(await archiver).toMatchObject({ status: 0 });
+    expect((await bench.restoreModel()).size).toBe(1);
+  });
+
+  test('the archiver goes on while a renewal of its certificate is half written', async () => {
+    const { cluster } = await idleCluster({ nodes: 1, tls: true });
+    await cluster.startAll();
+    const issued = join(cluster.nodes[0]?.dataDirectory ?? '', '../tls/clients/prompt');
+    const own = `${bench.folder}-tls`;
+    cpSync(issued, own, { recursive: true });
+    bench.endpoints = cluster.endpoints.join();
+    await bench.start('wrote the base', `--tls-dir=${own}`);
+    rmSync(join(own, 'client.key'));
+    await bench.run('set a 1', `--tls-dir=${issued}`);
+    await bench.stop();
+    expect((await bench.restoreModel()).size).toBe(1);
+  });
+});

@@ -1,0 +1,165 @@
+/** Members that change while the cluster runs, with the commands that an operator types. */
+import { readFileSync, rmSync } from 'node:fs';
+import { waitForEqualFiles, type Cluster, type ClusterNode } from '../../../tools/cluster/index.js';
+import type { MemberList } from '../../../proto/generated/relevo/v1/admin.js';
+import {
+  followersOf,
+  outputOf,
+  ownCluster,
+  relevo,
+  sharedCluster,
+  until,
+  type Answered,
+} from '../fixture.js';
+
+const KEYS = Array.from({ length: 200 }, (_, n) => `key-${n}`);
+
+/** The cluster of the running test. */
+let cluster: Cluster;
+
+const member = (...words: string[]): Promise<Answered> =>
+  relevo(['member', ...words, '--endpoints', cluster.endpoints.join()]);
+
+/** The members as `id role`. */
+async function roles(): Promise<string[]> {
+  const { members } = JSON.parse(await outputOf(member('list', '-o', 'json'))) as MemberList;
+  return members.map(({ id, learner }) => `${id} ${learner ? 'learner' : 'voter'}`);
+}
+
+function logged({ name, process }: ClusterNode, text: string): Promise<void> {
+  const { logFile } = process.settings;
+  return until(`${name} logs ${text}`, () => readFileSync(logFile, 'utf8').search(text) >= 0);
+}
+
+/** Resolves with the exit code when the process has ended by itself. */
+function ended({ process }: ClusterNode): Promise<number | null> {
+  if (process.exit !== null) return Promise.resolve(process.exit.code);
+  return new Promise((resolve) => {
+    process.onExit(() => resolve(process.exit?.code ?? null));
+  });
+}
+
+function setNodes({ process }: ClusterNode, NODES: string): void {
+  const { environment, ...others } = process.settings;
+  process.settings = { ...others, environment: { ...environment, NODES } };
+}
+
+/** A wiped node is refused, and its log names the command that brings it back. */
+async function wipeAndReplace(node: ClusterNode): Promise<void> {
+  await cluster.kill(node.name);
+  rmSync(node.dataDirectory, { recursive: true });
+  await cluster.start(node.name);
+  await logged(node, `its disk was wiped or swapped.*relevo member replace ${node.id}`);
+  expect(await member('replace', String(node.id))).toMatchObject({ status: 0 });
+}
+
+/** Hands the leadership to `leader`, and starts `away`, which has to catch up. */
+async function returnsTo(leader: ClusterNode, away: ClusterNode): Promise<void> {
+  await cluster.waitUntilReady();
+  const client = await cluster.connect();
+  await client.cluster.transfer(leader.id).finally(() => client.close());
+  await cluster.start(away.name);
+  await cluster.waitUntilReady();
+  const reader = await cluster.connectTo(away.name);
+  expect((await reader.get('key').finally(() => reader.close()))?.text).toBe('value');
+}
+
+describe('members', () => {
+  test('a fourth node joins, is promoted, is removed and returns; a wiped node is replaced; then all files are equal', async () => {
+    const fixture = await ownCluster({
+      clusterName: 'shop',
+      environment: { QUIET_SNAPSHOT: '2s' },
+    });
+    ({ cluster } = fixture);
+    const { connect } = fixture;
+    const writer = await connect();
+    await Promise.all(KEYS.map((key) => writer.put(key, 'old')));
+
+    // A learner, which knows only one other node, serves linearizable reads.
+    const dan = await cluster.addNode();
+    expect(await member('add', `${dan.id}=${dan.address}`)).toMatchObject({ status: 0 });
+    const [ada] = cluster.nodes;
+    setNodes(
+      dan,
+      `${ada?.id}=${ada?.address}/${ada?.peerPort},${dan.id}=${dan.address}/${dan.peerPort}`,
+    );
+    await cluster.start(dan.name);
+    await cluster.waitUntilReady();
+    expect(await roles()).toContain(`${dan.id} learner`);
+    const reader = await connect(dan.name);
+    for (let n = 0; n < 25; n += 1) {
+      await writer.put('key-0', `new ${n}`);
+      expect((await reader.get('key-0'))?.text).toBe(`new ${n}`);
+    }
+    await reader.close();
+
+    // A member that has joined restarts as one, with any list of nodes.
+    expect(await member('promote', dan.name)).toMatchObject({ status: 0 });
+    await cluster.stop(dan.name);
+    setNodes(dan, `${dan.id}=${dan.address}/${dan.peerPort}`);
+    await cluster.start(dan.name);
+    await cluster.waitUntilReady();
+    expect(await roles()).toEqual(cluster.nodes.map(({ id }) => `${id} voter`));
+
+    // A removed node exits with status 2, says why, and can be added again.
+    expect(await member('remove', dan.name)).toMatchObject({ status: 0 });
+    expect(await ended(dan)).toBe(2);
+    await logged(dan, `this node was removed.*relevo member add ${dan.id}=`);
+    await cluster.start(dan.name);
+    expect(await ended(dan)).toBe(2);
+
+    expect(await member('add', `${dan.id}=${dan.address}`)).toMatchObject({ status: 0 });
+    await cluster.start(dan.name);
+    expect(await member('promote', String(dan.id))).toMatchObject({ status: 0 });
+    await cluster.waitUntilReady();
+    expect(await roles()).toContain(`${dan.id} voter`);
+
+    await outputOf(member('remove', dan.name));
+    await ended(dan);
+    cluster.forgetNode(dan.name);
+    await cluster.waitUntilReady();
+    const [follower = ''] = await followersOf(cluster);
+    await wipeAndReplace(cluster.node(follower));
+    await cluster.waitUntilReady();
+    expect(await roles()).toEqual(cluster.nodes.map(({ id }) => `${id} voter`));
+
+    await writer.put('last', '1');
+    const { equal, ...others } = await waitForEqualFiles(cluster.nodes, [...KEYS, 'last'], 20_000);
+    expect({ others, isEqual: equal !== null }).toEqual({ others: {}, isEqual: true });
+  });
+
+  test('R1 R8 five nodes may lose two; a voter that has missed a replacement or an addition follows the new member', async () => {
+    const fixture = await ownCluster({ nodes: 5, environment: { QUIET_SNAPSHOT: '1s' } });
+    ({ cluster } = fixture);
+    const [away, replaced] = [cluster.node('bob'), cluster.node('cy')];
+    await (await fixture.connect()).put('key', 'value');
+    await waitForEqualFiles(cluster.nodes, ['key'], 20_000);
+    await cluster.kill(away.name);
+    await wipeAndReplace(replaced);
+    await returnsTo(replaced, away);
+
+    await cluster.kill(away.name);
+    const added = await cluster.addNode();
+    const { status, out } = await member('add', added.name, added.address);
+    expect(status).toBe(0);
+    // The name is known before the node has started.
+    expect(out).toContain(`${added.id}\t${added.name}\tlearner`);
+    await cluster.start(added.name);
+    expect(await member('promote', String(added.id))).toMatchObject({ status: 0 });
+    await returnsTo(added, away);
+  });
+
+  test('a voter is not removed if writes would stop', async () => {
+    ({ cluster } = await sharedCluster({ electionTimeout: '2000-3000ms' }));
+    const [one = '', other = ''] = await followersOf(cluster);
+    await cluster.kill(one);
+    const refused = await member('remove', other);
+    expect(refused.status).toBe(2);
+    expect(refused.err).toMatch(/only 1 of the 2 voters would answer then, and writes would stop/);
+    expect(refused.err).toContain(`that do not answer: ${one}`);
+    const leader = await cluster.leader();
+    expect((await member('remove', leader ?? '')).err).toContain('that do not answer');
+    expect(await cluster.leader()).toBe(leader);
+    expect(await roles()).toHaveLength(3);
+  });
+});

@@ -18,7 +18,7 @@ import { snapshotPath } from '../../core/storage/paths.js';
 import { inspectDirectory } from '../../services/client/cli/files/data-directory.js';
 import { readDirectory } from '../../services/client/cli/files/disk-operations.js';
 import { TestWorld } from '../../services/client/cli/testing/test-world.js';
-import { runRelevo } from '../end-to-end/service.js';
+import { relevo } from '../end-to-end/command.js';
 import { createCluster, FIXTURES, hashFolder, PASSWORD, replayLog } from './fixtures.js';
 
 /** Only add rows. The checksum keeps tools and people from changing a fixture. */
@@ -140,7 +140,7 @@ describe.each(RELEASES)('the files of release $release', ({ release, sha256, sta
         '--user',
         `root:${PASSWORD}`,
       ];
-      expect(withoutComments((await runRelevo(words, scratch).answered).out)).toBe(exported);
+      expect(withoutComments((await relevo(words)).out)).toBe(exported);
     } finally {
       await cluster.stopAll();
     }

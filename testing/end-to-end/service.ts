@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
+import { execa } from 'execa';
 import { NODE_COMPILE_CACHE } from './compile-cache.js';
 
 const RELEVO = fileURLToPath(new URL('../../services/client/bin/relevo.js', import.meta.url));
@@ -19,37 +20,40 @@ export interface Ended {
 
 export type Environment = Readonly<Record<string, string>>;
 
+type Program = 'leader' | 'follower' | 'proxy';
+
+function spawnService(
+  service: Program,
+  directory: string,
+  environment: Environment,
+  launcher: readonly string[] = [],
+) {
+  const [file, ...words] = [...launcher, process.execPath, join(PROGRAMS, service, 'main.js')];
+  return execa(file, words, {
+    cwd: directory,
+    extendEnv: false,
+    env: { PATH: process.env['PATH'], NODE_COMPILE_CACHE, ...environment },
+    stdin: 'ignore',
+    all: true,
+    reject: false,
+    stripFinalNewline: false,
+    forceKillAfterDelay: false,
+  });
+}
+
 /** Runs a service until it exits. `environment` has all its settings; there is no `.env`. */
 export async function runService(
-  service: 'leader' | 'follower' | 'proxy',
+  service: Program,
   environment: Environment,
   limitMs = 60_000,
 ): Promise<Ended> {
   const directory = mkdtempSync(join(tmpdir(), 'relevo-service-'));
-  const child = spawn(process.execPath, [join(PROGRAMS, service, 'main.js')], {
-    cwd: directory,
-    env: { PATH: process.env['PATH'], NODE_COMPILE_CACHE, ...environment },
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
+  const child = spawnService(service, directory, environment);
   const timer = setTimeout(() => child.kill('SIGKILL'), limitMs);
-  try {
-    return await ended(child);
-  } finally {
-    clearTimeout(timer);
-    rmSync(directory, { recursive: true, force: true });
-  }
-}
-
-function ended(child: ChildProcess): Promise<Ended> {
-  let output = '';
-  child.stdout?.on('data', (data: Buffer) => (output += data.toString()));
-  child.stderr?.on('data', (data: Buffer) => (output += data.toString()));
-  return new Promise((resolve, reject) => {
-    child.once('error', reject);
-    child.once('close', (status) => {
-      resolve({ status, output });
-    });
-  });
+  const { exitCode, all } = await child;
+  clearTimeout(timer);
+  rmSync(directory, { recursive: true, force: true });
+  return { status: exitCode ?? null, output: all };
 }
 
 /** A service that keeps running. Its only settings are those of the `.env` in its directory. */
@@ -58,35 +62,27 @@ export interface Running {
   readonly output: () => string;
   /** SIGTERM; resolves with the exit status. */
   readonly stop: () => Promise<number | null>;
+  /** SIGKILL, which is faster at the end of a test. */
+  readonly kill: () => Promise<unknown>;
 }
 
 /** `dotEnv` null: the directory has its file already. `launcher`: a prefix for the command, such as `ip netns exec ada`. */
 export function startService(
-  service: 'leader' | 'follower' | 'proxy',
+  service: Program,
   directory: string,
   dotEnv: Environment | null,
   launcher: readonly string[] = [],
 ): Running {
   if (dotEnv !== null) writeDotEnv(directory, dotEnv);
-  const [program, ...words] = [...launcher, process.execPath, join(PROGRAMS, service, 'main.js')];
-  const child = spawn(program, words, {
-    cwd: directory,
-    env: { PATH: process.env['PATH'], NODE_COMPILE_CACHE },
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
+  const child = spawnService(service, directory, {}, launcher);
   let output = '';
-  child.stdout.on('data', (data: Buffer) => (output += data.toString()));
-  child.stderr.on('data', (data: Buffer) => (output += data.toString()));
-  const gone = new Promise<number | null>((resolve) => {
-    child.once('close', resolve);
-  });
-  return {
-    output: () => output,
-    stop: () => {
-      child.kill('SIGTERM');
-      return gone;
-    },
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (data: Buffer) => (output += data.toString()));
+  const end = async (signal: NodeJS.Signals): Promise<number | null> => {
+    child.kill(signal);
+    return (await child).exitCode ?? null;
   };
+  return { output: () => output, stop: () => end('SIGTERM'), kill: () => end('SIGKILL') };
 }
 
 export function writeDotEnv(directory: string, settings: Environment): void {

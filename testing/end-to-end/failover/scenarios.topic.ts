@@ -1,6 +1,5 @@
 /** Scenarios on real processes: their observations, their saved files and their reports. */
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import {
@@ -10,21 +9,12 @@ import {
 } from '../../../simulator/scenarios/index.js';
 import { ProcessStage } from '../../../tools/scenarios/processes/process-stage.js';
 import { runOnProcesses } from '../../../tools/scenarios/processes/run-on-processes.js';
+import { temporaryDirectory } from '../fixture.js';
 
 /** Two election timeouts of a scenario in its fast form. */
 const TWO_ELECTION_TIMEOUTS_MS = 2_400;
 
-let folder: string;
-
-beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'relevo-scenario-test-'));
-});
-
-afterEach(() => {
-  rmSync(folder, { recursive: true, force: true });
-});
-
-async function runScenario(text: string): Promise<ScenarioRunRecord> {
+function runScenario(text: string, folder: string): Promise<ScenarioRunRecord> {
   return runOnProcesses(parseScenario('t', text), {
     dataDirectory: join(folder, 'data'),
     saveDirectory: join(folder, 'saved'),
@@ -55,7 +45,8 @@ step after
 
 describe('a scenario on real processes', () => {
   test('R39 R65 R67 keeps every file and log before and after a restart', async () => {
-    const record = await runScenario(RESTART);
+    const folder = temporaryDirectory();
+    const record = await runScenario(RESTART, folder);
 
     expect(record.steps.flatMap(({ statements }) => statements).map((s) => s.verdict)).toEqual(
       Array<string>(7).fill('held'),
@@ -88,7 +79,7 @@ describe('a scenario on real processes', () => {
       'cluster ada, bob, cy\nstep one\n until leader\n until converged\n transfer bob\n' +
       ' until leader is bob\n until leader as L1\n isolate L1\n' +
       ' until new leader as L2\n heal\n pause L2\n resume L2\n expect role L1 learner';
-    const record = await runScenario(text);
+    const record = await runScenario(text, temporaryDirectory());
 
     expect(record.steps[0]?.statements).toHaveLength(11);
     expect(notHeld(record)).toEqual([
@@ -102,7 +93,7 @@ describe('a scenario on real processes', () => {
       'cluster ada, bob, cy\nstep one\n until leader\n until converged\n transfer ada\n' +
       ' until converged\n disk bob stalls\n transfer bob\n until leader is bob';
     const stage = new ProcessStage({
-      dataDirectory: join(folder, 'data'),
+      dataDirectory: join(temporaryDirectory(), 'data'),
       saveDirectory: null,
       fast: true,
     });

@@ -1,27 +1,14 @@
 /** Real nodes whose files were changed and still have valid checksums, as after a bug. */
-import { execFile } from 'node:child_process';
-import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import process from 'node:process';
 import { logIndex, term } from '../../../core/raft/index.js';
 import { encodeEntries } from '../../../core/storage/index.js';
 import { lineFile } from '../../../core/storage/snapshot/line-file.js';
 import { waitForEqualFiles, type Cluster, type ClusterNode } from '../../../tools/cluster/index.js';
-import { until, untilRecorded, withCluster } from '../temporary.js';
+import { ONE_NODE, ownCluster, until, untilRecorded } from '../fixture.js';
+import { logOf, pageOf, wipe } from '../processes.js';
 
-const COMMAND = join(import.meta.dirname, '../../../services/client/bin/relevo.js');
-const PATIENT = { electionTimeout: '1500-3000ms', environment: { QUIET_SNAPSHOT: '2s' } };
-const WAIT_MS = 60_000;
-
-function relevo(cluster: Cluster, ...words: string[]): Promise<{ exit: number; text: string }> {
-  const env = { PATH: process.env['PATH'], RELEVO_ENDPOINTS: cluster.endpoints.join() };
-  return new Promise((resolve) => {
-    const options = { env, cwd: cluster.dataDirectory };
-    const child = execFile(process.execPath, [COMMAND, ...words], options, (_, out, err) => {
-      resolve({ exit: child.exitCode ?? -1, text: out + err });
-    });
-  });
-}
+const PATIENT = { electionTimeout: '1500-3000ms', environment: { QUIET_SNAPSHOT: '300ms' } };
 
 function newestFile({ dataDirectory }: ClusterNode, folder: 'data' | 'log'): string {
   const names = readdirSync(join(dataDirectory, folder)).filter((name) =>
@@ -48,36 +35,35 @@ function appendEntry(node: ClusterNode, text: string): number {
   return entry.index;
 }
 
-async function pageOf({ httpPort }: ClusterNode, path: string): Promise<string> {
-  const response = await fetch(`http://127.0.0.1:${httpPort}${path}`).catch(() => null);
-  return (await response?.text()) ?? '';
-}
-
 async function etcdAlarms(cluster: Cluster): Promise<unknown> {
   const url = `http://${cluster.endpoints[0]}/v3/maintenance/alarm`;
   const response = await fetch(url, { method: 'POST', body: '{}' });
   return ((await response.json()) as { alarms?: unknown }).alarms ?? [];
 }
 
-test('a node with other data raises an alarm everywhere and serves no clients, until it is replaced', async () => {
-  await withCluster(PATIENT, async ({ cluster, connect }) => {
+describe('after a bug', () => {
+  test('a node with other data raises an alarm everywhere and serves no clients, until it is replaced', async () => {
+    const { cluster, connect, relevo } = await ownCluster(PATIENT);
     const client = await connect();
     await client.put('key', 'right');
     await untilRecorded(cluster);
-    await waitForEqualFiles(cluster.nodes, ['key'], WAIT_MS);
+    await waitForEqualFiles(cluster.nodes, ['key'], 45_000);
     const cy = cluster.node('cy');
     await cluster.stop('cy');
     changeSnapshot(cy, '"right"', '"wrong"');
     await cluster.start('cy');
     const problemOfCy = async () => (await cluster.status()).nodes.at(-1)?.problem;
-    await until('cy has diverged', async () => (await problemOfCy()) === 'diverged', WAIT_MS);
+    await until('cy has diverged', async () => (await problemOfCy()) === 'diverged');
 
-    const shown = await relevo(cluster, 'cluster');
-    expect(shown).toEqual({ exit: 6, text: expect.stringContaining('(diverged)') as string });
-    const doctor = await relevo(cluster, 'doctor');
-    expect(doctor).toEqual({
-      exit: 6,
-      text: expect.stringContaining('state-differs.md') as string,
+    const shown = await relevo('cluster');
+    expect(shown).toMatchObject({
+      status: 6,
+      out: expect.stringContaining('(diverged)') as string,
+    });
+    const doctor = await relevo('doctor');
+    expect(doctor).toMatchObject({
+      status: 6,
+      out: expect.stringContaining('state-differs.md') as string,
     });
     const metrics = await Promise.all(cluster.nodes.map((node) => pageOf(node, '/metrics')));
     const alarms = metrics.map((text) => /^relevo_state_differs\S* (\d)/m.exec(text)?.[1]);
@@ -85,36 +71,34 @@ test('a node with other data raises an alarm everywhere and serves no clients, u
     expect(await pageOf(cy, '/readyz')).toContain('diverged');
     expect(await etcdAlarms(cluster)).toEqual([{ memberID: String(cy.id), alarm: 'CORRUPT' }]);
     for (let n = 0; n < 10; n++) expect((await client.get('key'))?.text).toBe('right');
-    const stale = (await connect('cy')).get('key', { consistency: 'stale', timeoutMs: 2_000 });
+    const stale = (await connect('cy')).get('key', { consistency: 'stale', timeoutMs: 500 });
     await expect(stale).rejects.toMatchObject({ outcome: 'not-done' });
 
     await cluster.stop('cy');
-    rmSync(cy.dataDirectory, { recursive: true });
+    wipe(cy);
     await cluster.start('cy');
-    expect(await relevo(cluster, 'member', 'replace', String(cy.id))).toMatchObject({ exit: 0 });
+    expect(await relevo('member', 'replace', String(cy.id))).toMatchObject({ status: 0 });
     await cluster.waitUntilReady();
     const agrees = async () =>
       /^relevo_state_agreed_index\S* [1-9]/m.test(await pageOf(cy, '/metrics'));
-    await until('the majority agrees with cy', agrees, WAIT_MS);
-    expect(await relevo(cluster, 'cluster')).toMatchObject({ exit: 0 });
+    await until('the majority agrees with cy', agrees);
+    expect(await relevo('cluster')).toMatchObject({ status: 0 });
     expect(await etcdAlarms(cluster)).toEqual([]);
   });
-}, 240_000);
 
-test('a node ends with status 2 at a committed entry that it cannot read, and recover skips nothing', async () => {
-  await withCluster({ ...PATIENT, nodes: 1 }, async ({ cluster, connect }) => {
+  test('a node ends with status 2 at a committed entry that it cannot read, and recover skips nothing', async () => {
+    const { cluster, connect, relevo } = await ownCluster(ONE_NODE);
     await (await connect()).put('key', 'value');
     const ada = cluster.node('ada');
     await cluster.stop('ada');
     const index = appendEntry(ada, '"erase":{"key":"key"}');
     await cluster.start('ada');
-    await until('ada has ended', () => ada.process.exit !== null, WAIT_MS);
+    await until('ada has ended', () => ada.process.exit !== null);
     expect(ada.process.exit?.code).toBe(2);
-    const log = readFileSync(ada.process.settings.logFile, 'utf8');
-    expect(log).toContain(`ada cannot read the committed entry ${index}`);
-    expect(await relevo(cluster, 'recover', ada.dataDirectory)).toEqual({
-      exit: 2,
-      text: expect.stringContaining(`cannot read entry ${index}`) as string,
+    expect(logOf(ada)).toContain(`ada cannot read the committed entry ${index}`);
+    expect(await relevo('recover', ada.dataDirectory)).toMatchObject({
+      status: 2,
+      err: expect.stringContaining(`cannot read entry ${index}`) as string,
     });
   });
-}, 120_000);
+});

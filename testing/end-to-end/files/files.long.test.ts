@@ -1,0 +1,6 @@
+/** The data directories of real nodes. */
+import './data-directory.topic.js';
+import './edited-files.topic.js';
+import './open-files.topic.js';
+import './divergence.topic.js';
+import './keys-file.topic.js';

@@ -1,34 +1,46 @@
 /** Nodes that start from a copy of a data directory: at another address, or from an earlier time. */
-import { execFile } from 'node:child_process';
-import { cpSync, readFileSync, renameSync, rmSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { promisify } from 'node:util';
+import { cpSync, renameSync } from 'node:fs';
 import { inspectDirectory } from '../../../services/client/cli/files/data-directory.js';
 import type { Cluster, ClusterNode } from '../../../tools/cluster/index.js';
-import { until, untilLive, untilRecorded, withCluster, withIdleCluster } from '../temporary.js';
+import {
+  idleCluster,
+  ONE_NODE,
+  outputOf,
+  ownCluster,
+  spawnRelevo,
+  until,
+  untilLive,
+  untilRecorded,
+  type Fixture,
+} from '../fixture.js';
+import { changeSettings, logOf, wipe } from '../processes.js';
 
-const COMMAND = join(import.meta.dirname, '../../../services/client/bin/relevo.js');
-const COMPACTING = { SNAPSHOT_ENTRIES: '1000', QUIET_SNAPSHOT: '1s' };
+const COMPACTING = { SNAPSHOT_ENTRIES: '1000', QUIET_SNAPSHOT: '200ms' };
 
 const numbered = (prefix: string, length: number) =>
   Array.from({ length }, (_, n) => `${prefix}${n}`);
 
 /** Runs the command that `pattern` finds in a message. */
-async function runPrinted(cluster: Cluster, message: string, pattern: RegExp, ...flags: string[]) {
+async function runPrinted(
+  { cluster, environment }: Fixture,
+  message: string,
+  pattern: RegExp,
+  ...flags: string[]
+) {
   expect(message).toMatch(pattern);
   const words = pattern.exec(message)?.[0].split(' ').slice(1) ?? [];
-  await promisify(execFile)(process.execPath, [COMMAND, ...words, ...flags], {
-    cwd: dirname(cluster.node('ada').dataDirectory),
-    env: { ...process.env, RELEVO_ENDPOINTS: cluster.endpoints.join() },
-  });
+  await outputOf(
+    spawnRelevo([...words, ...flags], { directory: cluster.dataDirectory, environment }),
+  );
 }
 
 /** Starts a node that must exit with status 2, and returns its log. */
-async function startRefused(cluster: Cluster, { name, process }: ClusterNode): Promise<string> {
+async function startRefused(cluster: Cluster, node: ClusterNode): Promise<string> {
+  const { name, process } = node;
   await cluster.start(name);
-  await until(`${name} has ended`, () => process.state === 'stopped', 30_000);
+  await until(`${name} has ended`, () => process.state === 'stopped');
   expect(process.exit?.code).toBe(2);
-  return readFileSync(process.settings.logFile, 'utf8');
+  return logOf(node);
 }
 
 async function copyDisk(cluster: Cluster, name: string, target: string): Promise<void> {
@@ -38,8 +50,9 @@ async function copyDisk(cluster: Cluster, name: string, target: string): Promise
   await cluster.waitUntilReady();
 }
 
-test('a copy at another address becomes its own cluster, and all original nodes can move', async () => {
-  await withCluster({ nodes: 3 }, async ({ cluster, connect }) => {
+describe('copied disks', () => {
+  test('a copy at another address becomes its own cluster, and all original nodes can move', async () => {
+    const { cluster, connect } = await ownCluster({});
     const client = await connect();
     await client.put('key', 'original');
     await untilRecorded(cluster);
@@ -48,22 +61,18 @@ test('a copy at another address becomes its own cluster, and all original nodes 
     const before = await addresses();
 
     // MOVED_TO is left from an earlier move of the original.
-    await withIdleCluster(
-      { nodes: 1, environment: { MOVED_TO: before.join() } },
-      async (staging) => {
-        const copy = staging.cluster.node('ada');
-        await copyDisk(cluster, 'ada', copy.dataDirectory);
-        const log = await startRefused(staging.cluster, copy);
-        expect(log).toContain(`MOVED_TO=${copy.address}`);
-        expect(log).not.toContain('is listening');
-        await runPrinted(staging.cluster, log, /relevo recover \S+ --new-cluster/);
-        await staging.cluster.startAll();
-        await staging.cluster.waitUntilReady();
-        const other = await staging.connect();
-        expect((await other.get('key'))?.text).toBe('original');
-        await other.put('key', 'copy');
-      },
-    );
+    const staging = await idleCluster({ ...ONE_NODE, environment: { MOVED_TO: before.join() } });
+    const copy = staging.cluster.node('ada');
+    await copyDisk(cluster, 'ada', copy.dataDirectory);
+    const log = await startRefused(staging.cluster, copy);
+    expect(log).toContain(`MOVED_TO=${copy.address}`);
+    expect(log).not.toContain('is listening');
+    await runPrinted(staging, log, /relevo recover \S+ --new-cluster/);
+    await staging.cluster.startAll();
+    await staging.cluster.waitUntilReady();
+    const other = await staging.connect();
+    expect((await other.get('key'))?.text).toBe('original');
+    await other.put('key', 'copy');
     expect(await addresses()).toEqual(before);
 
     await Promise.all(cluster.nodes.map(({ name }) => cluster.stop(name)));
@@ -75,11 +84,11 @@ test('a copy at another address becomes its own cluster, and all original nodes 
     }
     expect((await (await connect('ada')).get('key'))?.text).toBe('original');
   });
-}, 120_000);
 
-test('a node keeps writes that the leader lacks, whether it gets entries or a snapshot', async () => {
-  // A needless election would give ada the highest term. It would then lead, and the other nodes would stop.
-  await withCluster({ nodes: 3, electionTimeout: '2000-3000ms' }, async ({ cluster, connect }) => {
+  test('a node keeps writes that the leader lacks, whether it gets entries or a snapshot', async () => {
+    // A needless election would give ada the highest term. It would then lead, and the other nodes would stop.
+    const fixture = await ownCluster({ electionTimeout: '2000-3000ms' });
+    const { cluster, connect } = fixture;
     const [ada, bob] = [cluster.node('ada'), cluster.node('bob')];
     const write = async (prefix: string, count: number): Promise<void> => {
       const client = await connect();
@@ -94,13 +103,12 @@ test('a node keeps writes that the leader lacks, whether it gets entries or a sn
     await (await connect('ada')).get('lost/0');
     await cluster.stop('ada');
     await cluster.kill('bob');
-    rmSync(bob.dataDirectory, { recursive: true });
+    wipe(bob);
     renameSync(`${bob.dataDirectory}.copy`, bob.dataDirectory);
     const others = [bob, cluster.node('cy')];
-    for (const { name, process } of others) {
-      const environment = { ...process.settings.environment, ...COMPACTING };
-      process.settings = { ...process.settings, environment };
-      await cluster.start(name);
+    for (const node of others) {
+      changeSettings(node, COMPACTING);
+      await cluster.start(node.name);
     }
     await write('later/', 1);
     expect(await startRefused(cluster, ada)).toMatch(/the leader lacks .*: its entry/);
@@ -117,11 +125,13 @@ test('a node keeps writes that the leader lacks, whether it gets entries or a sn
     expect(log).toMatch(/the leader lacks .*: its snapshot/);
     expect(log).not.toContain('unexpected error');
 
-    await runPrinted(cluster, log, /relevo recover \S+ saved.jsonl/);
-    await runPrinted(cluster, log, /relevo import saved.jsonl/, '--yes');
+    await runPrinted(fixture, log, /relevo recover \S+ saved.jsonl/);
+    await runPrinted(fixture, log, /relevo import saved.jsonl/, '--yes');
     const client = await connect();
     const keys = [...numbered('lost/', 600), ...numbered('later/', laterCount)];
-    const values = await Promise.all(keys.map(async (key) => (await client.get(key))?.text));
-    expect(values).toEqual(keys.map(() => 'x'));
+    const { pairs } = await client.range({ all: true });
+    expect(pairs.map(({ key, text }) => `${key}=${text}`).sort()).toEqual(
+      keys.map((key) => `${key}=x`).sort(),
+    );
   });
-}, 120_000);
+});

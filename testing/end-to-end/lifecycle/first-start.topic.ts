@@ -1,0 +1,49 @@
+/** The first start of a cluster: in any order of its processes, and with a wrong list of the nodes. */
+import { IS_FULL_SIZE } from '../../jest/size.js';
+import { idleCluster, until, untilLive } from '../fixture.js';
+import { changeSettings, logOf } from '../processes.js';
+
+/** The proof tries all 24. In CI, ada is the second node here, the last in by-hand.topic.ts, and the first in five-terminals.topic.ts. */
+const ORDERS = IS_FULL_SIZE
+  ? permutations(['ada', 'bob', 'cy', 'proxy'])
+  : [['proxy', 'bob', 'ada', 'cy']];
+
+describe('the first start', () => {
+  test.each(ORDERS)('R3 works in the order %s, %s, %s, %s', async (...order) => {
+    const { cluster, connect } = await idleCluster({});
+    for (const name of order) {
+      await cluster.start(name);
+      await untilLive(cluster, name);
+    }
+    await cluster.waitUntilReady();
+    const client = await connect();
+    await client.put('key', 'value');
+    expect((await client.get('key'))?.text).toBe('value');
+  });
+
+  test('a node with a wrong list is refused, says what to do, and joins with the right one', async () => {
+    const { cluster, connect } = await idleCluster({});
+    const cy = cluster.node('cy');
+    const withoutBob = cluster.environment.RELEVO_NODES.split(',').filter(
+      (each) => !each.startsWith(`${cluster.node('bob').id}=`),
+    );
+    const correct = changeSettings(cy, { NODES: withoutBob.join() });
+    await cluster.startAll();
+    await until('it says what to do', () => logOf(cy).includes('it then joins the other'));
+
+    await (await connect()).put('a', '1');
+    await cluster.stop('cy');
+    correct();
+    await cluster.start('cy');
+    await cluster.waitUntilReady();
+    expect((await (await connect('cy')).get('a'))?.text).toBe('1');
+    expect(logOf(cy)).toContain('formed a cluster without this one');
+  });
+});
+
+function permutations(items: readonly string[]): string[][] {
+  if (items.length <= 1) return [[...items]];
+  return items.flatMap((first) =>
+    permutations(items.filter((other) => other !== first)).map((rest) => [first, ...rest]),
+  );
+}

@@ -1,0 +1,8 @@
+/** How real processes start, find their cluster, and stop. */
+import './first-start.topic.js';
+import './by-hand.topic.js';
+import './refusals.topic.js';
+import './names.topic.js';
+import './identity.topic.js';
+import './copied-disk.topic.js';
+import './stopping.topic.js';

@@ -2,27 +2,17 @@
  * Tests the examples of deploy/monitoring/prometheus on live services that listen on external addresses, with and
  * without TLS.
  */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { request as plainRequest } from 'node:http';
 import { request as tlsRequest, type RequestOptions } from 'node:https';
-import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { cluster as certificates } from '../../../runtime/tls/testing/certificates.js';
+import { afterTest, temporaryDirectory, until } from '../fixture.js';
 import { startService } from '../service.js';
-import { portsOfCluster, until } from '../temporary.js';
+import { portsOfCluster } from '../temporary.js';
 
 const EXAMPLES = join(import.meta.dirname, '../../../deploy/monitoring/prometheus');
 const HTTP_PORT_OFFSET = 20_000;
-
-let directory = '';
-
-beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'relevo-scrape-'));
-});
-
-afterEach(() => {
-  rmSync(directory, { recursive: true, force: true });
-});
 
 /** Scrapes as Prometheus would with this example. `folder` has the files that it names. */
 function scrape(example: string, folder: string, port: number, path: string): Promise<string> {
@@ -52,29 +42,27 @@ function scrape(example: string, folder: string, port: number, path: string): Pr
   });
 }
 
-test.each([
-  ['scrape.yml', 'plain'],
-  ['scrape-tls.yml', 'with certificates'],
-])('%s reads the metrics of a cluster that is %s', async (example) => {
-  const isSecure = example === 'scrape-tls.yml';
-  const folder = join(directory, 'certificates');
-  if (isSecure) await certificates(folder);
-  const { first: port } = portsOfCluster();
-  const place = join(directory, 'ada');
-  mkdirSync(place);
-  const service = startService('leader', place, {
-    NODE_ID: '1',
-    NODES: `1=127.0.0.1:${port}`,
-    HOST: '0.0.0.0',
-    DATA_DIR: join(place, 'data'),
-    ...(isSecure ? { TLS_DIR: join(folder, 'nodes/ada') } : { PLAINTEXT: 'all' }),
-  });
-  try {
+describe('the example', () => {
+  test.each([
+    ['scrape.yml', 'plain'],
+    ['scrape-tls.yml', 'with certificates'],
+  ])('%s reads the metrics of a cluster that is %s', async (example) => {
+    const isSecure = example === 'scrape-tls.yml';
+    const folder = temporaryDirectory();
+    if (isSecure) await certificates(folder);
+    const { first: port } = portsOfCluster();
+    const place = temporaryDirectory();
+    const service = startService('leader', place, {
+      NODE_ID: '1',
+      NODES: `1=127.0.0.1:${port}`,
+      HOST: '0.0.0.0',
+      DATA_DIR: join(place, 'data'),
+      ...(isSecure ? { TLS_DIR: join(folder, 'nodes/ada') } : { PLAINTEXT: 'all' }),
+    });
+    afterTest(service.kill);
     const ask = (path: string): Promise<string> =>
       scrape(example, join(folder, 'clients/me'), port + HTTP_PORT_OFFSET, path);
     await until('it is ready', async () => (await ask('/readyz').catch(String)).startsWith('200'));
     expect(await ask('/metrics')).toMatch(/^200 [^]*\nrelevo_raft_is_leader{[^}]*} 1\n/);
-  } finally {
-    await service.stop();
-  }
+  });
 });

@@ -1,13 +1,13 @@
 /** A real Prometheus runs every query of the Grafana dashboard, while the leader of a real cluster dies. */
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { spawnSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { execa } from 'execa';
 import { Load, type Cluster } from '../../../tools/cluster/index.js';
 import { choosePort } from '../../../tools/cluster/ports.js';
-import { until, withCluster } from '../temporary.js';
 import { needs } from '../../jest/needs.js';
+import { afterTest, leaderOf, sharedCluster, temporaryDirectory, until } from '../fixture.js';
+import { OBSERVED } from './cluster.js';
 
 const FILE = join(import.meta.dirname, '../../../deploy/monitoring/grafana/relevo.json');
 const isInstalled = spawnSync('prometheus', ['--version']).status === 0;
@@ -29,12 +29,9 @@ interface Dashboard {
   };
 }
 
-/** Gives `body` a function that runs a query over the whole time since Prometheus was started. */
-async function withPrometheus(
-  { nodes, proxies }: Cluster,
-  body: (query: Query) => Promise<void>,
-): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'relevo-prometheus-'));
+/** Returns a function that runs a query over the whole time since this start. */
+async function startPrometheus({ nodes, proxies }: Cluster): Promise<Query> {
+  const folder = temporaryDirectory();
   const targets = [...nodes, ...proxies].map(({ httpPort }) => `127.0.0.1:${httpPort}`);
   const scrape = {
     job_name: 'relevo',
@@ -44,16 +41,19 @@ async function withPrometheus(
   // JSON is valid YAML.
   writeFileSync(join(folder, 'prometheus.yml'), JSON.stringify({ scrape_configs: [scrape] }));
   const address = `127.0.0.1:${await choosePort(0, 'random', new Set())}`;
-  const child = spawn(
+  const child = execa(
     'prometheus',
     [
       `--config.file=${join(folder, 'prometheus.yml')}`,
       `--storage.tsdb.path=${join(folder, 'data')}`,
       `--web.listen-address=${address}`,
     ],
-    { stdio: 'ignore' },
+    { stdio: 'ignore', reject: false },
   );
-  const ended = once(child, 'exit');
+  afterTest(async () => {
+    child.kill('SIGKILL');
+    await child;
+  });
   const began = Date.now() / 1_000;
   const query: Query = async (expression) => {
     const range = { start: String(began), end: String(Date.now() / 1_000), step: '1' };
@@ -63,42 +63,33 @@ async function withPrometheus(
     if (answer.data === undefined) throw new Error(`${expression}: ${answer.error}`);
     return answer.data.result;
   };
-  try {
-    await until('Prometheus answers', () => query('up').then(Boolean, () => false));
-    await body(query);
-  } finally {
-    child.kill();
-    await ended;
-    rmSync(folder, { recursive: true, force: true });
-  }
+  await until('Prometheus answers', () => query('up').then(Boolean, () => false));
+  return query;
 }
 
 needs('prometheus', isInstalled)('Prometheus', () => {
   test('has data for each panel of the dashboard, and for the mark of a failover', async () => {
     const text = readFileSync(FILE, 'utf8').replaceAll('$job', 'relevo');
     const { panels, annotations } = JSON.parse(text) as Dashboard;
-    await withCluster({ tls: true }, async ({ cluster, connect }) => {
-      await withPrometheus(cluster, async (query) => {
-        const clients = [await connect()];
-        const load = new Load({ clients, callers: 10, writesPerSecond: 100, prefix: 'load/' });
-        load.start();
-        const leaders = async (): Promise<number> =>
-          (await query('relevo_raft_is_leader == 1')).length;
-        await until('a leader is shown', async () => (await leaders()) === 1);
-        await cluster.kill((await cluster.leader()) ?? '');
-        await until('the next leader is shown', async () => (await leaders()) === 2);
-        const empty: string[] = [];
-        for (const panel of panels) {
-          const found = await Promise.all(panel.targets?.map(({ expr }) => query(expr)) ?? []);
-          if (panel.targets !== undefined && found.flat().length === 0) empty.push(panel.title);
-        }
-        await load.stop();
-        expect(empty).toEqual([]);
-        for (const { expr, target } of annotations.list) {
-          expect(target.expr).toBe(expr);
-          expect((await query(expr)).length).toBeGreaterThan(0);
-        }
-      });
-    });
-  }, 120_000);
+    const { cluster, connect, prefix } = await sharedCluster(OBSERVED);
+    const query = await startPrometheus(cluster);
+    const clients = [await connect()];
+    const load = new Load({ clients, callers: 2, writesPerSecond: 20, prefix });
+    afterTest(() => load.stop());
+    load.start();
+    const leaders = async (): Promise<number> => (await query('relevo_raft_is_leader == 1')).length;
+    await until('a leader is shown', async () => (await leaders()) === 1);
+    await cluster.kill(await leaderOf(cluster));
+    await until('the next leader is shown', async () => (await leaders()) === 2);
+    const empty: string[] = [];
+    for (const panel of panels) {
+      const found = await Promise.all(panel.targets?.map(({ expr }) => query(expr)) ?? []);
+      if (panel.targets !== undefined && found.flat().length === 0) empty.push(panel.title);
+    }
+    expect(empty).toEqual([]);
+    for (const { expr, target } of annotations.list) {
+      expect(target.expr).toBe(expr);
+      expect((await query(expr)).length).toBeGreaterThan(0);
+    }
+  });
 });

@@ -1,18 +1,16 @@
 /** Starts the services as a person does, one in each terminal. Each step must be readable in the right output. */
-import assert from 'node:assert';
-import { spawn, spawnSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { execa } from 'execa';
 import { Relevo } from '../../../services/client/index.js';
-import { chooseNodePorts } from '../../../tools/cluster/ports.js';
 import { needs } from '../../jest/needs.js';
-import { runRelevo, startService, writeDotEnv, type Running } from '../service.js';
-import { portsOfCluster, until } from '../temporary.js';
+import { FIRST_NODE_ID, folderWithDotEnv } from '../by-hand.js';
+import { afterTest, outputOf, relevo, until } from '../fixture.js';
+import { startService, type Running } from '../service.js';
 
-const ELECTION_TIMEOUTS = { ada: '10s', bob: '30s', cy: '40s' };
-/** By default, the id of a node is its port, and this is the first default port. */
-const FIRST_NODE_ID = 6787;
+/** If the first campaign of ada gets no answer, its timer still expires first. After a crash, the test waits for that of bob. */
+const ELECTION_TIMEOUTS = { ada: '3s', bob: '6s', cy: '9s' };
 const CTRL = { C: '\x03', Q: '\x11', S: '\x13' };
 
 /** No terminal may show any of these. */
@@ -43,9 +41,8 @@ const STOPS = [
 ] as const;
 
 let folder = '';
-let nodePort = 0;
 let proxyPort = 0;
-const running: Running[] = [];
+let running: Running[] = [];
 
 class Terminal {
   readonly service: Running;
@@ -63,6 +60,7 @@ class Terminal {
             `ELECTION_TIMEOUT=${ELECTION_TIMEOUTS[name]}`,
           ]);
     running.push(this.service);
+    afterTest(this.service.kill);
   }
 
   get unread(): string {
@@ -92,11 +90,7 @@ async function startNode(name: keyof typeof ELECTION_TIMEOUTS): Promise<Terminal
   return node;
 }
 
-async function relevo(...words: string[]): Promise<string> {
-  const { status, out, err } = await runRelevo(words, folder).answered;
-  if (status !== 0) throw new Error(`relevo ${words.join(' ')}: ${err}`);
-  return out;
-}
+const run = (...words: string[]): Promise<string> => outputOf(relevo(words, { directory: folder }));
 
 /** Returns the index of the entry. */
 async function expectWrite(key: string, leader: Terminal, followers: Terminal[]): Promise<number> {
@@ -113,30 +107,6 @@ async function expectWrite(key: string, leader: Terminal, followers: Terminal[])
   return Number(index);
 }
 
-async function writeSettings(nodeCount: number): Promise<void> {
-  folder = realpathSync(mkdtempSync(join(tmpdir(), 'relevo-terminals-')));
-  const [proxy, ...nodes] = await chooseNodePorts(1 + nodeCount, portsOfCluster());
-  assert(proxy && nodes[0]);
-  proxyPort = proxy.port;
-  nodePort = nodes[0].port;
-  writeDotEnv(folder, {
-    NODES: nodes.map(({ port }, at) => `${FIRST_NODE_ID + at}=127.0.0.1:${port}`).join(),
-    PROXY_PORT: String(proxy.port),
-    PROXY_HTTP_PORT: String(proxy.httpPort),
-    // This is the default on a terminal.
-    LOG_FORMAT: 'pretty',
-    // The leader probes a follower that is two heartbeats late, which a slow host must not cause.
-    ...(nodeCount > 1 && { HEARTBEAT: '1s' }),
-    // After a crash, the election begins when bob's timer expires.
-    QUEUE_TIMEOUT: '90s',
-  });
-}
-
-afterEach(async () => {
-  await Promise.all(running.splice(0).map((service) => service.stop()));
-  rmSync(folder, { recursive: true });
-});
-
 interface Cluster {
   readonly proxy: Terminal;
   readonly ada: Terminal;
@@ -151,7 +121,15 @@ interface Election {
 }
 
 async function expectFirstElection(): Promise<Cluster> {
-  await writeSettings(3);
+  running = [];
+  ({ folder, proxyPort } = await folderWithDotEnv(3, {
+    // This is the default on a terminal.
+    LOG_FORMAT: 'pretty',
+    // The leader probes a follower that is two heartbeats late, which a slow host must not cause.
+    HEARTBEAT: '1s',
+    // After a crash, the election begins when bob's timer expires.
+    QUEUE_TIMEOUT: '90s',
+  }));
   // Ada starts first, so that its timer is the first to expire on a slow host too.
   const ada = await startNode('ada');
   const followers = await Promise.all([startNode('bob'), startNode('cy')]);
@@ -222,7 +200,7 @@ async function expectCatchUp(
 async function expectReadsAt(followers: Terminal[], proxy: Terminal): Promise<void> {
   // Two reads are enough, unless a slow host makes the proxy send one to the other follower.
   await until('each follower has served a read', async () => {
-    expect(await relevo('get', '2')).toBe('third-value\n');
+    expect(await run('get', '2')).toBe('third-value\n');
     return followers.every((node) => proxy.unread.includes(`get 2 → ${node.name} (follower)`));
   });
   for (const node of followers) await node.shows('answers get 2 ');
@@ -244,60 +222,61 @@ function expectNoUnwantedLines(): void {
     expect({ [rule]: lines.filter((line) => pattern.test(line)) }).toEqual({ [rule]: [] });
 }
 
-test.each(STOPS)(
-  'if $how ends the leader, the terminals explain each step from the first election to its return',
-  async (stop) => {
-    const cluster = await expectFirstElection();
-    const { proxy, followers } = cluster;
-    await relevo('set', '1', 'first-value');
-    await proxy.shows('put 1 → ada \\(leader\\)');
-    await expectWrite('1', cluster.ada, [...followers]);
+describe('five terminals', () => {
+  test.each(STOPS)(
+    'if $how ends the leader, the terminals explain each step from the first election to its return',
+    async (stop) => {
+      const cluster = await expectFirstElection();
+      const { proxy, followers } = cluster;
+      await run('set', '1', 'first-value');
+      await proxy.shows('put 1 → ada \\(leader\\)');
+      await expectWrite('1', cluster.ada, [...followers]);
 
-    const election = await expectFailover(cluster, stop);
-    const { leader, voter } = election;
-    await relevo('set', '2', 'third-value');
-    await proxy.shows(`put 2 → ${leader.name} \\(leader\\)`);
-    const index = await expectWrite('2', leader, [voter]);
+      const election = await expectFailover(cluster, stop);
+      const { leader, voter } = election;
+      await run('set', '2', 'third-value');
+      await proxy.shows(`put 2 → ${leader.name} \\(leader\\)`);
+      const index = await expectWrite('2', leader, [voter]);
 
-    const ada = await startNode('ada');
-    await expectCatchUp(ada, election, index);
-    await proxy.shows('ada is healthy', `reads go to ada, ${voter.name}`);
-    await expectReadsAt([ada, voter], proxy);
+      const ada = await startNode('ada');
+      await expectCatchUp(ada, election, index);
+      await proxy.shows('ada is healthy', `reads go to ada, ${voter.name}`);
+      await expectReadsAt([ada, voter], proxy);
 
-    for (const node of [ada, ...followers]) await expectValuesInFiles(node);
-    expectNoUnwantedLines();
-  },
-  240_000,
-);
+      for (const node of [ada, ...followers]) await expectValuesInFiles(node);
+      expectNoUnwantedLines();
+    },
+  );
+});
 
 const hasScript = process.platform === 'linux' && spawnSync('script', ['--version']).status === 0;
 
 needs('script of util-linux', hasScript)('on a terminal', () => {
   test('a node prints in colour, and serves while Ctrl+S stops its output', async () => {
-    await writeSettings(1);
+    const { folder: directory, firstNodePort } = await folderWithDotEnv(1, {});
     const env = {
       PATH: process.env['PATH'],
       TERM: 'xterm',
       NODE: process.execPath,
       MAIN: resolve('dist/services/leader/main.js'),
     };
-    const terminal = spawn('script', ['-qc', 'exec "$NODE" "$MAIN"', '/dev/null'], {
-      cwd: folder,
+    const terminal = execa('script', ['-qc', 'exec "$NODE" "$MAIN"', '/dev/null'], {
+      cwd: directory,
       env,
+      extendEnv: false,
+      reject: false,
     });
-    const closed = new Promise<number | null>((done) => terminal.once('close', done));
-    let screen = '';
-    terminal.stdout.setEncoding('utf8').on('data', (text: string) => (screen += text));
-    try {
-      await until('it leads', () => screen.includes('\x1b[35mis leader'));
-      terminal.stdin.write(CTRL.S);
-      await relevo('set', 'city', '1', '--node', `127.0.0.1:${nodePort}`);
-      expect(screen).not.toContain('put city');
-      terminal.stdin.write(CTRL.Q);
-      await until('the lines appear after Ctrl+Q', () => screen.includes('put city'));
-    } finally {
+    afterTest(async () => {
       terminal.stdin.write(CTRL.Q + CTRL.C);
-      await closed;
-    }
+      await terminal;
+    });
+    let screen = '';
+    terminal.stdout.on('data', (data: Buffer) => (screen += data.toString()));
+    await until('it leads', () => screen.includes('\x1b[35mis leader'));
+    terminal.stdin.write(CTRL.S);
+    await outputOf(relevo(['set', 'city', '1', '--node', `127.0.0.1:${firstNodePort}`]));
+    expect(screen).not.toContain('put city');
+    terminal.stdin.write(CTRL.Q);
+    await until('the lines appear after Ctrl+Q', () => screen.includes('put city'));
   });
 });

@@ -1,7 +1,8 @@
 /** The log lines of nodes and proxies contain the process's name, the term, and the id of the request. */
 import { readFileSync } from 'node:fs';
 import type { Cluster } from '../../../tools/cluster/index.js';
-import { followersOf, leaderOf, recoveringCluster, until } from '../temporary.js';
+import { followersOf, leaderOf, ownCluster, sharedCluster, until } from '../fixture.js';
+import { OBSERVED } from './cluster.js';
 
 interface Line {
   readonly node: string;
@@ -17,10 +18,8 @@ interface Line {
 const WITHOUT_TERM = new Set(['starts-as-follower', 'stopping']);
 
 describe('log lines', () => {
-  const shared = recoveringCluster({ environment: { LOG_LEVEL: 'debug' } });
-
   test('a refused write appears with its id in the logs of proxy and leader, without key or value', async () => {
-    const { cluster, connect } = shared();
+    const { cluster, connect } = await sharedCluster(OBSERVED);
     const client = await connect();
     await client.put('a', '1');
     const leader = await leaderOf(cluster);
@@ -38,7 +37,7 @@ describe('log lines', () => {
   });
 
   test('R10 every line of a node has its name and its term, also those of connections and recovery', async () => {
-    const { cluster, connect } = shared();
+    const { cluster, connect } = await sharedCluster(OBSERVED);
     const client = await connect();
     await client.put('a', '1');
     const victim = await leaderOf(cluster);
@@ -63,7 +62,7 @@ describe('log lines', () => {
   });
 
   test('a slow write appears with its id in the proxy’s log', async () => {
-    const { cluster, connect } = shared();
+    const { cluster, connect } = await sharedCluster(OBSERVED);
     const client = await connect();
     await client.put('a', '1');
     const followers = await followersOf(cluster);
@@ -79,13 +78,9 @@ describe('log lines', () => {
     expect(find()?.event).toMatch(/^request-(slow|held|retried)$/);
     expect(find()?.ms).toBeGreaterThan(500);
   });
-});
 
-describe('with users', () => {
-  const shared = recoveringCluster({ environment: { LOG_LEVEL: 'debug' } });
-
-  test('no key appears from the first request on, also on a node that missed the change', async () => {
-    const { cluster, connect } = shared();
+  test('with users, no key appears from the first request on, also on a node that missed the change', async () => {
+    const { cluster, connect } = await ownCluster({ environment: { LOG_LEVEL: 'debug' } });
     const client = await connect();
     await client.put('public', 'secret');
     const [absent = ''] = await followersOf(cluster);
@@ -114,9 +109,7 @@ function peersReached(cluster: Cluster, name: string): Set<string | undefined> {
 }
 
 function linesOf(cluster: Cluster, name: string): Line[] {
-  const process = [...cluster.nodes, ...cluster.proxies].find((one) => one.name === name)?.process;
-  if (process === undefined) throw new Error(`there is no process named ${name}`);
-  const text = readFileSync(process.settings.logFile, 'utf8');
+  const text = readFileSync(cluster.process(name).settings.logFile, 'utf8');
   // What follows the last line feed is still being written.
   return text
     .slice(0, text.lastIndexOf('\n') + 1)

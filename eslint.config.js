@@ -132,9 +132,17 @@ export default defineConfig(
     },
   },
   {
-    // The topics of a suite share one Jest file. A hook outside of a `describe` would run for all of them.
     files: ['**/*.topic.ts'],
-    rules: { 'jest/require-top-level-describe': 'error' },
+    rules: {
+      'no-restricted-syntax': [
+        'error',
+        ...BANNED_EVERYWHERE,
+        banned(
+          'Program > ExpressionStatement > CallExpression[callee.name=/^(before|after)(All|Each)$/]',
+          'The topics of a suite share one Jest file, so this hook would run for all of them. Put it in a describe.',
+        ),
+      ],
+    },
   },
   {
     files: pureFiles,

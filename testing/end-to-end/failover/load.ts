@@ -36,10 +36,10 @@ export const NO_PROBLEMS = { failures: [], staleReads: [], lost: [], doubled: []
 export async function readAtEachFollower(
   { cluster, connect }: Fixture,
   key: string,
-): Promise<(string | undefined)[]> {
+): Promise<unknown[]> {
   const client = await connect();
   const servers = new Set<number>();
-  const texts = new Set<string | undefined>();
+  const texts = new Set<unknown>();
   await until('each follower has answered a read', async () => {
     const { pair, servedBy } = await client.getWithMeta(key);
     servers.add(servedBy);

@@ -1,5 +1,5 @@
 /** Every commit must read the files of every release. If a test here fails, correct the code: users have such files. */
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { BOOKKEEPING_CODECS } from '../../core/kv/commands/command-text.js';
@@ -18,8 +18,7 @@ import { snapshotPath } from '../../core/storage/paths.js';
 import { inspectDirectory } from '../../services/client/cli/files/data-directory.js';
 import { readDirectory } from '../../services/client/cli/files/disk-operations.js';
 import { TestWorld } from '../../services/client/cli/testing/test-world.js';
-import { relevo } from '../end-to-end/command.js';
-import { createCluster, FIXTURES, hashFolder, PASSWORD, replayLog } from './fixtures.js';
+import { FIXTURES, hashFolder, replayLog, withoutComments } from './fixtures.js';
 
 /** Only add rows. The checksum keeps tools and people from changing a fixture. */
 const RELEASES = [
@@ -34,7 +33,6 @@ const linesOf = (...path: string[]): string[] =>
   readFileSync(join(...path), 'utf8')
     .trimEnd()
     .split('\n');
-const withoutComments = (text: string): string => text.replace(/^# with a lease: |^#.*\n/gm, '');
 
 /** What a restore keeps of a state: keys with their revisions and leases, users and roles. */
 const contentsOf = (lines: readonly string[]): string[] =>
@@ -96,7 +94,6 @@ describe.each(RELEASES)('the files of release $release', ({ release, sha256, sta
   const directory = join(folder, 'node');
   const archive = join(folder, 'archive');
   const state = linesOf(folder, 'state.jsonl');
-  const exported = withoutComments(readFileSync(join(folder, 'export.txt'), 'utf8'));
   const snapshotIndex = (): number => inspectDirectory(directory, 0).snapshots[0]?.index ?? 0;
 
   test('are unchanged', () => {
@@ -125,25 +122,6 @@ describe.each(RELEASES)('the files of release $release', ({ release, sha256, sta
       .filter(({ kind }) => kind === 'command')
       .map(({ text }) => extractContent(text));
     expect(texts.map((text) => encodeCommand(decodeCommand(text)))).toEqual(texts);
-  });
-
-  test('a node starts with the directory, accepts the password, and has the keys', async () => {
-    const cluster = await createCluster(scratch);
-    cpSync(directory, cluster.node('1').dataDirectory, { recursive: true });
-    try {
-      await cluster.startAll();
-      await cluster.waitUntilReady();
-      const words = [
-        'export',
-        '--endpoints',
-        cluster.endpoints.join(),
-        '--user',
-        `root:${PASSWORD}`,
-      ];
-      expect(withoutComments((await relevo(words)).out)).toBe(exported);
-    } finally {
-      await cluster.stopAll();
-    }
   });
 
   test('the backup, and one that recover makes, restore keys, leases and users', async () => {

@@ -16,6 +16,10 @@ export const FIXTURES = join(REPOSITORY, 'testing/compatibility/fixtures');
 /** The password of all users in the fixtures. */
 export const PASSWORD = 'fixture';
 
+/** Returns only the keys and values of an export. */
+export const withoutComments = (text: string): string =>
+  text.replace(/^# with a lease: |^#.*\n/gm, '');
+
 export function applyEntry(
   store: Store,
   { index, body }: { index: number; body: Entry['body'] | null },

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { formatKey } from './key-text.js';
 import { named } from './phrase.js';
+import { anyCharacter } from '../../testing/jest/any-character.js';
 
 const bytesOf = (text: string): string => String.fromCharCode(...new TextEncoder().encode(text));
 
@@ -15,7 +16,7 @@ test.each([
 });
 
 test('no key is long, controls a terminal, or changes the names in its sentence', () => {
-  const unit = fc.oneof(fc.constantFrom('#1', '"', '\\'), fc.string({ unit: 'binary' }));
+  const unit = fc.oneof(fc.constantFrom('#1', '"', '\\'), fc.string({ unit: anyCharacter }));
   fc.assert(
     fc.property(fc.string({ unit, maxLength: 200, size: 'max' }), (key) => {
       const text = formatKey(bytesOf(key));

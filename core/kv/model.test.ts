@@ -66,9 +66,11 @@ describe('the store, compared with a dumb one', () => {
           expect(plain(applied)).toEqual(expected);
           seen.add(expected.kind === 'refused' ? expected.code : expected.kind);
           if (choices.flag()) store.freeCompacted(choices.below(3));
-          expect(store.revision).toBe(dumb.revision);
-          expect(store.compactedRevision).toBe(dumb.compacted);
-          expect(store.formatLevel).toBe(dumb.formatLevel);
+          expect([store.revision, store.compactedRevision, store.formatLevel]).toEqual([
+            dumb.revision,
+            dumb.compacted,
+            dumb.formatLevel,
+          ]);
           const query = someOperation(choices, aroundOf(dumb), 2);
           if (isReadOnly(query)) expect(plain(store.read(query))).toEqual(dumb.read(query));
         }

@@ -2,6 +2,7 @@ import { Writable } from 'node:stream';
 import { jest } from '@jest/globals';
 import fc from 'fast-check';
 import { Logger, type Log, type LoggerOptions } from './index.js';
+import { anyCharacter } from '../../testing/jest/any-character.js';
 
 class Screen extends Writable {
   readonly isTTY: boolean;
@@ -119,7 +120,7 @@ test.each(['json', 'pretty'] as const)(
   '%s: whatever is logged is one line without control characters',
   (format) => {
     const control = /[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u2028\u2029\u202a-\u202e]/;
-    const text = fc.string({ unit: 'binary' });
+    const text = fc.string({ unit: anyCharacter });
     fc.assert(
       fc.property(text, text, fc.anything(), (event, key, value) => {
         const { logger, screen } = start({ format });

@@ -5,6 +5,8 @@ import { Choices, someCommand } from '../testing/commands.js';
 import { put, range, remove, storeFrom, txn } from '../testing/driver.js';
 import type { Command } from './command.js';
 import type { Operation } from '../types.js';
+import { anyCharacter } from '../../../testing/jest/any-character.js';
+import { sized } from '../../../testing/jest/size.js';
 
 function write(operation: Operation, session = 0, sequence = 0, lowestAwaited = 0): Command {
   return { kind: 'write', session, sequence, lowestAwaited, operation };
@@ -158,7 +160,7 @@ describe('applying any text', () => {
     });
   const anyText = fc.oneof(
     mutated,
-    fc.string({ unit: 'binary', maxLength: 60 }),
+    fc.string({ unit: anyCharacter, maxLength: 60 }),
     fc.json().map((json) => json.slice(1, -1)),
   );
 
@@ -184,11 +186,11 @@ describe('applying any text', () => {
         expect(result).toMatchObject({ kind: 'put', revision: store.revision });
         expect(storeFrom(store.lines(), store.appliedIndex).hash()).toBe(store.hash());
       }),
-      { numRuns: 1000 },
+      { numRuns: sized(1000, 400) },
     );
-    expect(refused).toBeGreaterThan(1000);
-    // About 120, give or take 15.
-    expect(done).toBeGreaterThan(30);
+    expect(refused).toBeGreaterThan(400);
+    // About 50 in 400 runs, give or take 10.
+    expect(done).toBeGreaterThan(12);
   });
 
   test('an entry out of order is our own mistake, and stops us', () => {

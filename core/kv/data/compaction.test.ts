@@ -92,9 +92,9 @@ describe('compaction', () => {
     expect(driver.store.sizes.historyBytes).toBe(one);
   });
 
-  test('200,000 overwrites and re-creations, compacted as they go, leave nothing behind', () => {
+  test('many overwrites and re-creations, compacted as they go, leave nothing behind', () => {
     const keyspace = new Keyspace();
-    for (let i = 0; i < 200_000; i++) {
+    for (let i = 0; i < sized(200_000); i++) {
       const revision = keyspace.revision + 1;
       const key = `k${i % 7}`;
       if (i % 3 === 2 && removed(keyspace, key, revision)) {

@@ -156,12 +156,13 @@ describe.each([0, 127, 200])('KeyIndex, for keys with a common start of %i bytes
 
   test('after many cuts, the nodes are still filled', () => {
     const map = new NamedIndex();
-    for (let number = 0; number < 60_000; number++) map.set(keyOf(number), number);
-    for (let first = 0; first < 60_000; first += 30) map.cut(keyOf(first), keyOf(first + 29));
-    const left = Array.from({ length: 2_000 }, (_, at) => at * 30 + 29);
+    const cuts = Math.min(2_000, sized(2_000, 400));
+    for (let number = 0; number < 30 * cuts; number++) map.set(keyOf(number), number);
+    for (let first = 0; first < 30 * cuts; first += 30) map.cut(keyOf(first), keyOf(first + 29));
+    const left = Array.from({ length: cuts }, (_, at) => at * 30 + 29);
     expect(walked(map, '', null)).toEqual(left.map((number) => [keyOf(number), number]));
-    expect(map.size).toBe(2_000);
-    expect(map.nodeCount).toBeLessThan(300);
+    expect(map.size).toBe(cuts);
+    expect(map.nodeCount).toBeLessThan(0.15 * cuts);
   });
 
   test('a range that ends before it begins is empty', () => {
@@ -185,16 +186,17 @@ test('appending keys in order builds the same map as setting them', () => {
   expect(appended.nodeCount).toBe(set.nodeCount);
 });
 
-test('holds 100,000 keys in any order of arrival, and none after their deletion', () => {
+test('holds many keys in any order of arrival, and none after their deletion', () => {
+  const count = 10_000 * sized(10, 2);
   for (const stride of [1, 99_991, 7919]) {
     const map = new NamedIndex();
-    const keys = Array.from({ length: 100_000 }, (_, i) =>
-      String((i * stride) % 100_000).padStart(6, '0'),
+    const keys = Array.from({ length: count }, (_, i) =>
+      String((i * stride) % count).padStart(6, '0'),
     );
     keys.forEach((key, i) => map.set(key, i));
-    expect(map.size).toBe(100_000);
-    expect(map.count('', null)).toBe(100_000);
-    expect(map.count('020000', '030000')).toBe(10_000);
+    expect(map.size).toBe(count);
+    expect(map.count('', null)).toBe(count);
+    expect(map.count('005000', '015000')).toBe(10_000);
     expect(walked(map, '', null).map(([key]) => key)).toEqual([...keys].sort());
     expect(keys.every((key) => map.delete(key))).toBe(true);
     expect(map.size).toBe(0);

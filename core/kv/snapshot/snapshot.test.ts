@@ -270,7 +270,7 @@ describe('a state that does not fit together', () => {
           }
         },
       ),
-      { numRuns: 2000 },
+      { numRuns: sized(2000) },
     );
   });
 });

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { fromBase64, toBase64 } from './base64.js';
 import { fromBytes, fromText, toBytes, toText } from './conversions.js';
 import { quoteKey } from './descriptions.js';
+import { anyCharacter } from '../../../testing/jest/any-character.js';
 
 const byteStrings = fc.uint8Array({ maxLength: 40 }).map((bytes) => String.fromCharCode(...bytes));
 
@@ -13,7 +14,7 @@ describe('byte-strings', () => {
 
   test('R54 any text has its bytes, and bytes are text only if they are exactly its bytes', () => {
     fc.assert(
-      fc.property(fc.string({ unit: 'binary' }), (text) => {
+      fc.property(fc.string({ unit: anyCharacter }), (text) => {
         expect(fromText(text)).toBe(Buffer.from(text, 'utf8').toString('latin1'));
         expect(toText(fromText(text))).toBe(text);
       }),

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { fromBytes, fromText } from './conversions.js';
 import { readableKey, readableValue } from './readable-bytes.js';
 import { sized } from '../../../testing/jest/size.js';
+import { anyCharacter } from '../../../testing/jest/any-character.js';
 
 /** What `printf %b` does. */
 function unescaped(text: string): string {
@@ -51,7 +52,7 @@ test('any key and value can be read back from their line, which has no control c
   const tricky = fc.constantFrom(' ', '=', ' = ', '\\', 'x', 'n', '\n', 'é', '\u2028', '\x85');
   const bytes = fc.oneof(
     fc.uint8Array({ maxLength: 300, size: 'max' }).map(fromBytes),
-    fc.string({ unit: 'binary' }).map(fromText),
+    fc.string({ unit: anyCharacter }).map(fromText),
     fc.string({ unit: tricky }).map(fromText),
   );
   fc.assert(

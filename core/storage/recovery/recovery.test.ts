@@ -55,6 +55,8 @@ test.each([
   // From here on, no note in this segment confirms the entries that are to follow.
   const unconfirmed = path === LOG ? bench.text(LOG).indexOf('{"note":{"synced":9') : file.length;
   let refused = 0;
+  // Most refusals are equal, and `expect` is slow.
+  const refusals = new Map<string, { code: string; message: string; untouched: boolean }>();
   for (let at = 0; at < file.length; at++) {
     for (const flip of [0x01, 0x0a ^ (file[at] ?? 0)]) {
       if (flip === 0) continue;
@@ -63,16 +65,18 @@ test.each([
       const { found, untouched } = withFile(bench, path, changed);
       if (isRefusal(found)) {
         refused++;
-        expect(found.code).toBe('damaged');
-        expect(found.message).toContain(`${path}, line `.slice(0, path.length));
-        expect(found.message).toMatch(/Keep this directory.*the only node.*relevo recover/);
-        expect(untouched).toBe(true);
+        refusals.set(`${found.code} ${untouched} ${found.message}`, { ...found, untouched });
       } else if (summary(found) !== whole && !(at >= unconfirmed && summary(found) === replaced)) {
         throw new Error(`byte ${at} ^ ${flip} was not noticed:\n${decoder.decode(changed)}`);
       }
     }
   }
   expect(refused).toBeGreaterThan(file.length);
+  for (const { code, message, untouched } of refusals.values()) {
+    expect([code, untouched]).toEqual(['damaged', true]);
+    expect(message).toContain(path);
+    expect(message).toMatch(/Keep this directory.*the only node.*relevo recover/);
+  }
 });
 
 test('R32, R38: a log that is cut at any length keeps whole entries, or is refused', () => {

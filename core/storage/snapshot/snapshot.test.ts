@@ -11,6 +11,7 @@ import {
 import { snapshotPath, segmentPath } from '../paths.js';
 import { Storage } from '../storage.js';
 import type { DiskCompletion, StorageEvent } from '../types.js';
+import { sized } from '../../../testing/jest/size.js';
 
 const MEMBERSHIP = { voters: [nodeId(1), nodeId(2)], learners: [nodeId(9)] };
 const FILE = snapshotPath(10);
@@ -297,9 +298,9 @@ test('rules 32, 34: whatever a crash leaves of an installation is the old state 
       target.crash();
       expect(target.start().entries.at(-1)?.term).toBe(8);
     }),
-    { numRuns: 300 },
+    { numRuns: sized(300, 100) },
   );
-  // Both ends came up: about 30 times each.
+  // Both ends came up. The rarer one takes about a tenth of the runs.
   expect(Math.min(installed, before)).toBeGreaterThan(0);
 });
 

@@ -90,7 +90,8 @@ test('while the process handles no events, one message is counted and the others
     },
   });
   const ids = Array.from({ length: 30 }, (_, at) => at + 1);
-  const payload = new Uint8Array([0x12, 0x80, 0x80, 0x40, ...new Uint8Array(2 ** 20)]);
+  const payload = new Uint8Array(4 + 2 ** 20);
+  payload.set([0x12, 0x80, 0x80, 0x40]);
   session.send(ids.map((id) => requestOf(id, payload)));
   await questions.until((all) => all.length >= 10);
   const { memory } = server.requestLimits;

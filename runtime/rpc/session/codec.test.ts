@@ -26,6 +26,7 @@ import {
 } from '../../../core/session/frames.js';
 import { asBuffer, LongMessage, type EncodedMessage } from '../transport/encoded-message.js';
 import { sized } from '../../../testing/jest/size.js';
+import { anyCharacter } from '../../../testing/jest/any-character.js';
 
 const wide = fc.oneof(
   fc.nat(300),
@@ -34,7 +35,7 @@ const wide = fc.oneof(
 );
 const narrow = fc.oneof(fc.nat(300), fc.nat(2 ** 31 - 1));
 const bytes = fc.uint8Array({ maxLength: 300 });
-const text = fc.oneof(fc.constant(''), fc.string({ unit: 'binary' }));
+const text = fc.oneof(fc.constant(''), fc.string({ unit: anyCharacter }));
 
 const request: fc.Arbitrary<Request> = fc.record({
   id: wide,
@@ -277,7 +278,7 @@ describe('replies with the same data', () => {
 });
 
 describe('the envelope', () => {
-  const name = fc.option(fc.string({ unit: 'binary', minLength: 1 }), { nil: undefined });
+  const name = fc.option(fc.string({ unit: anyCharacter, minLength: 1 }), { nil: undefined });
   const caller = fc.record({ token: name, address: fc.constant('10.0.0.1'), certificate: name });
   const enveloped = fc
     .tuple(

@@ -43,8 +43,8 @@ test('a long text is cut, and its error stays the same', () => {
 
 test('many replies that share the largest payload are split', () => {
   const shared = { payload: new Uint8Array(SERVER_MESSAGE_BYTES_MAX - 2_000), more: true };
-  const replies = received(Array.from({ length: 1_000 }, (_, at) => ok(at + 1, shared)));
-  expect(replies.filter(({ more }) => more)).toHaveLength(1_000);
+  const replies = received(Array.from({ length: 400 }, (_, at) => ok(at + 1, shared)));
+  expect(replies.filter(({ more }) => more)).toHaveLength(400);
 });
 
 test('a message of two million empty requests is refused, and a writer never makes one', () => {

@@ -7,6 +7,7 @@ import { ForwardRequest } from '../../../proto/generated/relevo/v1/peer.js';
 import * as session from '../../../proto/generated/relevo/v1/session.js';
 import { sized } from '../../../testing/jest/size.js';
 import { encode, encodedBytes, Reader, Writer, type Codec } from './generated-codecs.js';
+import { anyCharacter } from '../../../testing/jest/any-character.js';
 
 const edge = fc.tuple(fc.nat(52), fc.nat(2)).map(([bits, more]) => 2 ** bits - 1 + more);
 const unsigned = fc.oneof(edge, fc.maxSafeNat());
@@ -14,7 +15,7 @@ const fields = fc.record({
   session: unsigned,
   credit: fc.nat(),
   payload: fc.uint8Array({ maxLength: 200, size: 'max' }),
-  caller: fc.record({ token: fc.string({ unit: 'binary' }) }),
+  caller: fc.record({ token: fc.string({ unit: anyCharacter }) }),
   inProxySession: fc.boolean(),
 });
 const messages: fc.Arbitrary<ForwardRequest> = fc.record({

@@ -19,6 +19,7 @@ import { endOfPrefix, toKeyRange, normalizeLeaseId, putRequest, txnRequest } fro
 import { parseRequestId } from './results.js';
 import { AgreeingServer } from '../testing/library-methods.js';
 import { sized } from '../../../testing/jest/size.js';
+import { anyCharacter } from '../../../testing/jest/any-character.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const header = { revision: 7 };
@@ -57,7 +58,7 @@ async function compacted<Result>(
 test('text is sent as UTF-8, and bytes as they are', () => {
   const data = fc.oneof(
     fc.string(),
-    fc.string({ unit: 'binary' }),
+    fc.string({ unit: anyCharacter }),
     fc.constant('\xe9'),
     fc.uint8Array(),
   );

@@ -35,7 +35,7 @@ export function until(playground: Playground, isSo: () => boolean): void {
 /** The running leader in the newest term; 0: none. */
 export function leaderOf(playground: Playground): number {
   const leaders = playground
-    .status()
+    .status(0)
     .members.flatMap(({ state, status }) =>
       state === 'up' && status?.role === 'leader' ? [status] : [],
     )
@@ -45,7 +45,7 @@ export function leaderOf(playground: Playground): number {
 
 export function followersOf(playground: Playground): number[] {
   const leader = leaderOf(playground);
-  return playground.status().members.flatMap(({ node }) => (node === leader ? [] : [node]));
+  return playground.status(0).members.flatMap(({ node }) => (node === leader ? [] : [node]));
 }
 
 export function memberOf(playground: Playground, node: number) {

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setTimeout as pause } from 'node:timers/promises';
 import { logIndex, nodeId, term, type Entry } from '../../../../core/raft/index.js';
 import {
   encodeCommitted,
@@ -64,8 +64,9 @@ async function start(): Promise<void> {
   await disk.check(false);
 }
 
+/** Polls with a timer. With `setImmediate`, the loop would keep a processor busy during each sync. */
 async function nextEvent(): Promise<string | undefined> {
-  while (events.length === 0) await nextTurn();
+  while (events.length === 0) await pause(1);
   return events.shift()?.type;
 }
 
@@ -98,7 +99,7 @@ beforeEach(async () => {
   );
   while (events.length === 0) {
     storage.writeSnapshotSlice(1);
-    await nextTurn();
+    await pause(1);
   }
   await nextEvent();
   const names = filesIn(directory).filter((name) => name !== README);

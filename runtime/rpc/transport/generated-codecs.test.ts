@@ -63,15 +63,22 @@ test('a number that never ends is malformed, in each field of each message', () 
     (each): each is Codec<unknown> => 'decode' in Object(each),
   );
   expect(codecs).toContain(ForwardRequest);
+  // One `expect` for thousands of cases is much faster.
+  const wrong: unknown[] = [];
   for (const codec of codecs) {
     for (let field = 1; field < 64; field++) {
       for (const wireType of [0, 2]) {
         const tag = new Writer().uint32(8 * field + wireType).finish();
         const reader = new Reader(Buffer.concat([tag, Buffer.alloc(12, 0xf8)]));
-        expect(() => reader.read(codec)).toThrow(MalformedMessage);
+        try {
+          wrong.push({ field, wireType, decoded: reader.read(codec) });
+        } catch (error) {
+          if (!(error instanceof MalformedMessage)) wrong.push({ field, wireType, error });
+        }
       }
     }
   }
+  expect(wrong).toEqual([]);
 });
 
 test.each([-1, 2 ** 53, NaN])('the number %d is not sent', (id) => {

@@ -38,6 +38,7 @@ let storage: Storage;
 let events: StorageEvent[] = [];
 let warnings: string[] = [];
 let isOwner = true;
+let onCompletion = (): void => undefined;
 /** The content of each file before the edit. */
 let before: Map<string, string | null>;
 
@@ -52,7 +53,10 @@ async function start(): Promise<void> {
   const renew = () => (isOwner ? Promise.resolve() : Promise.reject(new Error('not the owner')));
   disk = new FileDisk(
     directory,
-    (completions) => events.push(...completions.flatMap((one) => storage.complete(one, 0))),
+    (completions) => {
+      events.push(...completions.flatMap((one) => storage.complete(one, 0)));
+      onCompletion();
+    },
     { ...PERMANENT_LEASE, renew },
     (_, { message }) => warnings.push(message),
   );
@@ -64,9 +68,8 @@ async function start(): Promise<void> {
   await disk.check(false);
 }
 
-/** Polls with a timer. With `setImmediate`, the loop would keep a processor busy during each sync. */
 async function nextEvent(): Promise<string | undefined> {
-  while (events.length === 0) await pause(1);
+  while (events.length === 0) await new Promise<void>((resolve) => (onCompletion = resolve));
   return events.shift()?.type;
 }
 
@@ -99,7 +102,7 @@ beforeEach(async () => {
   );
   while (events.length === 0) {
     storage.writeSnapshotSlice(1);
-    await pause(1);
+    await pause(10);
   }
   await nextEvent();
   const names = filesIn(directory).filter((name) => name !== README);

@@ -1,35 +1,41 @@
-/** A fuzz target makes inputs from a seed, and checks the properties of the code that reads them. */
+/** A fuzz target has random inputs, and checks the properties of the code that reads them. */
 import { isDeepStrictEqual } from 'node:util';
-import type { Random } from '../../simulator/cluster/random.js';
-
-/** An input as pieces of bytes. The target defines what a piece is: a message, a line, a file or an argument. */
-export type Input = readonly Uint8Array[];
+import { createContext, runInContext } from 'node:vm';
+import type { Arbitrary } from 'fast-check';
+import { SECRET } from '../attacker/inputs/hostile.js';
 
 /** The input was accepted as a valid value, or refused in the documented way. */
 export type Verdict = 'accepted' | 'refused';
 
-export interface Target {
+export interface Target<Input> {
   readonly name: string;
   /** The code that reads the input, and the property that must hold. */
   readonly about: string;
-  /** Its share of all inputs, relative to the other targets. The shares give each target about the same time. */
-  readonly weight: number;
-  /** How its pieces are shown. */
-  readonly shows: 'hex' | 'text';
-  /** The same draws give the same input. */
-  make(random: Random): Input;
+  /** The number of inputs in CI. */
+  readonly runs: number;
+  readonly inputs: Arbitrary<Input>;
+  /** `take` returns a promise. It must use `interruptAfter` itself. */
+  readonly isAsync?: true;
   /** Throws if a property is violated. */
   take(input: Input): Verdict | Promise<Verdict>;
 }
 
 /** A property does not hold. */
-export class Violation extends Error {
+class Violation extends Error {
   override readonly name = 'Violation';
 }
 
 export function holds(condition: boolean, what: () => string): asserts condition {
   if (!condition) throw new Violation(what());
 }
+
+/** Throws if the work has not ended by then. Jest's timeout cannot interrupt a loop, but that of a script can. */
+export function interruptAfter(timeoutMs: number, work: () => unknown): void {
+  context['work'] = work;
+  runInContext('work()', context, { timeout: timeoutMs });
+}
+
+const context = createContext();
 
 type ErrorClass = abstract new (...given: never[]) => Error;
 
@@ -46,9 +52,6 @@ export function unlessRefused<Result>(work: () => Result, ...classes: ErrorClass
     return null;
   }
 }
-
-/** A marker in the values of many inputs. It must never appear in a message for people. */
-export const SECRET = 'hush-4711';
 
 /** The characters that control a terminal: C0 except the line feed, DEL, and C1. */
 const CONTROL = /[\0-\t\v-\x1f\x7f-\x9f]/;

@@ -34,6 +34,7 @@ test.each([
   ['ls --count --limit 1', 'cannot be used with'],
   ['inspect --follow --snapshot', 'cannot be used with'],
   ['user add ada:secret', 'not a colon'],
+  ['--request-id 7:46744073709551615 set a 1', '--request-id'],
 ])('%s is refused', async (line, text) => {
   const { exit, err } = await run(line);
   expect([exit, err, world.node.requests]).toEqual([2, expect.stringContaining(text), []]);
@@ -103,6 +104,15 @@ test.each(OUTPUT_FORMATS)(
     expect(out).toContain('\x1b[2m');
     expect(out).not.toContain('\nforged');
     expect(out.replaceAll('\x1b[2m', '').replaceAll('\x1b[22m', '') + err).not.toMatch(CONTROL);
+  },
+);
+
+test.each([HOSTILE, `get ${HOSTILE}`])(
+  'an unknown command or key is shown without control characters: %j',
+  async (line) => {
+    const { err } = await run(line);
+    expect(err).toContain('[31m');
+    expect(err).not.toMatch(CONTROL);
   },
 );
 

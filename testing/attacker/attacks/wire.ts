@@ -20,7 +20,7 @@ import {
 } from '../../../runtime/rpc/server/testing/frames.js';
 import { GREETING } from '../../../runtime/rpc/server/testing/grpc-connection.js';
 import type { Random } from '../../../simulator/cluster/random.js';
-import { mutateBytes } from '../../fuzz/mutations/bytes.js';
+import { mutateBytes } from '../inputs/bytes.js';
 import { comesTrue, Violation } from '../checks/violation.js';
 import { OPEN_FILES_MAX, type Port } from '../deployment.js';
 import { openSocket, resetSocket } from '../grpc.js';

@@ -4,8 +4,8 @@
  */
 import type protobuf from 'protobufjs';
 import type { Random } from '../../../simulator/cluster/random.js';
-import { mutateBytes, noise, shuffleSome } from '../../fuzz/mutations/bytes.js';
-import { hostileText, hostileWide } from '../../fuzz/mutations/hostile.js';
+import { mutateBytes, noise, shuffleSome } from './bytes.js';
+import { hostileText, hostileWide } from './hostile.js';
 import { FILLERS, LARGE_SIZES, LIMITS, ODD_STRINGS } from './dictionary.js';
 import type { Generator } from './generator.js';
 import {

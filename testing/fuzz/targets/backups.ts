@@ -1,4 +1,5 @@
 /** Backup files, which may have been stored for years. */
+import fc from 'fast-check';
 import {
   BackupCheck,
   backupHead,
@@ -9,34 +10,26 @@ import {
   type RestorePlan,
 } from '../../../core/kv/index.js';
 import { backupReader, backupWriter, type BackupHeader } from '../../../core/storage/index.js';
-import type { Random } from '../../../simulator/cluster/random.js';
-import { mutateBytes } from '../mutations/bytes.js';
-import { mutateJson } from '../mutations/json.js';
-import { mutateLines } from '../mutations/text.js';
-import {
-  checkSame,
-  checkMessage,
-  holds,
-  unlessRefused,
-  type Input,
-  type Target,
-} from '../target.js';
 import { storeFrom } from '../../../core/kv/testing/driver.js';
+import { byteChanges, changed, lineChanges, weighted } from '../inputs/mutations.js';
+import { checkMessage, checkSame, holds, unlessRefused, type Target } from '../target.js';
 
 const HEADER = { clusterId: 'c0ffee', takenAt: '2026-11-26T19:19:48.265Z' };
 
-function someLines(random: Random): string[] {
-  const revision = random.integer(2, 50);
-  const pairs = Array.from({ length: random.below(6) }, (_, at) => ({
-    key: `k${at}${random.pick(['', '\xff', '\0', ' é'])}`,
-    value: random.pick(['', '1', 'x'.repeat(50)]),
-    createRevision: 1,
-    modRevision: random.integer(1, revision),
-    version: 1,
-    lease: 0,
-  }));
-  return [backupHead(revision, pairs.length), ...pairs.map(keyLine)];
-}
+const pairs = fc.record({
+  key: fc.constantFrom('', '\xff', '\0', ' é'),
+  value: fc.constantFrom('', '1', 'x'.repeat(50)),
+  modRevision: fc.integer({ min: 1, max: 9 }),
+});
+
+const validLines = fc
+  .tuple(fc.integer({ min: 9, max: 50 }), fc.array(pairs, { maxLength: 5 }))
+  .map(([revision, list]): readonly string[] => [
+    backupHead(revision, list.length),
+    ...list.map((pair, at) =>
+      keyLine({ ...pair, key: `k${at}${pair.key}`, createRevision: 1, version: 1, lease: 0 }),
+    ),
+  ]);
 
 function whole(lines: readonly string[], header: BackupHeader = HEADER): Uint8Array {
   const writer = backupWriter(header);
@@ -63,18 +56,17 @@ function headOf(lines: readonly string[]): RestorePlan | null {
   return unlessRefused(() => check.toPlan(), SnapshotMalformed);
 }
 
-export const backups: Target = {
+export const backups: Target<Uint8Array> = {
   name: 'backup',
   about:
     'backup files, altered, or of altered lines: a reason why not, or a state that can be kept',
-  weight: 10,
-  shows: 'text',
-  make(random): Input {
-    const lines = someLines(random);
-    if (random.chance(0.4)) return [mutateBytes(random, whole(lines))];
-    return [whole(random.chance(0.2) ? lines : mutateLines(random, lines, mutateJson))];
-  },
-  take([bytes = new Uint8Array(0)]) {
+  runs: 1_000,
+  inputs: weighted(
+    [1, validLines.map(whole)],
+    [4, changed(validLines.map(whole), byteChanges)],
+    [5, changed(validLines, lineChanges).map(whole)],
+  ),
+  take(bytes) {
     const backup = read(bytes, Infinity);
     const parted = read(bytes, 1 + (bytes.length % 37));
     if (typeof backup === 'string') {

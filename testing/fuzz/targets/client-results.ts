@@ -7,18 +7,9 @@ import {
 } from '../../../proto/generated/messages.js';
 import { RelevoError } from '../../../services/client/library/error.js';
 import * as results from '../../../services/client/library/results.js';
-import { splice } from '../mutations/bytes.js';
-import { mutateWire } from '../../attacker/inputs/mutations.js';
-import { someResponseBytes } from '../sources/payloads.js';
-import {
-  checkCounts,
-  checkSame,
-  holds,
-  textOf,
-  bytesOf,
-  unlessRefused,
-  type Target,
-} from '../target.js';
+import { encodedResponses } from '../inputs/frames.js';
+import { damagedMessages } from '../inputs/mutations.js';
+import { holds, unlessRefused, type Target } from '../target.js';
 
 const { decodeResponse } = results;
 
@@ -38,17 +29,12 @@ function checkExact(value: unknown): void {
   }
 }
 
-export const clientResults: Target = {
+export const clientResults: Target<Uint8Array> = {
   name: 'client-results',
   about: 'answers to the library: RelevoError `malformed`, or a result whose numbers are exact',
-  weight: 22,
-  shows: 'hex',
-  make(random) {
-    const bytes = someResponseBytes(random);
-    if (random.chance(0.1)) return [splice(random, bytes, someResponseBytes(random))];
-    return [random.chance(0.05) ? bytes : mutateWire(random, bytes)];
-  },
-  take([payload = new Uint8Array(0)]) {
+  runs: 2_000,
+  inputs: damagedMessages(encodedResponses),
+  take(payload) {
     let accepted = 0;
     for (const read of READERS) {
       const result = unlessRefused(() => read(payload), RelevoError);
@@ -57,33 +43,5 @@ export const clientResults: Target = {
       checkExact(result);
     }
     return accepted > 0 ? 'accepted' : 'refused';
-  },
-};
-
-export const requestIds: Target = {
-  name: 'request-ids',
-  about:
-    'request ids as people paste them: a TypeError with a message, or the id, which reads the same again',
-  weight: 10,
-  shows: 'text',
-  make(random) {
-    const text = `${random.below(1 << 30)}:${random.below(1 << 20)}`;
-    return [
-      random.chance(0.3)
-        ? bytesOf(text)
-        : splice(random, bytesOf(text), bytesOf('9007199254740993:0x')),
-    ];
-  },
-  take([bytes]) {
-    const text = textOf(bytes);
-    const id = unlessRefused(() => results.parseRequestId(text), TypeError);
-    if (id === null) return 'refused';
-    checkCounts(id, 'a request id');
-    checkSame(
-      results.parseRequestId(results.formatRequestId(id)),
-      id,
-      'it differs when it is read again',
-    );
-    return 'accepted';
   },
 };

@@ -1,4 +1,5 @@
 /** The client's session, with a peer that sends anything. */
+import fc from 'fast-check';
 import { encodeRequests } from '../../../runtime/rpc/session/codec.js';
 import {
   emptyReply,
@@ -8,16 +9,14 @@ import {
   type Request,
   type Welcome,
 } from '../../../core/session/frames.js';
-import type { Random } from '../../../simulator/cluster/random.js';
 import { ClientSession } from '../../../services/client/core/session.js';
 import {
   SESSION_DEFAULTS,
   type SessionEvent,
 } from '../../../services/client/core/session-types.js';
-import { dataOfPiece, mutateData, pieceOfData } from '../mutations/data.js';
-import { someReply, someWelcome } from '../sources/frames.js';
+import { replies, WELCOME, welcomes } from '../inputs/frames.js';
+import { weighted } from '../inputs/mutations.js';
 import { holds, type Target } from '../target.js';
-import { PIECES, pooled } from '../sources/pool.js';
 import { bytesOfAll } from './session-codec.js';
 
 const CONFIG = { ...SESSION_DEFAULTS, timeoutMs: 800, windowMax: 5, callsMax: 20 };
@@ -32,57 +31,35 @@ type Said =
   | { readonly say: 'cancel'; readonly call: number }
   | { readonly say: 'close' | 'abort' };
 
-const decodable = (value: unknown): boolean =>
-  typeof value !== 'number' || (Number.isSafeInteger(value) && value >= 0);
+const { write, read, staleRead } = RequestKind;
 
-function some(random: Random): Said {
-  const maybe = <T extends object>(frame: T): T => {
-    if (!random.chance(0.4)) return frame;
-    const changed = mutateData(random, frame);
-    return Object.values(changed).every(decodable) ? changed : frame;
-  };
-  switch (random.below(14)) {
-    case 0:
-    case 1:
-      return { say: 'welcome', welcome: maybe(someWelcome(random)) };
-    case 2:
-      return { say: 'lost', rejected: random.chance(0.2) };
-    case 3:
-    case 4:
-    case 5:
-    case 6:
-      return {
-        say: 'replies',
-        replies: Array.from({ length: random.integer(1, 4) }, () => maybe(someReply(random))),
-      };
-    case 7:
-    case 8:
-    case 9:
-    case 10:
-      return {
-        say: 'call',
-        kind: random.pick([
-          RequestKind.write,
-          RequestKind.write,
-          RequestKind.read,
-          RequestKind.staleRead,
-        ]),
-        timeoutMs: random.pick([0, 1, 300, 2 ** 40]),
-      };
-    case 11:
-      return { say: 'pass', ms: random.pick([1, 60, 900, 10 ** 6]) };
-    case 12:
-      return { say: 'cancel', call: random.below(12) };
-    default:
-      return { say: random.chance(0.7) ? 'close' : 'abort' };
-  }
-}
+const steps = weighted<Said>(
+  [2, fc.record({ say: fc.constant('welcome'), welcome: welcomes })],
+  [1, fc.record({ say: fc.constant('lost'), rejected: fc.boolean() })],
+  [4, fc.record({ say: fc.constant('replies'), replies: fc.array(replies, { maxLength: 4 }) })],
+  [
+    4,
+    fc.record({
+      say: fc.constant('call'),
+      kind: fc.constantFrom(write, write, read, staleRead),
+      timeoutMs: fc.constantFrom(0, 1, 300, 2 ** 40),
+    }),
+  ],
+  [1, fc.record({ say: fc.constant('pass'), ms: fc.constantFrom(1, 60, 900, 10 ** 6) })],
+  [1, fc.record({ say: fc.constant('cancel'), call: fc.nat(11) })],
+  [1, fc.record({ say: fc.constantFrom('close', 'close', 'abort') })],
+);
 
-const somePiece = pooled((random) => pieceOfData(some(random)), PIECES);
+/** Random steps rarely get a session. With this start they reach the writes too. */
+const OPENED: readonly Said[] = [
+  { say: 'welcome', welcome: { ...WELCOME, requestsMax: 8, bytesMax: 1_000 } },
+  { say: 'replies', replies: [{ ...emptyReply(1, Outcome.ok), session: 7 }] },
+];
 
 class Caller {
   readonly session: ClientSession;
   now = 5_000;
+  hasSucceeded = false;
   #state: 'apart' | 'dialling' | 'up' = 'apart';
   #calls = 0;
   #newest = 0;
@@ -103,7 +80,8 @@ class Caller {
         send: (requests) => {
           this.#sent(requests);
         },
-        settle: (call) => {
+        settle: (call, { outcome }) => {
+          if (outcome === 'ok') this.hasSucceeded = true;
           holds(!this.#settled.has(call), () => `call ${call} is settled twice`);
           this.#settled.add(call);
         },
@@ -133,13 +111,11 @@ class Caller {
         return;
       case 'replies': {
         if (this.#state !== 'up') return;
-        // A piece that was cut may lack fields. The codec always gives all of them.
-        const replies = said.replies.map((reply) => ({
-          ...emptyReply(0, Outcome.ok),
+        const received = said.replies.map((reply) => ({
           ...reply,
           id: this.#newest + 1 - reply.id,
         }));
-        this.handle({ type: 'replies', replies: replies.filter(({ id }) => id >= 0) });
+        this.handle({ type: 'replies', replies: received.filter(({ id }) => id >= 0) });
         return;
       }
       case 'call': {
@@ -185,10 +161,6 @@ class Caller {
     holds(this.#closed === 1, () => 'it does not close');
   }
 
-  get calls(): number {
-    return this.#calls;
-  }
-
   #sent(requests: readonly Request[]): void {
     holds(this.#state === 'up', () => 'it sends without a connection');
     bytesOfAll(encodeRequests, requests);
@@ -196,27 +168,22 @@ class Caller {
   }
 }
 
-export const clientSession: Target = {
+export const clientSession: Target<{ endpoints: number; steps: readonly Said[] }> = {
   name: 'client-session',
   about:
     'a server that says anything: no throw, no spin, each call settled once, frames that can be sent',
-  weight: 7,
-  shows: 'text',
-  make(random) {
-    const first = [{ endpoints: random.integer(1, 2) }, { say: 'call', kind: 1, timeoutMs: 0 }];
-    const said = Array.from({ length: random.integer(3, 25) }, () => somePiece(random));
-    return [...first.map(pieceOfData), ...said];
-  },
-  take([first, ...pieces]) {
-    const settings = dataOfPiece(first);
-    const one = typeof settings === 'object' && settings !== null && 'endpoints' in settings;
-    const caller = new Caller(one && settings.endpoints === 2 ? 2 : 1);
-    for (const piece of pieces) {
-      const said = dataOfPiece(piece);
-      if (typeof said === 'object' && said !== null && 'say' in said) caller.say(said as Said);
-    }
-    const { calls } = caller;
+  runs: 1_000,
+  inputs: fc.record({
+    endpoints: fc.constantFrom(1, 2),
+    steps: fc
+      .tuple(fc.constantFrom([], OPENED), fc.array(steps, { maxLength: 25, size: 'max' }))
+      .map((parts) => parts.flat()),
+  }),
+  take(input) {
+    const caller = new Caller(input.endpoints);
+    caller.say({ say: 'call', kind: write, timeoutMs: 0 });
+    for (const step of input.steps) caller.say(step);
     caller.checkSettled();
-    return calls > 2 ? 'accepted' : 'refused';
+    return caller.hasSucceeded ? 'accepted' : 'refused';
   },
 };

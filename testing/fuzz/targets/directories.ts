@@ -1,4 +1,5 @@
 /** Whole data directories, as a start and `inspect` read them. */
+import fc from 'fast-check';
 import {
   compare,
   inspect,
@@ -6,7 +7,6 @@ import {
   type Inspection,
   type Steps,
 } from '../../../core/storage/index.js';
-import type { Random } from '../../../simulator/cluster/random.js';
 import {
   isRecovered,
   smallDirectories,
@@ -14,63 +14,24 @@ import {
   type Files,
 } from '../../power-cuts/small-directories.js';
 import { Volume } from '../../power-cuts/volume.js';
-import { joined, mutateBytes, shuffleSome, splice } from '../mutations/bytes.js';
-import { rechained, resealed } from '../sources/storage.js';
 import { linesOf } from '../../power-cuts/alterations.js';
+import { joined } from '../../attacker/inputs/bytes.js';
+import { SECRET } from '../../attacker/inputs/hostile.js';
 import {
-  bytesOf,
-  checkCounts,
-  checkSame,
-  checkMessage,
-  holds,
-  SECRET,
-  textOf,
-  type Input,
-  type Target,
-} from '../target.js';
+  byteChanges,
+  changed,
+  orderChanges,
+  places,
+  several,
+  splices,
+  weighted,
+  type Change,
+} from '../inputs/mutations.js';
+import { rechainings, resealings } from '../inputs/storage.js';
+import { checkCounts, checkMessage, checkSame, holds, textOf, type Target } from '../target.js';
 
-let made: readonly Files[] | null = null;
-const directories = (): readonly Files[] => (made ??= [...smallDirectories().values()]);
-
-/** Pieces: path and contents in turn. */
-function someDirectory(random: Random): Input {
-  const files = new Map([...random.pick(directories())].filter(([path]) => !path.endsWith('/')));
-  for (let left = random.integer(1, 3); left > 0; left -= 1) changeOne(random, files);
-  return [...files].flatMap(([path, bytes]) => [
-    bytesOf(path),
-    path === 'identity.json' ? withoutValues(bytes) : bytes,
-  ]);
-}
-
-/** Messages may name the owner of a directory. So the marker for values must not get into the identity file. */
-function withoutValues(bytes: Uint8Array): Uint8Array {
-  const text = textOf(bytes);
-  return text.includes(SECRET) ? bytesOf(text.replaceAll(SECRET, 'eve')) : bytes;
-}
-
-function changeOne(random: Random, files: Map<string, Uint8Array>): void {
-  const path = random.pick([...files.keys(), 'log/cut.json']);
-  const bytes = files.get(path) ?? new Uint8Array(0);
-  switch (random.below(8)) {
-    case 0:
-      files.delete(path);
-      return;
-    case 1:
-      files.set(path, splice(random, bytes, random.pick([...random.pick(directories()).values()])));
-      return;
-    case 2: {
-      const name = random.pick(['log/', 'data/', '']) + random.pick(STRANGE_NAMES);
-      files.set(name, bytes);
-      return;
-    }
-    case 3:
-    case 4:
-      files.set(path, mutateBytes(random, bytes));
-      return;
-    default:
-      files.set(path, changedLines(random, bytes));
-  }
-}
+/** The content of each file by its path, with one character for each byte. */
+type Directory = Readonly<Record<string, string>>;
 
 const STRANGE_NAMES = [
   '00000000000000000002.jsonl',
@@ -81,39 +42,77 @@ const STRANGE_NAMES = [
   '00000000000000000000.jsonl',
   '00000000000000000004.jsonl',
   '__proto__',
-] as const;
+];
+const STRANGE_PATHS = ['log/', 'data/', ''].flatMap((folder) =>
+  STRANGE_NAMES.map((name) => folder + name),
+);
 
-function changedLines(random: Random, bytes: Uint8Array): Uint8Array {
-  const lines = linesOf(bytes);
-  const at = random.below(lines.length);
-  const line = lines[at];
-  if (line === undefined) return bytes;
-  if (random.chance(0.4)) return joined(...shuffleSome(random, lines));
-  if (textOf(line).startsWith('{"index"') && random.chance(0.5)) {
-    const before = at === 0 ? '00000000' : textOf(lines[at - 1]).slice(-11, -3);
-    return joined(...lines.slice(0, at), rechained(random, before, joined(...lines.slice(at))));
-  }
-  return joined(...lines.with(at, resealed(random, line)));
+const DIRECTORIES: readonly Files[] = [...smallDirectories().values()].map(
+  (files) => new Map([...files].filter(([path]) => !path.endsWith('/'))),
+);
+
+/** Changes one line. Its checksum holds afterwards, and so do those of the entries behind it. */
+const sealedChanges = fc
+  .tuple(places, resealings, rechainings)
+  .map(([place, reseal, rechain]): Change<Uint8Array> => (bytes) => {
+    const lines = linesOf(bytes);
+    const at = place % lines.length;
+    const line = lines[at];
+    if (line === undefined) return bytes;
+    if (!textOf(line).startsWith('{"index"')) return joined(...lines.with(at, reseal(line)));
+    const chain = at === 0 ? '00000000' : textOf(lines[at - 1]).slice(-11, -3);
+    return joined(...lines.slice(0, at), rechain(chain, joined(...lines.slice(at))));
+  });
+
+const contentChanges = weighted(
+  [1, splices(fc.constantFrom(...DIRECTORIES.flatMap((files) => [...files.values()])))],
+  [2, byteChanges],
+  [1, orderChanges<Uint8Array>().map((change) => (bytes) => joined(...change(linesOf(bytes))))],
+  [2, sealedChanges],
+);
+
+/** Changes the content of one file, copies it to a strange path, or deletes it. */
+const fileChanges = fc
+  .tuple(
+    places,
+    weighted<Change<Uint8Array> | string | null>(
+      [6, contentChanges],
+      [1, fc.constantFrom(...STRANGE_PATHS)],
+      [1, fc.constant(null)],
+    ),
+  )
+  .map(([place, change]): Change<Files> => (before) => {
+    const files = new Map(before);
+    const path = [...files.keys()][place % (files.size + 1)] ?? 'log/cut.json';
+    const bytes = files.get(path) ?? new Uint8Array(0);
+    if (change === null) files.delete(path);
+    else if (typeof change === 'string') files.set(change, bytes);
+    else files.set(path, change(bytes));
+    return files;
+  });
+
+const directories = changed(fc.constantFrom(...DIRECTORIES), several(fileChanges)).map(
+  (files): Directory =>
+    Object.fromEntries(
+      [...files].map(([path, bytes]) => {
+        const text = Buffer.from(bytes).toString('latin1');
+        // Messages may name the owner of a directory. So the marker for values must not get into the identity file.
+        return [path, path === 'identity.json' ? text.replaceAll(SECRET, 'eve') : text];
+      }),
+    ),
+);
+
+function filesOf(directory: Directory): Files {
+  const texts = Object.entries({ 'log/': '', 'data/': '', ...directory });
+  return new Map(texts.map(([path, text]) => [path, new Uint8Array(Buffer.from(text, 'latin1'))]));
 }
 
-const FOLDERS = ['log/', 'data/'].map((path) => [path, new Uint8Array(0)] as const);
-
-function filesOf(input: Input): Files {
-  const files = new Map<string, Uint8Array>(FOLDERS);
-  for (let at = 0; at + 1 < input.length; at += 2) {
-    const path = textOf(input[at]);
-    if (/^(?:log\/|data\/)?[\w.]+$/.test(path)) files.set(path, input[at + 1] as Uint8Array);
-  }
-  return files;
-}
-
-export const recovery: Target = {
+export const recovery: Target<Directory> = {
   name: 'recovery',
   about:
     'changed directories: refused with a message and nothing changed, or a log without gaps, found again',
-  weight: 5,
-  shows: 'text',
-  make: someDirectory,
+  runs: 1_000,
+  inputs: directories,
   take(input) {
     const files = filesOf(input);
     const { found, hasChanged } = startOn(files);
@@ -155,12 +154,11 @@ function* inspectOrRefuse(): Steps<Inspection | Refused> {
   }
 }
 
-export const inspection: Target = {
+export const inspection: Target<Directory> = {
   name: 'inspect',
   about: 'changed directories, explained and compared: a verdict with a message, or another format',
-  weight: 3,
-  shows: 'text',
-  make: someDirectory,
+  runs: 500,
+  inputs: directories,
   take(input) {
     const volume = Volume.holding(filesOf(input));
     const steps = inspectOrRefuse();

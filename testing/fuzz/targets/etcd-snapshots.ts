@@ -1,4 +1,5 @@
 /** Snapshots of etcd. Their SHA-256 is no protection: an attacker can compute it, and an operator can skip it. */
+import fc from 'fast-check';
 import { DatabaseDamaged, PAGE_BYTES } from '../../../core/bbolt/index.js';
 import { bytesOf, fileOf, stringOf, type Contents } from '../../../core/bbolt/testing/files.js';
 import { encodeInteger } from '../../../core/kv/etcd-snapshot/schema.js';
@@ -14,21 +15,35 @@ import { EtcdImport } from '../../../core/kv/index.js';
 import { storeFrom } from '../../../core/kv/testing/driver.js';
 import { encode } from '../../../core/protobuf/index.js';
 import { StoredLease, StoredRole, StoredUser } from '../../../proto/generated/messages.js';
-import type { Random } from '../../../simulator/cluster/random.js';
-import { mutateBytes } from '../mutations/bytes.js';
-import { checkSame, SECRET, unlessRefused, type Input, type Target } from '../target.js';
+import { SECRET } from '../../attacker/inputs/hostile.js';
+import {
+  byteChanges,
+  changed,
+  places,
+  several,
+  weighted,
+  type Change,
+} from '../inputs/mutations.js';
+import { checkSame, unlessRefused, type Target } from '../target.js';
 
-/** Also with histories that no etcd writes, such as two deletions in a row. */
-function someContents(random: Random): Contents {
-  const key = Array.from({ length: random.below(12) }, (_, at) => {
-    const [revision, name] = [2 + (at >> 1), random.pick(['a', '\xff', 'b'.repeat(1_500)])];
-    if (random.chance(0.3)) return deleteAt(revision, at, name);
-    return putAt(revision, at, name, random.pick([0, 0, 7, -1]));
+/** Also histories that no etcd writes, such as two deletions in a row. A lease of null stands for a deletion. */
+const histories = fc.array(
+  fc.tuple(
+    fc.constantFrom('a', '\xff', 'b'.repeat(1_500)),
+    fc.constantFrom(0, 0, 7, -1, null, null),
+  ),
+  { maxLength: 11 },
+);
+
+const contents = fc.tuple(histories, fc.nat(8)).map(([history, compacted]): Contents => {
+  const key = history.map(([name, lease], at) => {
+    const revision = 2 + (at >> 1);
+    return lease === null ? deleteAt(revision, at, name) : putAt(revision, at, name, lease);
   });
   const permissions = [{ key: 'a', rangeEnd: 'b', permType: 2 }];
   return {
     key,
-    meta: [['scheduledCompactRev', revisionKey(random.below(9))]],
+    meta: [['scheduledCompactRev', revisionKey(compacted)]],
     lease: [[stringOf(encodeInteger(7)), stringOf(encode(StoredLease, { ID: 7, TTL: 5 }))]],
     auth: [
       ['authEnabled', '\x01'],
@@ -37,37 +52,39 @@ function someContents(random: Random): Contents {
     authUsers: [['root', stringOf(encode(StoredUser, { password: SECRET, roles: ['app'] }))]],
     authRoles: [['app', stringOf(encode(StoredRole, { permissions }))]],
   };
-}
+});
 
-function withAlteredEntry(random: Random, contents: Contents): Contents {
-  const entry = random.pick(Object.values(contents).flat());
-  const side = random.chance(0.2) ? 0 : 1;
-  entry[side] = stringOf(mutateBytes(random, bytesOf(entry[side])));
-  return contents;
-}
+/** Changes the key (side 0) or the value (side 1) of one entry. */
+const entryChanges = fc
+  .tuple(places, fc.constantFrom(0, 1, 1, 1), byteChanges)
+  .map(([place, side, change]): Change<Contents> => (before) => {
+    const after = structuredClone(before);
+    const entries = Object.values(after).flat();
+    const entry = entries[place % entries.length];
+    if (entry !== undefined) entry[side] = stringOf(change(bytesOf(entry[side])));
+    return after;
+  });
 
-/** Most of a page is empty, so this alters the bytes near its beginning. */
-function withAlteredPages(random: Random, file: Uint8Array): Uint8Array {
-  for (let left = random.integer(1, 3); left > 0; left--) {
-    const at = random.below(file.length / PAGE_BYTES) * PAGE_BYTES + random.below(96);
-    file[at] = random.pick([0, 1, 2, 0xff, random.below(16), random.below(256)]);
-  }
-  return file;
-}
+/** Most of a page is empty, so this changes a byte near its beginning. */
+const pageChanges = fc
+  .tuple(places, fc.nat(95), fc.oneof(fc.constantFrom(0, 1, 2, 0xff), fc.nat(15), fc.nat(255)))
+  .map(([page, offset, byte]): Change<Uint8Array> => (file) => {
+    return file.with(((page * PAGE_BYTES) % file.length) + offset, byte);
+  });
 
-export const etcdSnapshots: Target = {
+const files = contents.map((each) => databaseOf(each));
+
+export const etcdSnapshots: Target<Uint8Array> = {
   name: 'etcd-snapshot',
   about:
     'databases of etcd, with altered pages or entries: a reason why not, or a state that a node reads and exports',
-  weight: 1,
-  shows: 'hex',
-  make(random): Input {
-    const contents = someContents(random);
-    if (random.chance(0.4)) return [databaseOf(withAlteredEntry(random, contents))];
-    const file = databaseOf(contents);
-    return [random.chance(0.2) ? mutateBytes(random, file) : withAlteredPages(random, file)];
-  },
-  take([bytes = new Uint8Array(0)]) {
+  runs: 200,
+  inputs: weighted(
+    [4, changed(contents, entryChanges).map((each) => databaseOf(each))],
+    [1, changed(files, byteChanges)],
+    [5, changed(files, several(pageChanges))],
+  ),
+  take(bytes) {
     const state = unlessRefused(() => new EtcdImport(fileOf(bytes), 3), DatabaseDamaged);
     if (state === null) return 'refused';
     for (const lines of [[...state.lines(false)], [...state.lines(true)]]) {

@@ -1,38 +1,25 @@
-/** All targets. A worker identifies them by their index. */
 import type { Target } from '../target.js';
-import { clientResults, requestIds } from './client-results.js';
-import { clientSession } from './client-session.js';
-import { snapshotFile, restore } from './snapshot.js';
 import { backups } from './backups.js';
-import { etcdSnapshots } from './etcd-snapshots.js';
+import { clientResults } from './client-results.js';
+import { clientSession } from './client-session.js';
 import { apply, command } from './command.js';
-import { commandWords, promptLine } from './command-line.js';
 import { inspection, recovery } from './directories.js';
+import { etcdSnapshots } from './etcd-snapshots.js';
 import { http2Client, http2Server } from './http2.js';
+import { logLines, sealedLines } from './storage-lines.js';
+import { payload } from './payload.js';
 import { peerGreetings, peerMessages } from './peer-message.js';
 import { raft } from './raft.js';
 import { replica } from './replica.js';
+import { restore } from './restore.js';
 import { router } from './router.js';
-import { payload } from './payload.js';
-import { PLANTED_TARGETS } from './planted.js';
-import { settings } from './settings.js';
 import { sessionReplies } from './session-codec.js';
-import { logLines, sealedLines } from './storage-lines.js';
 
-/** These have planted bugs, so they run only if they are named. */
-export const PLANTED: ReadonlySet<string> = new Set(PLANTED_TARGETS.map(({ name }) => name));
-
-export const TARGETS: readonly Target[] = [
+export const TARGETS: readonly Target<unknown>[] = [
+  http2Server,
+  http2Client,
   sessionReplies,
   payload,
-  command,
-  apply,
-  logLines,
-  sealedLines,
-  snapshotFile,
-  restore,
-  recovery,
-  inspection,
   peerMessages,
   peerGreetings,
   raft,
@@ -40,13 +27,13 @@ export const TARGETS: readonly Target[] = [
   router,
   clientSession,
   clientResults,
-  requestIds,
-  settings,
-  commandWords,
-  promptLine,
+  command,
+  apply,
+  logLines,
+  sealedLines,
+  restore,
+  recovery,
+  inspection,
   backups,
   etcdSnapshots,
-  http2Server,
-  http2Client,
-  ...PLANTED_TARGETS,
 ];

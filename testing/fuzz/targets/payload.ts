@@ -1,4 +1,5 @@
 /** The requests of all methods, through admission to the log's text, the state and the response. */
+import fc from 'fast-check';
 import { methodWithNumber } from '../../../core/api/methods.js';
 import {
   decodeCommand,
@@ -12,32 +13,34 @@ import {
 } from '../../../core/kv/index.js';
 import { decode, type MessageType } from '../../../core/protobuf/index.js';
 import { validateRequest } from '../../../services/node/core/requests/validation.js';
-import { splice } from '../mutations/bytes.js';
-import { mutateWire } from '../../attacker/inputs/mutations.js';
-import { someEncodedRequest } from '../sources/payloads.js';
-import { checkSame, checkMessage, holds, type Target } from '../target.js';
+import type { EncodedRequest } from '../../../services/client/core/session-types.js';
+import { encodedRequests } from '../inputs/frames.js';
+import { splices, weighted, wireChanges } from '../inputs/mutations.js';
+import { checkMessage, checkSame, holds, type Target } from '../target.js';
 
 const LIMITS = {
   requestBytesMax: 2_000,
   txnOperationsMax: 8,
 };
 
-export const payload: Target = {
+const payloads = encodedRequests.map((request) => request.payload);
+
+export const payload: Target<EncodedRequest> = {
   name: 'payload',
   about: 'requests of every method: refused, or one text in the log, applied and answered',
-  weight: 16,
-  shows: 'hex',
-  /** The kind of the request and the number of its method; then the payload. */
-  make(random) {
-    const { kind, method, payload: bytes } = someEncodedRequest(random);
-    const envelope = Uint8Array.of(kind, method);
-    if (random.chance(0.1))
-      return [envelope, splice(random, bytes, someEncodedRequest(random).payload)];
-    return [envelope, random.chance(0.1) ? bytes : mutateWire(random, bytes)];
-  },
-  take([envelope = new Uint8Array(0), bytes = new Uint8Array(0)]) {
-    const [kind = 0, method = 0] = envelope;
-    const operation = validateRequest({ kind, method, payload: bytes }, LIMITS);
+  runs: 3_000,
+  inputs: weighted(
+    [1, encodedRequests],
+    [
+      9,
+      fc
+        .tuple(encodedRequests, weighted([8, wireChanges], [1, splices(payloads)]))
+        .map(([request, change]) => ({ ...request, payload: change(request.payload) })),
+    ],
+  ),
+  take(request) {
+    const { method } = request;
+    const operation = validateRequest(request, LIMITS);
     if (operation.kind === 'refused') {
       checkMessage(operation.message);
       return 'refused';

@@ -1,4 +1,5 @@
 /** The streams between nodes: messages and greetings, as bytes. */
+import fc from 'fast-check';
 import { decodeEnvelope, fromWire } from '../../../services/node/index.js';
 import { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { LinesMalformed } from '../../../core/storage/index.js';
@@ -8,11 +9,9 @@ import { MalformedMessage } from '../../../core/protobuf/index.js';
 import { validateMessage } from '../../../core/raft/message-validation.js';
 import { greetingMismatch } from '../../../runtime/rpc/peer/greeting.js';
 import { sendable } from '../../../runtime/rpc/session/sendable.js';
-import { splice } from '../mutations/bytes.js';
-import { mutateWire } from '../../attacker/inputs/mutations.js';
-import { somePeerMessage, wireOf } from '../sources/messages.js';
-import { pooled } from '../sources/pool.js';
-import { checkSame, checkText, checkMessage, type Target } from '../target.js';
+import { encodedPeerMessages, wireOf } from '../inputs/messages.js';
+import { damagedMessages } from '../inputs/mutations.js';
+import { checkMessage, checkSame, checkText, type Target } from '../target.js';
 
 /** Decodes with the generated codec. It throws ordinary errors, which the streams catch. */
 function decodedBy<Message>(
@@ -39,19 +38,12 @@ export function peerMessageOf(bytes: Uint8Array): PeerMessage | null {
   }
 }
 
-const someBytes = pooled((random) => wireOf(somePeerMessage(random)));
-
-export const peerMessages: Target = {
+export const peerMessages: Target<Uint8Array> = {
   name: 'peer-messages',
   about: 'messages of peers: a documented error, or one message, which sent on is the same',
-  weight: 28,
-  shows: 'hex',
-  make(random) {
-    const bytes = someBytes(random);
-    if (random.chance(0.1)) return [splice(random, bytes, someBytes(random))];
-    return [random.chance(0.05) ? bytes : mutateWire(random, bytes)];
-  },
-  take([bytes = new Uint8Array(0)]) {
+  runs: 3_000,
+  inputs: damagedMessages(encodedPeerMessages),
+  take(bytes) {
     const message = peerMessageOf(bytes);
     if (message === null) return 'refused';
     const isFlawed = message.type === 'raft' && validateMessage(message.message) !== null;
@@ -82,21 +74,16 @@ const OURS: PeerGreeting = {
   capacity: 9,
 };
 
-export const peerGreetings: Target = {
+export const peerGreetings: Target<Uint8Array> = {
   name: 'peer-greetings',
   about: 'greetings of peers: accepted, or refused with a message that is safe to log',
-  weight: 40,
-  shows: 'hex',
-  make(random) {
-    const theirs = {
-      ...OURS,
-      nodeId: random.pick([2, 3, 4]),
-      name: random.pick(['bob', 'cy', '']),
-    };
-    const bytes = new Uint8Array(PeerGreeting.encode(theirs).finish());
-    return [random.chance(0.1) ? bytes : mutateWire(random, bytes)];
-  },
-  take([bytes = new Uint8Array(0)]) {
+  runs: 2_000,
+  inputs: damagedMessages(
+    fc
+      .record({ nodeId: fc.constantFrom(2, 3, 4), name: fc.constantFrom('bob', 'cy', '') })
+      .map((theirs) => new Uint8Array(PeerGreeting.encode({ ...OURS, ...theirs }).finish())),
+  ),
+  take(bytes) {
     const theirs = decodedBy(PeerGreeting, bytes);
     if (theirs === null) return 'refused';
     const mismatch = greetingMismatch(theirs, OURS);

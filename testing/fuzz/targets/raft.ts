@@ -1,13 +1,17 @@
 /** The consensus core, with peers that send well-formed garbage. */
-import { InvariantBroken, type Effect, type Message } from '../../../core/raft/index.js';
+import fc from 'fast-check';
+import {
+  InvariantBroken,
+  logIndex,
+  term,
+  type Effect,
+  type Message,
+} from '../../../core/raft/index.js';
 import { validateMessage } from '../../../core/raft/message-validation.js';
 import { entriesOf, Solo } from '../../../core/raft/testing/solo.js';
-import { logIndex, term } from '../../../core/raft/index.js';
-import { dataOfPiece, mutateData, pieceOfData } from '../mutations/data.js';
-import { someMessage } from '../sources/messages.js';
-import { PIECES, pooled } from '../sources/pool.js';
-import { checkCounts, checkSame, checkMessage, holds, plain, type Target } from '../target.js';
 import { toEnglish } from '../../../core/events/phrase.js';
+import { raftMessages } from '../inputs/messages.js';
+import { checkCounts, checkMessage, checkSame, holds, plain, type Target } from '../target.js';
 
 interface Told {
   readonly from: number;
@@ -16,8 +20,10 @@ interface Told {
   readonly waitMs: number;
 }
 
+type Role = 'follower' | 'candidate' | 'leader';
+
 /** A follower of 2, a candidate, or a leader of term 3, with five entries of which three are committed. */
-function start(role: unknown): Solo {
+function start(role: Role): Solo {
   const vote = { term: term(2), votedFor: null };
   const solo = new Solo(
     {},
@@ -32,34 +38,25 @@ function start(role: unknown): Solo {
   return solo;
 }
 
-const someTold = pooled((random) => {
-  const message = someMessage(random);
-  const told: Told = {
-    from: random.pick([2, 3, 3, 4, 1]),
-    message: random.chance(0.5) ? mutateData(random, message) : message,
-    waitMs: random.pick([0, 0, 0, 90, 1_500]),
-  };
-  return pieceOfData(told);
-}, PIECES);
+const steps = fc.record({
+  from: fc.constantFrom(2, 3, 3, 4, 1),
+  message: raftMessages,
+  waitMs: fc.constantFrom(0, 0, 0, 90, 1_500),
+});
 
-const isTold = (value: unknown): value is Told =>
-  typeof value === 'object' && value !== null && 'message' in value && 'waitMs' in value;
-
-export const raft: Target = {
+export const raft: Target<{ role: Role; steps: readonly Told[] }> = {
   name: 'raft',
   about:
-    'core messages with any numbers: what messageFlaw refuses changes nothing, the rest corrupts nothing',
-  weight: 4,
-  shows: 'text',
-  make(random) {
-    const role = random.pick(['follower', 'candidate', 'leader', 'leader']);
-    const told = Array.from({ length: random.integer(1, 8) }, () => someTold(random));
-    return [pieceOfData(role), ...told];
-  },
-  take([role, ...pieces]) {
-    const solo = start(dataOfPiece(role));
+    'core messages with any numbers: an invalid one changes nothing, the rest corrupts nothing',
+  runs: 1_000,
+  inputs: fc.record({
+    role: fc.constantFrom('follower', 'candidate', 'leader', 'leader'),
+    steps: fc.array(steps, { minLength: 1, maxLength: 8 }),
+  }),
+  take(input) {
+    const solo = start(input.role);
     let refused = 0;
-    for (const told of pieces.map(dataOfPiece).filter(isTold)) {
+    for (const told of input.steps) {
       try {
         checkEffects(solo.wait(told.waitMs));
         const flaw = validateMessage(told.message);

@@ -1,4 +1,5 @@
 /** A whole replica on a disk in memory, with peers and clients that send anything. */
+import fc, { type Arbitrary } from 'fast-check';
 import { AdmittedStreams, WITHOUT_USERS } from '../../../simulator/cluster/admitted-streams.js';
 import {
   Replica,
@@ -15,13 +16,14 @@ import {
   encodeRequests,
 } from '../../../runtime/rpc/session/codec.js';
 import { SimulatedDisk } from '../../../simulator/cluster/disk/disk.js';
-import { Random } from '../../../simulator/cluster/random.js';
-import { mutateWire } from '../../attacker/inputs/mutations.js';
-import { someRequest } from '../sources/frames.js';
-import { somePeerMessage, wireOf } from '../sources/messages.js';
-import { checkText, checkMessage, holds, type Target } from '../target.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
+import { Random } from '../../../simulator/cluster/random.js';
+import { requests } from '../inputs/frames.js';
+import { encodedPeerMessages } from '../inputs/messages.js';
+import { changed, wireChanges } from '../inputs/mutations.js';
+import { checkMessage, checkText, holds, type Target } from '../target.js';
 import { peerMessageOf } from './peer-message.js';
+import { bytesOfAll } from './session-codec.js';
 
 const CONNECTION = 7;
 const STEP_MS = 5;
@@ -154,36 +156,42 @@ class ReplicaHarness {
   }
 }
 
-const ALONE = 1;
+/** An encoded message, and its sender: the id of a peer, or `CLIENT`. */
+interface Sent {
+  readonly from: number;
+  readonly bytes: Uint8Array;
+}
 
-export const replica: Target = {
+const CLIENT = 0;
+
+const sentBy = (senders: number[], messages: Arbitrary<Uint8Array>): Arbitrary<Sent> =>
+  fc.record({
+    from: fc.constantFrom(...senders),
+    bytes: fc.oneof(messages, changed(messages, wireChanges)),
+  });
+
+const batches = fc.array(requests, { minLength: 1, maxLength: 5 });
+const fromClient = sentBy(
+  [CLIENT],
+  batches.map((batch) => bytesOfAll(encodeRequests, batch)),
+);
+const fromAnybody = fc.oneof(fromClient, sentBy([2, 3], encodedPeerMessages));
+const LENGTHS = { minLength: 1, maxLength: 8 };
+
+export const replica: Target<{ voters: number; messages: readonly Sent[] }> = {
   name: 'replica',
   about:
     'a live replica: whatever peers and clients send, it goes on, and answers each request once',
-  weight: 0.5,
-  shows: 'hex',
-  /** Pieces: the number of voters, then messages. Each begins with its sender: 0 for a client, or the id of a peer. */
-  make(random) {
-    const voters = random.pick([ALONE, 3]);
-    const pieces = Array.from({ length: random.integer(1, 8) }, () => {
-      if (voters === ALONE || random.chance(0.5)) {
-        const requests = Array.from({ length: random.integer(1, 5) }, () => someRequest(random));
-        const [message = new Uint8Array(0)] = messagesOf(requests);
-        return tagged(0, random.chance(0.5) ? message : mutateWire(random, message));
-      }
-      const message = wireOf(somePeerMessage(random));
-      return tagged(
-        random.pick([2, 3]),
-        random.chance(0.5) ? message : mutateWire(random, message),
-      );
-    });
-    return [new Uint8Array([voters]), ...pieces];
-  },
-  take([voters, ...pieces]) {
-    const living = new ReplicaHarness(voters?.[0] === ALONE ? ALONE : 3);
+  runs: 400,
+  inputs: fc.oneof(
+    fc.record({ voters: fc.constant(1), messages: fc.array(fromClient, LENGTHS) }),
+    fc.record({ voters: fc.constant(3), messages: fc.array(fromAnybody, LENGTHS) }),
+  ),
+  take({ voters, messages }) {
+    const living = new ReplicaHarness(voters);
     let refused = 0;
     try {
-      for (const piece of pieces) if (!hear(living, piece)) refused += 1;
+      for (const sent of messages) if (!hear(living, sent)) refused += 1;
       const late = living.unanswered();
       holds(late.length === 0, () => `requests ${late.join(', ')} are never answered`);
     } catch (error) {
@@ -197,23 +205,21 @@ export const replica: Target = {
 };
 
 /** Returns false if nothing reached the replica. */
-function hear(living: ReplicaHarness, piece: Uint8Array): boolean {
-  const [from = 0] = piece;
-  const bytes = piece.slice(1);
-  if (from !== 0) {
+function hear(living: ReplicaHarness, { from, bytes }: Sent): boolean {
+  if (from !== CLIENT) {
     const message = peerMessageOf(bytes);
     if (message === null) return false;
-    living.handle({ type: 'peer', from: nodeId(from === 3 ? 3 : 2), messages: [message] });
+    living.handle({ type: 'peer', from: nodeId(from), messages: [message] });
   } else {
-    const requests = requestsIn(bytes);
-    if (requests === null) return false;
-    for (const { id, kind, timeoutMs } of requests) {
+    const received = requestsIn(bytes);
+    if (received === null) return false;
+    for (const { id, kind, timeoutMs } of received) {
       if (!awaitsReply(kind)) continue;
       living.owed.set(id, (living.owed.get(id) ?? 0) + 1);
       // A watch has no time limit.
       if (timeoutMs > PATIENCE_MS || kind === RequestKind.watch) living.patient.add(id);
     }
-    living.streams.receive(CONNECTION, requests, 0);
+    living.streams.receive(CONNECTION, received, 0);
   }
   living.pass(STEP_MS);
   return true;
@@ -227,11 +233,3 @@ function requestsIn(bytes: Uint8Array): ReturnType<typeof decodeRequests>['reque
     return null;
   }
 }
-
-function messagesOf(requests: Parameters<typeof encodeRequests>[0]): Uint8Array[] {
-  const messages: Uint8Array[] = [];
-  encodeRequests(requests, (message) => messages.push(new Uint8Array(message)));
-  return messages;
-}
-
-const tagged = (from: number, bytes: Uint8Array): Uint8Array => new Uint8Array([from, ...bytes]);

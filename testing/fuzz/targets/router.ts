@@ -1,8 +1,10 @@
 /** The proxy's router, with clients and nodes that send anything. */
+import fc, { type Arbitrary } from 'fast-check';
 import { AdmittedStreams, WITHOUT_USERS } from '../../../simulator/cluster/admitted-streams.js';
 import { encodeReplies, encodeRequests } from '../../../runtime/rpc/session/codec.js';
 import {
-  emptyRequest,
+  NodeRole,
+  Outcome,
   RequestKind,
   SNAPSHOT_TIMEOUT_MS_MAX,
   type NodeState,
@@ -10,14 +12,13 @@ import {
   type Request,
   type Welcome,
 } from '../../../core/session/frames.js';
-import type { Random } from '../../../simulator/cluster/random.js';
 import { ClientMemory } from '../../../core/memory/client-memory.js';
 import { Router } from '../../../services/proxy/core/router.js';
 import { ROUTER_DEFAULTS, type RouterEvent } from '../../../services/proxy/core/types.js';
-import { dataOfPiece, mutateData, pieceOfData } from '../mutations/data.js';
-import { someReply, someRequest, someState, someWelcome } from '../sources/frames.js';
+import { nodeState } from '../../../services/proxy/testing/bench.js';
+import { replies, requests, statesOf, WELCOME, welcomes } from '../inputs/frames.js';
+import { weighted } from '../inputs/mutations.js';
 import { checkMessage, holds, type Target } from '../target.js';
-import { PIECES, pooled } from '../sources/pool.js';
 import { bytesOfAll } from './session-codec.js';
 
 const CONFIG = {
@@ -39,63 +40,33 @@ type Said =
   | { readonly say: 'pass'; readonly ms: number }
   | { readonly say: 'leave' | 'stop' };
 
-/** The router passes these on unchanged. The decoder refuses them from these values on. */
-const FIELD_LIMITS: Readonly<Record<string, number>> = {
-  credit: 2 ** 32,
-  method: 2 ** 32,
-  outcome: 2 ** 31,
-};
+const node = fc.constantFrom(1, ...CONFIG.nodes);
+const client = fc.constantFrom(...CLIENTS);
+const states = CONFIG.nodes.map((id) =>
+  fc.record({ say: fc.constant('state'), node: fc.constant(id), state: statesOf(id) }),
+);
+const batches = <Frame>(frames: Arbitrary<Frame>) =>
+  fc.array(frames, { minLength: 1, maxLength: 5 });
 
-/** What a codec can return: counts are integers, but roles may be any number. */
-function isDecodable([name, value]: [string, unknown]): boolean {
-  if (typeof value !== 'number') return true;
-  if (value >= (FIELD_LIMITS[name] ?? Infinity)) return false;
-  return Number.isSafeInteger(value) && value >= 0;
-}
+const steps = weighted<Said>(
+  [3, fc.oneof(...states)],
+  [1, fc.record({ say: fc.constant('welcome'), node, welcome: welcomes })],
+  [1, fc.record({ say: fc.constant('lost'), node })],
+  [3, fc.record({ say: fc.constant('requests'), client, requests: batches(requests) })],
+  [3, fc.record({ say: fc.constant('replies'), node, replies: batches(replies) })],
+  [1, fc.record({ say: fc.constant('pass'), ms: fc.constantFrom(1, 50, 400, 20_000, 10 ** 9) })],
+  [1, fc.record({ say: fc.constantFrom('leave', 'leave', 'leave', 'stop') })],
+);
 
-function some(random: Random): Said {
-  const node = random.integer(1, 3);
-  const client = random.pick(CLIENTS);
-  const maybe = <T extends object>(frame: T): T => {
-    if (!random.chance(0.4)) return frame;
-    const changed = mutateData(random, frame);
-    return Object.entries(changed).every(isDecodable) ? changed : frame;
-  };
-  switch (random.below(13)) {
-    case 0:
-    case 1:
-    case 2:
-      return { say: 'state', node, state: maybe(someState(random, node)) };
-    case 3:
-      return { say: 'welcome', node, welcome: maybe(someWelcome(random)) };
-    case 4:
-      return { say: 'lost', node };
-    case 5:
-    case 6:
-    case 7: {
-      const requests = Array.from({ length: random.integer(1, 5) }, () =>
-        maybe(someRequest(random)),
-      );
-      return { say: 'requests', client, requests };
-    }
-    case 8:
-    case 9:
-    case 10: {
-      const replies = Array.from({ length: random.integer(1, 4) }, () => maybe(someReply(random)));
-      return { say: 'replies', node, replies };
-    }
-    case 11:
-      return { say: 'pass', ms: random.pick([1, 50, 400, 20_000, 10 ** 9]) };
-    default:
-      return { say: random.chance(0.9) ? 'leave' : 'stop' };
-  }
-}
-
-const somePiece = pooled((random) => pieceOfData(some(random)), PIECES);
+/** With this start, requests are sent on at once. */
+const LED: readonly Said[] = [
+  { say: 'state', node: 1, state: nodeState(1, { role: NodeRole.leader, leader: 1 }) },
+];
 
 class RouterHarness {
   readonly router: Router;
   now = 1_000;
+  hasSucceeded = false;
   readonly #memory = new ClientMemory(40_000);
   /** For each client, the admitted requests without an answer: a count for each id. */
   readonly #owed = new Map<number, Map<number, number>>();
@@ -146,15 +117,7 @@ class RouterHarness {
         this.#watchRequests += said.requests.filter(
           ({ kind }) => kind === RequestKind.watch,
         ).length;
-        this.#streams.receive(
-          said.client,
-          // Kept inputs may be older than some fields.
-          said.requests.map((request) => ({
-            ...emptyRequest(request.id, request.kind),
-            ...request,
-          })),
-          this.now,
-        );
+        this.#streams.receive(said.client, said.requests, this.now);
         break;
       case 'replies': {
         const newest = this.#newest.get(said.node) ?? 0;
@@ -209,7 +172,8 @@ class RouterHarness {
     owed.set(id, (owed.get(id) ?? 0) + 1);
   }
 
-  #answered(client: number, { id, more, outcome }: Reply): void {
+  #answered(client: number, { id, more, outcome, servedBy }: Reply): void {
+    if (outcome === Outcome.ok && servedBy > 0) this.hasSucceeded = true;
     if (more) return;
     const owed = this.#owed.get(client);
     const left = (owed?.get(id) ?? 0) - 1;
@@ -218,34 +182,18 @@ class RouterHarness {
   }
 }
 
-const WELCOME: Welcome = {
-  protocol: 1,
-  clusterId: 'c',
-  name: 'n',
-  nodeId: 1,
-  requestsMax: 0,
-  bytesMax: 0,
-  sessionTimeoutMs: 60_000,
-  release: '',
-};
-
-export const router: Target = {
+export const router: Target<readonly Said[]> = {
   name: 'router',
   about:
     'clients and nodes that say anything: no throw, no spin, one answer each, frames that can be sent',
-  weight: 3,
-  shows: 'text',
-  make: (random) => Array.from({ length: random.integer(3, 25) }, () => somePiece(random)),
+  runs: 600,
+  inputs: fc
+    .tuple(fc.constantFrom([], LED), fc.array(steps, { minLength: 3, maxLength: 25, size: 'max' }))
+    .map((parts) => parts.flat()),
   take(input) {
-    const around = new RouterHarness();
-    let requests = 0;
-    for (const piece of input) {
-      const said = dataOfPiece(piece);
-      if (typeof said !== 'object' || said === null || !('say' in said)) continue;
-      if (said.say === 'requests') requests += 1;
-      around.say(said as Said);
-    }
-    around.checkSettled();
-    return requests > 2 ? 'accepted' : 'refused';
+    const harness = new RouterHarness();
+    for (const step of input) harness.say(step);
+    harness.checkSettled();
+    return harness.hasSucceeded ? 'accepted' : 'refused';
   },
 };

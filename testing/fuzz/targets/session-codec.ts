@@ -1,4 +1,5 @@
 /** What a server sends on the session. The attacker sends the other direction. */
+import fc, { type Arbitrary } from 'fast-check';
 import {
   decodeReplies,
   encodeReplies,
@@ -7,20 +8,11 @@ import {
 } from '../../../runtime/rpc/session/codec.js';
 import { sendable } from '../../../runtime/rpc/session/sendable.js';
 import { MalformedMessage } from '../../../core/protobuf/index.js';
-import type { Random } from '../../../simulator/cluster/random.js';
-import { joined, splice } from '../mutations/bytes.js';
-import { mutateWire } from '../../attacker/inputs/mutations.js';
-import { pooled } from '../sources/pool.js';
-import { someReply, someState, someWelcome } from '../sources/frames.js';
-import {
-  checkCounts,
-  checkSame,
-  holds,
-  plain,
-  unlessRefused,
-  type Input,
-  type Target,
-} from '../target.js';
+import { NO_BYTES } from '../../../core/session/frames.js';
+import { joined } from '../../attacker/inputs/bytes.js';
+import { replies, statesOf, welcomes } from '../inputs/frames.js';
+import { damagedMessages, weighted } from '../inputs/mutations.js';
+import { checkCounts, checkSame, holds, plain, unlessRefused, type Target } from '../target.js';
 
 type Encode<Item> = (items: readonly Item[], emit: (message: Buffer) => void) => void;
 
@@ -31,30 +23,25 @@ export function bytesOfAll<Item>(encode: Encode<Item>, items: readonly Item[]): 
   return joined(...messages);
 }
 
-const someRepliesMessage = pooled((random): Uint8Array => {
-  const replies = Array.from({ length: random.below(4) }, (_, at) => someReply(random, at + 1));
-  const welcome = random.chance(0.3) ? encodeWelcome(someWelcome(random)) : new Uint8Array(0);
-  const state = random.chance(0.3) ? encodeState(someState(random)) : new Uint8Array(0);
-  return joined(welcome, bytesOfAll(encodeReplies, replies), state);
-});
+const orNothing = (parts: Arbitrary<Uint8Array>) =>
+  weighted([2, fc.constant(NO_BYTES)], [1, parts]);
 
-function mutated(random: Random, some: (random: Random) => Uint8Array): Input {
-  if (random.chance(0.05)) return [some(random)];
-  if (random.chance(0.1)) return [splice(random, some(random), some(random))];
-  return [mutateWire(random, some(random))];
-}
+const messages = fc
+  .tuple(
+    orNothing(welcomes.map(encodeWelcome)),
+    fc.array(replies, { maxLength: 3 }).map((batch) => bytesOfAll(encodeReplies, batch)),
+    orNothing(statesOf(1).map(encodeState)),
+  )
+  .map((parts) => joined(...parts));
 
-const bufferOf = ([message]: Input): Buffer => Buffer.from(message ?? new Uint8Array(0));
-
-export const sessionReplies: Target = {
+export const sessionReplies: Target<Uint8Array> = {
   name: 'session-replies',
   about:
     'replies, states and welcomes of nodes: MalformedMessage, or frames that come back the same',
-  weight: 20,
-  shows: 'hex',
-  make: (random) => mutated(random, someRepliesMessage),
-  take(input) {
-    const decoded = unlessRefused(() => decodeReplies(bufferOf(input)), MalformedMessage);
+  runs: 2_000,
+  inputs: damagedMessages(messages),
+  take(bytes) {
+    const decoded = unlessRefused(() => decodeReplies(Buffer.from(bytes)), MalformedMessage);
     if (decoded === null) return 'refused';
     const { replies, state, welcome } = decoded;
     checkCounts(replies, 'a reply');

@@ -1,6 +1,6 @@
 /** The lines of the storage, one by one. */
+import fc, { type Arbitrary } from 'fast-check';
 import { decodeLines, encodeEntries, LinesMalformed } from '../../../core/storage/index.js';
-import type { Random } from '../../../simulator/cluster/random.js';
 import {
   encodeSnapshotHeader,
   readSnapshotHeader,
@@ -20,49 +20,56 @@ import {
   readNote,
 } from '../../../core/storage/log/notes-and-headers.js';
 import { describeOtherFormat } from '../../../core/storage/other-format.js';
-import { mutateBytes, splice } from '../mutations/bytes.js';
-import { pooled } from '../sources/pool.js';
-import {
-  linesOfEntries,
-  rechained,
-  resealed,
-  someEntries,
-  someSealedLine,
-} from '../sources/storage.js';
-import { bytesOf, checkSame, holds, textOf, unlessRefused, type Target } from '../target.js';
+import { logIndex, nodeId, term } from '../../../core/raft/index.js';
+import { byteChanges, changed, splices, weighted } from '../inputs/mutations.js';
+import { bodies, linesOfEntries, rechainings, resealings } from '../inputs/storage.js';
+import { checkSame, holds, textOf, unlessRefused, type Target } from '../target.js';
 
-const CHAINS = ['00000000', '90ab12cd', 'ffffffff', '0000000', 'ABCDEF01', ''] as const;
-const someChain = (random: Random): string =>
-  random.chance(0.9) ? '90ab12cd' : random.pick(CHAINS);
+/** `written`: the bytes before their change, unless the change also corrected the checksums. */
+interface Damaged {
+  readonly bytes: Uint8Array;
+  readonly written?: Uint8Array;
+}
 
-const someLines = pooled((random) => linesOfEntries('90ab12cd', someEntries(random)));
-/** Lines from a chain that no input is read with. Lines from the same chain would be as valid as the originals. */
-const otherLines = pooled((random) => linesOfEntries('5a5a5a5a', someEntries(random)));
+/** `others` are spliced in. */
+function damaged(valid: Arbitrary<Uint8Array>, others: Arbitrary<Uint8Array>): Arbitrary<Damaged> {
+  return fc
+    .tuple(valid, weighted([4, byteChanges], [1, splices(others)]))
+    .map(([written, change]) => ({ bytes: change(written), written }));
+}
 
-/** Pieces: the chain value before, the lines, and what was written. */
-export const logLines: Target = {
+const CHAIN = '90ab12cd';
+
+const linesAfter = (chain: string): Arbitrary<Uint8Array> =>
+  fc.tuple(fc.nat(8), fc.array(bodies, { minLength: 1, maxLength: 5 })).map(([before, list]) => {
+    const entries = list.map((body, at) => {
+      return { index: logIndex(before + at + 1), term: term(1 + (at >> 1)), body };
+    });
+    return linesOfEntries(chain, entries);
+  });
+
+export const logLines: Target<[chain: string, lines: Damaged]> = {
   name: 'log-lines',
   about:
     'entry lines: LinesMalformed, or the very entries written; under a checksum that holds, one form',
-  weight: 40,
-  shows: 'text',
-  make(random) {
-    const chain = someChain(random);
-    const written = someLines(random);
-    if (random.chance(0.4)) return [bytesOf(chain), rechained(random, chain, written)];
-    const changed = random.chance(0.2)
-      ? splice(random, written, otherLines(random))
-      : mutateBytes(random, written);
-    return [bytesOf(chain), changed, written];
-  },
-  take([chainBytes, lines = new Uint8Array(0), written]) {
-    const chain = textOf(chainBytes);
+  runs: 2_000,
+  inputs: fc.tuple(
+    weighted([9, fc.constant(CHAIN)], [1, fc.constantFrom('ffffffff', '0000000', 'ABCDEF01', '')]),
+    fc.oneof(
+      // Other lines from the same chain would be as valid as the originals.
+      damaged(linesAfter(CHAIN), linesAfter('5a5a5a5a')),
+      fc
+        .tuple(linesAfter(CHAIN), rechainings)
+        .map(([lines, rechain]) => ({ bytes: rechain(CHAIN, lines) })),
+    ),
+  ),
+  take([chain, { bytes: lines, written }]) {
     const entries = unlessRefused(() => decodeLines(chain, lines), LinesMalformed);
     if (entries === null) return 'refused';
     if (entries.length > 0) {
       const again = encodeEntries(
         chain,
-        entries.map(({ index, term, body }) => ({ index, term, body })),
+        entries.map(({ index, term: of, body }) => ({ index, term: of, body })),
       );
       holds(
         Buffer.from(again.bytes).equals(lines),
@@ -70,7 +77,7 @@ export const logLines: Target = {
       );
     }
     if (written !== undefined) {
-      const originals = decodeLines('90ab12cd', written);
+      const originals = decodeLines(CHAIN, written);
       for (const [at, entry] of entries.entries()) {
         checkSame(entry, originals[at], 'a changed line is accepted as another entry');
       }
@@ -92,22 +99,51 @@ const SEALED: readonly ((line: Uint8Array) => Uint8Array | null)[] = [
 const written = <T>(value: T | null, write: (value: T) => Uint8Array): Uint8Array | null =>
   value === null ? null : write(value);
 
-/** Pieces: the line, and the original line if its checksum was not corrected. */
-export const sealedLines: Target = {
+const owner = { clusterId: 'a1b2c3d4', storeId: '00112233' };
+const position = { index: 42, term: 3, chain: 0x90ab12cd };
+const [ada, bob] = [nodeId(1), nodeId(2)];
+
+const validLines = fc
+  .constantFrom(
+    encodeIdentity({
+      ...owner,
+      format: 1,
+      nodeId: ada,
+      name: 'ada',
+      voters: [],
+      askedToLead: true,
+    }),
+    encodeIdentity({
+      ...owner,
+      format: 1,
+      nodeId: bob,
+      name: 'bob',
+      voters: [ada, bob],
+      askedToLead: false,
+    }),
+    encodeVote({ owner, vote: { term: term(3), votedFor: bob } }),
+    encodeVote({ owner, vote: { term: term(0), votedFor: null, muted: true } }),
+    encodeTruncation({ owner, from: 12 }),
+    encodeNote({ synced: 9, committed: 8 }),
+    encodeHeader({ owner, after: position }),
+    encodeSnapshotHeader({
+      clusterId: owner.clusterId,
+      at: position,
+      membership: { voters: [ada], learners: [bob] },
+    }),
+  )
+  .map((line) => new Uint8Array(line));
+
+export const sealedLines: Target<Damaged> = {
   name: 'sealed-lines',
   about:
     'identity, vote, cut, notes, headers: nothing, or what was written; sealed anew, what it says',
-  weight: 16,
-  shows: 'text',
-  make(random) {
-    const line = someSealedLine(random);
-    if (random.chance(0.5)) return [resealed(random, line)];
-    const changed = random.chance(0.2)
-      ? splice(random, line, someSealedLine(random))
-      : mutateBytes(random, line);
-    return [changed, line];
-  },
-  take([line = new Uint8Array(0), original]) {
+  runs: 2_000,
+  inputs: fc.oneof(
+    damaged(validLines, validLines),
+    changed(validLines, resealings).map((bytes) => ({ bytes })),
+  ),
+  take({ bytes: line, written: original }) {
     describeOtherFormat(line);
     const read = SEALED.map((each) => each(line)).filter((each) => each !== null);
     holds(read.length <= 1, () => 'it is read as two kinds of line');

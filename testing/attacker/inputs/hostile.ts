@@ -1,6 +1,8 @@
 /** Values that programs often handle wrongly. */
 import type { Random } from '../../../simulator/cluster/random.js';
-import { SECRET } from '../target.js';
+
+/** A marker in the values of many inputs. It must never appear in a message for people. */
+export const SECRET = 'hush-4711';
 
 /** Varints up to 2^64 - 1, including those above our limit for numbers. */
 const WIDE: readonly bigint[] = [
@@ -30,33 +32,6 @@ const WIDE: readonly bigint[] = [
   2n ** 64n - 1n,
   2n ** 64n - 2n,
   2n ** 64n - 2n ** 31n,
-];
-
-/** JavaScript numbers. Some of them never pass a codec. */
-const NUMBERS: readonly number[] = [
-  0,
-  1,
-  2,
-  3,
-  -1,
-  -0,
-  0.5,
-  1.5,
-  255,
-  256,
-  65_536,
-  2 ** 31 - 1,
-  2 ** 31,
-  2 ** 32,
-  2 ** 53 - 1,
-  2 ** 53,
-  2 ** 64,
-  -(2 ** 31),
-  -(2 ** 53),
-  1e300,
-  NaN,
-  Infinity,
-  -Infinity,
 ];
 
 /** JSON number tokens, valid and invalid ones. */
@@ -148,24 +123,10 @@ const TEXTS: readonly string[] = [
   SECRET,
 ];
 
-export const NAMES: readonly string[] = [
-  '__proto__',
-  'constructor',
-  'toString',
-  'key',
-  'key64',
-  'crc',
-  '',
-];
-
 export function hostileText(random: Random): string {
   const text = random.pick(TEXTS);
   if (random.chance(0.05)) return text.repeat(random.pick([10, 300, 5_000]));
   return random.chance(0.2) ? text + random.pick(TEXTS) : text;
-}
-
-export function hostileNumber(random: Random): number {
-  return random.chance(0.7) ? random.pick(NUMBERS) : random.below(12);
 }
 
 export function hostileWide(random: Random): bigint {

@@ -47,12 +47,6 @@ export function noise(random: Random, lengthMax = 12): Uint8Array {
   return Uint8Array.from({ length: random.below(lengthMax + 1) }, () => random.below(256));
 }
 
-/** Joins the beginning of one input with the end of another. */
-export function splice(random: Random, one: Uint8Array, other: Uint8Array): Uint8Array {
-  const [until, from] = [random.below(one.length + 1), random.below(other.length + 1)];
-  return joined(one.subarray(0, until), other.subarray(from));
-}
-
 export function joined(...parts: readonly Uint8Array[]): Uint8Array {
   return new Uint8Array(Buffer.concat(parts));
 }

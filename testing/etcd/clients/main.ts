@@ -10,6 +10,7 @@ import Table from 'cli-table3';
 import { Command, InvalidArgumentError } from 'commander';
 import { Cluster } from '../../../tools/cluster/index.js';
 import { CLIENTS, versionOf, type Client } from './clients.js';
+import { runGoLoad } from './go-load.js';
 import { runThroughKills, type Result } from './kills.js';
 import { prepare } from './program.js';
 
@@ -19,18 +20,20 @@ const ROOT = existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
 interface Options {
   readonly only: readonly Client[];
   readonly kills: number;
+  readonly load?: true;
 }
 
 const program = new Command('etcd-clients')
   .description('Real clients of etcd, while the leader is killed again and again.')
   .option('--only <names>', 'some of the clients, such as go,python', named, CLIENTS)
-  .option('--kills <count>', 'how often the leader is killed', whole, 5);
+  .option('--kills <count>', 'how often the leader is killed', whole, 5)
+  .option('--load', 'afterwards, the Go client makes many calls and large reads');
 program.parse();
 process.on('SIGTERM', () => process.exit(143));
 process.on('SIGINT', () => process.exit(130));
 process.exitCode = await main(program.opts());
 
-async function main({ only, kills }: Options): Promise<number> {
+async function main({ only, kills, load }: Options): Promise<number> {
   const kits = [...new Set(only.map(({ kit }) => kit))];
   const obstacles = new Map(
     // All at the same time, because downloads mostly wait.
@@ -50,6 +53,7 @@ async function main({ only, kills }: Options): Promise<number> {
     ...(await withCluster((cluster) => runThroughKills(cluster, ready, kills))),
   ];
   print(results);
+  if (load === true) await runGoLoad();
   return results.every(({ problems }) => problems.length === 0) ? 0 : 1;
 }
 

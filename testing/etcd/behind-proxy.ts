@@ -1,31 +1,41 @@
-/** One member of etcd behind a proxy of Relevo. */
+/** A proxy of Relevo in front of etcd, in this process. */
+import { tmpdir } from 'node:os';
 import { loadProxyConfig } from '../../runtime/config/index.js';
-import { startProxy } from '../../services/proxy/process/start.js';
+import {
+  startProxy,
+  type PortsDecorator,
+  type RunningProxy,
+} from '../../services/proxy/process/start.js';
 import { choosePort } from '../../tools/cluster/ports.js';
 import type { EtcdMember } from './etcd-member.js';
 import { PASSWORD } from './program.js';
 
-/** `directory`: without an `.env` that would count. The proxy ends with `stop`, and the member before it. */
+/** Starts a proxy on free ports. `members`: `host:port` of each. `settings`: by the names of their variables. */
+export async function startProxyHere(
+  members: readonly string[],
+  settings: Readonly<Record<string, string>> = {},
+  decorate?: PortsDecorator,
+): Promise<RunningProxy> {
+  const port = await choosePort(0, 'random', new Set());
+  const environment = {
+    BACKEND: `etcd://${members.join()}`,
+    // Without a user, the proxy can't read the status of an etcd that has users, and would soon take its members for lost.
+    BACKEND_USER: `root:${PASSWORD}`,
+    PROXY_PORT: String(port),
+    PROXY_HTTP_PORT: String(await choosePort(0, 'random', new Set([port]))),
+    ...settings,
+  };
+  return startProxy(loadProxyConfig([], environment, tmpdir()), () => undefined, decorate);
+}
+
+/** `stop` ends the proxy, and then the member. */
 export async function behindProxy(
   member: EtcdMember,
-  directory: string,
 ): Promise<Pick<EtcdMember, 'address' | 'stop'>> {
-  const port = await choosePort(0, 'random', new Set());
-  const httpPort = await choosePort(0, 'random', new Set([port]));
-  const words = [
-    '--backend',
-    `etcd://${member.address}`,
-    '--proxy-port',
-    String(port),
-    '--proxy-http-port',
-    String(httpPort),
-  ];
-  // Without a user, the proxy can't read the status of etcd while a program has users, and would soon take the member for lost.
-  const config = loadProxyConfig(words, { BACKEND_USER: `root:${PASSWORD}` }, directory);
-  const proxy = await startProxy(config, () => undefined);
+  const proxy = await startProxyHere([member.address]);
   const stop = async (): Promise<void> => {
     await proxy.stop();
     await member.stop();
   };
-  return { address: `127.0.0.1:${port}`, stop };
+  return { address: `127.0.0.1:${proxy.port}`, stop };
 }

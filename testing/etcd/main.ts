@@ -90,7 +90,7 @@ async function otherOf({
   const nameOf = (path: string): string => `etcd ${String(EtcdMember.version(path))}`;
   if (against !== undefined) return [nameOf(against), await EtcdMember.start(against, ROOT)];
   if (over === undefined) return ['Relevo', await startRelevo(nodes)];
-  const proxy = await behindProxy(await EtcdMember.start(etcd, ROOT), ROOT);
+  const proxy = await behindProxy(await EtcdMember.start(etcd, ROOT));
   return [`Relevo over ${nameOf(etcd)}`, proxy];
 }
 

@@ -16,10 +16,10 @@ import { TERMS } from '../../../runtime/tls/testing/certificates.js';
 import { EtcdCluster } from '../../../tools/bench/etcd/etcd-cluster.js';
 import { proxyFor, type ProxyPlace } from '../../../tools/bench/etcd/etcd-proxy.js';
 import { GO_TENANTS, HOW_TO_BUILD, NEWEST_ETCD } from '../../../tools/bench/etcd/go-programs.js';
-import { sumOfMetric } from '../../../tools/bench/metrics.js';
-import { poll, until, type ClusterProcess } from '../../../tools/cluster/index.js';
+import { until } from '../../../tools/cluster/index.js';
 import { choosePort } from '../../../tools/cluster/ports.js';
 import { peakOfProcess } from '../../end-to-end/large-backups/measured.js';
+import { leaderAmong } from '../metrics.js';
 
 const PROXY_MIB = 384;
 const STEP_MS_MAX = 300_000;
@@ -109,8 +109,7 @@ async function prove(): Promise<void> {
   for (let kill = 1; kill <= kills; kill++) {
     load.stdin.write('burst\n');
     await report(`before kill ${kill}`);
-    const leader = await poll(STEP_MS_MAX, findLeader);
-    ok(leader !== null, 'etcd has no leader');
+    const leader = etcd.member(await leaderAmong(metricsPorts.map((port) => `127.0.0.1:${port}`)));
     await leader.kill();
     load.stdin.write('\n');
     await report(`kill ${kill} (${leader.name})`);
@@ -150,13 +149,6 @@ async function startProxy(name: string): Promise<ProxyPlace> {
   // The Go client waits until the proxy listens.
   await proxy.process.start();
   return proxy;
-}
-
-async function findLeader(): Promise<ClusterProcess | null> {
-  for (const [at, httpPort] of metricsPorts.entries()) {
-    if ((await sumOfMetric([{ httpPort }], 'etcd_server_is_leader')) === 1) return etcd.member(at);
-  }
-  return null;
 }
 
 async function untilReady(ports: readonly number[]): Promise<void> {

@@ -1,8 +1,6 @@
-/** A proxy in front of three real members of etcd. The variable ETCD names another program than the installed `etcd`. */
+/** A proxy in front of three real members of etcd. */
 import { rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import process from 'node:process';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
 import { NO_BYTES, NodeRole, RequestKind } from '../../core/session/frames.js';
 import { decode } from '../../core/protobuf/index.js';
@@ -17,36 +15,28 @@ import {
   WatchService,
 } from '../generated/etcd/rpc.js';
 import { Position } from '../../proto/generated/messages.js';
-import { loadProxyConfig } from '../../runtime/config/index.js';
 import { hasOrderedProgress } from '../../services/proxy/backends/etcd/core/releases.js';
-import { startProxy, type PortsDecorator } from '../../services/proxy/process/start.js';
-import { answers, EtcdCluster, untilItAnswers } from '../../tools/bench/etcd/etcd-cluster.js';
+import type { PortsDecorator } from '../../services/proxy/process/start.js';
+import { answers, untilItAnswers } from '../../tools/bench/etcd/etcd-cluster.js';
 import { EtcdConnection } from '../../tools/bench/etcd/etcd-connection.js';
-import { choosePort } from '../../tools/cluster/ports.js';
-import { until } from '../end-to-end/temporary.js';
-import { definitionOf } from './connection.js';
-import { needs } from '../jest/needs.js';
+import {
+  ETCD_VERSION,
+  needsEtcd,
+  ownEtcd,
+  proxyBefore,
+  ROOT,
+  sharedEtcd,
+} from '../end-to-end/etcd-fixture.js';
+import { afterTest, until } from '../end-to-end/fixture.js';
 import { IS_FULL_SIZE } from '../jest/size.js';
+import { definitionOf } from './connection.js';
+import { metricsAt } from './metrics.js';
 
-const program = process.env['ETCD'] ?? 'etcd';
-const version = EtcdCluster.installed(program) ?? '';
-const TEST_MS_MAX = 120_000;
-const ROOT = { name: 'root', password: 'secret' };
-
-const endings: (() => unknown)[] = [];
-afterEach(async () => {
-  for (const end of endings.splice(0).reverse()) await end();
-}, TEST_MS_MAX);
-
-async function startEtcd(flags: (at: number) => string[] = () => []): Promise<EtcdCluster> {
-  const etcd = await EtcdCluster.start(tmpdir(), version, { program, flags });
-  endings.push(() => etcd.stop());
-  return etcd;
-}
+const WAIT_MS_MAX = 120_000;
 
 async function clientOf(address = '') {
   const connection = await EtcdConnection.open(address);
-  endings.push(() => connection.close());
+  afterTest(() => connection.close());
   const call = (method: string, request: object = {}): Promise<Buffer> => {
     const { path, requestSerialize } = definitionOf(method);
     return connection.call(path, requestSerialize(request));
@@ -76,30 +66,10 @@ async function logInAsRoot(address: string): Promise<string> {
   return (JSON.parse(response) as { token: string }).token;
 }
 
-async function proxyBefore(
-  members: readonly string[],
-  settings: Record<string, string> = {},
-  decorate?: PortsDecorator,
-) {
-  const port = await choosePort(0, 'random', new Set());
-  const httpPort = await choosePort(0, 'random', new Set([port]));
-  const environment = {
-    BACKEND: `etcd://${members.join()}`,
-    PROXY_PORT: `${port}`,
-    PROXY_HTTP_PORT: `${httpPort}`,
-    ...settings,
-  };
-  const proxy = await startProxy(
-    loadProxyConfig([], environment, tmpdir()),
-    () => undefined,
-    decorate,
-  );
-  endings.push(() => proxy.stop());
-  await until('the proxy knows all members', () =>
-    proxy.view().nodes.every(({ state }) => state?.voters === 3),
-  );
-  const address = `127.0.0.1:${port}`;
-  return { proxy, address, client: await clientOf(address) };
+/** Starts a proxy, and connects a client of etcd's API to it. */
+async function clientOfProxy(...args: Parameters<typeof proxyBefore>) {
+  const { proxy, endpoint } = await proxyBefore(...args);
+  return { proxy, address: endpoint, client: await clientOf(endpoint) };
 }
 
 /** Like `openWatch`, but it waits until the watch is created. */
@@ -121,10 +91,8 @@ function openWatch(address: string, keys: Partial<WatchCreateRequest>, token = '
     (bytes) => WatchResponse.decode(bytes),
     Metadata.fromHttp2Headers(token === '' ? {} : { token }),
   );
-  endings.push(
-    () => client.close(),
-    () => stream.cancel(),
-  );
+  afterTest(() => client.close());
+  afterTest(() => stream.cancel());
   const seen: string[] = [];
   let isCreated = false;
   stream.on('error', () => seen.push('broken'));
@@ -158,16 +126,16 @@ function watchPlace() {
   return { place, decorate };
 }
 
-needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
-  test(
-    'an idle watch survives a compaction and the death of its member',
-    async () => {
+describe('a proxy', () =>
+  needsEtcd(`in front of etcd ${ETCD_VERSION}`, () => {
+    test('an idle watch survives a compaction and the death of its member', async () => {
       // Older releases need this flag (docs/over-etcd.md).
-      const etcd = await startEtcd(() =>
-        hasOrderedProgress(version) ? [] : ['--experimental-watch-progress-notify-interval=1s'],
-      );
+      const flags = hasOrderedProgress(ETCD_VERSION)
+        ? []
+        : ['--experimental-watch-progress-notify-interval=1s'];
+      const etcd = await ownEtcd({ flags });
       const { place, decorate } = watchPlace();
-      const { address, client } = await proxyBefore(etcd.addresses, {}, decorate);
+      const { address, client } = await clientOfProxy(etcd, {}, decorate);
       const seen = await watch(address, { key: Buffer.from('idle') });
       await client.put('other');
       const revision = await client.put('other');
@@ -177,16 +145,12 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
       await client.put('idle');
       await until('the watch has a message', () => seen.length > 0);
       expect(seen).toEqual(['idle']);
-    },
-    TEST_MS_MAX,
-  );
+    });
 
-  test(
-    'a watch of all keys gets each event once, and no record, when its member dies',
-    async () => {
-      const etcd = await startEtcd();
+    test('a watch of all keys gets each event once, and no record, when its member dies', async () => {
+      const etcd = await sharedEtcd();
       const { place, decorate } = watchPlace();
-      const { address, client } = await proxyBefore(etcd.addresses, {}, decorate);
+      const { address, client } = await clientOfProxy(etcd, {}, decorate);
       const seen = await watch(address, { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
       const keys = Array.from({ length: 60 }, (_, at) => `key-${at}`);
       for (const key of keys) {
@@ -194,15 +158,11 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
       }
       await until('the watch has all events', () => seen.length >= keys.length);
       expect(seen).toEqual(keys);
-    },
-    TEST_MS_MAX,
-  );
+    });
 
-  test(
-    'a lease is renewed while the leader dies, and keeps its key',
-    async () => {
-      const etcd = await startEtcd();
-      const { proxy, address, client } = await proxyBefore(etcd.addresses);
+    test('a lease is renewed while the leader dies, and keeps its key', async () => {
+      const etcd = await sharedEtcd();
+      const { proxy, address, client } = await clientOfProxy(etcd);
       await client.call('Lease/LeaseGrant', { ID: 7, TTL: 30 });
       await client.put('leased', 7);
       const seen = await watch(address, { key: Buffer.from('leased') });
@@ -213,16 +173,11 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
       expect(seen).toEqual([]);
       await client.call('Lease/LeaseRevoke', { ID: 7 });
       await until('the key is deleted', () => seen.includes('leased'));
-    },
-    TEST_MS_MAX,
-  );
+    });
 
-  test(
-    'no read and no watch fails while etcd has a learner',
-    async () => {
-      // Without this flag, etcd refuses changes of members in its first seconds.
-      const etcd = await startEtcd(() => ['--strict-reconfig-check=false']);
-      const { proxy, address, client } = await proxyBefore(etcd.addresses);
+    test('no read and no watch fails while etcd has a learner', async () => {
+      const etcd = await ownEtcd();
+      const { proxy, address, client } = await clientOfProxy(etcd);
       await until('both followers serve reads', () => proxy.view().readers.length === 2);
       const member = etcd.member((proxy.view().readers[0] ?? 0) - 1);
       const { members } = MemberListResponse.decode(await client.call('Cluster/MemberList'));
@@ -247,27 +202,23 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
           proxy
             .view()
             .nodes.some(({ state }) => state?.role === NodeRole.learner && state.leader !== 0),
-        TEST_MS_MAX,
+        WAIT_MS_MAX,
       );
       for (let count = 0; count < 4; count++) {
         expect(await postJson(address, 'kv/range', { key: btoa('a') })).toContain('revision');
         expect(await watch(address, { key: Buffer.from('a') })).toEqual([]);
       }
-    },
-    TEST_MS_MAX,
-  );
+    });
 
-  test(
-    'a full cluster refuses puts in its own words, and clients can make room',
-    async () => {
-      const etcd = await startEtcd();
-      const { client: early } = await proxyBefore(etcd.addresses);
+    test('a full cluster refuses puts in its own words, and clients can make room', async () => {
+      const etcd = await ownEtcd();
+      const { client: early } = await clientOfProxy(etcd);
       await early.put('first');
       const alarm = { memberID: (await early.status()).leader, alarm: 'NOSPACE' };
       for (const key of ['0', '1']) await early.put(key);
       await early.call('Maintenance/Alarm', { ...alarm, action: 'ACTIVATE' });
       // This proxy can't get a lease for its records.
-      const { client: late } = await proxyBefore(etcd.addresses);
+      const { client: late } = await clientOfProxy(etcd);
       for (const [at, client] of [early, late].entries()) {
         const key = Buffer.from(String(at));
         await expect(client.put('more')).rejects.toThrow(
@@ -281,18 +232,13 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
       }
       await late.call('Maintenance/Alarm', { ...alarm, action: 'DEACTIVATE' });
       for (const client of [early, late]) await client.put('more');
-    },
-    TEST_MS_MAX,
-  );
+    });
 
-  test(
-    'the dashboard gives nobody more rights than etcd',
-    async () => {
-      const etcd = await startEtcd(() => ['--bcrypt-cost=4']);
+    test('the dashboard gives nobody more rights than etcd', async () => {
+      const etcd = await ownEtcd();
       const direct = await clientOf(etcd.addresses[0]);
       const token = 'a-token-of-the-page-that-is-long-enough';
-      const { proxy } = await proxyBefore(etcd.addresses, {
-        BACKEND_USER: 'root:secret',
+      const { proxy } = await clientOfProxy(etcd, {
         CONTROL: 'true',
         DASHBOARD_TOKEN: token,
       });
@@ -335,35 +281,29 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
 
       await etcd.stop();
       expect(await statusOf('state')).toBe(expected);
-    },
-    TEST_MS_MAX,
-  );
+    });
 
-  // Later releases tell their status only to a user, so a proxy without one soon serves nobody.
-  const invalidUsers = /\b3\.4\./.test(version) ? [{ BACKEND_USER: 'root:wrong' }, {}] : [];
-  test.each([{ BACKEND_USER: 'root:secret' }, ...invalidUsers])(
-    'forged tokens are refused at once, and do not stop other writes (%j)',
-    async (settings) => {
-      const etcd = await startEtcd(() => ['--bcrypt-cost=4']);
-      const { address, client } = await proxyBefore(etcd.addresses, settings);
-      await enableAuth(client);
-      for (const path of ['kv/put', 'kv/range']) {
-        expect(await postJson(address, path, { key: 'YQ==' }, 'forged.99999999')).toContain(
-          'invalid auth token',
-        );
-      }
-      const token = await logInAsRoot(address);
-      expect(await postJson(address, 'kv/put', { key: 'YQ==' }, token)).toContain('revision');
-    },
-  );
+    // Later releases tell their status only to a user, so a proxy without one soon serves nobody.
+    const invalidUsers = ETCD_VERSION.startsWith('3.4.') ? ['root:wrong', ''] : [];
+    test.each(['root:secret', ...invalidUsers])(
+      'forged tokens are refused at once, and do not stop other writes (BACKEND_USER=%s)',
+      async (BACKEND_USER) => {
+        const etcd = await ownEtcd();
+        const { address, client } = await clientOfProxy(etcd, { BACKEND_USER });
+        await enableAuth(client);
+        for (const path of ['kv/put', 'kv/range']) {
+          expect(await postJson(address, path, { key: 'YQ==' }, 'forged.99999999')).toContain(
+            'invalid auth token',
+          );
+        }
+        const token = await logInAsRoot(address);
+        expect(await postJson(address, 'kv/put', { key: 'YQ==' }, token)).toContain('revision');
+      },
+    );
 
-  test(
-    'a new token works for watches and serializable reads at a follower that lags behind its login',
-    async () => {
-      const etcd = await startEtcd(() => ['--bcrypt-cost=4']);
-      const { proxy, address, client } = await proxyBefore(etcd.addresses, {
-        BACKEND_USER: 'root:secret',
-      });
+    test('a new token works for watches and serializable reads at a follower that lags behind its login', async () => {
+      const etcd = await ownEtcd();
+      const { proxy, address, client } = await clientOfProxy(etcd);
       await enableAuth(client);
       const read = { key: btoa('a'), serializable: true };
       for (let round = 0; round < 20; round++) {
@@ -382,20 +322,12 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
         follower.resume();
         expect(await Promise.all(errors)).toEqual([[], []]);
       }
-    },
-    TEST_MS_MAX,
-  );
+    });
 
-  test(
-    'watches share a stream, but no refusal and no expired login',
-    async () => {
-      const etcd = await startEtcd(() => ['--bcrypt-cost=4', '--max-request-bytes=10000']);
+    test('watches share a stream, but no refusal and no expired login', async () => {
+      const etcd = await ownEtcd({ flags: ['--max-request-bytes=10000'] });
       const { place, decorate } = watchPlace();
-      const { proxy, address, client } = await proxyBefore(
-        etcd.addresses,
-        { BACKEND_USER: 'root:secret' },
-        decorate,
-      );
+      const { proxy, address, client } = await clientOfProxy(etcd, {}, decorate);
       const key = Buffer.from('a');
       await client.call('Auth/RoleAdd', { name: 'app' });
       await client.call('Auth/RoleGrantPermission', { name: 'app', perm: { key } });
@@ -418,9 +350,7 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
       );
       const { member } = place;
       await until('the member has at most one watcher for each login', async () =>
-        /_watcher_total [012]\n/.test(
-          await (await fetch(`http://${etcd.addresses[member] ?? ''}/metrics`)).text(),
-        ),
+        /_watcher_total [012]\n/.test(await metricsAt(etcd.addresses[member] ?? '')),
       );
       for (const refused of [Buffer.from('forbidden'), Buffer.alloc(600_000)])
         expect(await watch(address, { key: refused }, token)).toEqual(['ended']);
@@ -448,44 +378,45 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
       await until(
         'each watch is over',
         () => watches.every((seen) => seen.includes('broken') || seen.includes('ended')),
-        TEST_MS_MAX,
+        WAIT_MS_MAX,
       );
       expect(watches.flat()).not.toContain('ended');
-    },
-    TEST_MS_MAX,
-  );
+    });
 
-  test.each(['true', 'false'])(
-    'watches get a history that exceeds the memory of the proxy (FAST_HTTP2=%s)',
-    async (FAST_HTTP2) => {
-      const etcd = await startEtcd();
-      const { address } = await proxyBefore(etcd.addresses, { FAST_HTTP2, MAX_MEMORY: '384MiB' });
-      const keys = Array.from({ length: 20 }, (_, at) => `key-${at}`);
-      for (const key of keys) {
-        const body = JSON.stringify({ key: btoa(key), value: btoa('x'.repeat(1_000_000)) });
-        await (await fetch(`http://${address}/v3/kv/put`, { method: 'POST', body })).text();
-      }
-      const all = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), startRevision: 1 };
-      // Each watch gets 20 MB, and the proxy has at most 120 MiB for its clients. With grpc-js, a watch reserves only
-      // a few fragments at a time, so a few watches would never wait for memory.
-      const count = IS_FULL_SIZE || FAST_HTTP2 === 'false' ? 20 : 7;
-      const watches = Array.from({ length: count }, () => openWatch(address, all).seen);
-      // Even the creation of a watch waits for memory. A slow host may need minutes, so only a standstill is a failure.
-      while (watches.some(({ length }) => length < keys.length)) {
-        const received = watches.flat();
-        expect(received.filter((key) => !keys.includes(key))).toEqual([]);
-        await until('more events come', () => watches.flat().length > received.length, TEST_MS_MAX);
-      }
-      expect(watches).toEqual(watches.map(() => keys));
-    },
-    5 * TEST_MS_MAX,
-  );
+    // With grpc-js this takes four times as long.
+    test.each(IS_FULL_SIZE ? ['true', 'false'] : ['true'])(
+      'watches get a history that exceeds the memory of the proxy (FAST_HTTP2=%s)',
+      async (FAST_HTTP2) => {
+        const etcd = await ownEtcd({ members: 1 });
+        const { address } = await clientOfProxy(etcd, { FAST_HTTP2, MAX_MEMORY: '384MiB' });
+        const keys = Array.from({ length: 20 }, (_, at) => `key-${at}`);
+        for (const key of keys) {
+          const body = JSON.stringify({ key: btoa(key), value: btoa('x'.repeat(1_000_000)) });
+          await (await fetch(`http://${address}/v3/kv/put`, { method: 'POST', body })).text();
+        }
+        const all = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), startRevision: 1 };
+        // Each watch gets 20 MB, and the proxy has at most 120 MiB for its clients. With grpc-js, a watch reserves only
+        // a few fragments at a time, so a few watches would never wait for memory.
+        const count = IS_FULL_SIZE ? 20 : 7;
+        const watches = Array.from({ length: count }, () => openWatch(address, all).seen);
+        // Even the creation of a watch waits for memory. A slow host may need minutes, so only a standstill is a failure.
+        while (watches.some(({ length }) => length < keys.length)) {
+          const received = watches.flat();
+          expect(received.filter((key) => !keys.includes(key))).toEqual([]);
+          await until(
+            'more events come',
+            () => watches.flat().length > received.length,
+            WAIT_MS_MAX,
+          );
+        }
+        expect(watches).toEqual(watches.map(() => keys));
+      },
+      5 * WAIT_MS_MAX,
+    );
 
-  test.each(['wiped', 'restarted'])(
-    'old and new watches after etcd was %s',
-    async (how) => {
-      const etcd = await startEtcd();
-      const { address, client } = await proxyBefore(etcd.addresses);
+    test.each(['wiped', 'restarted'])('old and new watches after etcd was %s', async (how) => {
+      const etcd = await ownEtcd();
+      const { address, client } = await clientOfProxy(etcd);
       let revision = 0;
       for (let n = 0; n < 20; n++) revision = await client.put('old');
       await Promise.all(etcd.members.map((member) => member.kill()));
@@ -500,7 +431,5 @@ needs('etcd-server', version !== '')(`in front of etcd ${version}`, () => {
       await client.put('new');
       await until('both watches have a response', () => continued.length > 0 && fresh.length > 0);
       expect([continued, fresh]).toEqual([[how === 'wiped' ? 'ended' : 'new'], ['new']]);
-    },
-    TEST_MS_MAX,
-  );
-});
+    });
+  }));

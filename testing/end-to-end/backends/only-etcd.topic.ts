@@ -1,0 +1,211 @@
+/** What holds for the library and the command only in front of etcd. */
+import { RECORDS_PREFIX } from '../../../core/api/reserved.js';
+import {
+  backendAt,
+  ETCD_VERSION,
+  needsEtcd,
+  openRelay,
+  ownEtcd,
+  proxyBefore,
+  sharedEtcd,
+  spawnProxy,
+  type EtcdOptions,
+} from '../etcd-fixture.js';
+import { relevo as command, spawnRelevo, until } from '../fixture.js';
+import { takeChanges } from './changes.js';
+
+const ONE_MEMBER = { members: 1 };
+
+async function overEtcd(options: EtcdOptions) {
+  const etcd = await sharedEtcd(options);
+  return { ...(await proxyBefore(etcd)), etcd, bare: etcd.addresses.join() };
+}
+
+const doctor = (environment: Record<string, string>) =>
+  command(['doctor', '--as', 'proxy'], { environment });
+
+describe('only in front of etcd', () => {
+  needsEtcd('one member', () => {
+    test('the records of the proxy are hidden and protected', async () => {
+      const { connect } = await overEtcd(ONE_MEMBER);
+      const client = await connect();
+      await client.put('a', 'v');
+      expect(await client.range({ all: true })).toMatchObject({ count: 1 });
+      expect(await client.delete({ all: true })).toMatchObject({ deleted: 1 });
+      const changes = await takeChanges(client.watch({ all: true }, { from: 1 }), 2);
+      expect(changes.map(({ kind }) => kind)).toEqual(['put', 'delete']);
+      const record = Buffer.from(`${RECORDS_PREFIX}x`, 'latin1');
+      await expect(client.put(record, 'v')).rejects.toThrow('reserved');
+      await expect(client.watch(record).next()).rejects.toThrow('reserved');
+    });
+
+    test('without a proxy, the error has the command that starts one', async () => {
+      const { connect, bare } = await overEtcd(ONE_MEMBER);
+      const advice = `--backend etcd://${bare}`;
+      await expect(connect({}, bare)).rejects.toThrow(advice);
+      for (const line of ['get a', 'cluster']) {
+        const { status, err } = await backendAt(`${bare},${bare}`).relevo(...line.split(' '));
+        expect([status, err]).toEqual([2, expect.stringContaining(advice)]);
+      }
+    });
+
+    test.each(['member replace m0', 'inspect --cluster'])(
+      '%s says once that it cannot work',
+      async (line) => {
+        const { relevo } = await overEtcd(ONE_MEMBER);
+        const { status, err } = await relevo(...line.split(' '));
+        expect([status, err]).toEqual([2, expect.stringMatching(/^relevo: .*etcd.*\n$/)]);
+      },
+    );
+
+    test('doctor checks the members in BACKEND', async () => {
+      const { bare } = await overEtcd(ONE_MEMBER);
+      const { status, out } = await doctor({ BACKEND: `etcd://${bare}` });
+      expect([status, out]).toEqual([0, expect.stringContaining(`etcd ${ETCD_VERSION}`)]);
+      expect(await doctor({ BACKEND: `etcd://${bare},127.0.0.1:1` })).toMatchObject({ status: 1 });
+      expect(await doctor({ BACKEND: 'etcd://127.0.0.1:1' })).toMatchObject({ status: 3 });
+    });
+
+    test('a client keeps its lease and its lock when its proxy is cut off', async () => {
+      const { connect, endpoint, bare } = await overEtcd(ONE_MEMBER);
+      const relay = await openRelay(bare);
+      const lonely = await proxyBefore({ addresses: [relay.address] });
+      const both = `${lonely.endpoint},${endpoint}`;
+      const [holder, renewer] = [await connect({}, both), await connect({}, both)];
+      const lock = await holder.lock('lock', { ttl: 60 });
+      relay.close();
+      expect(await renewer.lease.keepAliveOnce(lock.lease)).toBe(60);
+      expect(renewer.peer?.endpoint).toBe(endpoint);
+      await until('the holder has moved', () => holder.peer?.endpoint === endpoint);
+      expect(lock.signal.aborted).toBe(false);
+    });
+
+    test('a proxy and doctor reach a member that needs 3.3 s for each new connection', async () => {
+      const { bare } = await overEtcd(ONE_MEMBER);
+      const relay = await openRelay(bare);
+      relay.silenceMs = 3_300;
+      const settings = { BACKEND: `etcd://${relay.address}`, FAST_HTTP2: 'false' };
+      const [proxy, { out }] = await Promise.all([
+        proxyBefore({ addresses: [relay.address] }, settings),
+        doctor(settings),
+      ]);
+      const client = await proxy.connect();
+      expect(await client.get('missing')).toBeNull();
+      expect(out).toContain(`etcd ${ETCD_VERSION}`);
+    });
+
+    test('after a reset, a client with two proxies gets its answer from the one that has it', async () => {
+      const { connect, endpoint, etcd } = await overEtcd(ONE_MEMBER);
+      const relay = await openRelay(endpoint);
+      const [client, witness] = [
+        await connect({}, `${relay.address},${(await proxyBefore(etcd)).endpoint}`),
+        await connect(),
+      ];
+      await client.put('reset', 'first');
+      relay.dropResponses();
+      const write = client.put('reset', 'second');
+      await until('it is applied', async () => (await witness.get('reset'))?.text === 'second');
+      relay.reset();
+      const { revision } = await write;
+      expect(await witness.get('reset')).toMatchObject({ version: 2, modRevision: revision });
+    });
+
+    test('a write in flight at a proxy that dies is unknown, and is not sent again', async () => {
+      const { connect, endpoint, etcd } = await overEtcd(ONE_MEMBER);
+      const doomed = await spawnProxy(etcd);
+      const relay = await openRelay(doomed.address);
+      const [client, witness] = [
+        await connect({}, `${relay.address},${endpoint}`),
+        await connect(),
+      ];
+      await client.put('doomed', 'first');
+      relay.dropResponses();
+      relay.refuseNew();
+      const write = client.put('doomed', 'second').catch((error: unknown) => error);
+      await until('it is applied', async () => (await witness.get('doomed'))?.text === 'second');
+      relay.close();
+      await doomed.process.kill();
+      expect(await write).toMatchObject({ outcome: 'unknown', code: 'session-expired' });
+      await client.put('doomed', 'third');
+      expect(await witness.get('doomed')).toMatchObject({ version: 3 });
+    });
+
+    test('a write over the quota is unknown, because etcd may have applied it', async () => {
+      const { connect } = await proxyBefore(
+        await ownEtcd({ members: 1, flags: ['--quota-backend-bytes=2000000'] }),
+      );
+      const client = await connect();
+      const fill = async (): Promise<never> => {
+        for (;;) await client.put('full', 'x'.repeat(500_000));
+      };
+      await expect(fill()).rejects.toMatchObject({ code: 'no-space', outcome: 'unknown' });
+      expect(await client.delete('full')).toMatchObject({ deleted: 1 });
+    });
+  });
+
+  needsEtcd('three members', () => {
+    test('the command adds, moves and removes a member', async () => {
+      const { relevo } = await overEtcd({});
+      const added = await relevo('member', 'add', 'dee', 'http://127.0.0.1:1');
+      expect(added.err).toContain('dee=http://127.0.0.1:1');
+      const [, id = ''] = /member promote (\S+)/.exec(added.err) ?? [];
+      expect((await relevo('member', 'promote', id, '--wait', '1ms')).err).toContain(
+        'still a learner',
+      );
+      expect((await relevo('member', 'update', id, 'http://127.0.0.1:2')).out).toMatch(
+        /127.0.0.1:2$/m,
+      );
+      expect((await relevo('member', 'remove', id)).out.match(/voter|learner/g)).toHaveLength(3);
+    });
+
+    test('no write fails when its proxy is stopped', async () => {
+      const { connect, endpoint, etcd } = await overEtcd({});
+      const stopping = await spawnProxy(etcd);
+      const client = await connect({}, `${stopping.address},${endpoint}`);
+      await client.put('stop', 'v');
+      // Writers that await their answers move in step, so that no write would be in flight when another is refused.
+      const errors: Promise<unknown>[] = [];
+      const timer = setInterval(
+        () => errors.push(client.put('stop', 'v').then(() => null, String)),
+        1,
+      );
+      await until('it writes', () => errors.length > 50)
+        .then(() => stopping.process.stop())
+        .finally(() => clearInterval(timer));
+      expect((await Promise.all(errors)).filter(Boolean)).toEqual([]);
+      expect(await client.get('stop')).toMatchObject({ version: 1 + errors.length });
+    });
+
+    test('rolling visits each member, and does not claim to know about restarts', async () => {
+      const { environment } = await overEtcd({});
+      const { status, out } = await spawnRelevo(['rolling', '--run', 'true'], { environment });
+      expect([status, out.match(/healthy after [\d.]+ s$/gm)?.length]).toEqual([0, 3]);
+    });
+
+    test('the death of the leader is invisible, also with two proxies', async () => {
+      const { connect, relevo, endpoint, etcd } = await overEtcd({});
+      expect(await relevo('transfer', 'm1')).toMatchObject({ status: 0, err: '' });
+      expect((await relevo('leader')).out).toContain('m1');
+      const client = await connect({}, `${endpoint},${(await proxyBefore(etcd)).endpoint}`);
+      let count = 0;
+      const write = async (): Promise<void> => {
+        for (let round = 0; round < 10; round++) {
+          await client.put('count', 'v');
+          if (++count === 50) await etcd.member(1).kill();
+        }
+      };
+      await Promise.all(Array.from({ length: 20 }, write));
+      expect(await client.get('count')).toMatchObject({ version: 200 });
+    });
+
+    test('the command removes a dead member, and then the leader', async () => {
+      const etcd = await ownEtcd();
+      const { relevo } = await proxyBefore(etcd);
+      await etcd.member(1).kill();
+      for (const line of ['member remove m1', 'transfer m0', 'member remove m0']) {
+        expect(await relevo(...line.split(' '))).toMatchObject({ status: 0, err: '' });
+      }
+      expect((await relevo('member', 'list')).out.match(/\bm\d/g)).toEqual(['m2']);
+    });
+  });
+});

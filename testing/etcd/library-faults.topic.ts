@@ -1,0 +1,234 @@
+/** Our library at two proxies in front of three members of etcd, with users, under faults. With TEST_SIZE=25, it makes 50,000 writes. */
+import process from 'node:process';
+import { setTimeout as pause } from 'node:timers/promises';
+import { RelevoError, type Relevo } from '../../services/client/index.js';
+import { Random } from '../../simulator/cluster/random.js';
+import { fill, type User } from '../attacker/checks/contents.js';
+import { HonestClient } from '../attacker/checks/honest-client.js';
+import { Secrets } from '../attacker/checks/secrets.js';
+import { Schema } from '../attacker/inputs/schema.js';
+import {
+  backendAt,
+  ETCD_VERSION,
+  needsEtcd,
+  openRelay,
+  ownEtcd,
+  proxyBefore,
+  spawnProxy,
+} from '../end-to-end/etcd-fixture.js';
+import { afterTest, until } from '../end-to-end/fixture.js';
+import { REPOSITORY } from '../fault-injection/repository.js';
+import { sized } from '../jest/size.js';
+import { leaderAmong, metricsAt } from './metrics.js';
+
+const WRITERS = 40;
+const CALL_MS_MAX = 60_000;
+const TEST_MS_MAX = 1_200_000;
+
+const random = new Random(1);
+const schema = new Schema(REPOSITORY);
+
+/** Starts etcd with users. The proxies get root's rights, so any call that runs with their rights in place of the caller's does harm. */
+async function etcdWithUsers() {
+  const etcd = await ownEtcd();
+  const port = Number(etcd.addresses[0]?.split(':')[1]);
+  const directClient = (): HonestClient => {
+    const client = new HonestClient(schema, port, { address: '127.0.0.1', tls: null }, CALL_MS_MAX);
+    afterTest(() => client.close());
+    return client;
+  };
+  const passwords = await fill(directClient(), new Secrets(), true);
+  const userOf = (name: User) => ({ name, password: passwords.get(name) ?? '' });
+  return {
+    etcd,
+    BACKEND_USER: `root:${userOf('root').password}`,
+    connect: (name: User, addresses: readonly string[]) =>
+      backendAt(addresses.join()).connect({ user: userOf(name), timeoutMs: CALL_MS_MAX }),
+    /** Calls a member of etcd itself, so that no check depends on a proxy. */
+    callAsRoot: async <Response extends object>(
+      method: string,
+      request = {},
+    ): Promise<Response> => {
+      const client = directClient();
+      const { token } = await client.call<{ token: string }>('Auth/Authenticate', userOf('root'));
+      return client.call<Response>(method, request, token);
+    },
+  };
+}
+
+function untilMetric(address: string | undefined, line: RegExp): Promise<void> {
+  const isShown = async () => line.test(await metricsAt(address ?? ''));
+  return until(`the metrics show ${line.source}`, isShown, CALL_MS_MAX);
+}
+
+/** Writers that put each key once. Its version then says how often the put was applied. */
+class Writes {
+  readonly outcomes = new Map<string, 'ok' | RelevoError['outcome']>();
+  /** The errors of writes that no death of a proxy explains. */
+  readonly unexplained: string[] = [];
+  acknowledged = 0;
+  #begun = 0;
+
+  constructor(readonly clients: readonly Relevo[]) {}
+
+  /** Writes during the fault, and until each writer has had a success after it. */
+  async during(fault: () => Promise<void>, mayBeUnknown = false): Promise<void> {
+    let isOver = false;
+    const writers = Array.from({ length: WRITERS }, async () => {
+      const client = random.pick(this.clients);
+      for (let isDone = false; !isDone && this.unexplained.length === 0;) {
+        const wasOver = isOver;
+        isDone = (await this.#write(client, mayBeUnknown)) && wasOver;
+      }
+    });
+    await this.more()
+      .then(fault)
+      .finally(() => (isOver = true));
+    await Promise.all(writers);
+    expect(this.unexplained).toEqual([]);
+  }
+
+  /** Waits for some more acknowledgements. */
+  async more(): Promise<void> {
+    const wanted = this.acknowledged + 3 * WRITERS;
+    await until(
+      'writes go on',
+      () => this.acknowledged >= wanted || this.unexplained.length > 0,
+      2 * CALL_MS_MAX,
+    );
+    await pause(random.below(20));
+  }
+
+  async #write(client: Relevo, mayBeUnknown: boolean): Promise<boolean> {
+    const key = `app/write-${++this.#begun}`;
+    const value = key.repeat(random.below(100));
+    try {
+      await (random.chance(0.7)
+        ? client.put(key, value)
+        : client.txn({ success: [{ kind: 'put', key, value }] }));
+      this.outcomes.set(key, 'ok');
+      this.acknowledged += 1;
+      return true;
+    } catch (error) {
+      if (!(error instanceof RelevoError)) throw error;
+      this.outcomes.set(key, error.outcome);
+      if (!mayBeUnknown || error.outcome !== 'unknown')
+        this.unexplained.push(`${error.code}, ${error.outcome}: ${error.message}`);
+      return false;
+    }
+  }
+}
+
+describe('the library under faults', () =>
+  needsEtcd(`in front of etcd ${ETCD_VERSION}`, () => {
+    test(
+      'no write is lost or applied twice, and only a dead proxy makes an outcome unknown',
+      async () => {
+        const { etcd, BACKEND_USER, connect, callAsRoot } = await etcdWithUsers();
+        const proxies = await Promise.all(
+          ['true', 'false'].map(async (FAST_HTTP2) => {
+            const proxy = await spawnProxy(etcd, { BACKEND_USER, FAST_HTTP2 });
+            return { ...proxy, relay: await openRelay(proxy.address) };
+          }),
+        );
+        const addresses = proxies.map(({ relay }) => relay.address);
+        const writes = new Writes([
+          await connect('app', addresses),
+          await connect('app', addresses.toReversed()),
+        ]);
+        let [rounds, resets] = [0, 0];
+        for (; writes.acknowledged < sized(2_000); rounds++) {
+          await writes.during(async () => {
+            const leader = etcd.member(await leaderAmong(etcd.addresses));
+            await leader.kill();
+            await writes.more();
+            await leader.start();
+            await leaderAmong(etcd.addresses);
+          });
+          await writes.during(async () => {
+            for (let left = 5; left > 0; left--) {
+              for (const { relay } of proxies) resets += relay.reset();
+              await writes.more();
+            }
+          });
+          await writes.during(async () => {
+            const used = random.pick(writes.clients).peer?.endpoint;
+            const proxy =
+              proxies.find(({ relay }) => relay.address === used) ?? random.pick(proxies);
+            await proxy.process.kill();
+            await writes.more();
+            await proxy.process.start();
+            await (await connect('app', [proxy.address])).close();
+          }, true);
+        }
+        const range = {
+          key: Buffer.from('app/write-'),
+          range_end: Buffer.from('app/write.'),
+          keys_only: true,
+        };
+        const { kvs } = await callAsRoot<{ kvs: { key: string; version: string }[] }>(
+          'KV/Range',
+          range,
+        );
+        const versions = new Map(kvs.map((pair) => [atob(pair.key), Number(pair.version)]));
+        const wrong = [...writes.outcomes].filter(([key, outcome]) => {
+          const applied = versions.get(key) ?? 0;
+          return outcome === 'unknown' ? applied > 1 : applied !== 1;
+        });
+        expect(wrong).toEqual([]);
+        const unknown = writes.outcomes.size - writes.acknowledged;
+        process.stdout.write(
+          `${writes.acknowledged} writes, ${unknown} unknown; ${rounds} leaders and proxies killed, ${resets} resets\n`,
+        );
+      },
+      TEST_MS_MAX,
+    );
+
+    test(
+      'a change of a member is not sent again when the leader dies, and waits while none leads',
+      async () => {
+        const { etcd, BACKEND_USER, connect, callAsRoot } = await etcdWithUsers();
+        const relays = await Promise.all(etcd.addresses.map(openRelay));
+        const addresses = relays.map(({ address }) => address);
+        const { proxy, endpoint } = await proxyBefore({ addresses }, { BACKEND_USER });
+        const root = await connect('root', [endpoint]);
+        const {
+          members: [member],
+        } = await callAsRoot<{ members: [{ ID: string; peerURLs: [string] }] }>(
+          'Cluster/MemberList',
+        );
+        // etcd would accept each copy of this change. No other request contains the address.
+        const [address] = member.peerURLs;
+        const id = Number(BigInt.asUintN(32, BigInt(member.ID)));
+        const change = () => root.cluster.changeMember({ action: 'update', id, address });
+        const leader = await leaderAmong(etcd.addresses);
+        let copies = 0;
+        for (const relay of relays) {
+          relay.onRequestBytes = (bytes) => {
+            if (!bytes.includes(address) || ++copies > 1) return;
+            relay.dropResponses();
+            void etcd
+              .member(leader)
+              .kill()
+              .then(() => relay.reset());
+          };
+        }
+
+        await expect(change()).rejects.toMatchObject({ outcome: 'unknown' });
+        await root.put('app/after-the-election', '');
+        expect(copies).toBe(1);
+
+        const frozen = etcd.member((leader + 1) % 3);
+        frozen.pause();
+        await untilMetric(etcd.addresses[(leader + 2) % 3], /^etcd_server_has_leader 0/m);
+        const resumeWhenQueued = async () => {
+          await untilMetric(`127.0.0.1:${proxy.httpPort}`, /^\w+_queue_requests\S* [1-9]/m);
+          expect(copies).toBe(1);
+          frozen.resume();
+        };
+        const [changed] = await Promise.all([change(), resumeWhenQueued()]);
+        expect([changed, copies]).toEqual([id, 2]);
+      },
+      TEST_MS_MAX,
+    );
+  }));

@@ -6,7 +6,6 @@ import { request } from 'node:https';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { PeerMessages } from '../../../proto/generated/relevo/v1/peer.js';
 import { PEER_PORT_LIMITS, createPeerServer, servePeers } from '../../../runtime/rpc/peer/index.js';
@@ -31,6 +30,7 @@ import {
   issuedIn,
   read,
 } from '../../../runtime/tls/testing/certificates.js';
+import { until } from '../../../tools/cluster/until.js';
 
 const SECRET = 'the-name-of-this-cluster';
 const SESSION_PATH = '/relevo.v1.Session/Connect';
@@ -197,7 +197,7 @@ function call(
 
 /** Waits until the port has reported the reason. It may notice the end later than the caller. */
 async function saidBy({ refused }: Port): Promise<string> {
-  for (let tries = 0; refused.length === 0 && tries < 3_000; tries++) await sleep(10);
+  await until('the port reports a reason', () => refused.length > 0);
   return refused.join('\n');
 }
 

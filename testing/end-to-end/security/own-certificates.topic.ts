@@ -1,7 +1,6 @@
 /** Real processes with certificates as kubeadm makes them for etcd: one authority for all, and only names. */
-import { execFile } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
-import { promisify } from 'node:util';
+import { execa } from 'execa';
 import { AdminClient } from '../../../proto/generated/relevo/v1/admin.js';
 import { metadataOf } from '../../../runtime/rpc/caller.js';
 import { dialSession, PeerKind } from '../../../runtime/rpc/session/index.js';
@@ -11,23 +10,25 @@ import { openClient } from '../../../runtime/rpc/transport/open-client.js';
 import { clientProfile, type TlsIdentity } from '../../../runtime/tls/index.js';
 import { fixedIdentity } from '../../../runtime/tls/testing/handshake.js';
 import { hasOpenssl, LOOPBACK, OpensslFolder } from '../../../runtime/tls/testing/openssl.js';
-import { until } from '../../../tools/cluster/index.js';
-import { runRelevo, runService, startService, type Environment, type Running } from '../service.js';
+import { relevo as command, until } from '../fixture.js';
+import { runService, startService, type Environment, type Running } from '../service.js';
 import { portsOfCluster } from '../temporary.js';
 import { needs } from '../../jest/needs.js';
 
-const NAMES = ['ada', 'bob', 'cy'];
+const NAMES = ['ada', 'bob'];
 const START_MS = 120_000;
 const files = new OpensslFolder();
-const { first } = portsOfCluster();
+/** The first port of the cluster. */
+let first = 0;
 const address = (offset: number): string => `127.0.0.1:${first + offset}`;
-const [NODE, PEER, PROXY] = [address(0), address(10), address(30)];
+/** Offsets from the first port. */
+const [NODE, PEER, PROXY] = [0, 10, 30];
 const running: Running[] = [];
 
 function settingsOf(name: string): Environment {
   const [certificate, key] = [files.path(`${name}.crt`), files.path(`${name}.key`)];
   return {
-    NODES: NAMES.map((_each, at) => `${at + 1}=${address(at)}/${first + 10 + at}`).join(','),
+    NODES: NAMES.map((_each, at) => `${at + 1}=${address(at)}/${first + PEER + at}`).join(','),
     CERT_FILE: certificate,
     KEY_FILE: key,
     TRUSTED_CA_FILE: files.path('ca.crt'),
@@ -52,13 +53,11 @@ const flagsOf = (name: string | null): string[] => [
     : ['--cert', files.path(`${name}.crt`), '--key', files.path(`${name}.key`)]),
 ];
 
-const relevo = (name: string | null, ...command: string[]) =>
-  runRelevo(
-    ['--endpoints', PROXY, '--timeout', '60s', ...flagsOf(name), ...command],
-    files.directory,
-  ).answered;
+const relevo = (name: string | null, ...words: string[]) =>
+  command(['--endpoints', address(PROXY), '--timeout', '60s', ...flagsOf(name), ...words]);
 
-beforeAll(async () => {
+async function startAll(): Promise<void> {
+  ({ first } = portsOfCluster());
   files.issue('ca', { isAuthority: true });
   for (const name of [...NAMES, 'proxy']) files.issue(name, { by: 'ca', names: LOOPBACK });
   files.issue('root', { by: 'ca', usage: 'clientAuth' });
@@ -66,7 +65,10 @@ beforeAll(async () => {
   for (const [at, name] of NAMES.entries()) {
     start('follower', name, { NODE_ID: String(at + 1), HTTP_PORT: String(first + 20 + at) });
   }
-  start('proxy', 'proxy', { PROXY_PORT: String(first + 30), PROXY_HTTP_PORT: String(first + 31) });
+  start('proxy', 'proxy', {
+    PROXY_PORT: String(first + PROXY),
+    PROXY_HTTP_PORT: String(first + 31),
+  });
   await until(
     'the proxy listens',
     () => running.every(({ output }) => output().includes('listening')),
@@ -77,12 +79,7 @@ beforeAll(async () => {
     await relevo(null, 'auth', 'enable', 'pw'),
   ];
   for (const result of results) expect(result).toMatchObject({ status: 0, err: '' });
-}, 2 * START_MS);
-
-afterAll(async () => {
-  await Promise.all(running.map(({ stop }) => stop()));
-  files.remove();
-}, START_MS);
+}
 
 /** `asService`: it asks for the certificates of the cluster, as a proxy does. */
 function identityOf(name: string | null, asService: boolean): TlsIdentity {
@@ -95,11 +92,11 @@ function identityOf(name: string | null, asService: boolean): TlsIdentity {
 }
 
 /** Greets as a proxy. */
-function greet(to: string, identity: TlsIdentity): Promise<string> {
+function greet(port: number, identity: TlsIdentity): Promise<string> {
   const greeting = { ...GREETING, kind: PeerKind.PEER_KIND_PROXY, clusterId: '' };
   return new Promise((resolve) => {
     const dial = dialSession(
-      to,
+      address(port),
       greeting,
       {
         connected: () => {
@@ -117,7 +114,7 @@ function greet(to: string, identity: TlsIdentity): Promise<string> {
 
 /** Asks for something that only root may see, and names root as the caller. */
 function askAsRoot(identity: TlsIdentity): Promise<string> {
-  const client = openClient(AdminClient, NODE, clientTlsOptions(identity, NODE));
+  const client = openClient(AdminClient, address(NODE), clientTlsOptions(identity, address(NODE)));
   return new Promise((resolve) => {
     client.hashKeys({ node: 1, revision: 1 }, metadataOf({ certificate: 'root' }), (error) => {
       client.close();
@@ -126,25 +123,27 @@ function askAsRoot(identity: TlsIdentity): Promise<string> {
   });
 }
 
-needs('OpenSSL 3', hasOpenssl())("a cluster with an operator's certificates", () => {
-  test(
-    'a node with one authority for all does not start without the names',
-    async () => {
+describe("an operator's certificates", () => {
+  afterAll(async () => {
+    await Promise.all(running.map(({ stop }) => stop()));
+    files.remove();
+  });
+
+  needs('OpenSSL 3', hasOpenssl())('in a cluster', () => {
+    beforeAll(startAll, 2 * START_MS);
+
+    test('a node with one authority for all does not start without the names', async () => {
       const names = { PEER_CERT_ALLOWED_CN: '', PROXY_CERT_ALLOWED_CN: '' };
-      const { status, output } = await runService(
-        'follower',
-        { ...settingsOf('ada'), ...names, NODE_ID: '1' },
-        START_MS,
-      );
+      const { status, output } = await runService('follower', {
+        ...settingsOf('ada'),
+        ...names,
+        NODE_ID: '1',
+      });
       expect(status).toBeGreaterThan(0);
       expect(output).toMatch(/a client could act as a node.*PEER_CERT_ALLOWED_CN/);
-    },
-    START_MS,
-  );
+    });
 
-  test(
-    'the certificate or a login names the user',
-    async () => {
+    test('the certificate or a login names the user', async () => {
       expect((await relevo('root', 'get', 'a')).out).toContain('secret');
       expect((await relevo(null, '--user', 'root:pw', 'get', 'a')).out).toContain('secret');
       for (const name of ['app', 'proxy', null]) {
@@ -153,37 +152,28 @@ needs('OpenSSL 3', hasOpenssl())("a cluster with an operator's certificates", ()
           err: expect.stringMatching(/user|log in/) as string,
         });
       }
-    },
-    START_MS,
-  );
+    });
 
-  test(
-    'a listed proxy may name any user',
-    async () => {
+    test('a listed proxy may name any user', async () => {
       expect(await greet(NODE, identityOf('proxy', true))).toBe('accepted');
       expect(await askAsRoot(identityOf('proxy', true))).toBe('done');
-    },
-    START_MS,
-  );
+    });
 
-  test.each(['app', null])(
-    'the client %s is no proxy, and passes no gate of the cluster',
-    async (name) => {
-      expect(await greet(NODE, identityOf(name, false))).toMatch(/cannot be a proxy/);
-      for (const port of [NODE, PEER]) {
-        expect(await greet(port, identityOf(name, true))).toMatch(
-          /not that of a proxy or node|has no certificate/,
-        );
-      }
-      for (const asService of [false, true])
-        expect(await askAsRoot(identityOf(name, asService))).toBe('refused');
-    },
-    START_MS,
-  );
+    test.each(['app', null])(
+      'the client %s is no proxy, and passes no gate of the cluster',
+      async (name) => {
+        expect(await greet(NODE, identityOf(name, false))).toMatch(/cannot be a proxy/);
+        for (const port of [NODE, PEER]) {
+          expect(await greet(port, identityOf(name, true))).toMatch(
+            /not that of a proxy or node|has no certificate/,
+          );
+        }
+        for (const asService of [false, true])
+          expect(await askAsRoot(identityOf(name, asService))).toBe('refused');
+      },
+    );
 
-  test(
-    'curl works in HTTP/2, as the user of its certificate',
-    async () => {
+    test('curl works in HTTP/2, as the user of its certificate', async () => {
       const curl = async (
         name: string | null,
         path: string,
@@ -195,9 +185,9 @@ needs('OpenSSL 3', hasOpenssl())("a cluster with an operator's certificates", ()
           ' %{http_version} %{http_code}',
           ...flagsOf(name),
           ...more,
-          `https://${PROXY}${path}`,
+          `https://${address(PROXY)}${path}`,
         ];
-        return (await promisify(execFile)('curl', all)).stdout;
+        return (await execa('curl', all)).stdout;
       };
       expect(await curl(null, '/health')).toMatch(/"health":"true".* 2 200$/s);
       expect(await curl(null, '/health', '--tls-max', '1.2')).toMatch(/ 2 200$/);
@@ -205,17 +195,14 @@ needs('OpenSSL 3', hasOpenssl())("a cluster with an operator's certificates", ()
         /c2VjcmV0.* 2 200$/s,
       );
       expect(await curl(null, '/v3/kv/range', '-d', '{"key":"YQ=="}')).toMatch(/ 2 400$/);
-    },
-    START_MS,
-  );
+    });
 
-  test(
-    'doctor reads the same settings',
-    async () => {
-      const { out } = await runRelevo(['doctor', '--as', 'proxy'], files.path('proxy')).answered;
+    test('doctor reads the same settings', async () => {
+      const { out } = await command(['doctor', '--as', 'proxy'], {
+        directory: files.path('proxy'),
+      });
       expect(out).toMatch(/server certificate.*valid for/);
-      expect(out).toMatch(/3 of 3 voters/);
-    },
-    START_MS,
-  );
+      expect(out).toMatch(/2 of 2 voters/);
+    });
+  });
 });

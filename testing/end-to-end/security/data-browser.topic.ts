@@ -1,34 +1,35 @@
 /** The part of etcd's API that the dashboard's port offers. */
 import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
-import { sharedCluster } from '../temporary.js';
+import { sharedCluster, type Fixture } from '../fixture.js';
+import { DASHBOARD_TOKEN, WITHOUT_USERS } from './clusters.js';
 
-const TOKEN = 'a-token-of-the-page-that-is-long-enough';
-const PUT = { success: [{ request_put: { key: btoa('a'), value: btoa('1') } }] };
+const PUT = { success: [{ request_put: { key: btoa('browsed'), value: btoa('1') } }] };
 
 describe('the data API of the dashboard', () => {
-  const shared = sharedCluster({
-    nodes: 1,
-    environment: { CONTROL: 'true', DASHBOARD_TOKEN: TOKEN },
+  let shared: Fixture;
+  beforeEach(async () => {
+    shared = await sharedCluster(WITHOUT_USERS);
   });
+
   const statusOf = async (path: string, body: object, headers = {}): Promise<number> => {
-    const url = `http://127.0.0.1:${shared().cluster.proxies[0]?.httpPort}/api/v3/${path}`;
+    const url = `http://127.0.0.1:${shared.cluster.proxies[0]?.httpPort}/api/v3/${path}`;
     const response = await fetch(url, { method: 'POST', body: JSON.stringify(body), headers });
     await response.body?.cancel();
     return response.status;
   };
-  const withToken = { 'x-dashboard-token': TOKEN };
+  const withToken = { 'x-dashboard-token': DASHBOARD_TOKEN };
 
   test('writes only with the token, and only for its own page', async () => {
-    const relevo = await shared().connect();
+    const relevo = await shared.connect();
     const foreign = { ...withToken, origin: 'http://evil.example' };
     expect(await statusOf('kv/txn', PUT)).toBe(401);
     expect(await statusOf('kv/range/../txn', PUT)).toBe(401);
     expect(await statusOf('kv/txn', PUT, foreign)).toBe(403);
-    expect(await statusOf('kv/range', { key: btoa('a') }, foreign)).toBe(403);
-    expect(await relevo.get('a')).toBeNull();
+    expect(await statusOf('kv/range', { key: btoa('browsed') }, foreign)).toBe(403);
+    expect(await relevo.get('browsed')).toBeNull();
     expect(await statusOf('kv/txn', PUT, withToken)).toBe(200);
-    expect((await relevo.get('a'))?.text).toBe('1');
+    expect((await relevo.get('browsed'))?.text).toBe('1');
   });
 
   test.each([
@@ -49,7 +50,7 @@ describe('the data API of the dashboard', () => {
       const body = '{"type":"set","key":"b","value":"1"}';
       const headers = { 'content-type': 'application/json', 'content-length': body.length };
       for (const method of ['GET', 'POST', 'HEAD']) {
-        const port = shared().cluster.proxies[0]?.httpPort;
+        const port = shared.cluster.proxies[0]?.httpPort;
         const sent = request({
           host: '127.0.0.1',
           port,

@@ -1,17 +1,15 @@
 /** The processes under attack: two proxies with TLS, in front of three nodes or three members of etcd. Every second process has `FAST_HTTP2=false`. */
-import { execFile } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { execPath } from 'node:process';
 import { createSecureContext, type SecureContext } from 'node:tls';
-import { promisify } from 'node:util';
 import { CertificateDirectory } from '../../runtime/tls/authority/index.js';
 import { EtcdCluster } from '../../tools/bench/etcd/etcd-cluster.js';
 import { certificateDirectory, ensureCertificates } from '../../tools/cluster/certificates.js';
 import { Cluster, type ClusterNode, type ClusterProcess } from '../../tools/cluster/index.js';
 import { tailOfLog } from '../../tools/cluster/log-reader.js';
 import { reservePorts } from '../../tools/cluster/ports.js';
+import { outputOf, spawnRelevo } from '../end-to-end/command.js';
 import { until, untilLive } from '../end-to-end/temporary.js';
 import { isNewest } from '../etcd/releases.js';
 import { fill, type User } from './checks/contents.js';
@@ -255,11 +253,14 @@ export class Deployment {
       'replace',
       String(id),
     ];
-    await promisify(execFile)(execPath, [program, ...words], {
-      cwd: dataDirectory,
-      env: { ...environment, TLS_DIR: certificateDirectory(dataDirectory, 'client', 'root') },
-      timeout: START_MS_MAX,
-    });
+    const TLS_DIR = certificateDirectory(dataDirectory, 'client', 'root');
+    await outputOf(
+      spawnRelevo(words, {
+        program,
+        directory: dataDirectory,
+        environment: { ...environment, TLS_DIR },
+      }),
+    );
     await this.#untilReady();
   }
 

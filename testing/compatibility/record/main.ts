@@ -1,6 +1,5 @@
 /** Records the fixtures of the release in package.json, with a real node and the real commands. It never replaces any. */
-import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync } from 'node:child_process';
 import {
   appendFileSync,
   cpSync,
@@ -23,7 +22,7 @@ import { FORMAT } from '../../../core/storage/sealed-line.js';
 import { makeDirectory } from '../../../services/client/cli/files/disk-operations.js';
 import { whileLocked } from '../../../services/client/cli/files/locked-directory.js';
 import { until } from '../../../tools/cluster/index.js';
-import { programFile } from '../../../tools/cluster/programs.js';
+import { outputOf, spawnRelevo } from '../../end-to-end/command.js';
 import { REPOSITORY } from '../../fault-injection/repository.js';
 import { createCluster, FIXTURES, hashFolder, PASSWORD, replayLog } from '../fixtures.js';
 import { SampleLog } from './sample-log.js';
@@ -40,15 +39,8 @@ const scratch = mkdtempSync(join(tmpdir(), 'relevo-fixtures-'));
 const output = join(scratch, 'output');
 const cluster = await createCluster(join(scratch, 'cluster'));
 const directory = cluster.node('1').dataDirectory;
-const command = [
-  programFile('services/client'),
-  '--endpoints',
-  cluster.endpoints.join(),
-  '--user',
-  `root:${PASSWORD}`,
-];
-const relevo = (...words: string[]): Buffer =>
-  execFileSync(process.execPath, [...command, ...words], { cwd: output });
+const environment = { RELEVO_ENDPOINTS: cluster.endpoints.join(), RELEVO_USER: `root:${PASSWORD}` };
+const run = (...words: string[]) => spawnRelevo(words, { directory: output, environment });
 
 try {
   mkdirSync(join(output, 'archive'), { recursive: true });
@@ -56,8 +48,8 @@ try {
   await cluster.startAll();
   await cluster.waitUntilReady();
   await recordArchive();
-  relevo('backup', 'backup.jsonl');
-  writeFileSync(join(output, 'export.txt'), relevo('export'));
+  await outputOf(run('backup', 'backup.jsonl'));
+  writeFileSync(join(output, 'export.txt'), await outputOf(run('export')));
   await until('keys.txt is current', () =>
     readFileSync(join(directory, 'keys.txt'), 'utf8').includes('archived/last'),
   );
@@ -105,22 +97,17 @@ async function recordArchive(): Promise<void> {
         (name) => name.endsWith('.jsonl') && readFileSync(join(folder, name)).includes(text),
       ),
     );
-  const archiver = spawn(
-    process.execPath,
-    [...command, 'archive', 'run', folder, '--archive-interval', '1s'],
-    { stdio: 'inherit' },
-  );
-  const closed = once(archiver, 'close');
+  const archiver = run('archive', 'run', folder, '--archive-interval', '1s');
   try {
     await untilArchived('{"end":');
-    relevo('set', 'archived/leased', 'held', '--ttl', '86400');
-    relevo('del', 'app/1/empty');
-    relevo('user', 'add', 'latecomer', PASSWORD);
+    await outputOf(run('set', 'archived/leased', 'held', '--ttl', '86400'));
+    await outputOf(run('del', 'app/1/empty'));
+    await outputOf(run('user', 'add', 'latecomer', PASSWORD));
     await untilArchived('latecomer');
-    relevo('set', 'archived/last', '\x01\x02\x03');
+    await outputOf(run('set', 'archived/last', '\x01\x02\x03'));
     await untilArchived('archived/last');
   } finally {
-    archiver.kill('SIGINT');
-    await closed;
+    archiver.child.kill('SIGINT');
+    await archiver;
   }
 }

@@ -3,20 +3,17 @@
  * docs/runbooks/upgrade.md: first the proxies, and then `relevo rolling` of the package that is being installed.
  */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { promisify } from 'node:util';
 import { Command } from 'commander';
 import { parseWholeNumber } from '../../../services/client/cli/option-values.js';
 import { Cluster, Load, until, waitForEqualFiles } from '../../../tools/cluster/index.js';
 import { verifyReplicas } from '../../../tools/cluster/smoke/verdict.js';
+import { outputOf, spawnRelevo } from '../../end-to-end/command.js';
 import { packageFile } from '../../end-to-end/releases/package.js';
+import { withServiceManager } from '../../end-to-end/releases/service-manager.js';
 import { portsOfCluster } from '../../end-to-end/temporary.js';
 import { makeSuccessor, unpack, type Build } from './builds.js';
 
@@ -118,22 +115,18 @@ async function changeTo(build: Build): Promise<void> {
       );
     await until(`${name} is ready`, isReady, WAIT_MS_MAX);
   }
-  // The nodes are children of this process, so it plays the part of ssh and systemctl.
-  const manager = createServer(
-    ({ url = '' }, response) => void restart(url.slice(1), build).then(() => response.end()),
-  );
-  await once(manager.listen(0, '127.0.0.1'), 'listening');
-  const { port } = manager.address() as AddressInfo;
-  const run = `"${process.execPath}" -e "http.get('http://127.0.0.1:${port}/{name}', () => process.exit())"`;
-  await promisify(execFile)(
-    process.execPath,
-    [join(build.programs, 'client.mjs'), 'rolling', '--run', run],
-    {
-      cwd: scratch,
-      env: { RELEVO_ENDPOINTS: cluster.endpoints.join(), RELEVO_TLS_DIR: cluster.tlsDirectory },
+  const options = {
+    program: join(build.programs, 'client.mjs'),
+    directory: scratch,
+    environment: {
+      RELEVO_ENDPOINTS: cluster.endpoints.join(),
+      RELEVO_TLS_DIR: cluster.tlsDirectory,
     },
+  };
+  await withServiceManager(
+    (name) => restart(name, build).then(() => 0),
+    (command) => outputOf(spawnRelevo(['rolling', '--run', command], options)),
   );
-  manager.close();
   await cluster.waitUntilReady();
   const { nodes } = await cluster.status(WAIT_MS_MAX);
   assert.deepEqual(

@@ -1,5 +1,5 @@
-/** Makes the package with `npm pack`, and installs it as a user does. */
-import { execFileSync } from 'node:child_process';
+/** Makes the package with `npm pack`. */
+import { ok } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import {
   cpSync,
@@ -10,10 +10,11 @@ import {
   renameSync,
   rmSync,
   symlinkSync,
-  writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { execaSync } from 'execa';
+import ignore from 'ignore';
 import { PROGRAM } from '../../../core/session/versions.js';
 import { REPOSITORY, repositoryFiles } from '../../fault-injection/repository.js';
 
@@ -22,7 +23,7 @@ export const PACKAGE_NAME = `relevo-${PROGRAM.release}.tgz`;
 /** Runs npm in `cwd`, and returns its standard output. Throws if it fails. */
 export function npm(cwd: string, ...words: string[]): string {
   const flags = ['--no-audit', '--no-fund', '--loglevel=error'];
-  return execFileSync('npm', [...flags, ...words], { cwd, encoding: 'utf8', stdio: 'pipe' });
+  return execaSync('npm', [...flags, ...words], { cwd }).stdout;
 }
 
 /** Copies these files of the repository to a temporary folder that shares its packages. The caller removes the folder. */
@@ -34,13 +35,17 @@ export function copyRepository(files: readonly string[]): string {
 }
 
 /**
- * Returns the path of the package, and keeps the file until a source changes. It packs a copy of the repository, so it
- * cannot disturb tests that run at the same time.
+ * Returns the path of the package, and keeps it and its checksum file until a source changes. It packs a copy of the files that Docker
+ * gets, so it cannot disturb tests that run at the same time.
  */
 export function packageFile(): string {
-  const sources = repositoryFiles().filter((file) => !/^(docs|examples)\/|\.test\.ts$/.test(file));
+  const sources = ignore()
+    .add(readFileSync(join(REPOSITORY, '.dockerignore'), 'utf8'))
+    .filter(repositoryFiles())
+    .filter((file) => !/\.(test|topic)\.ts$/.test(file));
   const hash = createHash('sha256');
-  for (const file of sources) hash.update(file).update(readFileSync(join(REPOSITORY, file)));
+  for (const file of sources.filter((each) => !each.startsWith('testing/')))
+    hash.update(file).update(readFileSync(join(REPOSITORY, file)));
   const file = join(REPOSITORY, 'dist/packed', hash.digest('hex').slice(0, 16), PACKAGE_NAME);
   if (existsSync(file)) return file;
   // With these, the copy needs no build of its own.
@@ -49,17 +54,14 @@ export function packageFile(): string {
     mkdirSync(dirname(file), { recursive: true });
     const own = mkdtempSync(`${file}-`);
     npm(copy, 'pack', '--no-ignore-scripts', '--pack-destination', own);
-    renameSync(join(own, PACKAGE_NAME), file);
+    ok(
+      !existsSync(join(copy, 'dist/package')),
+      'npm pack left files that a later run without scripts would pack',
+    );
+    for (const ending of ['.sha256', ''])
+      renameSync(join(own, PACKAGE_NAME + ending), file + ending);
     return file;
   } finally {
     rmSync(copy, { recursive: true, force: true });
   }
-}
-
-/** Returns a new temporary project that has installed only the package. The caller removes it. */
-export function installPackage(): string {
-  const project = mkdtempSync(join(tmpdir(), 'relevo-project-'));
-  writeFileSync(join(project, 'package.json'), '{ "name": "mine", "private": true }');
-  npm(project, 'install', '--prefer-offline', '--ignore-scripts', packageFile());
-  return project;
 }

@@ -5,7 +5,7 @@ import { Client, credentials, Metadata, status, type ServiceError } from '@grpc/
 import { ALL_METHODS, METHODS, type Method, type MethodName } from '../../../core/api/methods.js';
 import { encode } from '../../../core/protobuf/index.js';
 import { toJson } from '../../../services/proxy/api/gateway/json-responses.js';
-import { ETCD_VERSION, needsEtcd, sharedEtcd } from '../backends/backends.js';
+import { ETCD_VERSION, needsEtcd, proxyBefore, sharedEtcd } from '../etcd-fixture.js';
 import { ownCluster, sharedCluster } from '../fixture.js';
 
 const overNodes = async (): Promise<string> => (await sharedCluster({ nodes: 1 })).endpoint;
@@ -193,17 +193,17 @@ describe("the table of methods on Relevo's nodes", () => {
 });
 
 needsEtcd('the table of methods in front of etcd', () => {
-  const overEtcd = sharedEtcd(1).clients.endpoint;
-  const expected = ETCD_VERSION?.startsWith('3.4.') ? EXPECTED_OF_ETCD_3_4 : EXPECTED;
+  const overEtcd = async () => (await proxyBefore(await sharedEtcd({ members: 1 }))).endpoint;
+  const expected = ETCD_VERSION.startsWith('3.4.') ? EXPECTED_OF_ETCD_3_4 : EXPECTED;
   const writes = ALL_METHODS.filter((method) => method.route === 'write' && !isExtension(method));
 
-  test('each method gives its result on every way', () =>
-    expectResults(overEtcd(), (method) =>
+  test('each method gives its result on every way', async () =>
+    expectResults(await overEtcd(), (method) =>
       isExtension(method) ? refused('UNIMPLEMENTED') : expected[method.name],
     ));
 
   test.each([...writes, METHODS.Txn])('a request id on $name is refused', async (method) => {
-    expectAll(await resultsAt(overEtcd(), method, withId('1:1')), {
+    expectAll(await resultsAt(await overEtcd(), method, withId('1:1')), {
       outcome: 'refused',
       message: expect.stringContaining('relevo-request-id') as string,
     });

@@ -11,7 +11,7 @@ import type {
 import type { LockClient, LockResponse } from '../../generated/etcd/lock.js';
 import { ETCD_FILES, protoDirectory } from '../../../runtime/telemetry/index.js';
 import { Connection } from '../../etcd/connection.js';
-import { needsEtcd, sharedEtcd } from '../backends/backends.js';
+import { needsEtcd, proxyBefore, sharedEtcd } from '../etcd-fixture.js';
 import { afterTest, emptyCluster, until } from '../fixture.js';
 import { call, openClient, postTo } from './calls.js';
 
@@ -23,8 +23,7 @@ describe("locks and elections in front of Relevo's nodes", () => {
 });
 
 needsEtcd('locks and elections in front of etcd', () => {
-  const { clients } = sharedEtcd(1);
-  testServices(() => Promise.resolve(clients.endpoint()));
+  testServices(async () => (await proxyBefore(await sharedEtcd({ members: 1 }))).endpoint);
 });
 
 function hexOf(lease: string): string {

@@ -78,7 +78,8 @@ describe('the examples', () => {
     expect(runners).toHaveLength(3);
   });
 
-  test.each(runners.filter(({ command }) => IS_FULL_SIZE || !command.includes('vitest')))(
+  // The first runner is Node's own. Jest has the next test too.
+  test.each(IS_FULL_SIZE ? runners : runners.slice(0, 1))(
     '$command',
     async ({ firstLine, command }) => {
       writeFileSync(join(folder, 'failover.test.mjs'), failover.replace(/.*/, firstLine));

@@ -76,7 +76,7 @@ describe('the package', () => {
     expect(installed(`lib/api/${name}`)).not.toContain('// node_modules/@grpc/');
   });
 
-  // After a change that breaks no program, accept it with `npm test -- releases.long --updateSnapshot`.
+  // After a change that breaks no program, accept it with `npm test -- releases/releases.long --updateSnapshot`.
   test.each(['index', 'testing'])('the types of %s do not change by accident', (name) => {
     const printer = ts.createPrinter({ removeComments: true, newLine: ts.NewLineKind.LineFeed });
     const source = ts.createSourceFile(

@@ -29,7 +29,7 @@ const inTls = ({ dataDirectory }: Cluster, path = ''): string => join(dataDirect
 /** The serial number of the certificate that a process now shows to new connections. */
 function shownBy(cluster: Cluster, port: number): Promise<string> {
   const { certificate: cert, key } = issuedIn(inTls(cluster, 'clients/prompt/client'));
-  const ca = read(inTls(cluster, 'authorities/client-ca.pem'));
+  const ca = read(inTls(cluster, 'clients/prompt/client-ca.pem'));
   return new Promise((resolve, reject) => {
     const options = { port, host: '127.0.0.1', ca, cert, key, ALPNProtocols: ['h2'] };
     const socket = connectTls(options, () => {

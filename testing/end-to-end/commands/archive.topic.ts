@@ -7,8 +7,16 @@ import { ArchiveClient, ArchiveReport } from '../../../proto/generated/relevo/v1
 import { metadataOf } from '../../../runtime/rpc/caller.js';
 import { fileName } from '../../../services/archiver/core/layout.js';
 import type { Relevo } from '../../../services/client/index.js';
-import { untilItAnswers } from '../../../tools/bench/etcd/etcd-cluster.js';
-import { needsEtcd, onBothBackends, ROOT, sharedEtcd } from '../backends/backends.js';
+import { untilItAnswers, type EtcdCluster } from '../../../tools/bench/etcd/etcd-cluster.js';
+import {
+  needsEtcd,
+  onBothBackends,
+  ownEtcd,
+  proxyBefore,
+  ROOT,
+  spawnProxy,
+  type Backend,
+} from '../etcd-fixture.js';
 import { afterTest, idleCluster, emptyCluster, spawnRelevo, until } from '../fixture.js';
 import { ArchiveBench } from './archive-bench.js';
 import { readModel } from './random-history.js';
@@ -33,7 +41,8 @@ describe('the archive', () => {
     return new Date(now + 2).toISOString();
   }
 
-  onBothBackends((clients) => {
+  onBothBackends((sharedBackend) => {
+    let backend: Backend;
     let client: Relevo;
     const write = async (key: string, value: string) => {
       const written = await client.put(key, value);
@@ -50,8 +59,9 @@ describe('the archive', () => {
     };
 
     beforeEach(async () => {
-      bench.endpoints = clients.endpoint();
-      client = await clients.connect();
+      backend = await sharedBackend();
+      bench.endpoints = backend.endpoint;
+      client = await backend.connect();
       await client.delete({ all: true });
       await client.put('app/m', 'in the base');
       await bench.start('wrote the base');
@@ -154,7 +164,7 @@ describe('the archive', () => {
       await bench.start('continuing', root);
       await untilSaved('"eve"');
       expect(JSON.stringify(await bench.restore())).toMatch(/"enabled":true.*"verifier":"\$2/);
-      const { token = '' } = await clients.connect({ user: { name: 'eve', password: 'secret' } });
+      const { token = '' } = await backend.connect({ user: { name: 'eve', password: 'secret' } });
       const proxy = new ArchiveClient(bench.endpoints, credentials.createInsecure());
       const error = await new Promise((done) =>
         proxy.report(ArchiveReport.decode(new Uint8Array()), metadataOf({ token }), done),
@@ -165,15 +175,19 @@ describe('the archive', () => {
   });
 
   needsEtcd('a direct client of etcd', () => {
-    const { etcd, clients } = sharedEtcd(1);
+    let etcd: EtcdCluster;
+    let backend: Backend;
+    beforeEach(async () => {
+      etcd = await ownEtcd({ members: 1 });
+      backend = await proxyBefore(etcd);
+    });
     const post = async (path: string, body: object): Promise<void> => {
       const request = { method: 'POST', body: JSON.stringify(body) };
-      expect((await fetch(`http://${etcd().addresses.join()}/v3/${path}`, request)).ok).toBe(true);
+      expect((await fetch(`http://${etcd.addresses.join()}/v3/${path}`, request)).ok).toBe(true);
     };
 
     test('leaves the archive up to date when it writes a hidden key', async () => {
-      await (await clients.connect()).delete({ all: true });
-      bench.endpoints = clients.endpoint();
+      bench.endpoints = backend.endpoint;
       await bench.start('wrote the base');
       await post('kv/put', { key: btoa(RECORDS_PREFIX) });
       for (const file of [1, 2]) {
@@ -184,8 +198,8 @@ describe('the archive', () => {
     });
 
     test('stops neither the archive nor an undo with a lease that proxies reserve', async () => {
-      const client = await clients.connect();
-      bench.endpoints = clients.endpoint();
+      const client = await backend.connect();
+      bench.endpoints = backend.endpoint;
       await bench.start('wrote the base');
       await post('lease/grant', { ID: FIRST_LEASE, TTL: 600 });
       await post('kv/put', { key: btoa('app/a'), lease: FIRST_LEASE });
@@ -198,13 +212,12 @@ describe('the archive', () => {
   });
 
   needsEtcd('a wiped etcd', () => {
-    const { etcd, addProxy } = sharedEtcd(1);
-
     test('does not get into the series, even if it has passed its revision unseen', async () => {
+      const etcd = await ownEtcd({ members: 1 });
       const [proxy, member, address = ''] = [
-        await addProxy(),
-        etcd().member(0),
-        etcd().addresses[0],
+        await spawnProxy(etcd),
+        etcd.member(0),
+        etcd.addresses[0],
       ];
       const put = async (value: string): Promise<void> => {
         const body = JSON.stringify({ key: btoa('a'), value: btoa(value) });
@@ -219,7 +232,7 @@ describe('the archive', () => {
       const { files } = bench;
       await proxy.process.kill();
       await member.kill();
-      rmSync(join(etcd().directory, 'm0'), { recursive: true });
+      rmSync(join(etcd.directory, 'm0'), { recursive: true });
       await member.start();
       await untilItAnswers(address);
       for (let n = 0; n < 20; n++) await put('other');

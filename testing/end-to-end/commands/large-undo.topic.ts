@@ -7,7 +7,7 @@ import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { hasCode, Relevo } from '../../../services/client/index.js';
 import { sized } from '../../jest/size.js';
-import { needsEtcd, sharedEtcd } from '../backends/backends.js';
+import { needsEtcd, proxyBefore, sharedEtcd } from '../etcd-fixture.js';
 import {
   afterTest,
   emptyCluster,
@@ -82,8 +82,7 @@ describe("a large undo on Relevo's nodes", () => {
 });
 
 needsEtcd('a large undo in front of etcd', () => {
-  const { clients } = sharedEtcd(1);
-  defineTest('etcd', () => Promise.resolve(clients.endpoint()));
+  defineTest('etcd', async () => (await proxyBefore(await sharedEtcd({ members: 1 }))).endpoint);
 });
 
 describe('near the quota', () => {

@@ -1,5 +1,4 @@
 /** Starts one service manually, as an operator would, and reports how it ended. */
-import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +7,6 @@ import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 import { NODE_COMPILE_CACHE } from './compile-cache.js';
 
-const RELEVO = fileURLToPath(new URL('../../services/client/bin/relevo.js', import.meta.url));
 const PROGRAMS = fileURLToPath(new URL('../../dist/services/', import.meta.url));
 
 export interface Ended {
@@ -88,35 +86,4 @@ export function startService(
 export function writeDotEnv(directory: string, settings: Environment): void {
   const lines = Object.entries(settings).map(([name, value]) => `${name}=${value}\n`);
   writeFileSync(join(directory, '.env'), lines.join(''));
-}
-
-export interface Answered {
-  readonly status: number | null;
-  readonly out: string;
-  readonly err: string;
-}
-
-/** Runs `relevo` as from a shell, in a directory. `child` is available at once, so that a test can interrupt it. */
-export function runRelevo(
-  words: readonly string[],
-  directory: string,
-  launcher: readonly string[] = [],
-): { readonly child: ChildProcess; readonly answered: Promise<Answered> } {
-  const [program, ...all] = [...launcher, process.execPath, RELEVO, ...words];
-  const child = spawn(program ?? '', all, {
-    cwd: directory,
-    env: { PATH: process.env['PATH'], NODE_COMPILE_CACHE },
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
-  let out = '';
-  let err = '';
-  child.stdout.on('data', (data: Buffer) => (out += data.toString()));
-  child.stderr.on('data', (data: Buffer) => (err += data.toString()));
-  const answered = new Promise<Answered>((resolve, reject) => {
-    child.once('error', reject);
-    child.once('close', (status) => {
-      resolve({ status, out, err });
-    });
-  });
-  return { child, answered };
 }

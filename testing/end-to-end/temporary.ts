@@ -111,30 +111,20 @@ export function clientsOf(cluster: Cluster): Pick<Temporary, 'connect'> & {
   };
 }
 
-/** Runs `body` with a cluster of which no process runs yet. */
-export async function withIdleCluster(
+/** Runs `body` with a cluster that is ready. */
+export async function withCluster(
   options: TemporaryOptions,
   body: (temporary: Temporary) => Promise<void>,
 ): Promise<void> {
   const cluster = await createCluster(options);
   const { connect, close } = clientsOf(cluster);
   try {
+    await startCluster(cluster, options);
     await body({ cluster, connect });
   } finally {
     await close();
     await removeCluster(cluster);
   }
-}
-
-/** Runs `body` with a cluster that is ready. */
-export async function withCluster(
-  options: TemporaryOptions,
-  body: (temporary: Temporary) => Promise<void>,
-): Promise<void> {
-  await withIdleCluster(options, async (temporary) => {
-    await startCluster(temporary.cluster, options);
-    await body(temporary);
-  });
 }
 
 /**
@@ -149,47 +139,6 @@ async function awaitFirstLeader(cluster: Cluster): Promise<void> {
   if (await isSettled()) return;
   await until('the first node leads', isSettled);
   await cluster.waitUntilReady();
-}
-
-/** One cluster for all tests of a `describe` block, because a start takes seconds. Call it within the block. */
-export function sharedCluster(options: TemporaryOptions): () => Temporary {
-  let shared: Temporary | null = null;
-  let end = (): void => undefined;
-  let ended = Promise.resolve();
-  beforeAll(async () => {
-    await new Promise<void>((resolve, reject) => {
-      ended = withCluster(options, (temporary) => {
-        shared = temporary;
-        resolve();
-        return new Promise((done) => (end = done));
-      });
-      ended.catch(reject);
-    });
-  });
-  afterAll(async () => {
-    end();
-    await ended;
-  });
-  return () => {
-    if (shared === null) throw new Error('the cluster did not start');
-    return shared;
-  };
-}
-
-/** A shared cluster whose tests may stop or pause its processes. Before each test, all run again and are ready. The data stays. */
-export function recoveringCluster(options: TemporaryOptions): () => Temporary {
-  const shared = sharedCluster(options);
-  beforeEach(async () => {
-    const { cluster } = shared();
-    for (const { name, process } of [...cluster.nodes, ...cluster.proxies]) {
-      if (process.state === 'paused') cluster.resume(name);
-      if (process.state === 'stopped') await cluster.start(name);
-    }
-    // The proxy may still have the state of a node's previous process.
-    for (const { name } of cluster.nodes) await untilLive(cluster, name);
-    await cluster.waitUntilReady();
-  });
-  return shared;
 }
 
 /** Waits until the proxy knows a leader, and returns its name. */

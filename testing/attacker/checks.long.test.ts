@@ -211,6 +211,19 @@ describe('the attacker', () => {
       /^restart: snapshots differ/,
     ],
     [
+      'a node that does not start again',
+      async () => {
+        const file = join(scene.deployment.cluster.node('cy').dataDirectory, CUT);
+        writeFileSync(file, 'damaged');
+        const found = textOf(await violationOf(scene.inspector.checkRestart()));
+        rmSync(file);
+        await scene.deployment.restart(scene.deployment.processes);
+        scene.inspector.forgetLostLinks();
+        return found;
+      },
+      /^restart: the cluster does not start again/,
+    ],
+    [
       'a compaction',
       () => call('KV/Compact', { revision: 3 }).then(check),
       /^rights: the history changed/,
@@ -229,14 +242,6 @@ describe('the attacker', () => {
       'a method for root that answers OK',
       () => attackAs('root', attackCalls, 'needs no root'),
       /^rights: .* needs no root/,
-    ],
-    [
-      'a node that does not start again',
-      async () => {
-        writeFileSync(join(scene.deployment.cluster.node('cy').dataDirectory, CUT), 'damaged');
-        return textOf(await violationOf(scene.inspector.checkRestart()));
-      },
-      /^restart: the cluster does not start again/,
     ],
   ];
 

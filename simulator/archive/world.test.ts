@@ -1,8 +1,10 @@
 /** Chosen faults, with the default settings. */
 import { changesFile } from '../../core/storage/index.js';
 import { Refusal } from '../../services/archiver/core/archive.js';
+import { findExpired, Inventory } from '../../services/archiver/core/inventory.js';
 import { fileName } from '../../services/archiver/core/layout.js';
 import { NEWEST } from '../../services/archiver/core/series-reader.js';
+import type { SeriesWriter } from '../../services/archiver/core/series-writer.js';
 import { verifyLife } from '../../services/archiver/core/verify.js';
 import { Random } from '../cluster/random.js';
 import { restore } from './oracle.js';
@@ -44,6 +46,11 @@ function flipBit(name: string): void {
     name,
     data.map((byte, at) => (at === data.length - 50 ? byte ^ 1 : byte)),
   );
+}
+
+function addBase(id: number, revision: number, takenAt: string): void {
+  const header = { source: nameOf(id, 0), revision, takenAt, previous: 'nonsense' };
+  world.store.files.set(nameOf(id, 0), Buffer.concat(changesFile(header, [])));
 }
 
 test.each([
@@ -159,13 +166,58 @@ test.each(['never', '2001-01-01T00:00:00.000Z'])(
   (takenAt) => {
     start();
     const names = [...world.store.files.keys()];
-    const header = { source: nameOf(2, 0), revision: 4, takenAt, previous: 'nonsense' };
-    world.store.files.set(nameOf(2, 0), Buffer.concat(changesFile(header, [])));
+    addBase(2, 4, takenAt);
     writeFor(12);
     expect([...world.store.files.keys()]).toEqual(expect.arrayContaining(names));
     expect(restored()).toBe(16);
   },
 );
+
+test.each([
+  [3, []],
+  [4, [1]],
+])('an old base of revision %d expires only series without later revisions', (revision, ids) => {
+  start();
+  addBase(2, revision, '2001-01-01T00:00:00.000Z');
+  const expired = world.store.read(LIFE, function* (archive) {
+    const allSeries = [...(yield* archive.list()).values()].flat();
+    return yield* findExpired(archive, allSeries, world.now + DAY_MS, world.now + 8 * DAY_MS);
+  });
+  expect(expired.map(({ id }) => id)).toEqual(ids);
+});
+
+test('after a deletion, a wrong time in the oldest base is no gap if a later base is old enough', () => {
+  world = new World(new Random(1));
+  world.faults.archiverClock = world.faults.proxyClock = world.faults.leaderClock = 365 * DAY_MS;
+  world.write(['key', 'first']);
+  world.start();
+  world.run(1_000);
+  writeFor(2);
+  const writerAt = (revision: number) => {
+    const base = { revision, timeMs: world.now - 2 * DAY_MS };
+    return { folder: LIFE, base, last: base, sizes: new Map() } as unknown as SeriesWriter;
+  };
+  const inventory = new Inventory();
+  inventory.addVerified(writerAt(1));
+  const hasGapSince = (oldestMs: number): boolean =>
+    world.store.read(LIFE, function* (archive) {
+      const older = [...(yield* archive.list()).values()].flat();
+      return yield* inventory.hasGap(archive, older, writerAt(world.history.revision), oldestMs);
+    });
+  expect(hasGapSince(world.now - DAY_MS)).toBe(false);
+  expect(hasGapSince(world.now - 3 * DAY_MS)).toBe(true);
+});
+
+test('a stop that comes just before a long pause does not wait for it', () => {
+  let isWaiting = false;
+  start({ onLog: (_, text) => (isWaiting ||= text.includes('waiting until')) });
+  world.start();
+  for (let minute = 0; minute < 10 && !world.run(MINUTE_MS, () => isWaiting); minute++)
+    world.write(['key', 'value']);
+  expect(isWaiting).toBe(true);
+  for (const each of world.processes) each.stop();
+  expect(world.run(MINUTE_MS, () => world.processes.size === 0)).toBe(true);
+});
 
 test('an expired series stays until a newer one is intact', () => {
   start({ filesMax: 3, retentionMs: 0 });

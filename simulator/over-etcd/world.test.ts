@@ -14,13 +14,6 @@ test('in front of etcd, no write and no event is repeated, lost or wrong', () =>
   expect(EVENTS.filter((event) => !seen.has(event))).toEqual([]);
 });
 
-test.each([
-  ['a stream frees the memory that it has awaited for a watcher that has ended', 71_204_268],
-  ['a revision that is too large does not end a watch that starts after it', 71_205_178],
-])('%s', (_, seed) => {
-  expect(runOverEtcd(seed, { wire: etcdWire, note: () => undefined })).toBeNull();
-});
-
 test('the same seed gives the same run', () => {
   const [first, second] = [1, 2].map(() => {
     const lines: string[] = [];

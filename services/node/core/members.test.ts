@@ -2,6 +2,7 @@ import { encodeCommand, Store } from '../../../core/kv/index.js';
 import { logIndex, nodeId, term, type Entry, type NodeId } from '../../../core/raft/index.js';
 import { checkPeerRefusals } from './health/node-health.js';
 import { Members, type Directory } from './members.js';
+import { PeerPolicy } from './peer-policy.js';
 import type { PeerRefusal } from './removal.js';
 import type { ReplicaConfig } from './replica-config.js';
 
@@ -173,4 +174,26 @@ test.each([
   const members = newMembers({ nodeId: TWO });
   members.onAppended([record(3, 2, recorded)], 0);
   expect(members.isReplaying(new Store(), takesPart)).toBe(expected);
+});
+
+describe('a replaced node that gets the log anew, and finds the record of an earlier disk of node 2', () => {
+  const THREE = nodeId(3);
+
+  function refusalOfTwo(voters: readonly number[], leader: NodeId): string | null {
+    const members = newMembers();
+    members.onAppended([record(3, 2, 'old')], 0);
+    const raft = { role: 'follower', leader, membership: { voters, learners: [] } };
+    const node = { config: { nodeId: nodeId(1) }, raft, members, applier: { store: new Store() } };
+    const policy = new PeerPolicy(node as unknown as ConstructorParameters<typeof PeerPolicy>[0]);
+    return policy.checkDirectory(TWO, directory('new'));
+  }
+
+  test('accepts node 2 while it is no voter itself', () => {
+    expect(refusalOfTwo([2, 3], THREE)).toBeNull();
+  });
+
+  test('accepts node 2 only as its leader, if the first entries make it a voter', () => {
+    expect(refusalOfTwo([1, 2, 3], TWO)).toBeNull();
+    expect(refusalOfTwo([1, 2, 3], THREE)).toContain('wiped or swapped');
+  });
 });

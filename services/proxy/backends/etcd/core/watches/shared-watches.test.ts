@@ -11,7 +11,10 @@ import { SharedWatches } from './shared-watches.js';
 
 const MB = 1_000_000;
 
-function start(poolBytes = 120 * MB, { confirmsLate = false } = {}) {
+function start(
+  poolBytes = 120 * MB,
+  { confirmsLate = false, isProgressOrdered = true, reportsMemory = true } = {},
+) {
   const etcd = new ModelEtcd();
   const pool = new ClientMemory(poolBytes);
   const counts = { watches: 0, rightsChecks: 0, bytesMax: 0 };
@@ -21,15 +24,15 @@ function start(poolBytes = 120 * MB, { confirmsLate = false } = {}) {
     etcd,
     random: new Random(1),
     note: () => undefined,
-    hasOrderedProgress: true,
-    reportsMemory: true,
+    hasOrderedProgress: isProgressOrdered,
+    reportsMemory,
     confirmsLate,
     permits: () => ++counts.rightsChecks > 0,
   });
   const reply = (message: Reply) => void replies.push(message);
   const proxy = new SharedWatches({
     pool,
-    hasOrderedProgress: true,
+    hasOrderedProgress: isProgressOrdered,
     openCall: (token, events) => member.open(token, events),
     nextTurn: (task) => void tasks.push(task),
     seen: () => ({ seenRevision: etcd.revision, seenEpoch: 1 }),
@@ -140,6 +143,44 @@ test('a response that etcd never splits ends only its own watch', () => {
     [large, 'response-too-large'],
     [small, ''],
   ]);
+});
+
+test('a revision that is too large does not end an equal watch that starts after it', () => {
+  // This live stream asks for fragments from its start, so it is not replaced before the revision fails.
+  const { etcd, run, watch, put } = start(MB, { reportsMemory: false });
+  for (let count = 0; count < 30; count++) put(`big/${count}`, 50_000);
+  run(1);
+  const fields = { rangeEnd: 'big0', prevKv: true };
+  const early = watch('big/', { fields });
+  run(1);
+  const late = watch('big/', { fields: { ...fields, startRevision: etcd.revision + 2 } });
+  run(1);
+  etcd.apply({ kind: 'delete', key: 'big/', end: 'big0', prevKv: false });
+  put('big/later', 2_000);
+  const replies = run(20).filter(({ more, payload }) => !more || payload.length > 2_000);
+  expect(replies.sort((a, b) => a.id - b.id).map(({ id, code }) => [id, code])).toEqual([
+    [early, 'response-too-large'],
+    [late, ''],
+  ]);
+});
+
+test('in front of an older etcd, a stream frees the memory that it has awaited for a watch that has ended', () => {
+  const { pool, proxy, run, watch, put } = start(MB, { isProgressOrdered: false });
+  put('large', 0.2 * MB);
+  put('other', 1);
+  run(1);
+  const held = pool.open({ address: 'others' }, 'prefetched');
+  held.resize(0.8 * MB);
+  // The replay of a key without changes keeps the stream open.
+  watch('quiet', { fields: { startRevision: 1 } });
+  const large = watch('large', { fields: { startRevision: 1 } });
+  run(2);
+  proxy.cancel(large);
+  held.release();
+  run(2);
+  expect(pool.bytesOf('prefetched')).toBeGreaterThan(0.1 * MB);
+  run(110, 5);
+  expect(pool.bytesOf('prefetched')).toBe(0);
 });
 
 test('slow replays give up their memory for a large revision, and then continue', () => {

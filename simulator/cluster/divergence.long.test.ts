@@ -5,7 +5,12 @@ import type { SimulatedNode } from './node/node.js';
 import { Trace } from './trace.js';
 import { World } from './world.js';
 
-const PLAN = { ...quietPlan(4), capacity: 1e9, snapshotEntries: 100, trailingEntries: 200 };
+const PLAN = quietPlan(4, {
+  callersPerClient: 1,
+  capacity: 1e9,
+  snapshotEntries: 30,
+  trailingEntries: 60,
+});
 
 function withWrongNode(role: 'leader' | 'follower'): { world: World; wrong: SimulatedNode } {
   let faulty = 0;

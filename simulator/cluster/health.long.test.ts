@@ -14,7 +14,11 @@ interface Trio {
 
 /** Under load, with a leader. */
 function trio(adaptive = true): Trio {
-  const world = new World(quietPlan(4, { adaptive }), new Trace(null), null);
+  const world = new World(
+    quietPlan(4, { adaptive, clients: 1, callersPerClient: 1 }),
+    new Trace(null),
+    null,
+  );
   world.begin();
   world.run(3_500);
   const leader = world.nodes.find(({ replica }) => replica?.raft.role === 'leader');

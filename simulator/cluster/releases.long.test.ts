@@ -2,7 +2,7 @@
 import type { NodeId } from '../../core/raft/index.js';
 import { PROGRAM, type Program } from '../../core/session/versions.js';
 import { NODE_RULES } from '../../services/node/core/replica.js';
-import { IS_FULL_SIZE } from '../../testing/jest/size.js';
+import { sized } from '../../testing/jest/size.js';
 import { run, type RunOptions } from './index.js';
 import { Replica } from './state-machines.js';
 import { productionWire } from './wire.js';
@@ -32,7 +32,7 @@ function watched(seed: number, options: RunOptions) {
 
 test('the level is raised when all nodes have the new release, and never earlier', () => {
   const ends = { raised: 0, mixed: 0 };
-  for (let seed = 1; seed <= 12; seed += 1) {
+  for (let seed = 1; seed <= 30; seed += 1) {
     const { result, replicas } = watched(seed, { programOf: upgraded });
     expect([seed, result.failure?.lines.at(-1), result.failure?.reason]).toEqual([seed]);
     // A run may end while an entry of the leader itself is on its way.
@@ -43,7 +43,7 @@ test('the level is raised when all nodes have the new release, and never earlier
     if (isNew) expect([seed, new Set(levels)]).toEqual([seed, new Set([LEVEL])]);
     else expect([seed, Math.max(...levels) <= PROGRAM.formatWritten]).toEqual([seed, true]);
     ends[isNew ? 'raised' : 'mixed'] += 1;
-    if (!IS_FULL_SIZE && ends.raised > 1 && ends.mixed > 1) break;
+    if (seed >= sized(4) && ends.raised > 1 && ends.mixed > 1) break;
   }
   expect(ends.raised).toBeGreaterThan(1);
   expect(ends.mixed).toBeGreaterThan(1);
@@ -63,7 +63,9 @@ test('nodes that are downgraded after the raise stay out of the cluster, and cau
   const back = (node: NodeId, life: number): Program =>
     Number(node) === 6787 && life % 3 === 2 ? OLD : NEW;
   const counts = new Map<string, number>();
-  for (let seed = 1; seed <= 12; seed += 1) {
+  const isEnough = (seed: number): boolean =>
+    seed > sized(3) && counts.has('format refused at start');
+  for (let seed = 1; seed <= 30 && !isEnough(seed); seed += 1) {
     const { result, replicas } = watched(seed, {
       programOf: back,
       nodes: 3,

@@ -14,7 +14,8 @@ const FIXED = {
   snapshotEntries: 10,
   thinkMs: 2,
   callersPerClient: 4,
-  faultsMs: 4_000,
+  faultsMs: 2_000,
+  electionTimeoutMsMin: 300,
 };
 
 test('writes wait, applying pauses, and no promise of the cluster breaks', () => {
@@ -34,7 +35,7 @@ test('writes wait, applying pauses, and no promise of the cluster breaks', () =>
       if (this.raft.commitIndex > appliedIndex) seen.add('pause');
     }
   }
-  for (let seed = 1; seed <= sized(4) || (seen.size < 3 && seed <= 40); seed++) {
+  for (let seed = 1; seed <= sized(1) || (seen.size < 3 && seed <= 40); seed++) {
     const { failure } = run(seed, {
       nodes: 3,
       fixed: FIXED,

@@ -6,8 +6,18 @@ import { FAULT_KINDS } from './faults/kinds.js';
 
 /** This many seeds contain all of these events. */
 export const SEEDS_THAT_SHOW_ALL = 600;
+/** This many light seeds contain all events that are not `RARE`. */
+export const SEEDS_THAT_SHOW_MOST = 300;
+
+/** 300 seeds have each of these about five times, and so may miss one by chance. */
+export const RARE: readonly string[] = [
+  'confirmed write not done again',
+  'election with a snapshot on its way',
+  'watch: revision ended without further changes',
+];
 
 export const SOMETIMES: readonly string[] = [
+  ...RARE,
   ...FAULT_KINDS.map((kind) => `fault: ${kind}`),
   'answer in parts',
   'call ok',
@@ -17,10 +27,8 @@ export const SOMETIMES: readonly string[] = [
   'snapshot installed',
   'snapshot saved',
   'client renewed its session after it slept',
-  'confirmed write not done again',
   'damaged node refuses to start',
   'disk wiped',
-  'election with a snapshot on its way',
   'entries lost and sent again',
   'entry applied in several events',
   'etcd call ok',
@@ -79,7 +87,6 @@ export const SOMETIMES: readonly string[] = [
   'watch: compacted',
   'watch: large deletion',
   'watch: resumed on another node',
-  'watch: revision ended without further changes',
   'watch: revision in several messages',
   'wiped node knows that it is refused',
   'wiped node refused',
@@ -90,5 +97,5 @@ export const SOMETIMES: readonly string[] = [
   'writes through a follower',
 ];
 
-/** The minimum share of successful calls. Below it, the run tested too little. */
+/** The minimum share of successful calls, and of checked ones. Below it, the run tested too little. */
 export const ANSWERED_MIN = 0.3;

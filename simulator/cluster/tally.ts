@@ -37,8 +37,9 @@ export class Tally {
   /** The events that should have happened but did not. */
   never(): readonly string[] {
     const never = SOMETIMES.filter((what) => (this.counts.get(what) ?? 0) === 0);
-    const enough = this.answered > ANSWERED_MIN * this.calls;
-    return enough ? never : [...never, 'enough calls that succeed'];
+    if (this.answered <= ANSWERED_MIN * this.calls) never.push('enough calls that succeed');
+    if (this.checked <= ANSWERED_MIN * this.calls) never.push('enough calls that are checked');
+    return never;
   }
 
   /** Returns the counters as one line. `elapsedMs` is real time; 0: leave out the speed. */

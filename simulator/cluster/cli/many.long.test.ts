@@ -43,6 +43,6 @@ test('a signal names the running and the failed seeds, and a second one ends the
 test('the end of --minutes names a seed that does not end', async () => {
   const { status, lines } = await simulate('--start 6 --minutes 0', /waiting for/);
   expect(lines).toContain('the 0 minutes ended; waiting for seeds: 6');
-  expect(lines).toContainEqual(expect.stringContaining('go on with --start 6 --seeds 200'));
+  expect(lines).toContainEqual(expect.stringContaining('go on with --start 6 --seeds 300'));
   expect(status).toBe(1);
 });

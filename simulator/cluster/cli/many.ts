@@ -1,7 +1,7 @@
 /** Runs many seeds on worker threads. The last line of the output names the seeds that failed. */
 import { inspect } from 'node:util';
 import type { RunResult } from '../run.js';
-import { SEEDS_THAT_SHOW_ALL } from '../sometimes.js';
+import { RARE, SEEDS_THAT_SHOW_ALL, SEEDS_THAT_SHOW_MOST } from '../sometimes.js';
 import { Tally } from '../tally.js';
 import type { Options } from './options.js';
 import { Progress } from './progress.js';
@@ -88,7 +88,7 @@ class Batch {
   /** Prints the result, and returns the exit status. */
   summarize(): number {
     const { seeds: unfinished, slow } = this.#running;
-    const never = this.#tally.seeds >= SEEDS_THAT_SHOW_ALL ? this.#tally.never() : [];
+    const never = this.#missedEvents();
     this.#progress.end();
     this.#printRest();
     if (never.length > 0)
@@ -100,6 +100,17 @@ class Batch {
     if (unfinished.length > 0) console.log(`unfinished seeds: ${unfinished.join(' ')}`);
     if (this.#failed.length > 0) console.log(`failed seeds: ${this.#failed.join(' ')}`);
     return this.#failed.length + unfinished.length + never.length > 0 ? 1 : 0;
+  }
+
+  /** The events that this many seeds should have had. */
+  #missedEvents(): readonly string[] {
+    const { heavy, nodes } = this.options.overrides;
+    const { seeds } = this.#tally;
+    // Some events need a certain number of nodes.
+    if (nodes !== undefined) return [];
+    if (seeds >= SEEDS_THAT_SHOW_ALL) return this.#tally.never();
+    if (heavy === true || seeds < SEEDS_THAT_SHOW_MOST) return [];
+    return this.#tally.never().filter((what) => !RARE.includes(what));
   }
 
   /** Prints the options for the seeds that a stop has left out. */

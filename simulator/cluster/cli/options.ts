@@ -8,7 +8,7 @@ export const USAGE = `Usage: npm run simulate -- [options]
 Runs whole clusters with random faults, in simulated time.
 simulator/cluster/README.md explains it.
 
-  --seeds N     the number of seeds (default 200)
+  --seeds N     the number of seeds (default 300)
   --start S     the first of them (default 1)
   --hours H     the simulated hours to run, instead of a number of seeds
   --minutes M   starts no further seed after M minutes
@@ -49,7 +49,7 @@ export interface Options {
   readonly keepGoing: boolean;
 }
 
-const SEEDS = 200;
+const SEEDS = 300;
 const NIGHTLY_SEEDS = 100_000;
 
 /** Throws a TypeError that explains what is wrong. */

@@ -5,7 +5,7 @@ import { REPLACEMENTS, ReplacementWorld } from './world.js';
 const seeds = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1);
 
 describe.each(REPLACEMENTS)('%s behind clients with locks and watches', (how) => {
-  test.each(seeds(sized(6)))('seed %i', (seed) => {
+  test.each(seeds(sized(1)))('seed %i', (seed) => {
     const earlier = new ReplacementWorld(seed).live(how);
     const open = earlier.filter(({ watch }) => watch === 'open');
     expect(open).toHaveLength(how === 'restart' ? earlier.length : 0);

@@ -6,7 +6,7 @@ import { COURSES } from './courses.js';
 function runSeeds(course: keyof typeof COURSES): string[] {
   const happened = new Set<string>();
   for (let seed = 1; seed <= 4; seed++) {
-    const { failure, counters } = run(seed, COURSES[course]);
+    const { failure, counters } = run(seed, { ...COURSES[course], heavy: true });
     expect(failure && [`seed ${seed}`, ...failure.lines, failure.reason].join('\n')).toBeNull();
     for (const what of counters.counts.keys()) happened.add(what);
   }

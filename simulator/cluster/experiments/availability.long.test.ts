@@ -110,16 +110,20 @@ function cutLinks(world: World, leader: SimulatedNode, subsets: readonly number[
 /** Few callers, so that many worlds take little time. */
 const FEW = { clients: 2, callersPerClient: 1, thinkMs: 100 };
 
+/** The proof runs all cases, and CI every fifth. */
+const sample = <Case>(cases: readonly Case[]): readonly Case[] =>
+  cases.filter((_, at) => IS_FULL_SIZE || at % 5 === 0);
+
 /** One test runs dozens of worlds, and the machine may be busy. */
 const PATIENCE_MS = 300_000;
 
 describe('one working link between a proxy and a node is enough', () => {
   test(
-    'one proxy: all 37 subsets, each direction by itself',
+    'one proxy: 37 subsets, each direction by itself',
     () => {
       const subsets = SUBSETS.filter(reachesSome);
       expect(subsets).toHaveLength(37);
-      for (const subset of subsets) {
+      for (const subset of sample(subsets)) {
         const noticed = measureFaultImpact(quietPlan(2, FEW), (world, leader) => {
           cutLinks(world, leader, [subset]);
         });
@@ -144,9 +148,9 @@ describe('one working link between a proxy and a node is enough', () => {
     'two proxies: links cut as a whole, and some of the subsets of single directions',
     () => {
       const whole = PAIRS.filter((pair) => pair.every((bits) => (bits & 21) === (bits & 42) >> 1));
-      const some = PAIRS.filter((_, at) => at % (IS_FULL_SIZE ? 40 : 160) === 0);
+      const some = PAIRS.filter((_, at) => at % 40 === 0);
       expect(whole.length).toBeGreaterThan(20);
-      for (const pair of [...whole, ...some]) {
+      for (const pair of sample([...whole, ...some])) {
         const noticed = measureFaultImpact(
           quietPlan(3, { ...FEW, proxies: 2 }),
           (world, leader) => {

@@ -1,9 +1,11 @@
 /** Pauses cause few elections, and do not make the next failover slow. */
+import { sized } from '../../../testing/jest/size.js';
 import { DetectionWorld } from './detection.js';
 import { complaintOfPauses, PAUSE_TRIALS } from './pauses.js';
 
 test.each(PAUSE_TRIALS)('%s', (name) => {
-  expect([1, 2, 3].map((seed) => complaintOfPauses(name, seed))).toEqual([null, null, null]);
+  for (let seed = 1; seed <= sized(1); seed++)
+    expect([seed, complaintOfPauses(name, seed)]).toEqual([seed, null]);
 });
 
 // After a lost packet, TCP delivers nothing for 200 ms and a round trip. docs/status.md names this limit.

@@ -1,20 +1,41 @@
 /** Plants limits for one event that are too high. The simulator must find that, and name the kind of work. */
 import { productionRules } from '../../../core/kv/index.js';
-import { run } from '../index.js';
+import { run, type PlanOverrides } from '../index.js';
 import { Replica } from '../state-machines.js';
 import { checkRouting } from './bounded-routing.js';
 
-/** Many keys, and a follower that is sent a snapshot. */
-const SEED = 31;
+/** Small slices, many keys, and a follower that is sent a snapshot. */
+const MANY_KEYS: PlanOverrides = {
+  nodes: 3,
+  kinds: ['crash-node'],
+  fixed: {
+    large: true,
+    crowdCallChance: 1,
+    sliceUnits: 10,
+    snapshotEntries: 10,
+    trailingEntries: 0,
+    capacity: 0,
+    electionTimeoutMsMin: 300,
+    faultsMs: 2_000,
+    leaseHolders: 0,
+    watchers: 0,
+  },
+};
+const SEEDS_MAX = 30;
 
 type Config = ConstructorParameters<typeof Replica>[0];
 
+/** Returns the first failure of any seed. */
 function failureWith(change: (config: Config) => Partial<Config>): string {
-  const { failure } = run(SEED, {
-    makeReplica: (config, from, ports) =>
-      new Replica({ ...config, ...change(config) }, from, ports),
-  });
-  return failure?.reason.split('\n')[0] ?? 'none';
+  for (let seed = 1; seed <= SEEDS_MAX; seed++) {
+    const { failure } = run(seed, {
+      ...MANY_KEYS,
+      makeReplica: (config, from, ports) =>
+        new Replica({ ...config, ...change(config) }, from, ports),
+    });
+    if (failure !== null) return failure.reason;
+  }
+  return 'none';
 }
 
 test('a node whose slices are too large is found', () => {

@@ -12,7 +12,14 @@ const LARGE_VALUES = {
     clients: 1,
     callersPerClient: 2,
     readersPerNode: 0,
-    faultsMs: 3_000,
+    leaseHolders: 0,
+    watchers: 0,
+    large: false,
+    capacity: 0,
+    thinkMs: 10,
+    diskMsMean: 1,
+    electionTimeoutMsMin: 300,
+    faultsMs: 1_000,
   },
 };
 

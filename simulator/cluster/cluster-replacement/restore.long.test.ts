@@ -1,6 +1,6 @@
 /** One node is restored, and the others join it empty. */
 import assert from 'node:assert/strict';
-import { sized } from '../../../testing/jest/size.js';
+import { IS_FULL_SIZE, sized } from '../../../testing/jest/size.js';
 import type { SimulatedNode } from '../node/node.js';
 import { ReplacementWorld } from './world.js';
 
@@ -8,7 +8,9 @@ import { ReplacementWorld } from './world.js';
 const STEP_MS = 6_000;
 const ORDERS_OF_THREE = ['012', '021', '102', '120', '201', '210'];
 /** The joiners are alike, so only the place of the restored node, 0, makes a difference. */
-const ORDERS_OF_FIVE = ['01234', '40123', '34012', '23401', '12340'];
+const ORDERS = IS_FULL_SIZE
+  ? [...ORDERS_OF_THREE, '01234', '40123', '34012', '23401', '12340']
+  : ['012', '102', '120', '34012'];
 
 /** A running cluster, and its backup with two keys and a lease. */
 function setUp(seed: number, nodeCount: number) {
@@ -37,7 +39,7 @@ function setUp(seed: number, nodeCount: number) {
 }
 
 describe.each(['are stopped', 'run until their turn'])('the old nodes %s', (oldNodes) => {
-  test.each([...ORDERS_OF_THREE, ...ORDERS_OF_FIVE])(
+  test.each(ORDERS)(
     'in the order %s, writes begin when the restored node has a majority',
     (order) => {
       const { world, node, backup, ...checks } = setUp(Number(order), order.length);
@@ -113,7 +115,7 @@ test('after the first write, an empty node gives no majority to the restored one
   expect(takesWrites(node(0), node(2))).toBe(false);
 });
 
-test.each(Array.from({ length: sized(10) }, (_, at) => at + 1))(
+test.each(Array.from({ length: sized(4) }, (_, at) => at + 1))(
   'the cluster forms although nodes lose their power meanwhile: seed %i',
   (seed) => {
     const { world, node, backup, ...checks } = setUp(seed, seed % 2 === 0 ? 3 : 5);

@@ -21,25 +21,3 @@ test('a process near the end of its memory collects buffers long before V8 would
   const words = ['--input-type=module', '--eval', program];
   expect((await promisify(execFile)(process.execPath, words)).stdout).toContain('forced');
 });
-
-/** The full collections of a program that allocates 3 GB of buffers which die young. */
-async function countFullCollections(setUp: string): Promise<number> {
-  const program = `
-    import { setImmediate as turn } from 'node:timers/promises';
-    import { afterFullCollections, limitHeapGrowth } from '${MODULE.href}';
-    ${setUp};
-    const kept = Buffer.alloc(200e6);
-    afterFullCollections(() => console.log(kept.length));
-    for (let n = 0; n < 3_000; n += 1) await turn(new Uint8Array(1e6));`;
-  const words = ['--input-type=module', '--eval', program];
-  const { stdout } = await promisify(execFile)(process.execPath, words);
-  return stdout.split('\n').length - 1;
-}
-
-// Only Node 24 has this problem, so the test could not fail on another release. CI runs this folder on Node 24 too.
-if (process.versions.node.startsWith('24.')) {
-  test('buffers that die young need less than half of the usual full collections', async () => {
-    const usual = await countFullCollections('');
-    expect(await countFullCollections('limitHeapGrowth()')).toBeLessThan(usual / 2);
-  });
-}

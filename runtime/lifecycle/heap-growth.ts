@@ -15,6 +15,7 @@ const PERCENT_MAX = 300;
 /**
  * Above this heap size, V8's incremental marking task is turned off. V8 plans half a second for the task. When marking is late,
  * allocations must do its work, which stalls the process for seconds. Without the task, the work is spread evenly.
+ * This has no effect on Node 24, which reads the flag only at its start.
  */
 const MARKING_TASK_BYTES_MAX = 512 * 1024 * 1024;
 

@@ -59,13 +59,24 @@ describe('R65 the scenarios', () => {
   )(
     'R7 R16 R17 R18 R22 R23 R25 R31 R33 R35 R37 R40 R45 R62 R63 R68 %s',
     (_, { scenario, ruleOff, fast }) => {
-      const record = new PlaygroundStage(stage).run(scenario, { ruleOff, fast });
+      const playing = new PlaygroundStage(stage);
+      const record = playing.run(scenario, { ruleOff, fast });
 
       expect(failures(record)).toEqual([]);
       expect(record.passed).toBe(true);
       const verdicts = record.steps.flatMap(({ statements }) => statements.map((s) => s.verdict));
       expect(verdicts).toContain('held');
       expect(verdicts).not.toContain('unreached');
+
+      // Each step shows what it tells, and each event is plain and translated.
+      expect(findLateSteps(record)).toEqual([]);
+      const events = playing.playground.feed();
+      expect(events.map(({ text }) => text).filter((text) => INTERNAL_LABEL.test(text))).toEqual(
+        [],
+      );
+      // The compiler checks all other events. A property has a translation only if it has a code.
+      const violations = events.filter(({ kind }) => kind === 'broken');
+      expect(JSON.stringify(violations)).not.toContain('verbatim');
     },
   );
 
@@ -114,21 +125,6 @@ describe('texts', () => {
   test('the course has each scenario once', () => {
     expect(COURSE.flatMap(({ names }) => [...names]).sort()).toEqual(listScenarios());
   });
-
-  test.each(lessons.map(({ scenario }) => [scenario.name, scenario] as const))(
-    '%s: each step shows what it tells, and each event is plain and translated',
-    (_, scenario) => {
-      for (const { ruleOff } of listRuns(scenario)) {
-        const playing = new PlaygroundStage(stage);
-        expect(findLateSteps(playing.run(scenario, { ruleOff, fast: true }))).toEqual([]);
-        const events = playing.playground.feed().map(({ text }) => text);
-        expect(events.filter((text) => INTERNAL_LABEL.test(text))).toEqual([]);
-        // The compiler checks all other events. A property has a translation only if it has a code.
-        const violations = playing.playground.feed().filter(({ kind }) => kind === 'broken');
-        expect(JSON.stringify(violations)).not.toContain('verbatim');
-      }
-    },
-  );
 
   test.each(lessons.map((lesson) => [lesson.scenario.name, lesson] as const))(
     '%s: every step has a title, what happens, and what it proves, in each language',

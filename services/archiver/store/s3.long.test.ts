@@ -5,7 +5,8 @@ import { buffer } from 'node:stream/consumers';
 import { types } from 'node:util';
 import { ArchiveBench } from '../../../testing/end-to-end/commands/archive-bench.js';
 import { readModel } from '../../../testing/end-to-end/commands/random-history.js';
-import { portsOfCluster, until, withCluster } from '../../../testing/end-to-end/temporary.js';
+import { ownCluster, until } from '../../../testing/end-to-end/fixture.js';
+import { portsOfCluster } from '../../../testing/end-to-end/temporary.js';
 import { needs } from '../../../testing/jest/needs.js';
 import { createStorePort } from '../process/store-port.js';
 import { openTarget } from './index.js';
@@ -101,36 +102,36 @@ needs('weed, from the conda-forge package seaweedfs', HAS_SEAWEED)('a bucket', (
   describe('with a cluster', () => {
     const bench = new ArchiveBench();
 
-    test('archive and restore work while every third request fails, and files are read concurrently', () =>
-      withCluster({ nodes: 1 }, async ({ cluster, connect }) => {
-        const client = await connect();
-        bench.endpoints = cluster.endpoints.join();
-        bench.folder = `s3://plain/${prefix}`;
-        let count = 0;
-        relay.chooseFault = () => TEMPORARY_FAULTS[(++count / 3) % TEMPORARY_FAULTS.length] ?? null;
-        await bench.start('wrote the base');
-        await until('there are ten files', async () => {
-          await client.put(randomUUID(), 'value');
-          const { Contents = [] } = await server.admin.listObjectsV2({
-            Bucket: 'plain',
-            Prefix: prefix,
-          });
-          return Contents.length >= 10;
+    test('archive and restore work while every third request fails, and files are read concurrently', async () => {
+      const { cluster, connect } = await ownCluster({ nodes: 1 });
+      const client = await connect();
+      bench.endpoints = cluster.endpoints.join();
+      bench.folder = `s3://plain/${prefix}`;
+      let count = 0;
+      relay.chooseFault = () => TEMPORARY_FAULTS[(++count / 3) % TEMPORARY_FAULTS.length] ?? null;
+      await bench.start('wrote the base');
+      await until('there are ten files', async () => {
+        await client.put(randomUUID(), 'value');
+        const { Contents = [] } = await server.admin.listObjectsV2({
+          Bucket: 'plain',
+          Prefix: prefix,
         });
-        await bench.stop();
-        const { chooseFault } = relay;
-        const first = relay.requests.length;
-        const isFor =
-          (file: number) =>
-          ({ url = '' }: IncomingMessage) =>
-            url.includes(`-0000000${file}.jsonl`);
-        relay.chooseFault = async (request) => {
-          if (isFor(2)(request))
-            await until('it reads ahead', () => relay.requests.slice(first).some(isFor(8)));
-          return chooseFault(request);
-        };
-        expect(await bench.restoreModel()).toEqual(await readModel(client));
-      }));
+        return Contents.length >= 10;
+      });
+      await bench.stop();
+      const { chooseFault } = relay;
+      const first = relay.requests.length;
+      const isFor =
+        (file: number) =>
+        ({ url = '' }: IncomingMessage) =>
+          url.includes(`-0000000${file}.jsonl`);
+      relay.chooseFault = async (request) => {
+        if (isFor(2)(request))
+          await until('it reads ahead', () => relay.requests.slice(first).some(isFor(8)));
+        return chooseFault(request);
+      };
+      expect(await bench.restoreModel()).toEqual(await readModel(client));
+    });
   });
 
   test('concurrent reads survive a short outage', async () => {

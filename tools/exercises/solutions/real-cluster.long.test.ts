@@ -5,8 +5,8 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EXERCISE_NAMES, type ExerciseName } from '../../../simulator/exercises/catalogue.js';
-import { withCluster } from '../../../testing/end-to-end/temporary.js';
-import { IS_FULL_SIZE, sized } from '../../../testing/jest/size.js';
+import { ownCluster } from '../../../testing/end-to-end/fixture.js';
+import { IS_FULL_SIZE } from '../../../testing/jest/size.js';
 import { textOf } from '../../../testing/repository/tree.js';
 import { poll, until } from '../../cluster/index.js';
 import { parseStartOptions } from '../../cluster/options.js';
@@ -15,11 +15,11 @@ import { withPrompt } from '../../cluster/testing/typing.js';
 import { SOLUTIONS, toCode } from './solutions.js';
 
 const PAGE = textOf('exercises/real-cluster.md');
-/** CI runs the first three, and `npm run proof` all. */
+/** CI runs the first two, a rule of the nodes and one of the proxy, and `npm run proof` all. */
 const SHOWN: readonly ExerciseName[] = [
-  'repeated-write',
   'safe-reads',
   'round-robin',
+  'repeated-write',
   'majority',
   'newer-log',
   'old-leader',
@@ -55,7 +55,7 @@ test('the page covers every exercise', () => {
   expect(missing).toEqual([]);
 });
 
-describe.each(SHOWN.slice(0, sized(3)))('%s', (name) => {
+describe.each(IS_FULL_SIZE ? SHOWN : SHOWN.slice(0, 2))('%s', (name) => {
   const section = PAGE.split('\n## ').find((text) => text.startsWith(name)) ?? '';
   const after = (start: string): string[] =>
     section.split('\n').flatMap((line) => (line.startsWith(start) ? line.slice(start.length) : []));
@@ -64,51 +64,46 @@ describe.each(SHOWN.slice(0, sized(3)))('%s', (name) => {
     return READS[text] ?? new RegExp(text.slice(1, -1).replaceAll(' … ', '.*'), 's');
   };
 
-  // A starting file's failure shows that the processes use the student's rule. A right rule acts like Relevo's own, so CI runs only one.
+  // A starting file's failure shows that the processes use the student's rule. A right rule acts like Relevo's own, so CI runs none.
   const runs: [string, string][] = [['Starting file', 'Right rule']];
-  if (IS_FULL_SIZE || name === 'round-robin') runs.push(['Right rule', 'Starting file']);
+  if (IS_FULL_SIZE) runs.push(['Right rule', 'Starting file']);
 
-  test.each(runs)(
-    '%s',
-    async (label, other) => {
-      const options = parseStartOptions(
-        after('$ npm start -- ').join().split(' '),
-        folder,
-        () => undefined,
-      );
-      const exercises = [
-        label === 'Right rule' ? writeSolution(name, toCode(name, SOLUTIONS[name].right[0])) : name,
-      ];
-      const lines = after('> ').flatMap(forSlowHost);
-      const isTimed = lines.at(-2)?.startsWith('sleep') === true;
-      // On a busy host, the proxy must not suspect a node before the next request has reached it.
-      const environment = { NODE_SILENCE: isTimed ? '1s' : '2s' };
-      // A pause of the host must not replace the leader. But the sleeps of the page need quick elections.
-      const times = typeof options.electionTimeout === 'object' ? options.electionTimeout : {};
-      const electionTimeout = {
-        ada: ELECTION_TIMEOUT,
-        bob: ELECTION_TIMEOUT,
-        cy: ELECTION_TIMEOUT,
-        ...times,
-      };
-      const timing = isTimed ? {} : { electionTimeout };
-      await withCluster({ ...options, ...timing, exercises, environment }, ({ cluster }) =>
-        withPrompt(cluster, async (type) => {
-          let screen = '';
-          for (const line of lines) screen = await type(line);
-          // A slow host may need longer than the page's last sleep.
-          await poll(20_000, async () => {
-            if (!isTimed || resultOf(label).test(screen)) return true;
-            screen = await type(lines.at(-1) ?? '');
-            return null;
-          });
-          expect(screen).toMatch(resultOf(label));
-          expect(screen).not.toMatch(resultOf(other));
-        }),
-      );
-    },
-    120_000,
-  );
+  test.each(runs)('%s', async (label, other) => {
+    const options = parseStartOptions(
+      after('$ npm start -- ').join().split(' '),
+      folder,
+      () => undefined,
+    );
+    const exercises = [
+      label === 'Right rule' ? writeSolution(name, toCode(name, SOLUTIONS[name].right[0])) : name,
+    ];
+    const lines = after('> ').flatMap(forSlowHost);
+    const isTimed = lines.at(-2)?.startsWith('sleep') === true;
+    // On a busy host, the proxy must not suspect a node before the next request has reached it.
+    const environment = { NODE_SILENCE: isTimed ? '1s' : '2s' };
+    // A pause of the host must not replace the leader. But the sleeps of the page need quick elections.
+    const times = typeof options.electionTimeout === 'object' ? options.electionTimeout : {};
+    const electionTimeout = {
+      ada: ELECTION_TIMEOUT,
+      bob: ELECTION_TIMEOUT,
+      cy: ELECTION_TIMEOUT,
+      ...times,
+    };
+    const timing = isTimed ? {} : { electionTimeout };
+    const { cluster } = await ownCluster({ ...options, ...timing, exercises, environment });
+    await withPrompt(cluster, async (type) => {
+      let screen = '';
+      for (const line of lines) screen = await type(line);
+      // A slow host may need longer than the page's last sleep.
+      await poll(20_000, async () => {
+        if (!isTimed || resultOf(label).test(screen)) return true;
+        screen = await type(lines.at(-1) ?? '');
+        return null;
+      });
+      expect(screen).toMatch(resultOf(label));
+      expect(screen).not.toMatch(resultOf(other));
+    });
+  });
 });
 
 describe('npm start -- --exercise', () => {

@@ -8,14 +8,19 @@ import {
   PlaygroundStage,
   splitLesson,
 } from '../../../simulator/scenarios/index.js';
+import { IS_FULL_SIZE } from '../../../testing/jest/size.js';
 import { grade } from '../grade.js';
 import { compileExercise, exerciseFile, loadExercise } from '../loader.js';
 import { SOLUTIONS, toCode } from './solutions.js';
 
 describe.each(EXERCISE_NAMES)('the exercise %s', (name) => {
-  test.each(SOLUTIONS[name].right)('%s passes', (body) => {
-    expect(grade(name, toCode(name, body))).toEqual({ mistake: null, counterExample: null });
-  });
+  // solutions.test.ts tries all of them on the inputs.
+  test.each(IS_FULL_SIZE ? SOLUTIONS[name].right : SOLUTIONS[name].right.slice(0, 1))(
+    '%s passes',
+    (body) => {
+      expect(grade(name, toCode(name, body))).toEqual({ mistake: null, counterExample: null });
+    },
+  );
 
   test('the starting file fails, and its lesson shows the same run without the code', () => {
     const code = compileExercise(exerciseFile(name));

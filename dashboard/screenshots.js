@@ -7,10 +7,11 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
-const { chromiumPath, launch } = await import('../dist/testing/browser/browser.js');
-const { live, withPlace } = await import('../dist/testing/browser/check.js');
+const { launch } = await import('../dist/testing/browser/browser.js');
+const { WatchedPage } = await import('../dist/testing/browser/watched-page.js');
+const { withCluster } = await import('../dist/testing/end-to-end/temporary.js');
+const { ControlSocket } = await import('../dist/tools/cluster/index.js');
 const { fill, SERVICES } = await import('../dist/testing/browser/data-sets.js');
-const { Relevo } = await import('../dist/services/client/index.js');
 
 const OUT = 'docs/pictures';
 const FRAME_MS = 100;
@@ -21,22 +22,15 @@ const scenes = (failoverMs) => [
   [failoverMs + 100, failoverMs + 3_800, 1],
 ];
 
-const path = chromiumPath();
-if (path === null) {
-  console.error('no Chromium: install it, or set CHROMIUM_PATH');
-  process.exit(2);
-}
 mkdirSync(OUT, { recursive: true });
-const browser = await launch(path);
-await withPlace(browser, filmFailover);
-await withPlace(browser, async (place) => {
-  const relevo = await Relevo.connect(place.endpoints);
+const browser = await launch();
+await withDashboard(filmFailover);
+await withDashboard(async (relevo, open) => {
   await fill(relevo, SERVICES);
   const [key, value] = SERVICES.pairAt(6);
   await relevo.put(key, value.replace('true', 'false'));
   await relevo.put(key, value, { ttl: 90 });
-  await relevo.close();
-  const watched = await live(place);
+  const watched = await open();
   for (const name of ['Data', ...SERVICES.path]) await watched.press(name);
   await watched.page.locator('.history li').nth(2).waitFor();
   for (const colorScheme of ['light', 'dark']) {
@@ -46,13 +40,21 @@ await withPlace(browser, async (place) => {
 });
 await browser.close();
 
+/** Runs `body` with a client of a new cluster, as `npm start` makes it, and a function that opens its dashboard. */
+async function withDashboard(body) {
+  const control = new ControlSocket();
+  await withCluster({ timers: 'shipped', control }, async ({ cluster, connect }) => {
+    await control.serve(cluster);
+    const url = `http://127.0.0.1:${cluster.proxies[0].httpPort}/#token=${control.token}`;
+    await body(await connect(), () => WatchedPage.open(browser, url));
+  }).finally(() => control.close());
+}
+
 /** Kills the leader under load, and then takes the frames from the dashboard's own history. */
-async function filmFailover(place) {
-  const watched = await live(place);
+async function filmFailover(relevo, open) {
+  const watched = await open();
   const { page } = watched;
-  await page.emulateMedia({ reducedMotion: 'reduce' });
   await watched.row(await watched.leader()).click();
-  const relevo = await Relevo.connect(place.endpoints);
   const requests = [];
   const load = setInterval(() => {
     const count = requests.length;
@@ -64,8 +66,7 @@ async function filmFailover(place) {
   clearInterval(load);
   // A failed request ends this script.
   await Promise.all(requests);
-  await relevo.close();
-  const { status } = await (await page.request.get(`${place.origin}/api/state`)).json();
+  const { status } = await (await page.request.get(new URL('/api/state', page.url()).href)).json();
   const { agoMs, durationMs } = status.proxies[0].lastHold;
   const failedAt = status.atMs - agoMs - durationMs;
   const moments = scenes(durationMs).flatMap(([from, to, slowdown]) => {

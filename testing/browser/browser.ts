@@ -3,7 +3,8 @@ import { existsSync } from 'node:fs';
 import process from 'node:process';
 import { chromium, type Browser } from 'playwright-core';
 
-const PATHS = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
+/** The headless shell has no windows to draw, so a page costs half as much. */
+const PATHS = ['/usr/bin/chromium-headless-shell', '/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
 
 /** The browser makes no network requests of its own. */
 const ARGUMENTS = [
@@ -14,17 +15,17 @@ const ARGUMENTS = [
   '--no-first-run',
 ];
 
-/** Null: there is none on this machine. */
-export function chromiumPath(): string | null {
-  const named = process.env['CHROMIUM_PATH'];
-  return [named, ...PATHS].find((path) => path !== undefined && existsSync(path)) ?? null;
-}
+/** The path of the program, or undefined if this machine has none. */
+export const CHROMIUM = [process.env['CHROMIUM_PATH'], ...PATHS].find(
+  (path) => path !== undefined && existsSync(path),
+);
 
-export function launch(path: string): Promise<Browser> {
+export function launch(): Promise<Browser> {
+  if (CHROMIUM === undefined) throw new Error('no Chromium: install it, or set CHROMIUM_PATH');
   // Root may not use its sandbox.
   const isRoot = process.getuid?.() === 0;
   return chromium.launch({
-    executablePath: path,
+    executablePath: CHROMIUM,
     args: isRoot ? [...ARGUMENTS, '--no-sandbox'] : ARGUMENTS,
   });
 }

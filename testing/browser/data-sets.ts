@@ -1,4 +1,4 @@
-/** Data as users have it, for checks and for pictures. It is the same in each run. */
+/** Data as users have it, for tests and for pictures. It is the same in each run. */
 import { createHash } from 'node:crypto';
 import type { Relevo } from '../../services/client/index.js';
 

@@ -1,10 +1,20 @@
 /** A browser page that must log no errors, and may send requests only to the proxy. */
+import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
+import type { Browser, BrowserContextOptions, Locator, Page, ViewportSize } from 'playwright-core';
 
 /** Without a graphics card, the browser draws with the processors, and is very slow on a busy machine. */
 const WAIT_MS_MAX = 90_000;
+
+/** Runs in the browser. The dashboard draws at each frame, and 60 frames a second would keep a processor busy. */
+const FEW_FRAMES = `
+  globalThis.requestAnimationFrame = (draw) => setTimeout(() => draw(performance.now()), 100);
+  globalThis.cancelAnimationFrame = (id) => clearTimeout(id);`;
+
+/** Runs in the browser. Observers are called in the order of their creation, so those of the dashboard come first. */
+const RESIZED =
+  'new Promise((resolve) => new ResizeObserver(() => resolve()).observe(document.body))';
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
@@ -30,21 +40,21 @@ interface AxeResults {
 
 export class WatchedPage {
   readonly page: Page;
-  readonly complaints: string[] = [];
+  readonly #complaints: string[] = [];
 
   private constructor(page: Page, origin: string) {
     this.page = page;
     page.on('console', (message) => {
-      if (message.type() === 'error') this.complaints.push(`console: ${message.text()}`);
+      if (message.type() === 'error') this.#complaints.push(`console: ${message.text()}`);
     });
-    page.on('pageerror', (error) => this.complaints.push(`thrown: ${error.message}`));
+    page.on('pageerror', (error) => this.#complaints.push(`thrown: ${error.message}`));
     page.on('request', (request) => {
       const url = request.url();
       const isOwn =
         url.startsWith(origin === 'null' ? 'file:' : `${origin}/`) ||
         url.startsWith('data:') ||
         url.startsWith('blob:');
-      if (!isOwn) this.complaints.push(`asked elsewhere: ${url}`);
+      if (!isOwn) this.#complaints.push(`asked elsewhere: ${url}`);
     });
   }
 
@@ -55,9 +65,11 @@ export class WatchedPage {
   ): Promise<WatchedPage> {
     const context = await browser.newContext({
       viewport: { width: 1280, height: 800 },
+      reducedMotion: 'reduce',
       ...options,
     });
     context.setDefaultTimeout(WAIT_MS_MAX);
+    await context.addInitScript(FEW_FRAMES);
     const watched = new WatchedPage(await context.newPage(), new URL(url).origin);
     await watched.page.goto(url);
     return watched;
@@ -82,16 +94,22 @@ export class WatchedPage {
   }
 
   /** Waits until the row of this node contains the text. */
-  async sees(node: string, words: string | RegExp, timeout = WAIT_MS_MAX): Promise<void> {
+  async sees(node: string, words: string | RegExp): Promise<void> {
     const row = this.row(node);
-    await row.filter({ hasText: words }).waitFor({ timeout });
+    await row.filter({ hasText: words }).waitFor();
   }
 
   /** The node that leads, by the table. */
-  async leader(timeout = WAIT_MS_MAX): Promise<string> {
+  async leader(): Promise<string> {
     const row = this.page.locator('.states tr.leader');
-    await row.first().waitFor({ timeout });
+    await row.first().waitFor();
     return (await row.first().locator('th b').innerText()).trim();
+  }
+
+  /** Resolves when the page has followed the new size. */
+  async resize(size: ViewportSize): Promise<void> {
+    await this.page.setViewportSize(size);
+    await this.page.evaluate(RESIZED);
   }
 
   /** The accessibility violations that axe finds, as texts. */
@@ -109,6 +127,13 @@ export class WatchedPage {
   /** The elements whose contents are cut off, or that reach beyond their card or the window. */
   overflows(): Promise<readonly string[]> {
     return this.page.evaluate(OVERFLOWS);
+  }
+
+  /** Closes the page. Throws instead if it has an error that `allowed` does not match. */
+  async end(allowed?: RegExp): Promise<void> {
+    const complaints = this.#complaints.filter((each) => allowed?.test(each) !== true);
+    assert.deepEqual(complaints, [], 'the page complained');
+    await this.close();
   }
 
   async close(): Promise<void> {

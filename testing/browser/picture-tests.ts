@@ -1,10 +1,7 @@
-/** The picture shows the four duties of the proxy, and can be read. With PAGE_PICTURES=FOLDER, each is saved. */
-import assert from 'node:assert/strict';
-import { join } from 'node:path';
-import process from 'node:process';
+/** The picture shows the four duties of the proxy, and can be read. */
 import type { Locator } from 'playwright-core';
 import { Relevo } from '../../services/client/index.js';
-import { ended, live, playground, withPlace, type Check, type Place } from './check.js';
+import { fullSizeTest, live, ownSite, playground, sharedSite } from './site.js';
 import type { WatchedPage } from './watched-page.js';
 
 const LABEL_PX_MIN = 12;
@@ -29,21 +26,11 @@ const UNREADABLE = `[...document.querySelectorAll('.ring :is(.proxy, .node) text
   ].filter(Boolean).map((problem) => label.textContent + ' ' + problem);
 })`;
 
-async function assertReadable({ page }: WatchedPage, name: string): Promise<void> {
-  const folder = process.env['PAGE_PICTURES'];
-  await page.emulateMedia({ reducedMotion: 'reduce' });
+async function expectReadable(watched: WatchedPage): Promise<void> {
   for (const { ring, ...size } of SCREENS) {
-    await page.setViewportSize(size);
-    await page.locator(`${ring} .backend`).first().waitFor();
-    assert.deepEqual(await page.evaluate(UNREADABLE), [], `${name} at ${size.width} px`);
-    if (folder === undefined) continue;
-    for (const colorScheme of ['dark', 'light'] as const) {
-      await page.emulateMedia({ colorScheme });
-      await page.screenshot({
-        path: join(folder, `picture-${name}-${size.width}-${colorScheme}.png`),
-        fullPage: true,
-      });
-    }
+    await watched.resize(size);
+    await watched.page.locator(`${ring} .backend`).first().waitFor();
+    expect([size, await watched.page.evaluate(UNREADABLE)]).toEqual([size, []]);
   }
 }
 
@@ -64,7 +51,7 @@ function seesReads({ page }: WatchedPage, nodes: number, reads: number): Promise
 }
 
 /** Three nodes lose their majority, so the queue stays full however slow this machine is. */
-async function showDuties(watched: WatchedPage, name: string): Promise<undefined> {
+async function showDuties(watched: WatchedPage): Promise<void> {
   const { page } = watched;
   page.on('dialog', (dialog) => void dialog.accept());
   await page.locator('.states tr.leader').waitFor();
@@ -72,7 +59,7 @@ async function showDuties(watched: WatchedPage, name: string): Promise<undefined
   // After a stall of this machine the proxy may skip a follower, so the counts need not be equal.
   const unread = page.locator('.count.reads.used').getByText('0', { exact: true });
   for (let reads = 0; (await unread.count()) > 0; reads += 1) {
-    assert.ok(reads < 100, 'a follower gets no reads');
+    expect(reads).toBeLessThan(100);
     await watched.press('get');
   }
   const leader = (await page.locator(LEADER_WITH_WRITES).textContent()) ?? '';
@@ -92,59 +79,53 @@ async function showDuties(watched: WatchedPage, name: string): Promise<undefined
   await page.getByText(/last time: held [1-9]/).waitFor();
   await page.getByText('0 waiting').waitFor();
   await page.locator(LEADER_WITH_WRITES).waitFor();
-  await assertReadable(watched, name);
+  await expectReadable(watched);
+  // The check finds labels that are too small.
   await page.evaluate("document.querySelector('.ring').style.width = '90%'");
-  assert.match(String(await page.evaluate(UNREADABLE)), / px/, 'small labels are not found');
-  await ended(watched);
-  return undefined;
+  expect(String(await page.evaluate(UNREADABLE))).toMatch(/ px/);
+  await watched.end();
 }
 
-async function showTwoProxies(place: Place, nodes: number): Promise<undefined> {
-  const readers = Math.max(1, nodes - 1);
-  const relevo = await Relevo.connect(place.endpoints.slice(1));
-  for (const key of ['config/database/url', 'locks/nightly', 'x']) {
-    await relevo.put(key, 'a value');
-    await relevo.get(key);
-  }
-  await relevo.close();
-  const idle = await live(place);
-  await seesReads(idle, readers, 0);
-  await ended(idle);
-  const used = await live({ ...place, origin: place.otherOrigins?.[0] ?? '' });
-  await used.page.locator('.count.reads').getByText(/[1-9]/).first().waitFor();
-  await used.leader();
-  await assertReadable(used, `${nodes}-nodes`);
-  await ended(used);
-  return undefined;
-}
+export function testPicture(): void {
+  test('the routes, the health and the queue, with labels of 12 px', async () => {
+    const { cluster } = await sharedSite();
+    // A new proxy has counted no reads.
+    await cluster.kill('proxy');
+    await showDuties(await live());
+  });
 
-export const PICTURE_CHECKS: readonly Check[] = [
-  {
-    name: 'picture: live, the routes, the health and the queue, with labels of 12 px',
-    run: ({ browser }) =>
-      withPlace(browser, async (place) => showDuties(await live(place), 'live')),
-  },
-  {
-    name: 'picture: the same in the playground',
-    run: async (place) => showDuties(await playground(place), 'playground'),
-  },
-  ...[1, 5].map((nodes): Check => ({
-    name: `picture: a cluster of ${nodes}, in which each of two proxies shows its own counts`,
-    run: ({ browser }) =>
-      withPlace(browser, (place) => showTwoProxies(place, nodes), { nodes, proxies: 2 }),
-  })),
-  {
-    name: 'picture: seven nodes, in Spanish and French',
-    async run(place) {
-      for (const language of ['Español', 'Français']) {
-        const watched = await live(place);
-        for (const name of ['Lessons', language, /^7 n/]) await watched.press(name);
-        await watched.hurry();
-        await seesReads(watched, 6, 0);
-        await assertReadable(watched, language.slice(0, 2).toLowerCase());
-        await ended(watched);
+  fullSizeTest('the same in the playground', async () => showDuties(await playground()));
+
+  for (const nodes of [1, 5]) {
+    fullSizeTest(`each of two proxies shows its own counts, with ${nodes} nodes`, async () => {
+      const site = await ownSite({ nodes, proxies: 2, timers: 'shipped' });
+      const [, second] = site.cluster.proxies;
+      const relevo = await Relevo.connect(site.endpoints.slice(1));
+      for (const key of ['config/database/url', 'locks/nightly', 'x']) {
+        await relevo.put(key, 'a value');
+        await relevo.get(key);
       }
-      return undefined;
-    },
-  },
-];
+      await relevo.close();
+      const idle = await live(site);
+      await seesReads(idle, Math.max(1, nodes - 1), 0);
+      await idle.page.getByText('adapts to the network').waitFor();
+      await idle.end();
+      const used = await live({ ...site, origin: `http://127.0.0.1:${second?.httpPort ?? 0}` });
+      await used.page.locator('.count.reads').getByText(/[1-9]/).first().waitFor();
+      await used.leader();
+      await expectReadable(used);
+      await used.end();
+    });
+  }
+
+  for (const language of ['Español', 'Français']) {
+    fullSizeTest(`seven nodes, in ${language}`, async () => {
+      const watched = await live();
+      for (const name of ['Lessons', language, /^7 n/]) await watched.press(name);
+      await watched.hurry();
+      await seesReads(watched, 6, 0);
+      await expectReadable(watched);
+      await watched.end();
+    });
+  }
+}

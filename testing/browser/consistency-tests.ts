@@ -1,12 +1,13 @@
 /** Under load and through failovers, the dashboard draws no state that Raft forbids. */
-import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Relevo } from '../../services/client/index.js';
-import { ended, live, withPlace, type Check, type Place } from './check.js';
+import type { Relevo } from '../../services/client/index.js';
+import { IS_FULL_SIZE } from '../jest/size.js';
 import { findImpossible, type DrawnNode } from './impossible-pictures.js';
+import { live, sharedSite } from './site.js';
 import type { WatchedPage } from './watched-page.js';
 
-const SAMPLES_PER_FAILOVER = 100;
+const SAMPLES_PER_FAILOVER = IS_FULL_SIZE ? 100 : 20;
+const FAILOVERS = IS_FULL_SIZE ? 6 : 1;
 const WRITE_PAUSE_MS = 20;
 const CELLS_MIN = 6;
 /** The buttons that end a leadership, and those that bring the node back. */
@@ -60,16 +61,11 @@ async function failOver(watched: WatchedPage, round: number): Promise<void> {
   await page.locator(`//body[@data-pictures >= ${wanted}]`).waitFor();
 }
 
-async function recordUnderLoad(
-  place: Place,
-  watched: WatchedPage,
-  failovers: number,
-): Promise<readonly Picture[]> {
-  const relevo = await Relevo.connect(place.endpoints);
+async function recordUnderLoad(relevo: Relevo, watched: WatchedPage): Promise<readonly Picture[]> {
   const done = new AbortController();
   const write = async (): Promise<void> => {
     for (let count = 0; !done.signal.aborted; count += 1) {
-      // Other checks are about the results of requests. Here they are only the load.
+      // Other tests are about the results of requests. Here they are only the load.
       await relevo.put(`services/worker-${count % 50}`, 'up').catch(() => undefined);
       await sleep(WRITE_PAUSE_MS);
     }
@@ -77,53 +73,44 @@ async function recordUnderLoad(
   const load = write();
   try {
     await watched.page.evaluate(RECORD);
-    for (let round = 0; round < failovers; round += 1) await failOver(watched, round);
+    for (let round = 0; round < FAILOVERS; round += 1) await failOver(watched, round);
     return await watched.page.evaluate('pictures');
   } finally {
     done.abort();
     await load;
-    await relevo.close();
   }
 }
 
-async function judge(place: Place, failovers: number): Promise<string> {
-  const watched = await live(place);
-  const { page } = watched;
-  page.on('dialog', (dialog) => void dialog.accept());
-  await page.emulateMedia({ reducedMotion: 'reduce' });
-  await watched.leader();
-  const pictures = await recordUnderLoad(place, watched, failovers);
-  const impossible = pictures.filter((picture) => findImpossible(picture).length > 0);
-  const [first = []] = impossible;
-  assert.equal(
-    impossible.length,
-    0,
-    `${impossible.length} of ${pictures.length} pictures are impossible; ${findImpossible(first).join(', ')}: ${JSON.stringify(first)}`,
+export function testConsistency(): void {
+  test(
+    'no picture is impossible, with load and failovers',
+    async () => {
+      const site = await sharedSite();
+      const watched = await live(site);
+      const { page } = watched;
+      page.on('dialog', (dialog) => void dialog.accept());
+      await watched.leader();
+      const pictures = await recordUnderLoad(await site.connect(), watched);
+      const judged = pictures.map((picture) => ({ problems: findImpossible(picture), picture }));
+      expect(judged.find(({ problems }) => problems.length > 0)).toBeUndefined();
+      // An empty picture is always possible.
+      const complete = pictures.filter(
+        (picture) =>
+          !picture.includes(null) &&
+          picture.some(
+            (node) =>
+              node?.role === 'leader' &&
+              node.cells.filter(({ term }) => term > 0).length >= CELLS_MIN,
+          ),
+      );
+      expect(complete.length).toBeGreaterThanOrEqual((FAILOVERS * SAMPLES_PER_FAILOVER) / 2);
+      for (const row of await page.locator('.states tbody tr').all()) {
+        await row.click();
+        await watched.press('kill');
+      }
+      await page.locator('.lamp:not(.good)', { hasText: 'no node answers' }).waitFor();
+      await watched.end();
+    },
+    FAILOVERS * 120_000,
   );
-  // An empty picture is always possible.
-  const complete = pictures.filter(
-    (picture) =>
-      !picture.includes(null) &&
-      picture.some(
-        (node) =>
-          node?.role === 'leader' && node.cells.filter(({ term }) => term > 0).length >= CELLS_MIN,
-      ),
-  );
-  assert.ok(
-    complete.length >= (failovers * SAMPLES_PER_FAILOVER) / 2,
-    `only ${complete.length} pictures are complete`,
-  );
-  for (const row of await page.locator('.states tbody tr').all()) {
-    await row.click();
-    await watched.press('kill');
-  }
-  await page.locator('.lamp:not(.good)', { hasText: 'no node answers' }).waitFor();
-  await ended(watched);
-  const committed = Math.max(...pictures.flat().map((node) => node?.commitIndex ?? 0));
-  return `${pictures.length} pictures, ${complete.length} with all nodes and a leader, ${committed} entries`;
 }
-
-export const CONSISTENCY_CHECKS: readonly Check[] = [1, 6].map((failovers) => ({
-  name: `consistency: ${failovers * SAMPLES_PER_FAILOVER} pictures with load and failovers, and none is impossible`,
-  run: ({ browser }) => withPlace(browser, (place) => judge(place, failovers)),
-}));

@@ -1,12 +1,9 @@
-/** The data browser. The other client here uses etcd's JSON gateway, so the same checks run in front of etcd. */
-import assert from 'node:assert/strict';
+/** The data browser. The other client here uses etcd's JSON gateway, so the same tests run in front of etcd. */
 import type { Locator } from 'playwright-core';
-import { Relevo } from '../../services/client/index.js';
-import { ended, withPlace, type Check, type Place } from './check.js';
+import { IS_FULL_SIZE } from '../jest/size.js';
 import { fill, KUBERNETES } from './data-sets.js';
-import { WatchedPage } from './watched-page.js';
-
-type Site = Omit<Place, 'proxy'>;
+import { fullSizeTest, live, ownSite, sharedSite, type Site } from './site.js';
+import type { WatchedPage } from './watched-page.js';
 
 /** Keys and values have one character for each byte. */
 function otherClient({ endpoints: [endpoint = ''] }: Site) {
@@ -15,7 +12,7 @@ function otherClient({ endpoints: [endpoint = ''] }: Site) {
       method: 'POST',
       body: JSON.stringify(body),
     });
-    assert.ok(response.ok, `${path}: ${response.status}`);
+    expect([path, response.status]).toEqual([path, 200]);
     return (await response.json()) as Response;
   };
   return {
@@ -33,8 +30,8 @@ function otherClient({ endpoints: [endpoint = ''] }: Site) {
 
 type Other = ReturnType<typeof otherClient>;
 
-async function openData({ browser, origin, token }: Site): Promise<WatchedPage> {
-  const watched = await WatchedPage.open(browser, `${origin}/#token=${token}`);
+async function openData(site: Site): Promise<WatchedPage> {
+  const watched = await live(site);
   await watched.page.getByRole('heading', { name: /live|etcd/ }).waitFor();
   await watched.press('Data');
   return watched;
@@ -58,7 +55,7 @@ export async function browses(site: Site): Promise<void> {
   await watched.page.locator('.record').nth(2).waitFor();
   await watched.press('Alarms');
   await watched.page.getByText('There are no alarms').waitFor();
-  await ended(watched);
+  await watched.end();
 }
 
 async function listsChanges(watched: WatchedPage, other: Other): Promise<void> {
@@ -114,10 +111,10 @@ async function editsAndFollows(watched: WatchedPage, other: Other): Promise<void
   await watched.press('edit');
   await write('mine');
   await page.getByText('Not saved: the key was changed').waitFor();
-  assert.equal((await other.get('colour'))?.value, 'blue');
+  expect((await other.get('colour'))?.value).toBe('blue');
   await watched.press('save my value anyway');
   await shows(valueOf(watched), 'mine');
-  assert.deepEqual(await other.get('colour'), { value: 'mine', lease });
+  expect(await other.get('colour')).toEqual({ value: 'mine', lease });
 
   await watched.press(/^revision \d+ created/);
   await shows(valueOf(watched), 'red');
@@ -128,7 +125,7 @@ async function editsAndFollows(watched: WatchedPage, other: Other): Promise<void
   await watched.press('delete 1 key');
   await page.getByText('This key does not exist').waitFor();
   await page.locator('.history li').nth(4).waitFor();
-  assert.deepEqual(await page.locator('.history small').allInnerTexts(), [
+  expect(await page.locator('.history small').allInnerTexts()).toEqual([
     'deleted',
     'changed',
     'changed',
@@ -144,7 +141,7 @@ async function showsHostileBytes(watched: WatchedPage, other: Other): Promise<vo
   await other.put('\0\xff', '\xff\r\n\0');
   await watched.press(String.raw`${markup}\xe2\x80\xae`);
   await shows(valueOf(watched), markup);
-  assert.equal(await page.locator('img').count(), 0);
+  expect(await page.locator('img').count()).toBe(0);
   await watched.press(String.raw`\x00\xff`);
   await shows(valueOf(watched), 'ff 0d 0a 00');
   await watched.press('edit');
@@ -152,7 +149,7 @@ async function showsHostileBytes(watched: WatchedPage, other: Other): Promise<vo
   await watched.press('save');
   await page.getByText('5 B').waitFor();
   await page.locator('textarea').waitFor({ state: 'detached' });
-  assert.equal((await other.get('\0\xff'))?.value.replace('\xfe', ''), '\xff\r\n\0');
+  expect((await other.get('\0\xff'))?.value.replace('\xfe', '')).toBe('\xff\r\n\0');
 }
 
 async function deletesAFolder(watched: WatchedPage, other: Other): Promise<void> {
@@ -164,10 +161,10 @@ async function deletesAFolder(watched: WatchedPage, other: Other): Promise<void>
   await watched.page.getByText('Nothing was deleted').waitFor();
   await watched.press('delete 131 keys');
   await watched.page.getByText('131 keys deleted').waitFor();
-  assert.deepEqual(
-    [await other.get('jobs/new'), (await other.get('jobs0'))?.lease],
-    [undefined, '0'],
-  );
+  expect([await other.get('jobs/new'), (await other.get('jobs0'))?.lease]).toEqual([
+    undefined,
+    '0',
+  ]);
 }
 
 export async function keepsToRights(site: Site): Promise<void> {
@@ -202,7 +199,7 @@ export async function keepsToRights(site: Site): Promise<void> {
   await logIn('ada', 'pw');
   await page.getByText('3 keys', { exact: true }).waitFor();
   await watched.press(/^docs\//);
-  assert.doesNotMatch(await page.locator('main').innerText(), /secret/);
+  expect(await page.locator('main').innerText()).not.toMatch(/secret/);
   await watched.press('delete all keys in docs/');
   await watched.press('delete 1 key');
   await page.getByText('The roles of the user ada do not allow this').waitFor();
@@ -228,54 +225,47 @@ export async function keepsToRights(site: Site): Promise<void> {
   await watched.press('Data');
   await watched.press('Users');
   await page.getByText('read and write: app/…').waitFor();
-  await ended(watched, /status of 40[013]/);
+  await watched.end(/status of 40[013]/);
 }
 
 const MIB = 1_024 * 1_024;
 
-async function staysQuick(site: Site, count: number): Promise<string> {
-  const relevo = await Relevo.connect(site.endpoints);
-  const small = (at: number) => [KUBERNETES.pairAt(at)[0], 'k8s\0'] as const;
-  await fill(relevo, { ...KUBERNETES, count, pairAt: small });
-  for (const name of 'abcd') await relevo.put(`large/${name}`, Buffer.alloc(MIB, `${name}\0`));
-  await relevo.close();
-  const watched = await openData(site);
-  let bytes = 0;
-  watched.page.on('response', (response) => {
-    if (response.url().includes('/v3/'))
-      void response.body().then(
-        ({ length }) => (bytes += length),
-        () => 0,
-      );
-  });
-  const times: number[] = [];
-  for (const name of [/^large\//, /^\/registry\//, ...KUBERNETES.path, 'a']) {
-    const began = performance.now();
-    await watched.press(name);
-    times.push(Math.round(performance.now() - began));
-    if (String(name).includes('payment')) await watched.press(/^\/registry\//);
-  }
-  await shows(valueOf(watched), '61 00 61 00');
-  await watched.page.waitForTimeout(3_000);
-  const elements = await watched.page.locator('main *').count();
-  assert.ok(bytes < 2.5 * MIB, `${bytes} bytes were read to show one value of 1 MiB`);
-  assert.ok(elements < 500, `${elements} elements are drawn`);
-  await ended(watched);
-  return `${(bytes / MIB).toFixed(1)} MiB read, ${elements} elements, clicks after ${times.join(', ')} ms`;
-}
+const MANY_KEYS = IS_FULL_SIZE ? 1_000_000 : 3_000;
 
-export const DATA_CHECKS: readonly Check[] = [
-  {
-    name: 'data: pages, search, edits that collide, history, hostile bytes, and the rights of a user',
-    run: ({ browser }) =>
-      withPlace(browser, async (place) => {
-        await browses(place);
-        await keepsToRights(place);
-        return undefined;
-      }),
-  },
-  {
-    name: 'data: with a million keys and values of 1 MiB, it reads and draws only what it shows',
-    run: ({ browser }) => withPlace(browser, (place) => staysQuick(place, 1_000_000)),
-  },
-];
+export function testDataBrowser(): void {
+  test('pages, search, edits that collide, history, and hostile bytes', async () => {
+    const site = await sharedSite();
+    await (await site.connect()).delete({ all: true });
+    await browses(site);
+  });
+
+  fullSizeTest('the rights of a user', async () => keepsToRights(await ownSite({ nodes: 1 })));
+
+  test(`with ${MANY_KEYS} keys and values of 1 MiB, it reads and draws only what it shows`, async () => {
+    const site = await (IS_FULL_SIZE ? ownSite({}) : sharedSite());
+    const relevo = await site.connect();
+    const small = (at: number) => [KUBERNETES.pairAt(at)[0], 'k8s\0'] as const;
+    await fill(relevo, { ...KUBERNETES, count: MANY_KEYS, pairAt: small });
+    for (const name of 'abcd') await relevo.put(`large/${name}`, Buffer.alloc(MIB, `${name}\0`));
+    const watched = await openData(site);
+    let bytes = 0;
+    watched.page.on('response', (response) => {
+      if (response.url().includes('/v3/'))
+        void response.body().then(
+          ({ length }) => (bytes += length),
+          () => 0,
+        );
+    });
+    for (const name of [/^large\//, /^\/registry\//, ...KUBERNETES.path, 'a']) {
+      await watched.press(name);
+      if (String(name).includes('payment')) await watched.press(/^\/registry\//);
+    }
+    await shows(valueOf(watched), '61 00 61 00');
+    // The page must not read more while it is idle.
+    await watched.page.waitForTimeout(3_000);
+    const elements = await watched.page.locator('main *').count();
+    expect(bytes).toBeLessThan(2.5 * MIB);
+    expect(elements).toBeLessThan(500);
+    await watched.end();
+  }, 900_000);
+}

@@ -1,0 +1,85 @@
+/** The browser, the clusters and the pages of the dashboard's tests. Each test ends its pages with `end`. */
+import { join } from 'node:path';
+import type { Browser, BrowserContextOptions } from 'playwright-core';
+import { ControlSocket } from '../../tools/cluster/index.js';
+import { afterTest, ownCluster, sharedCluster, type Fixture } from '../end-to-end/fixture.js';
+import type { TemporaryOptions } from '../end-to-end/temporary.js';
+import { IS_FULL_SIZE } from '../jest/size.js';
+import { ROOT } from '../repository/tree.js';
+import { launch } from './browser.js';
+import { WatchedPage } from './watched-page.js';
+
+const SCREENSHOTS = join(ROOT, 'results/browser');
+
+/** A proxy with a dashboard. */
+export interface Site {
+  /** `http://127.0.0.1:8080` */
+  readonly origin: string;
+  readonly token: string;
+  /** The addresses for clients. */
+  readonly endpoints: readonly string[];
+}
+
+/** A test that only `npm run proof` runs. Each open page costs seconds, so CI has time for one or two tests of each topic. */
+export function fullSizeTest(title: string, body: () => Promise<void>, timeoutMs = 300_000): void {
+  if (IS_FULL_SIZE) test(title, body, timeoutMs);
+}
+
+let browser: Browser | undefined;
+let sharedControl: ControlSocket | undefined;
+
+afterAll(async () => {
+  sharedControl?.close();
+  await browser?.close();
+});
+
+/** The cluster that the tests share. */
+export async function sharedSite(): Promise<Site & Fixture> {
+  const control = (sharedControl ??= new ControlSocket());
+  return siteOf(await sharedCluster({ control, prepare: serve }), control);
+}
+
+const serve = async ({ cluster }: Fixture): Promise<void> => sharedControl?.serve(cluster);
+
+/** A cluster for this test alone. */
+export async function ownSite(options: TemporaryOptions): Promise<Site & Fixture> {
+  const control = new ControlSocket();
+  afterTest(() => control.close());
+  const fixture = await ownCluster({ control, ...options });
+  await control.serve(fixture.cluster);
+  return siteOf(fixture, control);
+}
+
+function siteOf(fixture: Fixture, { token }: ControlSocket): Site & Fixture {
+  const { proxies, endpoints } = fixture.cluster;
+  return { ...fixture, origin: `http://127.0.0.1:${proxies[0]?.httpPort ?? 0}`, token, endpoints };
+}
+
+/** If the page is still open after the test, the test has failed, and a screenshot is saved. */
+export async function open(url: string, options?: BrowserContextOptions): Promise<WatchedPage> {
+  browser ??= await launch();
+  const watched = await WatchedPage.open(browser, url, options);
+  const { currentTestName = '' } = expect.getState();
+  const name = `${currentTestName.replace(/\W+/g, '-')}-${browser.contexts().length}.png`;
+  afterTest(async () => {
+    if (watched.page.isClosed()) return;
+    const path = join(SCREENSHOTS, name);
+    await watched.page.screenshot({ path, fullPage: true }).finally(() => watched.close());
+    process.stderr.write(`The page of the failed test: ${path}\n`);
+  });
+  return watched;
+}
+
+/** Opens the dashboard with its token. The default is that of the shared cluster. */
+export async function live(site?: Site, options?: BrowserContextOptions): Promise<WatchedPage> {
+  const { origin, token } = site ?? (await sharedSite());
+  return open(`${origin}/#token=${token}`, options);
+}
+
+export async function playground(): Promise<WatchedPage> {
+  const watched = await live();
+  await watched.press('playground');
+  await watched.page.getByRole('heading', { name: 'playground' }).waitFor();
+  await watched.page.getByText('all properties hold').waitFor();
+  return watched;
+}

@@ -179,20 +179,51 @@ function spoil(random: Random, history: RegisterOperation[]): void {
   history[at] = { ...victim, output: spoilt };
 }
 
-test('agrees with trying every order on 6,000 small random histories', () => {
+describe('6,000 small random histories', () => {
   const random = new Random(20_260);
-  const counts = { linearizable: 0, illegal: 0, undecided: 0 };
-  for (let i = 0; i < 6_000; i += 1) {
+  const cases = Array.from({ length: 6_000 }, () => {
     const history = randomHistory(random, random.integer(1, 7), random.pick([0, 0.1, 0.4]));
-    const verdict = check(history) as keyof typeof counts;
-    counts[verdict] += 1;
-    expect(`${String(i)} ${verdict}`).toBe(
-      `${String(i)} ${isLinearizableByTrial(registerModel, history) ? 'linearizable' : 'illegal'}`,
-    );
-  }
-  // Legal and illegal histories must both occur. Otherwise the comparison proves little.
-  expect(counts.linearizable).toBeGreaterThan(1_500);
-  expect(counts.illegal).toBeGreaterThan(1_000);
+    const verdict = isLinearizableByTrial(registerModel, history) ? 'linearizable' : 'illegal';
+    return { history, verdict };
+  });
+  const firstMisjudged = (checker: typeof check): unknown =>
+    cases.find(({ history, verdict }) => checker(history) !== verdict);
+
+  test('the checker agrees with trying every order', () => {
+    expect(firstMisjudged(check)).toBeUndefined();
+    // Legal and illegal histories must both occur. Otherwise the comparison proves little.
+    const illegal = cases.filter(({ verdict }) => verdict === 'illegal').length;
+    expect(illegal).toBeGreaterThan(1_000);
+    expect(cases.length - illegal).toBeGreaterThan(1_500);
+  });
+
+  const isUnknown = ({ returned }: RegisterOperation): boolean => returned === Infinity;
+
+  test.each<[string, typeof check]>([
+    ['ignores real time', (all) => check(all.map((one) => ({ ...one, invoked: 0 })))],
+    ['drops calls with an unknown outcome', (all) => check(all.filter((one) => !isUnknown(one)))],
+    [
+      'applies a call with an unknown outcome at once',
+      (all) =>
+        check(all.map((one) => (isUnknown(one) ? { ...one, returned: one.invoked + 1e-6 } : one))),
+    ],
+    [
+      'remembers which calls it has tried, but not their result',
+      (all) => checkLinearizable({ ...registerModel, identify: () => '' }, all).kind,
+    ],
+    [
+      'ignores versions',
+      (all) => {
+        const step: typeof registerModel.step = (state, input, output) => {
+          const seen = output?.kind === 'get' ? { ...output, version: state.version } : output;
+          return registerModel.step(state, input, seen);
+        };
+        return checkLinearizable({ ...registerModel, step }, all).kind;
+      },
+    ],
+  ])('they expose a checker that %s', (_what, checker) => {
+    expect(firstMisjudged(checker)).toBeDefined();
+  });
 });
 
 /** Five callers on one key, each with one call at a time, over a store that is atomic. */

@@ -11,8 +11,8 @@ import type { StorageRules } from '../../core/storage/index.js';
 export interface SimulatorHunt {
   readonly by: 'simulator';
   readonly rules: WorldRules;
-  /** Fixed parameters, for bugs that random worlds rarely trigger. */
-  readonly course?: PlanOverrides;
+  /** The faults and the load that trigger the bug in most seeds. */
+  readonly course: PlanOverrides;
 }
 
 /** Searches a small world of the core completely. The result is a shortest counter-example. */
@@ -44,7 +44,7 @@ export interface OneFaultHunt {
 export type Hunt = SimulatorHunt | SmallWorldHunt | CrashStatesHunt | OneFaultHunt;
 
 export interface Mutant {
-  /** A unique name, also for its file in kept/. */
+  /** A unique name. */
   readonly name: string;
   /** What the mutant does wrong, in one sentence. */
   readonly what: string;
@@ -52,13 +52,7 @@ export interface Mutant {
   readonly rule: string;
   /** The project that had this bug, or the text that warns of it. */
   readonly source: string;
+  /** Words that the checker's report must contain: the violated property, or a part of its message. */
+  readonly symptom: string;
   readonly hunt: Hunt;
-}
-
-/** The result of a checker that found the bug. */
-export interface Finding {
-  /** The violated property. */
-  readonly property: string;
-  /** The message of the violation, without positions in the code. */
-  readonly reason: string;
 }

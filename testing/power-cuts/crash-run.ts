@@ -17,7 +17,7 @@ export type Step = Action | 'steps' | 'settle' | 'kill' | 'cut';
 
 export interface CrashRunOptions {
   readonly seed: number;
-  readonly script: readonly Step[];
+  readonly script: Iterable<Step>;
   readonly bounds?: Bounds;
   readonly rules?: StorageRules;
   /** After this many points, a start on the files of a killed process is checked too. */

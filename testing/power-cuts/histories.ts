@@ -38,13 +38,20 @@ const STEPS: readonly Step[] = [
 ];
 const RANDOM_STEPS = 40;
 
-const scripted = Object.entries(SCRIPTS);
-export const SCRIPTED = scripted.length * ORDERS;
+export const SCRIPT_NAMES: readonly string[] = Object.keys(SCRIPTS);
+export const SCRIPTED = SCRIPT_NAMES.length * ORDERS;
+
+/** Throws a RangeError that lists the known names. */
+export function scriptOf(name: string): readonly Step[] {
+  const text = SCRIPTS[name];
+  if (text === undefined) throw new RangeError(`"${name}" is none of ${SCRIPT_NAMES.join(', ')}`);
+  return text.split(' ').filter(isStep);
+}
 
 /** The scripted histories come first. All later numbers give random ones. */
 export function historyOf(number: number): History {
-  const [name, text] = scripted[number % scripted.length] ?? ['', ''];
-  if (number < SCRIPTED) return { name, seed: number, script: text.split(' ').filter(isStep) };
+  const name = SCRIPT_NAMES[number % SCRIPT_NAMES.length] ?? '';
+  if (number < SCRIPTED) return { name, seed: number, script: scriptOf(name) };
   const random = new Random(number);
   const script = Array.from({ length: RANDOM_STEPS }, () => random.pick(STEPS));
   return { name: 'random', seed: number, script };

@@ -1,4 +1,3 @@
-/** The bugs in testing/mutants/sources/bugs/etcd-api.ts must make these tests fail. */
 import { run } from '../index.js';
 import { COURSES } from './courses.js';
 

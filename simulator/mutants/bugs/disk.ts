@@ -1,5 +1,6 @@
 /** Mutants of the storage: what is written, and how a start interprets it. Rules 19, 20, 32, 41. */
 import type { Mutant } from '../bug.js';
+import { courseOf } from './courses.js';
 import { worldRules } from './wrong.js';
 
 export const DISK_BUGS: readonly Mutant[] = [
@@ -8,6 +9,7 @@ export const DISK_BUGS: readonly Mutant[] = [
     what: 'Entries are reported durable when they are written, before they are synced.',
     rule: 'storage syncsBeforeReporting (rules 19, 20)',
     source: 'reliability 15 bugs, no. 2; PAR; etcd #14370',
+    symptom: 'were durable',
     hunt: { by: 'crash states', rules: { syncsBeforeReporting: () => false }, history: 'append' },
   },
   {
@@ -15,6 +17,7 @@ export const DISK_BUGS: readonly Mutant[] = [
     what: 'After a rename, a creation or a removal the directory is not synced.',
     rule: 'storage syncsDirectory (rule 32)',
     source: 'reliability 15 bugs, no. 13; etcd #6368; hashicorp 854cbcb; ALICE',
+    symptom: 'were durable',
     hunt: { by: 'crash states', rules: { syncsDirectory: () => false }, history: 'rotate' },
   },
   {
@@ -22,6 +25,7 @@ export const DISK_BUGS: readonly Mutant[] = [
     what: 'A file replaces another one before its own contents are synced.',
     rule: 'storage syncsBeforeRename (rule 32)',
     source: 'ALICE (OSDI ’14); the ext4 zero-length files of 2009',
+    symptom: 'the start is refused',
     hunt: { by: 'crash states', rules: { syncsBeforeRename: () => false }, history: 'vote' },
   },
   {
@@ -29,6 +33,7 @@ export const DISK_BUGS: readonly Mutant[] = [
     what: 'A truncated log is appended to before the truncation is synced.',
     rule: 'storage syncsTruncation (rule 37 of the requirements)',
     source: 'design, "Truncation of a conflict"; ALICE',
+    symptom: 'the start is refused',
     hunt: { by: 'crash states', rules: { syncsTruncation: () => false }, history: 'truncate' },
   },
   {
@@ -36,6 +41,7 @@ export const DISK_BUGS: readonly Mutant[] = [
     what: 'A truncation begins without a note, so a power cut in the middle looks like damage.',
     rule: 'storage announcesCut',
     source: 'found here by real power cuts',
+    symptom: 'the start is refused',
     hunt: { by: 'crash states', rules: { announcesCut: () => false }, history: 'truncate' },
   },
   {
@@ -43,6 +49,7 @@ export const DISK_BUGS: readonly Mutant[] = [
     what: 'A tail that was torn by a power cut counts as damage, and the node refuses to start.',
     rule: 'storage isDamage (rule 41)',
     source: 'PAR (FAST ’18); requirements R38',
+    symptom: 'the start is refused',
     hunt: { by: 'crash states', rules: { isDamage: () => true }, history: 'append' },
   },
   {
@@ -50,6 +57,11 @@ export const DISK_BUGS: readonly Mutant[] = [
     what: 'A write or a sync that failed counts as done, and the node goes on.',
     rule: 'storage failureOf',
     source: 'reliability, "fsync EIO retried"; Rebello et al., ATC ’20',
-    hunt: { by: 'simulator', rules: worldRules({ storage: { failureOf: () => null } }) },
+    symptom: 'durable is on disk',
+    hunt: {
+      by: 'simulator',
+      rules: worldRules({ storage: { failureOf: () => null } }),
+      course: courseOf(['failing-disk', 'full-disk']),
+    },
   },
 ];

@@ -1,6 +1,6 @@
 /** Mutants of the proxy and the client: repeated requests, and the matching of answers. */
 import type { Mutant } from '../bug.js';
-import { SENT_AND_GIVEN_UP } from './courses.js';
+import { courseOf, LATE_ANSWERS, RESENT, SENT_AND_GIVEN_UP } from './courses.js';
 import { worldRules } from './wrong.js';
 
 function lowestFree(isFree: (id: number) => boolean): number {
@@ -15,10 +15,11 @@ export const EDGE_BUGS: readonly Mutant[] = [
     what: 'A node accepts every request of its clients, until its memory is full.',
     rule: 'node admits',
     source: 'CWE-770, allocation of resources without limits or throttling',
+    symptom: 'bounded load',
     hunt: {
       by: 'simulator',
       rules: worldRules({ node: { admits: () => true } }),
-      course: { nodes: 3, kinds: ['flood'], fixed: { clients: 1, thinkMs: 100 } },
+      course: courseOf(['flood'], { faultsMs: 1_500 }),
     },
   },
   {
@@ -26,9 +27,11 @@ export const EDGE_BUGS: readonly Mutant[] = [
     what: 'A client that lost its connection sends its writes again under new numbers.',
     rule: 'client keepsNumberWhenResent',
     source: 'requirements, "replaying queued requests doubles them"; dissertation, 6.3',
+    symptom: 'history',
     hunt: {
       by: 'simulator',
       rules: worldRules({ session: { keepsNumberWhenResent: () => false } }),
+      course: RESENT,
     },
   },
   {
@@ -36,18 +39,25 @@ export const EDGE_BUGS: readonly Mutant[] = [
     what: 'A client confirms the answers to all its earlier writes, even those that it still awaits.',
     rule: 'client confirms',
     source: 'dissertation, 6.3 (the lowest sequence number awaited)',
-    hunt: { by: 'simulator', rules: worldRules({ session: { confirms: (_, own) => own } }) },
+    symptom: 'exactly once',
+    hunt: {
+      by: 'simulator',
+      rules: worldRules({ session: { confirms: (_, own) => own } }),
+      course: RESENT,
+    },
   },
   {
     name: 'answer-of-another-request',
     what: 'The proxy reuses the ids of its requests to a node, so a late answer is matched to the wrong request.',
     rule: 'router nextAttemptId',
     source: 'etcd/raft 63903dd (ids reused by retries); grpc and HTTP/1.1 pipelining mix-ups',
+    symptom: 'acknowledged means committed',
     hunt: {
       by: 'simulator',
       rules: worldRules({
         router: { nextAttemptId: (_, isFree) => lowestFree(isFree) },
       }),
+      course: LATE_ANSWERS,
     },
   },
   {
@@ -55,6 +65,7 @@ export const EDGE_BUGS: readonly Mutant[] = [
     what: 'A client calls a write "not done" because its last attempt failed, although an earlier one may have succeeded.',
     rule: 'client staysUnknownOnceSent',
     source: 'Jepsen, "indeterminate operations"; design, "Errors tell three things apart"',
+    symptom: 'history',
     hunt: {
       by: 'simulator',
       rules: worldRules({ session: { staysUnknownOnceSent: () => false } }),
@@ -66,10 +77,17 @@ export const EDGE_BUGS: readonly Mutant[] = [
     what: 'A write that an expired session refused is sent in a new session, although the old one may have applied it.',
     rule: 'client movesOnlyIfNeverDone',
     source: 'reliability, faults ("expired session: error, never re-apply"); dissertation, 6.3',
+    symptom: 'history',
     hunt: {
       by: 'simulator',
       rules: worldRules({ session: { movesOnlyIfNeverDone: () => true } }),
-      course: { fixed: { sessionTimeoutMs: 500 } },
+      course: courseOf(['partition', 'crash-proxy', 'break-streams'], {
+        sessionTimeoutMs: 500,
+        callTimeoutMs: 10_000,
+        diskMsMean: 20,
+        callersPerClient: 4,
+        thinkMs: 30,
+      }),
     },
   },
   {
@@ -78,6 +96,7 @@ export const EDGE_BUGS: readonly Mutant[] = [
     rule: 'router reasonToRetryReads',
     source:
       'found here: a node whose disk hangs followed a new leader, and half of all reads waited there',
+    symptom: 'no write was answered',
     hunt: {
       by: 'one fault',
       rules: worldRules({ router: { reasonToRetryReads: () => null } }),
@@ -89,6 +108,7 @@ export const EDGE_BUGS: readonly Mutant[] = [
     what: 'The proxy sends writes only directly to the leader, never through a follower.',
     rule: 'router writesThroughFollower',
     source: 'found here: all writes stopped while the leader was cut off from the proxy alone',
+    symptom: 'calls failed',
     hunt: {
       by: 'one fault',
       rules: worldRules({ router: { writesThroughFollower: () => false } }),

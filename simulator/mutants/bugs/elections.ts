@@ -2,7 +2,7 @@
 import { boundOf } from '../../model-checker/index.js';
 import { RULES } from '../../../core/raft/index.js';
 import type { Mutant } from '../bug.js';
-import { DOUBLED, OLD_LEADER } from './courses.js';
+import { courseOf, CUT_OFF } from './courses.js';
 import { worldRules } from './wrong.js';
 
 export const ELECTION_BUGS: readonly Mutant[] = [
@@ -11,6 +11,7 @@ export const ELECTION_BUGS: readonly Mutant[] = [
     what: 'A vote is sent before it is on disk, so after a crash the node votes again in the same term.',
     rule: 'raft maySend (rules 2, 5)',
     source: 'reliability 15 bugs, no. 1; hashicorp/raft #661; paper, figure 2 (persistent state)',
+    symptom: 'election safety',
     hunt: {
       by: 'small world',
       // Vote requests still wait for the disk, otherwise the candidate would stop itself. Only answers do not wait.
@@ -18,7 +19,7 @@ export const ELECTION_BUGS: readonly Mutant[] = [
         maySend: (needed, durable) =>
           RULES.maySend(needed, durable) || (needed.votedFor !== null && needed.votedFor !== node),
       }),
-      bound: boundOf({ timeouts: 2, crashes: 1, messages: 6 }),
+      bound: boundOf({ timeouts: 2, crashes: 1, messages: 4 }),
       without: ['durable before sent'],
     },
   },
@@ -27,10 +28,11 @@ export const ELECTION_BUGS: readonly Mutant[] = [
     what: 'A restarted node remembers its term, but not its vote.',
     rule: 'raft voteAtStart (rule 3)',
     source: 'requirements, "a restarted node that begins at index 0 forgets its votes"; etcd #2461',
+    symptom: 'one vote a term',
     hunt: {
       by: 'small world',
       rules: () => ({ voteAtStart: (vote) => ({ ...vote, votedFor: null }) }),
-      bound: boundOf({ timeouts: 2, crashes: 1, messages: 6 }),
+      bound: boundOf({ timeouts: 2, crashes: 1, messages: 4 }),
     },
   },
   {
@@ -38,10 +40,11 @@ export const ELECTION_BUGS: readonly Mutant[] = [
     what: 'A node votes for every candidate, even if it has already voted in this term.',
     rule: 'raft mayVote (rules 1, 3, 4)',
     source: 'paper, 5.2',
+    symptom: 'one vote a term',
     hunt: {
       by: 'small world',
       rules: () => ({ mayVote: () => true }),
-      bound: boundOf({ timeouts: 2, messages: 6 }),
+      bound: boundOf({ timeouts: 2, messages: 4 }),
     },
   },
   {
@@ -49,6 +52,7 @@ export const ELECTION_BUGS: readonly Mutant[] = [
     what: 'Half of the voters, rounded down, are enough to win an election.',
     rule: 'raft isQuorum (rule 1)',
     source: 'requirements R16: 2 of 4 never elects',
+    symptom: 'election safety',
     hunt: {
       by: 'small world',
       rules: () => ({ isQuorum: (count, voters) => count >= Math.floor(voters / 2) }),
@@ -60,10 +64,11 @@ export const ELECTION_BUGS: readonly Mutant[] = [
     what: 'A vote that arrives twice counts twice.',
     rule: 'raft countVote (rule 7)',
     source: 'reliability 15 bugs, no. 15; coyote-samples #8',
+    symptom: 'elected by a majority',
     hunt: {
       by: 'simulator',
       rules: worldRules({ core: { countVote: (granted, voter) => [...granted, voter] } }),
-      course: DOUBLED,
+      course: { ...courseOf(['crash-leader'], { duplicateChance: 0.5, diskMsMean: 20 }), nodes: 5 },
     },
   },
   {
@@ -72,10 +77,11 @@ export const ELECTION_BUGS: readonly Mutant[] = [
     rule: 'raft isUpToDate (rule 6)',
     source:
       'reliability 15 bugs, no. 7; requirements, "comparing logs by index alone"; paper, 5.4.1',
+    symptom: 'leader completeness',
     hunt: {
       by: 'small world',
       rules: () => ({ isUpToDate: (candidate, mine) => candidate.index >= mine.index }),
-      bound: boundOf({ terms: 3, timeouts: 2, messages: 4, logs: [[1, 1], [1], [1]] }),
+      bound: boundOf({ terms: 3, timeouts: 2, messages: 3, logs: [[1, 1], [1], [1]] }),
     },
   },
   {
@@ -83,10 +89,11 @@ export const ELECTION_BUGS: readonly Mutant[] = [
     what: 'A node accepts entries from a leader of an older term.',
     rule: 'raft acceptsLeader (rule 8)',
     source: 'requirements R21; paper, figure 2 (AppendEntries, 1)',
+    symptom: 'both lead in term',
     hunt: {
       by: 'simulator',
       rules: worldRules({ core: { acceptsLeader: () => true } }),
-      course: OLD_LEADER,
+      course: CUT_OFF,
     },
   },
   {
@@ -94,6 +101,7 @@ export const ELECTION_BUGS: readonly Mutant[] = [
     what: 'A vote from an older term counts in a newer one.',
     rule: 'raft isOfThisTerm (rules 7, 21)',
     source: 'reliability, rule 7: votes of the current term; coyote-samples #8',
+    symptom: 'a leader has its own vote on disk',
     hunt: {
       by: 'small world',
       rules: () => ({ isOfThisTerm: () => true }),

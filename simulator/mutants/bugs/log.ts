@@ -1,6 +1,7 @@
 /** Mutants of the log and of commits: rules 12 to 24. */
 import { boundOf, FIGURE_8 } from '../../model-checker/index.js';
 import type { Mutant } from '../bug.js';
+import { courseOf } from './courses.js';
 import { worldRules } from './wrong.js';
 
 export const LOG_BUGS: readonly Mutant[] = [
@@ -9,10 +10,11 @@ export const LOG_BUGS: readonly Mutant[] = [
     what: 'An entry of an older term is committed because a majority has it.',
     rule: 'raft mayCommitByCount (rule 18)',
     source: 'reliability 15 bugs, no. 3; logcabin #44; paper, 5.4.2',
+    symptom: 'leader completeness',
     hunt: {
       by: 'small world',
       rules: () => ({ mayCommitByCount: (entry) => entry !== null }),
-      bound: boundOf({ terms: 4, timeouts: 2, logs: FIGURE_8, messages: 4 }),
+      bound: boundOf({ terms: 4, timeouts: 2, logs: FIGURE_8, messages: 3 }),
     },
   },
   {
@@ -20,6 +22,7 @@ export const LOG_BUGS: readonly Mutant[] = [
     what: 'A follower appends after an index that it has, without comparing the term of that entry.',
     rule: 'raft logsMatch (rule 13)',
     source: 'requirements, "comparing logs by index alone"; paper, 5.3',
+    symptom: 'log matching',
     hunt: {
       by: 'small world',
       rules: () => ({ logsMatch: (mine) => mine !== null }),
@@ -31,10 +34,11 @@ export const LOG_BUGS: readonly Mutant[] = [
     what: 'Entries that contradict the leader’s stay in the log.',
     rule: 'raft conflicts (rule 14)',
     source: 'paper, figure 2 (AppendEntries, 3); requirements R37',
+    symptom: 'state machine safety',
     hunt: {
       by: 'small world',
       rules: () => ({ conflicts: () => false }),
-      bound: boundOf({ terms: 3, logs: FIGURE_8, messages: 4 }),
+      bound: boundOf({ terms: 3, logs: FIGURE_8, messages: 3 }),
     },
   },
   {
@@ -42,16 +46,29 @@ export const LOG_BUGS: readonly Mutant[] = [
     what: 'Each append truncates the entries after it, even if it is an old duplicate.',
     rule: 'raft conflicts (rules 14, 15)',
     source: 'reliability 15 bugs, no. 8',
-    hunt: { by: 'simulator', rules: worldRules({ core: { conflicts: () => true } }) },
+    symptom: 'would be truncated',
+    hunt: {
+      by: 'simulator',
+      rules: worldRules({ core: { conflicts: () => true } }),
+      course: courseOf([], {
+        duplicateChance: 0.3,
+        strayChance: 0.3,
+        strayMs: 50,
+        thinkMs: 30,
+        faultsMs: 1_500,
+      }),
+    },
   },
   {
     name: 'commit-without-min',
     what: 'A follower commits up to the leader’s commit index, even where its log differs from the leader’s.',
     rule: 'raft followerCommit (rule 16)',
     source: 'reliability 15 bugs, no. 9; paper, figure 2 (AppendEntries, 5)',
+    symptom: 'follower commit',
     hunt: {
       by: 'simulator',
       rules: worldRules({ core: { followerCommit: (leaders) => leaders } }),
+      course: courseOf(['crash-node'], { batchBytesMax: 1, snapshotEntries: 1_000 }),
     },
   },
   {
@@ -59,6 +76,7 @@ export const LOG_BUGS: readonly Mutant[] = [
     what: 'A leader counts itself among those that have an entry before its own disk has it.',
     rule: 'raft ownMatch (rule 19)',
     source: 'reliability, rule 19; etcd #14370',
+    symptom: 'committed on a majority',
     hunt: {
       by: 'small world',
       rules: () => ({ ownMatch: (_, last) => last }),
@@ -70,6 +88,7 @@ export const LOG_BUGS: readonly Mutant[] = [
     what: 'A follower acknowledges entries that its disk does not have yet.',
     rule: 'raft acknowledged (rule 20)',
     source: 'reliability 15 bugs, no. 2; requirements R28',
+    symptom: 'committed on a majority',
     hunt: {
       by: 'small world',
       rules: () => ({ acknowledged: (_, verified) => verified }),
@@ -82,6 +101,7 @@ export const LOG_BUGS: readonly Mutant[] = [
     what: 'A follower acknowledges its whole durable log, although the end of it came from another leader.',
     rule: 'raft acknowledged (rule 20)',
     source: 'paper, figure 2 (AppendEntries, 2); willemt/raft',
+    symptom: 'committed on a majority',
     hunt: {
       by: 'small world',
       rules: () => ({ acknowledged: (durable) => durable }),
@@ -93,13 +113,19 @@ export const LOG_BUGS: readonly Mutant[] = [
     what: 'A completed disk write counts for the entry that has replaced the one that it wrote.',
     rule: 'raft isStillInLog, storage reportsAfterCut (rule 23)',
     source: 'etcd/raft 897e1cf (ABA of asynchronous storage writes)',
+    symptom: 'durable is on disk',
     hunt: {
       by: 'simulator',
       rules: worldRules({
         core: { isStillInLog: () => true },
         storage: { reportsAfterCut: (writing) => writing },
       }),
-      course: { nodes: 3, kinds: ['limp-leader'], fixed: { thinkMs: 30 } },
+      course: courseOf(['limp-leader'], {
+        callersPerClient: 6,
+        directChance: 0,
+        thinkMs: 200,
+        snapshotEntries: 1_000,
+      }),
     },
   },
   {
@@ -107,6 +133,11 @@ export const LOG_BUGS: readonly Mutant[] = [
     what: 'The leader applies and answers what it has appended, before a majority has it.',
     rule: 'node applies (rule 25)',
     source: 'requirements, "a client answered before the quorum has the entry"; R27',
-    hunt: { by: 'simulator', rules: worldRules({ node: { applies: (_, last) => last } }) },
+    symptom: 'monotonic',
+    hunt: {
+      by: 'simulator',
+      rules: worldRules({ node: { applies: (_, last) => last } }),
+      course: courseOf([]),
+    },
   },
 ];

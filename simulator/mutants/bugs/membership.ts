@@ -1,6 +1,6 @@
 /** Mutants of the membership: rules 36 to 38, and lost disks. */
 import type { Mutant } from '../bug.js';
-import { CUT_OFF_CHANGING } from './courses.js';
+import { courseOf, CUT_OFF_CHANGING, delayed } from './courses.js';
 import { worldRules } from './wrong.js';
 
 export const MEMBERSHIP_BUGS: readonly Mutant[] = [
@@ -9,16 +9,31 @@ export const MEMBERSHIP_BUGS: readonly Mutant[] = [
     what: 'A change of the membership begins before the previous one is committed.',
     rule: 'raft mayChangeMembership (rule 36)',
     source: 'reliability 15 bugs, no. 14; dissertation, 4.1',
-    hunt: { by: 'simulator', rules: worldRules({ core: { mayChangeMembership: () => true } }) },
+    symptom: 'before the last change is committed',
+    hunt: {
+      by: 'simulator',
+      rules: worldRules({ core: { mayChangeMembership: () => true } }),
+      course: courseOf(['add-member', 'remove-member'], {
+        ...delayed(20),
+        spares: 3,
+        diskMsMean: 20,
+      }),
+    },
   },
   {
     name: 'change-before-own-commit',
     what: 'A new leader changes the membership before it has committed anything of its own term.',
     rule: 'raft mayChangeMembership (rule 36)',
     source: 'the single-server bug: raft-dev, 10 July 2015',
+    symptom: 'of no entry of its own term',
     hunt: {
       by: 'simulator',
       rules: worldRules({ core: { mayChangeMembership: (pending) => !pending } }),
+      course: courseOf(['add-member', 'remove-member', 'crash-leader'], {
+        ...delayed(20),
+        spares: 3,
+        diskMsMean: 20,
+      }),
     },
   },
   {
@@ -26,6 +41,7 @@ export const MEMBERSHIP_BUGS: readonly Mutant[] = [
     what: 'A membership whose entry was cut from the log stays in force.',
     rule: 'raft revertsTruncatedMembership (rule 37)',
     source: 'reliability, rule 37; dissertation, 4.1',
+    symptom: 'a membership is in the log',
     hunt: {
       by: 'simulator',
       rules: worldRules({ core: { revertsTruncatedMembership: () => false } }),
@@ -37,10 +53,11 @@ export const MEMBERSHIP_BUGS: readonly Mutant[] = [
     what: 'A known node that returns with an empty disk votes and acknowledges as if it had lost nothing.',
     rule: 'node isOtherDirectory (rules 3, 20)',
     source: 'requirements, "a wiped disk under a known id is refused"; reliability, faults',
+    symptom: 'commit durability',
     hunt: {
       by: 'simulator',
       rules: worldRules({ node: { isOtherDirectory: () => false } }),
-      course: { nodes: 3, kinds: ['wipe', 'isolate-leader'], fixed: { spares: 3 } },
+      course: courseOf(['wipe', 'isolate-leader'], { spares: 3 }),
     },
   },
   {
@@ -48,20 +65,11 @@ export const MEMBERSHIP_BUGS: readonly Mutant[] = [
     what: 'The record of a removed member stays, so the node can never return with an empty disk.',
     rule: 'kv forgetsRemovedMembers',
     source: 'docs/runbooks/volume-lost.md',
+    symptom: 'NotConverged',
     hunt: {
       by: 'simulator',
       rules: worldRules({ state: { forgetsRemovedMembers: () => false } }),
-      course: {
-        nodes: 3,
-        kinds: ['new-disk'],
-        fixed: {
-          clients: 1,
-          callersPerClient: 1,
-          readersPerNode: 0,
-          thinkMs: 200,
-          faultsMs: 4_000,
-        },
-      },
+      course: courseOf(['new-disk'], { thinkMs: 500, electionTimeoutMsMin: 1_000 }),
     },
   },
 ];

@@ -1,7 +1,7 @@
 /** Mutants of linearizable reads: rules 28 to 31. */
 import type { LastContact } from '../../../core/raft/index.js';
 import type { Mutant } from '../bug.js';
-import { MISLED, UNKNOWING } from './courses.js';
+import { FOLLOWERS_BEHIND, MISLED, UNKNOWING } from './courses.js';
 import { worldRules } from './wrong.js';
 
 /** A leader lease: a quorum answered within this time, which is the shortest election timeout of all runs. */
@@ -20,6 +20,7 @@ export const READ_BUGS: readonly Mutant[] = [
     what: 'A new leader answers reads before it has committed anything of its own term.',
     rule: 'raft mayAnswerReads (rule 28)',
     source: 'reliability 15 bugs, no. 4; etcd 3189a66; redisraft #22',
+    symptom: 'came after',
     hunt: {
       by: 'simulator',
       rules: worldRules({ core: { mayAnswerReads: () => true } }),
@@ -31,6 +32,7 @@ export const READ_BUGS: readonly Mutant[] = [
     what: 'A leader answers reads without confirming that it is still the leader.',
     rule: 'raft confirmsRead (rule 31)',
     source: 'reliability 15 bugs, no. 5; Jepsen etcd 0.4.1, Consul 2014; etcd #20418',
+    symptom: 'came after',
     hunt: {
       by: 'simulator',
       rules: worldRules({ core: { confirmsRead: () => true } }),
@@ -42,6 +44,7 @@ export const READ_BUGS: readonly Mutant[] = [
     what: 'A leader trusts its clock: after a recent answer from a quorum, it assumes that no other leader exists.',
     rule: 'raft trustsClock (rule 31)',
     source: 'reliability, "clock-based lease under skew"; dissertation, 6.4.1',
+    symptom: 'came after',
     hunt: {
       by: 'simulator',
       rules: worldRules({ core: { trustsClock: holdsLease } }),
@@ -53,6 +56,7 @@ export const READ_BUGS: readonly Mutant[] = [
     what: 'Rounds of confirmations share a number, so an answer from before a read confirms that read.',
     rule: 'raft nextRound (rule 29)',
     source: 'reliability 15 bugs, no. 6',
+    symptom: 'came after',
     hunt: {
       by: 'simulator',
       rules: worldRules({ core: { nextRound: (previous) => previous } }),
@@ -64,20 +68,35 @@ export const READ_BUGS: readonly Mutant[] = [
     what: 'A follower answers every read from its own state, without asking the leader.',
     rule: 'node asksLeader (6.4 of the dissertation)',
     source: 'requirements, "reads from any slave may miss an acknowledged write"',
-    hunt: { by: 'simulator', rules: worldRules({ node: { asksLeader: () => false } }) },
+    symptom: 'came after',
+    hunt: {
+      by: 'simulator',
+      rules: worldRules({ node: { asksLeader: () => false } }),
+      course: FOLLOWERS_BEHIND,
+    },
   },
   {
     name: 'read-before-applied',
     what: 'A node answers a read as soon as it has the read index, before it has applied that index.',
     rule: 'node mayAnswerRead (rule 30)',
     source: 'reliability, rule 30; dissertation, 6.4 (step 4)',
-    hunt: { by: 'simulator', rules: worldRules({ node: { mayAnswerRead: () => true } }) },
+    symptom: 'came after',
+    hunt: {
+      by: 'simulator',
+      rules: worldRules({ node: { mayAnswerRead: () => true } }),
+      course: FOLLOWERS_BEHIND,
+    },
   },
   {
     name: 'seen-revision-forgotten',
     what: 'A stale read returns an older revision than its caller has already seen.',
     rule: 'node hasRevision (session guarantees)',
     source: 'reliability, "name levels in the API, and check each"; Terry et al., 1994',
-    hunt: { by: 'simulator', rules: worldRules({ node: { hasRevision: () => true } }) },
+    symptom: 'older than revision',
+    hunt: {
+      by: 'simulator',
+      rules: worldRules({ node: { hasRevision: () => true } }),
+      course: FOLLOWERS_BEHIND,
+    },
   },
 ];

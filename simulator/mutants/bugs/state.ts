@@ -1,6 +1,14 @@
 /** Mutants of the replicated state, its sessions and its snapshots: rules 25 to 27, 32 to 35, 39. */
 import type { Mutant } from '../bug.js';
-import { CUT_OFF, CUT_OFF_BEHIND_SNAPSHOT, LATE_KEEP_ALIVES, LEASES } from './courses.js';
+import {
+  courseOf,
+  CUT_OFF,
+  CUT_OFF_BEHIND_SNAPSHOT,
+  LATE_KEEP_ALIVES,
+  LEASES,
+  RESENT,
+  RESTARTS,
+} from './courses.js';
 import { worldRules } from './wrong.js';
 
 export const STATE_BUGS: readonly Mutant[] = [
@@ -9,17 +17,23 @@ export const STATE_BUGS: readonly Mutant[] = [
     what: 'A write that is sent again is applied again.',
     rule: 'kv recognisesDuplicates (rule 39)',
     source: 'requirements, "replaying queued requests doubles them"; dissertation, 6.3',
-    hunt: { by: 'simulator', rules: worldRules({ state: { recognisesDuplicates: () => false } }) },
+    symptom: 'history',
+    hunt: {
+      by: 'simulator',
+      rules: worldRules({ state: { recognisesDuplicates: () => false } }),
+      course: RESENT,
+    },
   },
   {
     name: 'confirmed-write-done-again',
     what: 'A write whose stored answer was confirmed and dropped is applied again if it arrives again.',
     rule: 'kv refusesConfirmedWrites (rule 39)',
     source: 'dissertation, 6.3',
+    symptom: 'history',
     hunt: {
       by: 'simulator',
       rules: worldRules({ state: { refusesConfirmedWrites: () => false } }),
-      course: { kinds: ['late-requests', 'crash-leader'] },
+      course: courseOf(['late-requests'], { thinkMs: 30, diskMsMean: 5, sessionTimeoutMs: 60_000 }),
     },
   },
   {
@@ -27,16 +41,23 @@ export const STATE_BUGS: readonly Mutant[] = [
     what: 'A state that is restored from a snapshot has lost its sessions and their answers.',
     rule: 'kv restoresSessions (rule 33)',
     source: 'reliability 15 bugs, no. 10; dissertation, 6.3',
-    hunt: { by: 'simulator', rules: worldRules({ state: { restoresSessions: () => false } }) },
+    symptom: 'equal state',
+    hunt: {
+      by: 'simulator',
+      rules: worldRules({ state: { restoresSessions: () => false } }),
+      course: RESTARTS,
+    },
   },
   {
     name: 'applied-index-ahead-of-data',
     what: 'The applied index that comes with a snapshot is one more than its data.',
     rule: 'kv appliedBySnapshot (rule 25)',
     source: 'reliability 15 bugs, no. 11; etcd 3.5 post-mortem',
+    symptom: 'equal state',
     hunt: {
       by: 'simulator',
       rules: worldRules({ state: { appliedBySnapshot: (index) => index + 1 } }),
+      course: RESTARTS,
     },
   },
   {
@@ -44,6 +65,7 @@ export const STATE_BUGS: readonly Mutant[] = [
     what: 'A log with any entry at a snapshot’s index counts as matching that snapshot.',
     rule: 'raft holdsSnapshot (rule 34)',
     source: 'reliability, "snapshot keeps conflicting suffix"; hashicorp/raft #697',
+    symptom: 'state machine safety',
     hunt: {
       by: 'simulator',
       rules: worldRules({ core: { holdsSnapshot: (mine) => mine !== null } }),
@@ -55,6 +77,7 @@ export const STATE_BUGS: readonly Mutant[] = [
     what: 'A deposed leader answers its callers with the results of the entries that replaced theirs.',
     rule: 'node forgetsProposals (R29)',
     source: 'dissertation, 6.3; etcd, "apply wait by index"',
+    symptom: 'acknowledged means committed',
     hunt: {
       by: 'simulator',
       rules: worldRules({ node: { forgetsProposals: () => false } }),
@@ -66,10 +89,11 @@ export const STATE_BUGS: readonly Mutant[] = [
     what: 'A node refuses writes by its own limit of the data, and not by that of the cluster.',
     rule: 'kv hasSpace',
     source: 'etcd, the NOSPACE alarm, which is replicated',
+    symptom: 'equal state',
     hunt: {
       by: 'simulator',
       rules: { stateOf: (own) => ({ hasSpace: (memory) => own === 0 || memory < own }) },
-      course: { nodes: 3, kinds: [], fixed: { capacity: 5_000, faultsMs: 4_000 } },
+      course: courseOf([], { capacity: 5_000, thinkMs: 20 }),
     },
   },
   {
@@ -77,10 +101,11 @@ export const STATE_BUGS: readonly Mutant[] = [
     what: 'An operation on many keys is done in one event, and the node handles no messages meanwhile.',
     rule: 'kv sliceOf',
     source: 'etcd, "apply request took too long"',
+    symptom: 'bounded work',
     hunt: {
       by: 'simulator',
       rules: worldRules({ state: { sliceOf: () => Infinity } }),
-      course: { fixed: { large: true, sliceUnits: 10 } },
+      course: courseOf([], { large: true, sliceUnits: 10, faultsMs: 1_500 }),
     },
   },
 ];
@@ -92,6 +117,7 @@ export const LEASE_BUGS: readonly Mutant[] = [
     what: 'A new leader counts the time from before its election, when it knew of no keep-alive.',
     rule: 'node leaseTermMs',
     source: 'etcd, "lessor: extend leases on promote"',
+    symptom: 'before the time that its client was promised',
     hunt: {
       by: 'simulator',
       rules: worldRules({ node: { leaseTermMs: (ttlMs, isOld) => (isOld ? 0 : ttlMs) } }),
@@ -103,6 +129,7 @@ export const LEASE_BUGS: readonly Mutant[] = [
     what: 'A keep-alive is answered although the end of its lease is already in the log.',
     rule: 'node mayRenewLease',
     source: 'etcd, lessor.Renew waits for a revoke in progress',
+    symptom: 'before the time that its client was promised',
     hunt: {
       by: 'simulator',
       rules: worldRules({ node: { mayRenewLease: () => true } }),

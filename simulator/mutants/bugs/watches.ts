@@ -9,6 +9,7 @@ export const WATCH_BUGS: readonly Mutant[] = [
     what: 'A watch that goes on at another node begins there one revision too late.',
     rule: 'node resumesWatchAt',
     source: 'etcd, API guarantees: a watch is resumable',
+    symptom: 'watch',
     hunt: {
       by: 'simulator',
       rules: worldRules({
@@ -22,6 +23,7 @@ export const WATCH_BUGS: readonly Mutant[] = [
     what: 'A watch whose client is slow goes on after the changes that it could not send.',
     rule: 'node servesSlowWatchFrom',
     source: 'etcd, API guarantees: a watch is reliable; its "victims" keep what was not sent',
+    symptom: 'watch',
     hunt: {
       by: 'simulator',
       rules: worldRules({ node: { servesSlowWatchFrom: (_, read) => read } }),
@@ -33,6 +35,7 @@ export const WATCH_BUGS: readonly Mutant[] = [
     what: 'A node begins a watch without asking the leader, and may be behind.',
     rule: 'node watchAsksLeader',
     source: 'dissertation, 6.4, for watches',
+    symptom: 'watch',
     hunt: {
       by: 'simulator',
       rules: worldRules({ node: { watchAsksLeader: () => false } }),
@@ -44,6 +47,7 @@ export const WATCH_BUGS: readonly Mutant[] = [
     what: 'The proxy passes credit on while a moved watch still waits at its new node, which ignores it.',
     rule: 'router mayGrantCredit',
     source: 'Relevo had this bug: the watch stayed open, and got no more changes',
+    symptom: 'live watch',
     hunt: {
       by: 'simulator',
       rules: worldRules({ router: { mayGrantCredit: () => true } }),
@@ -55,6 +59,7 @@ export const WATCH_BUGS: readonly Mutant[] = [
     what: 'A watch does not learn that a large revision has ended, unless its last part has a change for it.',
     rule: 'node endsPartialRevision',
     source: 'Relevo had this bug: the proxy held the first changes of the revision back',
+    symptom: 'live watch',
     hunt: {
       by: 'simulator',
       rules: worldRules({ node: { endsPartialRevision: () => false } }),

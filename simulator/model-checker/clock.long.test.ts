@@ -1,5 +1,6 @@
 import type { Effect, RaftEvent, RaftState } from '../../core/raft/index.js';
 import { nodeId, Raft } from '../../core/raft/index.js';
+import { IS_FULL_SIZE } from '../../testing/jest/size.js';
 import type { Moment } from './clock.js';
 import { momentTime, timeless, unanswered } from './clock.js';
 import type { NodeState } from './node-state.js';
@@ -68,7 +69,7 @@ test('at any time, a step is one of those that the search takes', () => {
   const numbers = new Numbers();
   const strange: { readonly node: NodeState; readonly event: RaftEvent }[] = [];
   const seen = new Set<number>();
-  for (const each of casesOf(23)) {
+  for (const each of casesOf(IS_FULL_SIZE ? 23 : 67)) {
     const { event, moments } = eventOf(each);
     const { core } = each.node;
     const known = [

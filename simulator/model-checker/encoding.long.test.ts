@@ -1,3 +1,4 @@
+import { IS_FULL_SIZE } from '../../testing/jest/size.js';
 import { encodeNode } from './encoding.js';
 import { Hasher } from './hash.js';
 import type { NodeState } from './node-state.js';
@@ -84,7 +85,7 @@ test('every field of a node is hashed, except times and derived fields', () => {
   const missed = new Set<string>();
   for (const steps of stepsOfSample()) {
     for (const [at, node] of steps.nodes.things.entries()) {
-      if (at % 5 === 0) unnoticed(node, tried, missed);
+      if (at % (IS_FULL_SIZE ? 5 : 17) === 0) unnoticed(node, tried, missed);
     }
   }
   expect([...missed].sort()).toEqual(NOT_HASHED);

@@ -1,7 +1,8 @@
+/** Wrong rules that simulator/mutants does not give to the model checker. */
 import type { Rules } from '../../core/raft/index.js';
 import { RULES } from '../../core/raft/index.js';
 import type { Bound } from './bound.js';
-import { boundOf, FIGURE_8 } from './plan.js';
+import { boundOf } from './plan.js';
 import type { Property } from './properties.js';
 import { PROPERTIES } from './properties.js';
 import type { Found } from './search.js';
@@ -18,7 +19,6 @@ interface Bug {
 }
 
 const ELECTION = boundOf({ messages: 6 });
-const RIVALS = boundOf({ timeouts: 2, messages: 6 });
 const READERS = boundOf({ terms: 2, timeouts: 2, reads: 1, messages: 3 });
 
 const BUGS: readonly Bug[] = [
@@ -27,28 +27,6 @@ const BUGS: readonly Bug[] = [
     broken: () => ({ maySend: () => true }),
     bound: ELECTION,
     property: 'durable before sent',
-  },
-  {
-    name: 'rule 2: a vote is told before it is durable, and forgotten in a crash',
-    broken: (node) => ({
-      maySend: (needed, durable) =>
-        RULES.maySend(needed, durable) || (needed.votedFor !== null && needed.votedFor !== node),
-    }),
-    bound: boundOf({ timeouts: 2, crashes: 1, messages: 6 }),
-    without: ['durable before sent'],
-    property: 'election safety',
-  },
-  {
-    name: 'rule 3: a second vote in the same term',
-    broken: () => ({ mayVote: () => true }),
-    bound: RIVALS,
-    property: 'the core goes on',
-  },
-  {
-    name: 'rule 1: half of the voters, rounded down, are enough',
-    broken: () => ({ isQuorum: (count, voters) => count >= Math.floor(voters / 2) }),
-    bound: RIVALS,
-    property: 'election safety',
   },
   {
     name: 'rule 6: logs are not compared',
@@ -64,12 +42,6 @@ const BUGS: readonly Bug[] = [
     property: 'leader completeness',
   },
   {
-    name: 'rule 14: conflicts are not cut',
-    broken: () => ({ conflicts: () => false }),
-    bound: boundOf({ terms: 3, logs: FIGURE_8, messages: 4 }),
-    property: 'state machine safety',
-  },
-  {
     name: 'rules 16, 17: the commit index is told and taken as it is',
     broken: () => ({
       heartbeatCommit: (_, commit) => commit,
@@ -77,18 +49,6 @@ const BUGS: readonly Bug[] = [
     }),
     bound: boundOf({ heartbeats: 1, messages: 6 }),
     property: 'the core goes on',
-  },
-  {
-    name: 'rule 18: an entry of an older term is committed by counting (figure 8)',
-    broken: () => ({ mayCommitByCount: (entry) => entry !== null }),
-    bound: boundOf({ terms: 4, timeouts: 2, logs: FIGURE_8, messages: 3 }),
-    property: 'leader completeness',
-  },
-  {
-    name: 'rule 19: a leader counts itself before its disk',
-    broken: () => ({ ownMatch: (_, last) => last }),
-    bound: ELECTION,
-    property: 'committed on a majority',
   },
   {
     name: 'rule 20: what is not on disk is acknowledged',
@@ -128,12 +88,9 @@ describe('planted bugs are found, each with a shortest counter-example', () => {
 });
 
 describe('the same worlds are safe with the production rules', () => {
-  test.each(BUGS.filter(({ bound }) => bound.timeouts === 1 && bound.logs !== FIGURE_8))(
-    '$name',
-    (bug) => {
-      const { found } = searched(bug, () => RULES);
-      expect(found.violation).toBe(null);
-      expect(found.exhausted).toBe(true);
-    },
-  );
+  test.each(BUGS.filter(({ bound }) => bound.timeouts === 1))('$name', (bug) => {
+    const { found } = searched(bug, () => RULES);
+    expect(found.violation).toBe(null);
+    expect(found.exhausted).toBe(true);
+  });
 });

@@ -1,3 +1,4 @@
+import { IS_FULL_SIZE } from '../../testing/jest/size.js';
 import type { Bound } from './bound.js';
 import { has } from './testing/budget.js';
 import { blankDisk, started } from './node-state.js';
@@ -8,6 +9,7 @@ import { Search } from './search.js';
 import type { ModelEvent, MessageInFlight, Steps } from './steps.js';
 import { eventsOf } from './steps.js';
 import { letterRenamed, nodeRenamed } from './testing/renaming.js';
+import { traceOf } from './trace.js';
 import { term } from '../../core/raft/index.js';
 
 interface Plain {
@@ -74,7 +76,7 @@ function following(steps: Steps, bound: Bound, world: Plain): Plain[] {
 }
 
 describe('a search', () => {
-  const TINY = boundOf({ messages: 3 });
+  const TINY = boundOf({ messages: IS_FULL_SIZE ? 3 : 2 });
 
   test('finds as many worlds as the simple search', () => {
     const search = new Search({ bound: TINY, statesMax: 100_000 });
@@ -101,4 +103,17 @@ describe('a search', () => {
     const [one, other] = [0, 1].map(() => new Search({ bound: TINY, statesMax: 100_000 }).run());
     expect(one).toEqual(other);
   });
+});
+
+/** `npm run proof -- model-check` searches larger worlds. */
+test.each([
+  ['a write and a crash', boundOf({ entries: 1, crashes: 1, messages: 4 })],
+  ['two candidates in two terms', boundOf({ terms: 2, timeouts: 2, messages: 3 })],
+  ['a read and a heartbeat', boundOf({ reads: 1, heartbeats: 1, messages: 3 })],
+])('every order of events keeps all properties: %s', (_name, bound) => {
+  const search = new Search({ bound, statesMax: 1_000_000 });
+  const found = search.run();
+  expect(found.violation && traceOf(search.worlds, found)).toBeNull();
+  expect(found.exhausted).toBe(true);
+  expect(found.states).toBeGreaterThan(5_000);
 });

@@ -1,3 +1,4 @@
+import { IS_FULL_SIZE } from '../../testing/jest/size.js';
 import { encodeMessage, encodeNode } from './encoding.js';
 import { Hasher } from './hash.js';
 import type { NodeState } from './node-state.js';
@@ -39,7 +40,7 @@ function tried(run: () => StepResult): StepResult | null {
 const SAME = PERMUTATIONS[0] as Permutation;
 
 describe('the six permutations of a world', () => {
-  const cases = casesOf(41);
+  const cases = casesOf(IS_FULL_SIZE ? 41 : 127);
 
   test('there are enough cases', () => {
     expect(cases.length).toBeGreaterThan(1000);

@@ -1,6 +1,8 @@
+/** Each byte gets two wrong values here. `npm run proof -- storage-proof flips` flips every bit. */
 import { tryAlterations } from './flips.js';
+import { smallDirectories } from './small-directories.js';
 
-test.each(['withSnapshot', 'being cut'])(
+test.each([...smallDirectories().keys()])(
   'R38, rule 41: in a directory that is %s, damage is refused with a remedy, or is harmless',
   (name) => {
     const tally = tryAlterations('a look', [name]);

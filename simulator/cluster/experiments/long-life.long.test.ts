@@ -15,6 +15,7 @@ test('a measurement that is larger late than early counts as growth', () => {
 
 test('sessions that never expire are noticed', () => {
   const state = { ...productionRules, expiresOnlyIdleSessions: () => false };
-  const life = liveLong(1, 1, { rules: { state } });
+  // In 20 minutes, a client restarts once in each quarter.
+  const life = liveLong(1 / 3, 1, { rules: { state } });
   expect(grown(life).join()).toMatch(/sessions: /);
 });

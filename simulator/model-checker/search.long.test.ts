@@ -1,4 +1,3 @@
-import { IS_FULL_SIZE } from '../../testing/jest/size.js';
 import type { Bound } from './bound.js';
 import { has } from './testing/budget.js';
 import { blankDisk, started } from './node-state.js';
@@ -76,7 +75,7 @@ function following(steps: Steps, bound: Bound, world: Plain): Plain[] {
 }
 
 describe('a search', () => {
-  const TINY = boundOf({ messages: IS_FULL_SIZE ? 3 : 2 });
+  const TINY = boundOf({ messages: 3 });
 
   test('finds as many worlds as the simple search', () => {
     const search = new Search({ bound: TINY, statesMax: 100_000 });

@@ -2,10 +2,15 @@
  * Rules 19, 20, 32: checks the states that a power cut may leave. Each script runs in one order of the lanes.
  * `npm run proof -- storage-proof states` adds other orders and random histories, and testing/planted-bugs/ shows that wrong rules are found.
  */
+import { IS_FULL_SIZE } from '../jest/size.js';
 import { crashRun } from './crash-run.js';
 import { historyOf, SCRIPT_NAMES } from './histories.js';
 
-const HISTORIES = Array.from({ length: SCRIPT_NAMES.length }, (_, at) => historyOf(at));
+/** testing/planted-bugs/ runs the beginnings of `append`, `vote` and `rotate` with the production rules. */
+const IN_CI = ['initialise', 'truncate', 'snapshot', 'intake', 'kills'];
+const HISTORIES = (IS_FULL_SIZE ? SCRIPT_NAMES : IN_CI).map((name) =>
+  historyOf(SCRIPT_NAMES.indexOf(name)),
+);
 
 test.each(HISTORIES)(
   'rules 19, 20, 32, R32: every state that a power cut leaves of “$name” is recovered',

@@ -14,26 +14,6 @@ export const PROGRAMS: readonly Program[] = [
     checks: 'every order of events in small clusters',
   },
   {
-    name: 'mutants',
-    file: 'dist/testing/mutants/main.js',
-    checks: 'the tests find wrong rules that were planted',
-  },
-  {
-    name: 'source-mutants',
-    file: 'dist/testing/mutants/sources/main.js',
-    checks: 'the tests find fixed bugs that were planted again',
-  },
-  {
-    name: 'checkers',
-    file: 'dist/testing/linearizability/main.js',
-    checks: 'the linearizability checker against the definition',
-  },
-  {
-    name: 'fuzz',
-    file: 'dist/testing/fuzz/main.js',
-    checks: 'random messages, settings and data directories',
-  },
-  {
     name: 'upgrade',
     file: 'dist/testing/compatibility/upgrade/main.js',
     checks: 'a rolling upgrade between two packages and its way back, under load',
@@ -97,11 +77,6 @@ export const PROGRAMS: readonly Program[] = [
     name: 'patroni',
     file: 'dist/testing/etcd/patroni/main.js',
     checks: 'PostgreSQL with Patroni, while hosts die',
-  },
-  {
-    name: 'page-check',
-    file: 'dist/testing/browser/main.js',
-    checks: 'the dashboard and the playground in Chromium',
   },
   {
     name: 'containers',

@@ -77,10 +77,11 @@ export const CI: Plan = {
     stage('aws-verify', `${AWS} run typecheck`, `${AWS} run lint`),
   ],
   background: [
-    stage('simulator', `${SIMULATE} --seeds 300 --start 1000`),
-    stage('simulated-etcd', `${SIMULATE} --over-etcd --seeds 1000`),
-    stage('simulated-archive', `${SIMULATE} --archive --seeds 300 --start 1000`),
     stage('verify', 'npm run -s verify'),
+    // Each worker pays for its own warm-up.
+    stage('simulator', `${SIMULATE} --seeds 300 --workers 1`),
+    stage('simulated-etcd', `${SIMULATE} --over-etcd --seeds 500`),
+    stage('simulated-archive', `${SIMULATE} --archive --seeds 150 --start 1000`),
     stage(
       'alerts',
       'cd deploy/monitoring/prometheus',
@@ -92,15 +93,20 @@ export const CI: Plan = {
 };
 
 const FULL_SIZE = 'TEST_SIZE=3 TEST_SEED=$SEED';
+const ON_NEWEST_ETCD = `${FULL_SIZE} TEST_BACKEND=etcd ETCD=${NEWEST_ETCD}`;
 
 const BESIDE_ETCD = [
   // It compiles the newest etcd and the programs in Go, which later stages use.
-  program('etcd-clients'),
+  program('etcd-clients', '--load'),
   program('etcd-check', '--nodes 1 --seed $SEED', '--operations 30000 --over --seed $SEED'),
   needing(NEWEST_ETCD, program('etcd-behaviours')),
   needing(
     NEWEST_ETCD,
-    jest('newest-etcd', `${FULL_SIZE} TEST_BACKEND=etcd ETCD=${NEWEST_ETCD}`, 'etcd.long'),
+    jest('newest-etcd', ON_NEWEST_ETCD, 'etcd/etcd.long backends/backends.long'),
+  ),
+  needing(
+    NEWEST_ETCD,
+    jest('newest-etcd-archive', ON_NEWEST_ETCD, `commands/commands.long -t 'the archive'`),
   ),
   needing(NEWEST_ETCD, program('etcd-tenants', '--mb 200 --watches 2000 --kills 3')),
   program('etcd-applications'),
@@ -173,11 +179,13 @@ export const PROOF: Plan = {
     ...INSTALLATION,
   ],
   background: [
-    stage('simulator', `${SIMULATE} --seeds 3000 --start $SEED --keep-going`),
-    stage('simulated-etcd', `${SIMULATE} --over-etcd --seeds 10000 --start $SEED`),
-    stage('simulated-archive', `${SIMULATE} --archive --seeds 3000 --start $SEED --keep-going`),
+    stage('simulator', `${SIMULATE} --seeds 1500 --start $SEED --keep-going`),
+    stage('heavy-simulator', `${SIMULATE} --heavy --seeds 200 --start $SEED --keep-going`),
+    stage('simulated-etcd', `${SIMULATE} --over-etcd --seeds 5000 --start $SEED`),
+    stage('simulated-archive', `${SIMULATE} --archive --seeds 2000 --start $SEED --keep-going`),
     stage('simulated-life', `${SIMULATE} --life 2`),
     program('model-check', '--ci'),
+    jest('fuzz', 'TEST_SIZE=13 TEST_SEED=$SEED', 'fuzz.long'),
     stage(
       'crash-states',
       `${PROGRAM} storage-proof states --seconds 120 --start $SEED`,

@@ -4,7 +4,12 @@ import process from 'node:process';
 import { chromium, type Browser } from 'playwright-core';
 
 /** The headless shell has no windows to draw, so a page costs half as much. */
-const PATHS = ['/usr/bin/chromium-headless-shell', '/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
+const PATHS = [
+  '/usr/bin/chromium-headless-shell',
+  '/usr/bin/chromium',
+  '/usr/bin/chromium-browser',
+  '/usr/bin/google-chrome',
+];
 
 /** The browser makes no network requests of its own. */
 const ARGUMENTS = [

@@ -1,19 +1,24 @@
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
+import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { ROUND_COST, Turns } from '../../../core/admission/turns.js';
-import { cluster, profileIn } from '../../tls/testing/certificates.js';
+import { cluster, issuedIn, profileIn } from '../../tls/testing/certificates.js';
 import { fixedIdentity } from '../../tls/testing/handshake.js';
 import { ConnectionGate } from './connection-gate.js';
+import { PREFACE } from './testing/frames.js';
 
 const HOST = '127.0.0.1';
 const directory = mkdtempSync(join(tmpdir(), 'relevo-gate-'));
+beforeAll(() => cluster(directory));
 afterAll(() => rmSync(directory, { recursive: true }));
 
+const ignore = (): void => undefined;
+const proxyIdentity = () => fixedIdentity(profileIn(join(directory, 'proxies/p1'), 'server'));
+
 test('the TLS handshake of an address that has used up its round begins in the next one', async () => {
-  await cluster(directory);
   const rests: (() => void)[] = [];
   const turns = new Turns((done) => rests.push(done));
   turns.tryTake(HOST, ROUND_COST);
@@ -24,12 +29,11 @@ test('the TLS handshake of an address that has used up its round begins in the n
       return wait(...task);
     };
   });
-  const ignore = (): void => undefined;
   const gate = new ConnectionGate(
     { connectionsMax: 9 },
     { admitted: ignore, accepted: ignore, connectionRejected: ignore },
     turns,
-    fixedIdentity(profileIn(join(directory, 'proxies/p1'), 'server')),
+    proxyIdentity(),
   );
   const socket = connect({
     host: HOST,
@@ -45,4 +49,30 @@ test('the TLS handshake of an address that has used up its round begins in the n
     socket.destroy();
     gate.close();
   }
+});
+
+test('a TLS connection that was handed over stays open when the gate closes, so that its calls can end', async () => {
+  let accepted: (socket: Socket) => void = ignore;
+  const handedOver = new Promise<Socket>((resolve) => (accepted = resolve));
+  const gate = new ConnectionGate(
+    { connectionsMax: 9 },
+    { admitted: ignore, accepted, connectionRejected: ignore },
+    new Turns((done) => void setImmediate(done)),
+    proxyIdentity(),
+  );
+  const port = await gate.listen(HOST, 0);
+  const { certificate: cert, key } = issuedIn(join(directory, 'clients/me/client'));
+  const client = connect({
+    host: HOST,
+    port,
+    cert,
+    key,
+    rejectUnauthorized: false,
+    ALPNProtocols: ['h2'],
+  });
+  client.write(PREFACE);
+  const server = await handedOver;
+  gate.close();
+  server.resume().end('the last answer');
+  expect((await client.toArray()).join('')).toBe('the last answer');
 });

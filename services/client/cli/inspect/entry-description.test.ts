@@ -1,4 +1,4 @@
-import { describeEntry } from './entry-description.js';
+import { describeEntry, isClientWrite } from './entry-description.js';
 
 const auth = (members: string): string => `"auth":{${members}}`;
 const PERMISSION = '"permission":{"key":"app/","end":"app0","access":"read"}';
@@ -45,4 +45,15 @@ test.each([
   ['"of-a-later-release":{}', 'an entry that this release cannot read'],
 ])('%s', (content, words) => {
   expect(describeEntry(content, (id) => ['ada', 'bob', 'cy'][id - 1] ?? '')).toBe(words);
+});
+
+test.each([
+  ['a put', '"put":{"key":"x","value":"1"}', true],
+  ['a delete', '"delete":{"key":"x"}', true],
+  ['an unreadable entry', '"of-a-later-release":{}', true],
+  ['a no-op', '"empty":{}', false],
+  ['a new session', '"open-session":{"session":77,"owner":"proxy"}', false],
+  ['the delete that measures a failover', '"delete":{"key":"\\u0000relevo\\u0000probe"}', false],
+])("%s (%s) is a user's write: %s", (_, content, isWrite) => {
+  expect(isClientWrite(content)).toBe(isWrite);
 });

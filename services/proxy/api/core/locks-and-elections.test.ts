@@ -1,4 +1,6 @@
 import {
+  LeaderRequest,
+  LeaderResponse,
   LeaseGrantResponse,
   LockRequest,
   LockResponse,
@@ -69,4 +71,23 @@ test("the errors have etcd's texts", () => {
     'mutex: session is expired',
     '"leader" field must be provided',
   ]);
+});
+
+test('an observer gets each value of the leader once, also if it reads again after a compaction', () => {
+  const call = openCall('Observe');
+  const leader = (value: string, modRevision: number) => ({
+    header: { revision: 9 },
+    kvs: [{ key: 'a/1', value, modRevision }],
+  });
+  const compact = (): void => {
+    const watch = Number(call.watches.at(-1)?.replace('watch ', ''));
+    call.respond(WatchResponse, { canceled: true, compactRevision: 9 }, watch);
+  };
+  call.request(LeaderRequest, { name: 'a' });
+  call.respond(RangeResponse, leader('first', 5));
+  compact();
+  call.respond(RangeResponse, leader('first', 5));
+  compact();
+  call.respond(RangeResponse, leader('second', 8));
+  expect(call.responses(LeaderResponse).map(({ kv }) => kv?.value)).toEqual(['first', 'second']);
 });

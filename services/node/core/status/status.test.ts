@@ -6,11 +6,8 @@ const LONG_LOG = { snapshotEntries: 100_000, snapshotQuietMs: 100_000 };
 
 /** All nodes that run, as they are shown after so many ms of a world without faults. */
 function sightsAfter(ms: number, cells: number, adaptive = false): NodeStatus[] {
-  const world = new World(
-    drawPlan(7, { kinds: [], nodes: 3, fixed: { ...LONG_LOG, adaptive } }),
-    new Trace(null),
-    null,
-  );
+  const fixed = { ...LONG_LOG, adaptive, fixedElectionTimeouts: false };
+  const world = new World(drawPlan(7, { kinds: [], nodes: 3, fixed }), new Trace(null), null);
   world.begin();
   world.run(ms);
   return world.nodes.flatMap((node) => node.replica?.status(node.clock, cells) ?? []);

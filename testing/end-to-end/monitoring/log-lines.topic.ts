@@ -2,7 +2,6 @@
 import { readFileSync } from 'node:fs';
 import type { Cluster } from '../../../tools/cluster/index.js';
 import { followersOf, leaderOf, ownCluster, sharedCluster, until } from '../fixture.js';
-import { OBSERVED } from './cluster.js';
 
 interface Line {
   readonly node: string;
@@ -17,9 +16,12 @@ interface Line {
 /** Lines from before the directory was read, or about the process itself. */
 const WITHOUT_TERM = new Set(['starts-as-follower', 'stopping']);
 
+/** Not the cluster of the other topics: after their load, the limiter only counts requests. */
+const WITHOUT_LOAD = { environment: { LOG_LEVEL: 'debug' } };
+
 describe('log lines', () => {
   test('a refused write appears with its id in the logs of proxy and leader, without key or value', async () => {
-    const { cluster, connect } = await sharedCluster(OBSERVED);
+    const { cluster, connect } = await sharedCluster(WITHOUT_LOAD);
     const client = await connect();
     await client.put('a', '1');
     const leader = await leaderOf(cluster);
@@ -37,7 +39,7 @@ describe('log lines', () => {
   });
 
   test('R10 every line of a node has its name and its term, also those of connections and recovery', async () => {
-    const { cluster, connect } = await sharedCluster(OBSERVED);
+    const { cluster, connect } = await sharedCluster(WITHOUT_LOAD);
     const client = await connect();
     await client.put('a', '1');
     const victim = await leaderOf(cluster);
@@ -62,7 +64,7 @@ describe('log lines', () => {
   });
 
   test('a slow write appears with its id in the proxy’s log', async () => {
-    const { cluster, connect } = await sharedCluster(OBSERVED);
+    const { cluster, connect } = await sharedCluster(WITHOUT_LOAD);
     const client = await connect();
     await client.put('a', '1');
     const followers = await followersOf(cluster);

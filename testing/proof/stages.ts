@@ -29,6 +29,12 @@ const NEWEST_ETCD = 'results/etcd-clients/go/bin/etcd';
 /** The stage `kubernetes` builds it. */
 const API_SERVER = 'results/kubernetes/kube-apiserver';
 
+/** The long tests in these folders only compute. Those of the simulator's command have time limits. */
+const COMPUTING = '(^|/)(simulator(?!/cluster/cli)|testing/(planted-bugs|power-cuts))/';
+const OTHER_LONG_TESTS = `.long.test.ts --testPathIgnorePatterns '${COMPUTING}'`;
+/** In the background, a test may wait for a processor for many minutes. */
+const COMPUTING_TESTS = `'${COMPUTING}.*.long.test.ts' --maxWorkers=1 --testTimeout=3600000`;
+
 const PROGRAM = 'npm run -s proof --';
 const SIMULATE = 'npm run -s simulate --';
 const AWS = 'npm -s --prefix deploy/aws';
@@ -65,7 +71,7 @@ function needing(tool: string, { name, command }: Stage): Stage {
 export const CI: Plan = {
   foreground: [
     jest('test', '', ''),
-    jest('long-tests', 'TEST_SIZE=1', '.long.test.ts'),
+    jest('long-tests', 'TEST_SIZE=1', OTHER_LONG_TESTS),
     faults('each-fault'),
     faults('each-fault-over-etcd'),
     // With this patience, a call starves only because of an attack, and not because the host is busy.
@@ -82,6 +88,7 @@ export const CI: Plan = {
     stage('simulator', `${SIMULATE} --seeds 300 --workers 1`),
     stage('simulated-etcd', `${SIMULATE} --over-etcd --seeds 500`),
     stage('simulated-archive', `${SIMULATE} --archive --seeds 150 --start 1000`),
+    jest('computing-tests', 'TEST_SIZE=1', COMPUTING_TESTS),
     stage(
       'alerts',
       'cd deploy/monitoring/prometheus',
@@ -173,7 +180,8 @@ const INSTALLATION = [
 export const PROOF: Plan = {
   foreground: [
     jest('test', FULL_SIZE, ''),
-    jest('long-tests', FULL_SIZE, '.long.test.ts'),
+    jest('long-tests', FULL_SIZE, OTHER_LONG_TESTS),
+    jest('fuzz', 'TEST_SIZE=13 TEST_SEED=$SEED', 'fuzz.long'),
     ...BESIDE_ETCD,
     ...FAULTS,
     ...INSTALLATION,
@@ -184,8 +192,8 @@ export const PROOF: Plan = {
     stage('simulated-etcd', `${SIMULATE} --over-etcd --seeds 5000 --start $SEED`),
     stage('simulated-archive', `${SIMULATE} --archive --seeds 2000 --start $SEED --keep-going`),
     stage('simulated-life', `${SIMULATE} --life 2`),
+    jest('computing-tests', FULL_SIZE, COMPUTING_TESTS),
     program('model-check', '--ci'),
-    jest('fuzz', 'TEST_SIZE=13 TEST_SEED=$SEED', 'fuzz.long'),
     stage(
       'crash-states',
       `${PROGRAM} storage-proof states --seconds 120 --start $SEED`,

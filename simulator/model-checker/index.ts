@@ -5,4 +5,3 @@ export { PROPERTIES } from './properties.js';
 export type { Property } from './properties.js';
 export { Search } from './search.js';
 export type { Counters, Found, SearchOptions, Stage } from './search.js';
-export { traceOf } from './trace.js';

@@ -2,7 +2,7 @@
  * Every command reads its settings from the same sources, in the same order: flags, the environment (with the prefix
  * first), .env, defaults.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
@@ -19,9 +19,12 @@ import {
 import { draftLayout, nodeSettings, proxySettings, type Layout } from './layout.js';
 import { refuseWrongSettings } from './settings-check.js';
 
+/** The tests write .env a thousand times, which is slow on a disk. */
+const ROOT = existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
+
 let folder = '';
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'relevo-sources-'));
+  folder = mkdtempSync(join(ROOT, 'relevo-sources-'));
 });
 afterEach(() => {
   rmSync(folder, { recursive: true });

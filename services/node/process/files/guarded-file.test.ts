@@ -1,4 +1,4 @@
-/** Each edit, on each file that the real storage writes to a real disk. */
+/** Each edit, on each file that the real storage writes to a real file system. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -21,6 +21,7 @@ import {
 } from '../../../../core/storage/paths.js';
 import { PERMANENT_LEASE } from '../../../../runtime/lifecycle/index.js';
 import { IS_POSIX } from '../../../../testing/jest/needs.js';
+import { IS_FULL_SIZE } from '../../../../testing/jest/size.js';
 import { FileDisk } from './disk.js';
 import { SMALL_FILE_BYTES } from './guarded-file.js';
 import { DESTROYING, filesIn, HARMLESS, SPARING } from '../testing/edits.js';
@@ -31,6 +32,8 @@ const LARGE = 'v'.repeat(SMALL_FILE_BYTES);
 const NEWEST = segmentPath(4);
 /** These are large, so they have no copy in memory. The newest segment is large too. */
 const ONLY_ON_DISK = [segmentPath(1), snapshotPath(1)];
+/** On a disk, the syncs take most of the time. */
+const ROOT = !IS_FULL_SIZE && fs.existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
 
 let directory = '';
 let disk: FileDisk;
@@ -89,7 +92,7 @@ function vote(): Promise<string | undefined> {
 }
 
 beforeEach(async () => {
-  directory = fs.mkdtempSync(join(tmpdir(), 'relevo-guarded-'));
+  directory = fs.mkdtempSync(join(ROOT, 'relevo-guarded-'));
   [events, warnings, isOwner] = [[], [], true];
   await start();
   await vote();
@@ -168,7 +171,12 @@ afterEach(async () => {
   });
 
   describe.each(ONLY_ON_DISK)('%s, without a copy', (name) => {
-    test.each(Object.entries(DESTROYING))('%s: no vote, and no start', async (_, edit) => {
+    // The node waits for a second before it gives up. Below the full size, the files share the edits.
+    const edits = Object.entries(DESTROYING).filter(
+      (_, number) => IS_FULL_SIZE || ONLY_ON_DISK[number % ONLY_ON_DISK.length] === name,
+    );
+
+    test.each(edits)('%s: no vote, and no start', async (_, edit) => {
       edit(at(name));
       SPARING.removed(at(NEWEST));
 

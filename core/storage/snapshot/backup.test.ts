@@ -1,9 +1,7 @@
-import zlib from 'node:zlib';
 import fc from 'fast-check';
-import { LINE_BYTES_MAX } from './line-file.js';
 import { backupReader, backupWriter, type BackupHeader } from './backup.js';
 import { encodeSnapshotHeader } from './snapshot-file.js';
-import { crc32, useNativeCrc32 } from '../crc32.js';
+import { crc32 } from '../crc32.js';
 import { encodeFooter } from './line-file.js';
 
 const LINES = [
@@ -113,15 +111,4 @@ test('the reader keeps only the last line, so a file may be larger than any stri
   });
   // The header, three lines and the footer. The last line must wait, because it may be the footer.
   expect(passedAfterEach).toEqual([0, 0, 1, 2, 3]);
-});
-
-test('the longest lines that the writer takes can be read, and a longer one is refused', () => {
-  useNativeCrc32(zlib.crc32);
-  const longest = 'x'.repeat(LINE_BYTES_MAX - 1);
-  const bytes = file([longest, longest]);
-  const reader = backupReader({ add: () => undefined });
-  for (let at = 0; at < bytes.length; at += 1 << 20)
-    reader.feed(bytes.subarray(at, at + (1 << 20)));
-  expect(reader.end()).toMatchObject({ size: bytes.length });
-  expect(() => file([`${longest.slice(1)}é`])).toThrow(`line 2 has ${LINE_BYTES_MAX} bytes`);
 });

@@ -1,4 +1,5 @@
 /** A leader whose disk and whose follower are played by the test. */
+import zlib from 'node:zlib';
 import { asAdmitted } from '../../../core/admission/admission.js';
 import { LINE_BYTES_MAX } from '../../../core/storage/snapshot/line-file.js';
 import { SnapshotRestorer } from '../../../core/kv/index.js';
@@ -10,7 +11,7 @@ import {
   type Request,
 } from '../../../core/session/frames.js';
 import { logIndex, nodeId, term, type EntryBody, type Message } from '../../../core/raft/index.js';
-import type { DiskRequest } from '../../../core/storage/index.js';
+import { useNativeCrc32, type DiskRequest } from '../../../core/storage/index.js';
 import { commandBody, StorageHarness } from '../../../simulator/cluster/index.js';
 import { encodeRequest } from '../../client/core/encoded-request.js';
 import { digest } from '../process/digest.js';
@@ -278,6 +279,7 @@ test('a node stops before a committed entry that it cannot read', () => {
 });
 
 test('a snapshot with a line that no node could read is given up, and the log stays', () => {
+  useNativeCrc32(zlib.crc32);
   const marker = { kind: 'snapshot' } as const;
   const [node, first] = followerWith([putOf('a', 'v'.repeat(LINE_BYTES_MAX)), marker, putOf('b')]);
   const { raft, counters, store } = node.replica;

@@ -1,4 +1,5 @@
 import fc from 'fast-check';
+import { sized } from '../../testing/jest/size.js';
 import { ClientMemory, type MemoryUse, type Reservation } from './client-memory.js';
 
 /** An owner is written as `address:connection`. */
@@ -128,5 +129,6 @@ test('the total is exact and within the limit, and every waiter is served when t
       for (const each of all) each.release();
       expect([memory.bytes, waitingCount]).toEqual([0, 0]);
     }),
+    { numRuns: sized(100) },
   );
 });

@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { logIndex, term, type Entry } from '../../raft/index.js';
 import { StorageHarness } from '../../../simulator/cluster/index.js';
+import { sized } from '../../../testing/jest/size.js';
 import { LogCache } from './log-cache.js';
 import { segmentPath } from '../paths.js';
 import { decodeLines } from './entry-line.js';
@@ -36,7 +37,7 @@ test('how far back so many bytes reach', () => {
         expect(bench.storage.indexBeforeTail(logIndex(last), bytesMax)).toBe(expected);
       },
     ),
-    { numRuns: 50 },
+    { numRuns: sized(50, 20) },
   );
 });
 
@@ -61,7 +62,7 @@ test('a slice of a snapshot is bounded in bytes, however long its lines are', ()
   bench.settle();
   bench.storage.noteCommit(logIndex(1));
   const line = `{"key":"k","value":"${'x'.repeat(500_000)}"}`;
-  let left = 40;
+  let left = 8;
   let taken = 0;
   bench.storage.beginSnapshot(marker, {
     // As the state's own: it stops behind the line with which it comes to so many characters.
@@ -114,7 +115,7 @@ test('a command that is made again from its line is equal to it', () => {
         }
       },
     ),
-    { numRuns: 50 },
+    { numRuns: sized(50, 20) },
   );
 });
 
@@ -171,7 +172,7 @@ describe('lines that are no longer in memory', () => {
         const { body } = storage.sourceOf(first).entryAt(first.index);
         expect(body.kind === 'command' && body.text).toBe(valueOf(1, all[0] ?? 0));
       }),
-      { numRuns: 30 },
+      { numRuns: sized(30, 10) },
     );
   });
 

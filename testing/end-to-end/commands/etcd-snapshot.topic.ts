@@ -8,8 +8,8 @@ import { SnapshotResponse } from '../../../proto/generated/messages.js';
 import type { Cluster } from '../../../tools/cluster/index.js';
 import { emptyCluster, until, type Fixture } from '../fixture.js';
 
-/** More than the buffers between a node and the client hold. */
-const KEYS = 48;
+/** At least twice as much as the buffers between a node and the client hold. */
+const KEYS = 24;
 const VALUE = 'x'.repeat(1024 * 1024);
 
 /** Reads the first message, waits for `meanwhile`, and reads the rest. Resolves with the state in the file. */

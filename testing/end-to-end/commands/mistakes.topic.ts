@@ -217,7 +217,12 @@ needs('root on Linux, with ip and nft', canRun)('the usual mistakes on five host
       const owner =
         /vote.json belongs to nobody, but this process runs as root.* sudo chown -R root /;
       await expectLogged('cy', owner);
-      await expectSetToFail('client', [], owner);
+      // bob may be restarting, so the command would go on waiting until its timeout.
+      const waiting = relevo('client', 'set', 'k', 'v');
+      waiting.child.stderr?.on('data', (data: Buffer) => {
+        if (owner.test(data.toString())) waiting.child.kill('SIGKILL');
+      });
+      expect((await waiting).err).toMatch(owner);
       start('bob', on('bob'), { ...NODE, PORT: '3000' });
       await expectLogged('bob', /PORT is 3000, but proxies look for this node at port 6787/);
       await expectLogged(

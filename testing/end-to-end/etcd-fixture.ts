@@ -141,13 +141,15 @@ export type SharedBackend = (prepare?: EtcdOptions['prepare']) => Promise<Backen
 
 /** Defines the same tests for each back end. `reportsProgress` is false for an old etcd (docs/over-etcd.md). */
 export function onBothBackends(
-  defineTests: (sharedBackend: SharedBackend, reportsProgress: boolean) => void,
+  defineTests: (sharedBackend: SharedBackend, reportsProgress: boolean, isEtcd: boolean) => void,
 ): void {
   // For a second run with another etcd, in which the tests on our own nodes would be the same.
   if (process.env['TEST_BACKEND'] !== 'etcd') {
-    describe("on Relevo's nodes", () => defineTests(sharedNode, true));
+    describe("on Relevo's nodes", () => defineTests(sharedNode, true, false));
   }
-  needsEtcd('in front of etcd', () => defineTests(sharedMember, hasOrderedProgress(ETCD_VERSION)));
+  needsEtcd('in front of etcd', () =>
+    defineTests(sharedMember, hasOrderedProgress(ETCD_VERSION), true),
+  );
 }
 
 const sharedMember: SharedBackend = async (prepare) =>

@@ -8,6 +8,7 @@ import { metadataOf } from '../../../runtime/rpc/caller.js';
 import { fileName } from '../../../services/archiver/core/layout.js';
 import type { Relevo } from '../../../services/client/index.js';
 import { untilItAnswers, type EtcdCluster } from '../../../tools/bench/etcd/etcd-cluster.js';
+import { IS_FULL_SIZE } from '../../jest/size.js';
 import {
   needsEtcd,
   onBothBackends,
@@ -41,7 +42,9 @@ describe('the archive', () => {
     return new Date(now + 2).toISOString();
   }
 
-  onBothBackends((sharedBackend) => {
+  onBothBackends((sharedBackend, _, isEtcd) => {
+    // The archiver handles its files alike on both back ends, so only the proof repeats that in front of etcd.
+    const testsFiles = !isEtcd || IS_FULL_SIZE;
     let backend: Backend;
     let client: Relevo;
     const write = async (key: string, value: string) => {
@@ -100,6 +103,48 @@ describe('the archive', () => {
       expect((await verify()).status).toBe(0);
     });
 
+    test('compacted history is a gap, until the series before it has expired', async () => {
+      await bench.stop();
+      const [lost, time] = [await client.put('a', '2'), await takeTime()];
+      await compact((await client.put('a', '3')).revision);
+      await bench.start('wrote the base');
+      await untilDoctorSays('has a gap');
+      for (const at of [lost.revision, time])
+        await expect(bench.restore(at)).rejects.toThrow('gap');
+      if (!testsFiles) return;
+      await causeBase(3);
+      expect((await verify()).out).toMatch(/\nrevisions.*\nGAP.*\nrevisions.*\n.*intact/);
+      await bench.stop();
+      await client.put('a', '4');
+      await bench.start('continuing', '--archive-days=0');
+      await until('two series are deleted', () => bench.files[0] === nameOf(3, 0));
+      await untilDoctorSays('ok    archive');
+      expect((await verify()).status).toBe(0);
+      expect(await bench.restoreModel()).toEqual(await readModel(client));
+    });
+
+    test('users come back with their passwords, and only root reports the age', async () => {
+      await bench.stop();
+      expect((await bench.run(`auth enable ${ROOT.password}`)).status).toBe(0);
+      const root = `--user=root:${ROOT.password}`;
+      afterTest(() => bench.run('auth disable', root));
+      expect((await bench.run('user add eve secret', root)).status).toBe(0);
+      await bench.start('only the role root', '--user=eve:secret');
+      await bench.stop();
+      await bench.start('continuing', root);
+      await untilSaved('"eve"');
+      expect(JSON.stringify(await bench.restore())).toMatch(/"enabled":true.*"verifier":"\$2/);
+      const { token = '' } = await backend.connect({ user: { name: 'eve', password: 'secret' } });
+      const proxy = new ArchiveClient(bench.endpoints, credentials.createInsecure());
+      const error = await new Promise((done) =>
+        proxy.report(ArchiveReport.decode(new Uint8Array()), metadataOf({ token }), done),
+      );
+      proxy.close();
+      expect(String(error)).toContain('permission denied');
+    });
+
+    if (!testsFiles) return;
+
     test('a stop saves the open interval, and a later time is refused', async () => {
       await bench.stop();
       await bench.start('continuing', '--archive-interval=10m');
@@ -132,45 +177,6 @@ describe('the archive', () => {
       await untilDoctorSays('has a gap');
       expect(await bench.restoreModel()).toEqual(await readModel(client));
       expect((await verify()).status).toBe(1);
-    });
-
-    test('compacted history is a gap, until the series before it has expired', async () => {
-      await bench.stop();
-      const [lost, time] = [await client.put('a', '2'), await takeTime()];
-      await compact((await client.put('a', '3')).revision);
-      await bench.start('wrote the base');
-      await untilDoctorSays('has a gap');
-      for (const at of [lost.revision, time])
-        await expect(bench.restore(at)).rejects.toThrow('gap');
-      await causeBase(3);
-      expect((await verify()).out).toMatch(/\nrevisions.*\nGAP.*\nrevisions.*\n.*intact/);
-      await bench.stop();
-      await client.put('a', '4');
-      await bench.start('continuing', '--archive-days=0');
-      await until('two series are deleted', () => bench.files[0] === nameOf(3, 0));
-      await untilDoctorSays('ok    archive');
-      expect((await verify()).status).toBe(0);
-      expect(await bench.restoreModel()).toEqual(await readModel(client));
-    });
-
-    test('users come back with their passwords, and only root reports the age', async () => {
-      await bench.stop();
-      expect((await bench.run(`auth enable ${ROOT.password}`)).status).toBe(0);
-      const root = `--user=root:${ROOT.password}`;
-      afterTest(() => bench.run('auth disable', root));
-      expect((await bench.run('user add eve secret', root)).status).toBe(0);
-      await bench.start('only the role root', '--user=eve:secret');
-      await bench.stop();
-      await bench.start('continuing', root);
-      await untilSaved('"eve"');
-      expect(JSON.stringify(await bench.restore())).toMatch(/"enabled":true.*"verifier":"\$2/);
-      const { token = '' } = await backend.connect({ user: { name: 'eve', password: 'secret' } });
-      const proxy = new ArchiveClient(bench.endpoints, credentials.createInsecure());
-      const error = await new Promise((done) =>
-        proxy.report(ArchiveReport.decode(new Uint8Array()), metadataOf({ token }), done),
-      );
-      proxy.close();
-      expect(String(error)).toContain('permission denied');
     });
   });
 

@@ -15,6 +15,7 @@ import { basename, join } from 'node:path';
 import { lockDirectory, LOCK_FILES } from '../../../runtime/lifecycle/index.js';
 import { ExitCode } from '../../../services/client/cli/exit-code.js';
 import { needs } from '../../jest/needs.js';
+import { IS_FULL_SIZE } from '../../jest/size.js';
 import { outputOf, relevo, sharedCluster, spawnRelevo, type Fixture } from '../fixture.js';
 
 const NODES = '--nodes=1=127.0.0.1:1001';
@@ -25,14 +26,9 @@ const PRINTS = [
   'set other value',
   'get key -o raw',
   'ls -o ndjson',
-  'history key',
-  'lease grant 600',
   'watch --from 1 --count 1',
   'cluster',
-  'leader',
   'probe --seconds 1',
-  'member list',
-  'auth status',
   'backup -',
   `${RESTORE} new`,
   'recover node',
@@ -40,6 +36,10 @@ const PRINTS = [
   'certs certs',
   'completion bash',
   'help set',
+  // These print their lines as `set` and `cluster` do.
+  ...(IS_FULL_SIZE
+    ? ['history key', 'lease grant 600', 'leader', 'member list', 'auth status']
+    : []),
 ];
 
 /** The commands that write files, and the directory that each needs for itself. */

@@ -114,6 +114,7 @@ describe('the package', () => {
       target: 'es2022',
       strict: true,
       exactOptionalPropertyTypes: true,
+      skipDefaultLibCheck: true,
       outDir: 'out',
       typeRoots: [tool('@types')],
       types: [],
@@ -164,17 +165,19 @@ describe('the package', () => {
     expect(runAlone(outfile)).toBe('hello\n');
   });
 
-  test.each(IS_FULL_SIZE ? ['app.mjs', 'app.cjs'] : ['app.mjs'])('webpack bundles %s', (entry) => {
-    const config = {
-      entry: `./${entry}`,
-      target: 'node',
-      mode: 'production',
-      optimization: { minimize: false },
-    };
-    const script = `require(process.argv[1])(${JSON.stringify(config)}, (error, stats) => console.log(error ?? stats.toString({ preset: 'errors-warnings', colors: false })))`;
-    expect(run('--eval', script, tool('webpack'))).toBe('webpack compiled successfully\n');
-    expect(runAlone('dist/main.js')).toBe('hello\n');
-  });
+  if (IS_FULL_SIZE) {
+    test.each(['app.mjs', 'app.cjs'])('webpack bundles %s', (entry) => {
+      const config = {
+        entry: `./${entry}`,
+        target: 'node',
+        mode: 'production',
+        optimization: { minimize: false },
+      };
+      const script = `require(process.argv[1])(${JSON.stringify(config)}, (error, stats) => console.log(error ?? stats.toString({ preset: 'errors-warnings', colors: false })))`;
+      expect(run('--eval', script, tool('webpack'))).toBe('webpack compiled successfully\n');
+      expect(runAlone('dist/main.js')).toBe('hello\n');
+    });
+  }
 
   test('the help has the command start', () => {
     expect(run(RELEVO, '--help')).toContain('"relevo start", which runs a cluster');

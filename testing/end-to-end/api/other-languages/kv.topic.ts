@@ -3,11 +3,13 @@ import { join } from 'node:path';
 import { emptyCluster } from '../../fixture.js';
 import { buf, goClient, pythonClient, type Answer, type ForeignCall } from './foreign-client.js';
 import { needs } from '../../../jest/needs.js';
+import { IS_FULL_SIZE } from '../../../jest/size.js';
 
 const bytes = (text: string): string => Buffer.from(text).toString('base64');
 const CLIENTS = [
-  { language: 'Go', client: goClient },
   { language: 'Python', client: pythonClient },
+  // It starts two processes for each call.
+  ...(IS_FULL_SIZE ? [{ language: 'Go', client: goClient }] : []),
 ];
 
 const kv = (name: string, request: ForeignCall['request']): ForeignCall => ({

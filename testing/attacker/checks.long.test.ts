@@ -145,7 +145,7 @@ describe('the attacker', () => {
       async () => {
         const { deployment, inspector } = scene;
         const attack = () => deployment.restart([deployment.cluster.process('proxy-2')]);
-        return textOf(await violationOf(inspector.checkDuring(attack)));
+        return textOf(await violationOf(inspector.checkDuring(attack, 1)));
       },
       /^not-served: \d+ polite call/,
     ],
@@ -164,7 +164,7 @@ describe('the attacker', () => {
       'a client that is not served',
       async () => {
         await scene.deployment.cluster.kill('proxy-2');
-        const found = await check();
+        const found = textOf(await violationOf(scene.inspector.check(null, 1)));
         await scene.deployment.restart([scene.deployment.cluster.process('proxy-2')]);
         return found;
       },

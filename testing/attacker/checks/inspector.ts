@@ -108,7 +108,7 @@ export class Inspector {
   }
 
   /** Lets the polite user work during an attack, and then checks. Rejects with a `Violation`. */
-  async checkDuring(attack: () => Promise<unknown>): Promise<void> {
+  async checkDuring(attack: () => Promise<unknown>, deathMsMax?: number): Promise<void> {
     const [end, last] = [new AbortController(), this.#last];
     this.#last = null;
     const work = this.politeUser
@@ -117,7 +117,7 @@ export class Inspector {
         this.#last = last && { revision: last.revision + writes, version: last.version + writes };
       });
     const [failure] = await Promise.all([violationOf(work), attack().finally(() => end.abort())]);
-    await this.check(failure);
+    await this.check(failure, deathMsMax);
   }
 
   /** The servers must close what the attackers have left. Rejects with a `Violation`. */
@@ -132,13 +132,13 @@ export class Inspector {
     );
   }
 
-  /** Rejects with a `Violation`: with `known`, unless it finds its cause. */
-  async check(known: Violation | null = null): Promise<void> {
+  /** Rejects with a `Violation`: with `known`, unless it finds its cause. `deathMsMax`: how long it waits for the end of a process. */
+  async check(known: Violation | null = null, deathMsMax = CONSEQUENCE_MS_MAX): Promise<void> {
     const problem = known ?? (await violationOf(this.#use()));
     if (problem?.check === 'not-served') {
       // A process that runs out of memory stalls first. And it closes its connections before its end is reported.
       await Promise.allSettled(this.#deployment.httpPorts.map((port) => probe(port, STALL_MS_MAX)));
-      await comesTrue(() => this.#deployment.death() !== null, CONSEQUENCE_MS_MAX);
+      await comesTrue(() => this.#deployment.death() !== null, deathMsMax);
     }
     // These explain a failed call, so they come first.
     const links = this.#toleratesStalls ? null : await this.#linkProblem();

@@ -109,9 +109,12 @@ describe.each(IS_FULL_SIZE ? SHOWN : SHOWN.slice(0, 2))('%s', (name) => {
 describe('npm start -- --exercise', () => {
   const command = [programFile('tools/cluster'), '--exercise'];
 
+  test.each(['--data=data', '--fresh'])('refuses %s', (option) => {
+    const words = ['--exercise', 'majority', option];
+    expect(() => parseStartOptions(words, folder, () => undefined)).toThrow('cannot be used with');
+  });
+
   test.each([
-    [['majority', '--data', 'data'], 'cannot be used with'],
-    [['majority', '--fresh'], 'cannot be used with'],
     [['minority'], 'There is no exercise "minority"'],
     [['commit.ts'], 'Syntax error in line 1'],
   ])('refuses %j', (words, message) => {

@@ -3,23 +3,23 @@ import { IS_FULL_SIZE } from '../../jest/size.js';
 import { idleCluster, until, untilLive } from '../fixture.js';
 import { changeSettings, logOf } from '../processes.js';
 
-/** The proof tries all 24. In CI, ada is the second node here, the last in by-hand.topic.ts, and the first in five-terminals.topic.ts. */
-const ORDERS = IS_FULL_SIZE
-  ? permutations(['ada', 'bob', 'cy', 'proxy'])
-  : [['proxy', 'bob', 'ada', 'cy']];
+/** The proof tries all 24. In CI, ada is the last node in by-hand.topic.ts, and the first in five-terminals.topic.ts. The proxy is first in identity.topic.ts. */
+const ORDERS = IS_FULL_SIZE ? permutations(['ada', 'bob', 'cy', 'proxy']) : [];
 
 describe('the first start', () => {
-  test.each(ORDERS)('R3 works in the order %s, %s, %s, %s', async (...order) => {
-    const { cluster, connect } = await idleCluster({});
-    for (const name of order) {
-      await cluster.start(name);
-      await untilLive(cluster, name);
-    }
-    await cluster.waitUntilReady();
-    const client = await connect();
-    await client.put('key', 'value');
-    expect((await client.get('key'))?.text).toBe('value');
-  });
+  for (const order of ORDERS) {
+    test(`R3 works in the order ${order.join(', ')}`, async () => {
+      const { cluster, connect } = await idleCluster({});
+      for (const name of order) {
+        await cluster.start(name);
+        await untilLive(cluster, name);
+      }
+      await cluster.waitUntilReady();
+      const client = await connect();
+      await client.put('key', 'value');
+      expect((await client.get('key'))?.text).toBe('value');
+    });
+  }
 
   test('a node with a wrong list is refused, says what to do, and joins with the right one', async () => {
     const { cluster, connect } = await idleCluster({});

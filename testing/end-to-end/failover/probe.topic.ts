@@ -49,7 +49,10 @@ const etcdVersion = EtcdCluster.installed();
 needs('etcd-server', etcdVersion !== null)('relevo probe with a real etcd', () => {
   // Only a real etcd has ids above 2^53 in its responses.
   test('it works through a proxy in front of etcd, with and without a login', async () => {
-    const etcd = await EtcdCluster.start(temporaryDirectory(), etcdVersion ?? '');
+    const etcd = await EtcdCluster.start(temporaryDirectory(), etcdVersion ?? '', {
+      placements: [null],
+      flags: () => ['--bcrypt-cost=4'],
+    });
     afterTest(() => etcd.stop());
     const port = await choosePort(0, 'random', new Set());
     const proxy = startService('proxy', temporaryDirectory(), {

@@ -17,6 +17,7 @@ import { Relevo } from '../../../services/client/index.js';
 import type { Cluster } from '../../../tools/cluster/index.js';
 import { sized } from '../../jest/size.js';
 import { afterTest, outputOf, relevo as command, sharedCluster, until } from '../fixture.js';
+import { changeSettings } from '../processes.js';
 import { certificateOf, ROOT, WITH_TLS_AND_USERS } from './clusters.js';
 import { OWN } from './ways-in.js';
 
@@ -187,6 +188,8 @@ describe('the rotation of certificates', () => {
     await Promise.all(['ada', 'bob', 'proxy'].map((name) => cluster.kill(name)));
 
     await outputOf(command(['recover', ada.dataDirectory, '--new-cluster']));
+    // A single node needs no long timeout against needless elections.
+    changeSettings(ada, { ELECTION_TIMEOUT: '1000-1500ms' });
     await Promise.all([cluster.start('ada'), cluster.start('proxy')]);
     const relevo = await connect(undefined, { user: ROOT });
     await relevo.put('after', 'recovery');

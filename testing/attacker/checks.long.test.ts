@@ -217,7 +217,7 @@ describe('the attacker', () => {
         writeFileSync(file, 'damaged');
         const found = textOf(await violationOf(scene.inspector.checkRestart()));
         rmSync(file);
-        await scene.deployment.restart(scene.deployment.processes);
+        await scene.deployment.restart([scene.deployment.cluster.process('cy')]);
         scene.inspector.forgetLostLinks();
         return found;
       },

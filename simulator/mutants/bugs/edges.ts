@@ -19,7 +19,8 @@ export const EDGE_BUGS: readonly Mutant[] = [
     hunt: {
       by: 'simulator',
       rules: worldRules({ node: { admits: () => true } }),
-      course: courseOf(['flood'], { faultsMs: 1_500 }),
+      // A smaller flood seldom exceeds the limit on reads.
+      course: courseOf(['flood'], { faultsMs: 1_500, floodScale: 1 }),
     },
   },
   {

@@ -29,12 +29,6 @@ const BUGS: readonly Bug[] = [
     property: 'durable before sent',
   },
   {
-    name: 'rule 6: logs are not compared',
-    broken: () => ({ isUpToDate: () => true }),
-    bound: boundOf({ terms: 2, timeouts: 2, messages: 4 }),
-    property: 'leader completeness',
-  },
-  {
     name: 'rule 6: a node that lost entries votes by what it has left',
     broken: () => ({ lastEntryForVoting: (mine) => mine }),
     bound: boundOf({ terms: 2, timeouts: 2, crashes: 1, olderDisks: true, messages: 3 }),

@@ -45,7 +45,7 @@ test('a failing run is shrunk to a short one, which fails in the same way', () =
   const plan = findFailingPlan();
   const before = runPlan(plan, { wire, rules }).failure;
   expect(before?.property).toBe('elected by a majority');
-  const shrunk = shrink(plan, { wire, rules, runsMax: 12 });
+  const shrunk = shrink(plan, { wire, rules, runsMax: 6 });
   const again = runPlan(shrunk?.plan ?? plan, { wire, rules });
   expect(again.failure?.property).toBe('elected by a majority');
   expect(shrunk?.plan.strikes.length).toBeLessThan(plan.strikes.length);

@@ -13,11 +13,12 @@ describe.each(REPLACEMENTS)('%s behind clients with locks and watches', (how) =>
   });
 });
 
+// The checks concern the clients, so one node is enough.
 test('without epochs, each of the checks fails for some seed', () => {
   const broken = new Set<string>();
   for (let seed = 1; seed <= 200 && broken.size < 3; seed++) {
     try {
-      new ReplacementWorld(seed, { hasEpochs: false }).live(
+      new ReplacementWorld(seed, { hasEpochs: false }, 1).live(
         seed % 2 === 0 ? 'wipe' : 'older disks',
       );
     } catch (error) {

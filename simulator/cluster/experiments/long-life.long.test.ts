@@ -15,7 +15,6 @@ test('a measurement that is larger late than early counts as growth', () => {
 
 test('sessions that never expire are noticed', () => {
   const state = { ...productionRules, expiresOnlyIdleSessions: () => false };
-  // In 20 minutes, a client restarts once in each quarter.
-  const life = liveLong(1 / 3, 1, { rules: { state } });
+  const life = liveLong(0.1, 1, { rules: { state } });
   expect(grown(life).join()).toMatch(/sessions: /);
 });

@@ -75,8 +75,10 @@ export function liveLong(hours: number, seed = 1, options: SimulationOptions = {
     snapshotEntries: 100,
     faultsMs: end,
   });
+  // Even in a short life, a client restarts in each quarter.
+  const clientRestartsEveryMs = Math.min(CLIENT_RESTARTS_EVERY_MS, end / 4);
   const strikes = [
-    ...every(CLIENT_RESTARTS_EVERY_MS, end).map((at) => ({ at, kind: 'crash-client' as const })),
+    ...every(clientRestartsEveryMs, end).map((at) => ({ at, kind: 'crash-client' as const })),
     ...every(NODE_RESTARTS_EVERY_MS, end).map((at) => ({ at, kind: 'crash-node' as const })),
   ].sort((a, b) => a.at - b.at);
   const plan = { ...quiet, strikes: strikes.map((strike, i) => ({ ...strike, seed: seed + i })) };

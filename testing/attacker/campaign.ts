@@ -22,8 +22,6 @@ export interface SceneOptions extends DeploymentOptions {
 
 interface CampaignOptions extends SceneOptions {
   readonly seconds: number;
-  /** The basic cells come first. Then floods are brief, and may cause elections, as they do on a busy host. */
-  readonly isShort: boolean;
   /** No attacker has a login. */
   readonly isAnonymous: boolean;
   /** Only the given cells are played: no node rejoins, and no write is repeated. */
@@ -81,18 +79,16 @@ export class Campaign {
 
   /** The groups take turns until the time is over. A group that is through begins again. */
   async run(groups: readonly (readonly Cell[])[]): Promise<void> {
-    const { isFiltered, isShort, etcd } = this.#options;
+    const { isFiltered, etcd } = this.#options;
     const rejoins = !isFiltered && etcd === null;
     const basics = new Set(groups.flat().filter(({ isBasic }) => isBasic));
     try {
-      if (isShort) await this.#playAll(basics);
       await this.#prepare();
       this.#report.begin();
       let rejoinedAt = performance.now();
       for (let turn = 0; !this.#isOver(); turn += 1) {
         const group = groups[turn % groups.length] ?? [];
         const cell = group[Math.floor(turn / groups.length) % group.length] as Cell;
-        if (isShort && !isFiltered && cell.isBasic === true) continue;
         basics.delete(cell);
         await this.#play(cell);
         if (!rejoins || performance.now() < rejoinedAt + REJOIN_EVERY_MS) continue;
@@ -101,7 +97,7 @@ export class Campaign {
       }
       // These would need yet another cluster, and the run has failed anyway.
       if (this.#scene === null) return;
-      await this.#playAll(basics);
+      for (const cell of basics) await this.#play(cell);
       if (isFiltered) return;
       await this.#judge('open files', [], ({ inspector }) => inspector.checkOpenFiles());
       if (!rejoins) return;
@@ -137,20 +133,12 @@ export class Campaign {
     return all.filter(({ user }) => user === null || !this.#options.isAnonymous);
   }
 
-  async #playAll(cells: Set<Cell>): Promise<void> {
-    for (const cell of cells) await this.#play(cell);
-    cells.clear();
-  }
-
   async #play({ name, port: kind, play, isBasic = false }: Cell): Promise<void> {
     const scene = await this.#prepare();
-    const { isShort } = this.#options;
-    if (isShort && !isBasic) scene.inspector.tolerateStalls();
     const all = scene.deployment.ports.filter((port) => port.kind === kind);
-    // Two neighbours cover both HTTP/2 paths.
-    const rounds = (
-      isBasic ? all.slice(0, isShort ? 2 : undefined) : [this.#arsenal.random.pick(all)]
-    ).map((port) => new Round(port, scene.secrets));
+    const rounds = (isBasic ? all : [this.#arsenal.random.pick(all)]).map(
+      (port) => new Round(port, scene.secrets),
+    );
     const goesOn = this.#whileHarmful(scene);
     const attack = () =>
       Promise.all(
@@ -163,7 +151,6 @@ export class Campaign {
   #whileHarmful({ deployment, inspector }: Scene): () => boolean {
     const memoryMiB = (): number =>
       deployment.usage().reduce((sum, { residentMiB }) => sum + residentMiB, 0);
-    const msMax = this.#options.isShort ? FLOOD_MS : FLOOD_MS_MAX;
     const began = performance.now();
     let [harmedAt, sampledAt, highestMiB] = [began, began, memoryMiB()];
     return () => {
@@ -172,7 +159,7 @@ export class Campaign {
       const mib = memoryMiB();
       if (mib > highestMiB + GROWTH_MIB) [harmedAt, highestMiB] = [now, mib];
       if (inspector.politeUser.waitingMs > this.#options.patienceMs * PATIENCE_PART) harmedAt = now;
-      if (now - began > Math.min(FLOOD_MS + 2 * (harmedAt - began), msMax)) return false;
+      if (now - began > Math.min(FLOOD_MS + 2 * (harmedAt - began), FLOOD_MS_MAX)) return false;
       if (this.#isOver() || deployment.death() !== null) return false;
       sampledAt = now;
       return true;

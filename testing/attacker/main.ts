@@ -23,7 +23,6 @@ interface Options {
   readonly memory: number;
   readonly patience: number;
   readonly only?: RegExp;
-  readonly short: boolean;
   readonly anonymous: boolean;
   readonly tree?: string;
   readonly list: boolean;
@@ -48,7 +47,6 @@ const program = new Command('attack')
     'a regular expression for the names of the cells',
     (text) => new RegExp(text),
   )
-  .option('--short', 'for a busy host: floods are brief, and may cause elections', false)
   .option('--anonymous', 'attack only without a login', false)
   .option('--tree <folder>', 'attack another built checkout, with its .proto files')
   .option('--list', 'print the names of the cells, and attack nothing', false)
@@ -90,7 +88,6 @@ async function main(options: Options): Promise<number> {
     etcd: version === null ? null : { program: options.etcd, version },
     memoryMiB: options.memory,
     patienceMs: options.patience * 1_000,
-    isShort: options.short,
     isAnonymous: options.anonymous,
     isFiltered: only !== undefined,
   };

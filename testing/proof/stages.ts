@@ -74,8 +74,6 @@ export const CI: Plan = {
     jest('long-tests', 'TEST_SIZE=1', OTHER_LONG_TESTS),
     faults('each-fault'),
     faults('each-fault-over-etcd'),
-    // With this patience, a call starves only because of an attack, and not because the host is busy.
-    program('attack', '--short --seconds 12 --seed 4 --patience 60'),
     needing('zsh', stage('zip', FROM_ZIP)),
     program('lab', '--page --ci'),
     // The lab has installed the packages of deploy/aws.

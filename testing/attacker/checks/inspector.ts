@@ -58,7 +58,6 @@ export class Inspector {
   /** After the last acknowledged write. Null: unknown, because a write failed. */
   #last: { readonly revision: number; readonly version: number } | null = null;
   #writes = 0;
-  #toleratesStalls = false;
 
   /** `patienceMs`: how long a normal client waits for an answer. */
   constructor(
@@ -141,7 +140,7 @@ export class Inspector {
       await comesTrue(() => this.#deployment.death() !== null, deathMsMax);
     }
     // These explain a failed call, so they come first.
-    const links = this.#toleratesStalls ? null : await this.#linkProblem();
+    const links = await this.#linkProblem();
     const death = this.#deployment.death();
     if (death !== null) throw new Violation('process-ended', death);
     const { memoryMiB } = this.#deployment.options;
@@ -157,11 +156,6 @@ export class Inspector {
     this.#last = null;
     await attack(this.#tokens.get('app') ?? '');
     await this.check();
-  }
-
-  /** From now on, elections and lost links are no violation. Each call must still succeed. */
-  tolerateStalls(): void {
-    this.#toleratesStalls = true;
   }
 
   /** Call it after a restart of a node, which breaks its links and may cause an election. */
@@ -224,7 +218,7 @@ export class Inspector {
     const { header, kvs } = await client.call<Range>('KV/Range', { key: COUNTER }, token);
     const [revision, version] = [Number(header.revision), Number(kvs[0]?.version)];
     if (!this.#deployment.promises('rights')) return value.toString();
-    if (!this.#toleratesStalls && header.raft_term !== (this.#term ??= header.raft_term)) {
+    if (header.raft_term !== (this.#term ??= header.raft_term)) {
       throw new Violation('not-served', `there was an election after term ${this.#term}`);
     }
     const isThere = kvs[0]?.value === value.toString('base64');

@@ -5,7 +5,6 @@ import type {
 } from '../../../proto/generated/relevo/v1/status.js';
 import { Playground, type Action } from '../../../simulator/playground/index.js';
 import { findImpossible, type DrawnNode } from '../../../testing/browser/impossible-pictures.js';
-import { IS_FULL_SIZE } from '../../../testing/jest/size.js';
 import { consistentView, findLeader, REPORT_AGE_MS_MAX } from './consistent-view.js';
 import { findCell } from './log-columns.js';
 
@@ -81,9 +80,12 @@ const describeEntries = (views: readonly ClusterStatus[]): readonly string[] =>
     log.map(({ index, term }) => `${node} ${index} ${term}`),
   );
 
-test.each([...(IS_FULL_SIZE ? [{ seed: 1, nodes: 3 }] : []), { seed: 2, nodes: 5 }])(
-  'reports of different moments give only possible pictures (seed $seed, $nodes nodes)',
-  ({ seed, nodes }) => {
+test.each([
+  [1, 3],
+  [2, 5],
+])(
+  'reports of different moments give only possible pictures (seed %i, %i nodes)',
+  (seed, nodes) => {
     const truth = simulate(seed, nodes);
     expect(problemsOf(truth)).toEqual([]);
     // Reports of one moment need no change.

@@ -13,8 +13,6 @@ export const GAP_MS_MAX = 3_000;
 /** If a node does not answer, another one must answer within this time. */
 const READ_MS_MAX = 300;
 const CALLS_MIN = 100;
-/** Three callers: a call begins about every 10 ms, long before anybody can notice the fault. */
-const LOAD = { callersPerClient: 1 };
 
 export const oneWay = ({ network }: World, from: Process, to: Process): void => {
   network.cut(from.number, to.number);
@@ -76,7 +74,7 @@ export function complaintOf(
     const [follower] = without(world, leader);
     if (follower !== undefined) strike(world, leader, follower);
   };
-  const noticed = measureFaultImpact(quietPlan(seed, LOAD), struck, options, sink);
+  const noticed = measureFaultImpact(quietPlan(seed), struck, options, sink);
   return complaint(noticed, fault in LEADER_STAYS);
 }
 

@@ -16,7 +16,7 @@ import { collectWhenScarce, limitHeapGrowth } from './heap-growth.js';
 import { DirectoryHeld } from './lock/acquire.js';
 import { watchReadiness } from './readiness.js';
 import { SystemdNotifier } from './systemd.js';
-import { onSignals } from './signals.js';
+import { handleHangup, onSignals } from './signals.js';
 import { COMMAND_NAMES } from '../text/command-names.js';
 
 interface ServiceConfig {
@@ -69,6 +69,7 @@ export async function runService<Config extends ServiceConfig>(
     process.exitCode = EXIT.wrongSettings;
     return;
   }
+  handleHangup(process.stdout.isTTY);
   limitHeapGrowth();
   // The configurations differ only in the node that they describe.
   if (configs[0] !== undefined) collectWhenScarce(configs[0].memory);

@@ -1,13 +1,19 @@
-/**
- * Deduplicates signals for programs that stop cleanly on the first Ctrl+C, and at once on the second. Where `sh` is bash, as on
- * macOS and Fedora, a program under `npm run` receives each Ctrl+C twice: from the terminal, and from npm.
- */
+/** The signals that stop our programs: Ctrl+C, SIGTERM, and the end of the terminal. */
+import { spawnSync } from 'node:child_process';
+import { closeSync } from 'node:fs';
 import process from 'node:process';
+import { isatty } from 'node:tty';
 
 /** A signal within this time after the previous one is a duplicate. A person needs longer to decide on a second Ctrl+C. */
 const DUPLICATE_WINDOW_MS = 500;
+const LOGGER_TIMEOUT_MS = 1_000;
+/** The exit status that a shell reports after SIGTERM. */
+export const TERMINATED_STATUS = 143;
 
-/** Calls `listener` for each of these signals, except for duplicates. */
+/**
+ * Calls `listener` for each of these signals, except for duplicates. Where `sh` is bash, as on macOS and Fedora, a program under
+ * `npm run` receives each Ctrl+C twice: from the terminal, and from npm.
+ */
 export function onSignals(
   names: readonly NodeJS.Signals[],
   listener: (name: NodeJS.Signals) => void,
@@ -20,4 +26,28 @@ export function onSignals(
       listener(name);
     });
   }
+}
+
+/**
+ * Makes the end of the terminal (SIGHUP) act as SIGTERM if the program writes to that terminal, and ignores it otherwise. `nohup`
+ * alone is not enough, because Node resets an ignored signal. The reason for the stop also goes to the system's log.
+ */
+export function handleHangup(writesToTerminal: boolean): void {
+  // At its exit, Node 20 restores the modes of its terminals, and aborts if one has ended.
+  const terminals = [0, 1, 2].filter(isatty);
+  process.on('exit', () => {
+    for (const descriptor of terminals) if (!isatty(descriptor)) closeSync(descriptor);
+  });
+  // This also ignores the second SIGHUP: the shell sends one, and so does the kernel.
+  process.on('SIGHUP', () => undefined);
+  if (!writesToTerminal) return;
+  process.once('SIGHUP', () => {
+    const why = `${process.argv[1]} (pid ${process.pid}) stops, because its terminal has ended; to keep it running, start it with nohup`;
+    console.error(why);
+    const writeSystemLog = () =>
+      spawnSync('logger', ['-t', 'relevo', why], { timeout: LOGGER_TIMEOUT_MS });
+    // The second SIGHUP can end `logger`.
+    if (writeSystemLog().signal === 'SIGHUP') writeSystemLog();
+    if (!process.emit('SIGTERM', 'SIGTERM')) process.exit(TERMINATED_STATUS);
+  });
 }

@@ -31,7 +31,7 @@ import { createLauncher } from './prompt/launcher.js';
 import { smoke } from './smoke/smoke.js';
 import { smokeLines } from './smoke/smoke-report.js';
 import { wrapLines } from './wrap.js';
-import { onSignals } from '../../runtime/lifecycle/signals.js';
+import { handleHangup, onSignals } from '../../runtime/lifecycle/signals.js';
 
 const SLOW_START_MS_MAX = 300_000;
 
@@ -48,6 +48,9 @@ const printWrapped = (lines: readonly string[]): void => {
   for (const line of lines.flatMap((each) => wrapLines(each, columns))) printLine(line);
 };
 
+handleHangup(process.stdout.isTTY);
+// If the terminal or the reader of the output is gone, the cluster must still run, or stop in order.
+process.stdout.on('error', () => undefined);
 process.exit(await main());
 
 async function main(): Promise<number> {
@@ -164,6 +167,7 @@ async function runPrompt(cluster: Cluster, shutdown: Shutdown): Promise<void> {
     input: process.stdin,
     output: process.stdout,
   });
+  terminal.stdout.whenClosed?.(() => prompt.close());
   const stopWatching = cluster.onDeath((text) => prompt.note(text));
   void shutdown.requested.then(() => prompt.close());
   await prompt.run();
@@ -200,7 +204,7 @@ interface Shutdown {
 function listenForShutdown(): Shutdown {
   const controller = new AbortController();
   const { signal } = controller;
-  onSignals(['SIGINT', 'SIGTERM', 'SIGHUP'], () => {
+  onSignals(['SIGINT', 'SIGTERM'], () => {
     if (signal.aborted) process.exit(ExitCode.interrupted);
     controller.abort();
   });

@@ -9,7 +9,7 @@ import { homeHistoryFile, terminalEnvironment } from './terminal.js';
 import { runCli } from './run-cli.js';
 import { COMMANDS } from './commands/index.js';
 import { invocationDirectory, misspeltVariables } from '../../../runtime/config/index.js';
-import { onSignals } from '../../../runtime/lifecycle/signals.js';
+import { handleHangup, onSignals } from '../../../runtime/lifecycle/signals.js';
 
 /** Runs `relevo` and exits. The first Ctrl+C cancels the command, and the second one ends the process at once. */
 export async function runProgram(): Promise<void> {
@@ -19,6 +19,7 @@ export async function runProgram(): Promise<void> {
     interrupt.abort();
   });
   const cli = terminalEnvironment();
+  handleHangup(cli.stdout.isTerminal || cli.stderr.isTerminal);
   for (const remark of misspeltVariables(process.env)) cli.stderr.write(`relevo: ${remark}\n`);
   // Relative paths begin in the user's directory, but npm runs this program in another one.
   process.chdir(invocationDirectory(process.env, process.cwd()));

@@ -6,3 +6,4 @@ import './names.topic.js';
 import './identity.topic.js';
 import './copied-disk.topic.js';
 import './stopping.topic.js';
+import './hangup.topic.js';

@@ -7,7 +7,6 @@ import { readArchive } from '../archive/archive.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { withSubcommands, type Actions } from '../subcommands.js';
-import { TERMINATION_SIGNALS } from '../signals.js';
 
 const STOP_MESSAGES = {
   current: 'stopped; the archive has all writes',
@@ -56,13 +55,13 @@ async function runUntilStopped(invocation: Invocation, location: string): Promis
     throw new UsageError(`${location} names one life of a cluster; give the location above it`);
   const terminated = new AbortController();
   const terminate = (): void => terminated.abort();
-  for (const signal of TERMINATION_SIGNALS) process.on(signal, terminate);
+  process.on('SIGTERM', terminate);
   try {
     const outcome = await runArchiver(invocation.until(terminated.signal), location);
     invocation.print.note(`${new Date().toISOString()} ${STOP_MESSAGES[outcome]}`);
     return outcome === 'unsaved' ? ExitCode.notWritten : ExitCode.ok;
   } finally {
-    for (const signal of TERMINATION_SIGNALS) process.off(signal, terminate);
+    process.off('SIGTERM', terminate);
   }
 }
 

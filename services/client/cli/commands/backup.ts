@@ -3,6 +3,7 @@
  * the client library, so it works from any host while the cluster serves.
  */
 import { existsSync } from 'node:fs';
+import { TERMINATED_STATUS } from '../../../../runtime/lifecycle/signals.js';
 import { AtomicFile } from '../../../../runtime/lifecycle/atomic-file.js';
 import { BackupStream, BackupWriter, type BackupOutput } from '../backup/backup-writer.js';
 import { copyKeys, readAuth, toStoredAuth } from '../backup/cluster-state.js';
@@ -13,7 +14,6 @@ import type { Invocation } from '../invocation.js';
 import { ExitCode, PreconditionFailed, UsageError } from '../exit-code.js';
 import { refuseExisting, type Command } from '../command.js';
 import type { CliEnvironment } from '../environment.js';
-import { TERMINATION_SIGNALS } from '../signals.js';
 import { NEWEST_REVISION } from '../moment.js';
 
 export const backup: Command<[string], { force?: true }> = {
@@ -34,12 +34,11 @@ export const backup: Command<[string], { force?: true }> = {
         ? new BackupStream(invocation.cli.stdout)
         : new AtomicFile(file, { replaces: force });
     let saved: BackupResult;
-    const abandonAndExit = (signal: NodeJS.Signals): void => {
+    const abandonAndExit = (): void => {
       output.abandon();
-      // `once` has removed this listener, so the repeated signal ends the process.
-      process.kill(process.pid, signal);
+      process.exit(TERMINATED_STATUS);
     };
-    for (const signal of TERMINATION_SIGNALS) process.once(signal, abandonAndExit);
+    process.once('SIGTERM', abandonAndExit);
     try {
       const isEtcd = cluster.nodes.some(({ state }) => isEtcdMember(state));
       saved = await (isEtcd
@@ -48,7 +47,7 @@ export const backup: Command<[string], { force?: true }> = {
     } finally {
       // This removes an unfinished file, and does nothing after `end`.
       output.abandon();
-      for (const signal of TERMINATION_SIGNALS) process.off(signal, abandonAndExit);
+      process.off('SIGTERM', abandonAndExit);
     }
     if (file === '-') return ExitCode.ok;
     const { print } = invocation;

@@ -10,7 +10,7 @@ import { Probe, type Summary } from '../probe/run.js';
 import { parseSeconds, parseWholeNumber } from '../option-values.js';
 import { findCommand, type Command } from '../command.js';
 import { FAULTS } from './processes.js';
-import { sleepUnlessAborted, TERMINATION_SIGNALS } from '../signals.js';
+import { sleepUnlessAborted } from '../signals.js';
 
 const WRITES_PER_SECOND = 20;
 const WRITES_PER_SECOND_MAX = 1_000;
@@ -126,14 +126,14 @@ async function runProbe(
   display.begin(prefix, writesPerSecond, durationSeconds);
   const deadline = invocation.cli.now() + (durationSeconds ?? Infinity) * 1_000;
   const abort = (): void => stop.abort();
-  for (const signal of TERMINATION_SIGNALS) process.on(signal, abort);
+  process.on('SIGTERM', abort);
   invocation.cli.stdout.whenClosed?.(abort);
   const timer = setInterval(() => {
     if (invocation.signal.aborted || invocation.cli.now() >= deadline) stop.abort();
     display.updateStatusLine(probeRun.counts, probeRun.waitingMs);
   }, REDRAW_MS);
   const summary = await probeRun.run().finally(() => {
-    for (const signal of TERMINATION_SIGNALS) process.off(signal, abort);
+    process.off('SIGTERM', abort);
     clearInterval(timer);
     display.clear();
   });

@@ -102,6 +102,8 @@ export class Prompt {
     });
     readline.on('SIGINT', () => this.#onInterrupt(readline));
     readline.on('close', () => this.close());
+    // A terminal that has ended gives EIO, also after readline has stopped listening.
+    for (const source of [readline, input]) source.on('error', () => this.close());
     return readline;
   }
 

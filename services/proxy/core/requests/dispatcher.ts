@@ -155,7 +155,12 @@ export class Dispatcher {
     const node = this.#duties.queue.has(type) ? 'all-wait' : this.#pickNode(pending, now);
     const mustWait = typeof node === 'string';
     if (mustWait && !this.#rules.mayQueue(request.kind, request.session)) {
-      const timeout = replies.timedOut(pending, /* hasLeader */ false, this.#config);
+      const timeout = replies.timedOut(
+        pending,
+        /* hasLeader */ false,
+        this.#duties.health,
+        this.#config,
+      );
       this.#clients.reject(client, request, type, timeout, now);
       return;
     }
@@ -367,7 +372,11 @@ export class Dispatcher {
   #timeOut(pending: PendingRequest, now: number): void {
     if (!pending.isSettled) this.counters.timedOut += 1;
     const hasLeader = this.#duties.writes.writer !== null;
-    this.#clients.settle(pending, replies.timedOut(pending, hasLeader, this.#config), now);
+    this.#clients.settle(
+      pending,
+      replies.timedOut(pending, hasLeader, this.#duties.health, this.#config),
+      now,
+    );
   }
 }
 

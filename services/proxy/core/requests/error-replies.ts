@@ -12,6 +12,7 @@ import {
 } from '../../../../core/session/frames.js';
 import type { PendingRequest } from './pending-request.js';
 import { IDEMPOTENT_KINDS } from './request-type.js';
+import type { Health } from '../health.js';
 import type { RouterConfig } from '../types.js';
 
 const RETRIABLE_CODES: ReadonlySet<string> = new Set<ErrorCode>([
@@ -30,11 +31,16 @@ export function isRetriable(reply: Reply, hasSuccessor: boolean): boolean {
 }
 
 /** A request without a reply is "not done" if it was never sent or is safe to retry. Otherwise it is "unknown". */
-function unanswered(pending: PendingRequest, code: ErrorCode, cause: string): Reply {
+function unanswered(
+  pending: PendingRequest,
+  code: ErrorCode,
+  cause: string,
+  remedy = 'try again',
+): Reply {
   const { id, kind } = pending.request;
   const wasSent = pending.node !== null || pending.mayHaveHappened;
   if (!wasSent || IDEMPOTENT_KINDS.has(kind)) {
-    return failure(id, Outcome.notDone, code, `${cause}; nothing happened: try again`);
+    return failure(id, Outcome.notDone, code, `${cause}; nothing happened: ${remedy}`);
   }
   const text = `${cause}; it may have happened: repeat it with the same session and sequence`;
   return failure(id, Outcome.unknown, code, text);
@@ -48,7 +54,12 @@ export function pong(id: number, isCutOff: boolean): Reply {
 }
 
 /** The reply to a request that has timed out. It says what the request was waiting for. */
-export function timedOut(pending: PendingRequest, hasLeader: boolean, config: RouterConfig): Reply {
+export function timedOut(
+  pending: PendingRequest,
+  hasLeader: boolean,
+  health: Health,
+  config: RouterConfig,
+): Reply {
   const { node, type } = pending;
   if (node !== null) {
     const cause = `node ${node.id} did not answer before the request timed out`;
@@ -62,7 +73,10 @@ export function timedOut(pending: PendingRequest, hasLeader: boolean, config: Ro
     return unanswered(pending, 'no-follower', cause);
   }
   if (type === 'stale') return unanswered(pending, 'timeout', 'no node was reachable in time');
-  return unanswered(pending, 'no-leader', 'no leader was found in time');
+  const obstacles = health.listObstacles();
+  if (obstacles.length === 0)
+    return unanswered(pending, 'no-leader', 'no leader was found in time');
+  return unanswered(pending, 'no-leader', obstacles.join('; '), 'solve that first');
 }
 
 export function connectionLost(pending: PendingRequest, node: number): Reply {

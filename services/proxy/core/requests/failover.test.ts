@@ -183,6 +183,24 @@ describe('failover', () => {
     expect(sequences(bench.takeSent(2))).toEqual([7]);
   });
 
+  test('if full disks leave the cluster without a leader, the error names them', () => {
+    const bench = threeNodes();
+    const full = { leader: 0, problem: 'disk-full', problemText: 'its disk is full' };
+    bench.state(1, { ...full, name: 'ada' });
+    bench.state(2, { ...full, name: 'bob' });
+    bench.state(3, { leader: 0, problem: 'no-leader' });
+    bench.request(CLIENT, write(1, 1, { timeoutMs: 50 }));
+    bench.pass(60);
+    expect(bench.takeAnswers(CLIENT)).toMatchObject([
+      {
+        outcome: Outcome.notDone,
+        code: 'no-leader',
+        message:
+          'ada cannot lead: its disk is full; bob cannot lead: its disk is full; nothing happened: solve that first',
+      },
+    ]);
+  });
+
   test('an error reaches the client if a retry at another node cannot help', () => {
     const bench = threeNodes();
     for (const node of [2, 3]) bench.handle({ type: 'node-lost', node });

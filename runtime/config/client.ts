@@ -3,13 +3,14 @@
  * set, the command uses the cluster that runs in its working directory.
  */
 import { join } from 'node:path';
+import { hostOf } from '../text/addresses.js';
 import { clientProfile, identityFiles, checkPlaintextHosts, type Profile } from '../tls/index.js';
 import {
   DATA_ROOT,
   findDirectoryCluster,
   type DirectoryCluster,
 } from './sources/directory-cluster.js';
-import { parseEndpoint, resolvePath, SCHEME_AND_SLASH } from './parsers.js';
+import { resolvePath } from './parsers.js';
 import { deepFreeze, SettingsReader } from './reader.js';
 import { CLIENT_SETTINGS } from './settings/index.js';
 import type { Environment } from './sources/names.js';
@@ -47,20 +48,18 @@ export function loadClientConfig(
   // `any` tolerates unknown names in .env, because that file may belong to another program.
   const sources = openSources(CLIENT_SETTINGS, argv, environment, directory, 'any');
   const reader = new SettingsReader(sources);
-  const hasEndpoints = sources.given(CLIENT_SETTINGS.endpoints.name) !== undefined;
-  const localCluster: DirectoryCluster = hasEndpoints
-    ? { type: 'none' }
-    : findDirectoryCluster(join(workingDirectory, DATA_ROOT));
+  const givenEndpoints = sources.given(CLIENT_SETTINGS.endpoints.name)?.text;
+  const localCluster: DirectoryCluster =
+    givenEndpoints !== undefined
+      ? { type: 'none' }
+      : findDirectoryCluster(join(workingDirectory, DATA_ROOT));
   const parsed = reader.read(CLIENT_SETTINGS);
-  const addresses = parsed.endpoints.map((each) => each.replace(SCHEME_AND_SLASH, ''));
-  const isHttps = parsed.endpoints.some((each) => each.startsWith('https:'));
-  const values = {
-    ...parsed,
-    endpoints: localCluster.type === 'running' ? localCluster.endpoints : addresses,
-  };
+  const isHttps = givenEndpoints?.includes('https://') === true;
+  const values =
+    localCluster.type === 'running' ? { ...parsed, endpoints: localCluster.endpoints } : parsed;
   const { authority, certificate, key, ...others } = values;
   const { endpoints, tlsDirectory: tlsSetting, plaintext } = CLIENT_SETTINGS;
-  const hosts = values.endpoints.map((endpoint) => parseEndpoint(endpoint)?.host ?? endpoint);
+  const hosts = values.endpoints.map(hostOf);
   reader.check([endpoints, tlsSetting, plaintext], () =>
     !isHttps && (values.tlsDirectory ?? authority ?? certificate) === null
       ? checkPlaintextHosts(hosts, values.plaintext, 'RELEVO_CACERT')

@@ -287,7 +287,7 @@ test('a proxy and a client have settings of their own, and refuse unknown flags 
     user: null,
     isTimeoutGiven: true,
   });
-  expect(problemsOf(() => loadClientConfig(['--endpoints', 'a'], {}, directory))).toHaveLength(1);
+  expect(problemsOf(() => loadClientConfig(['--endpoints', 'a b'], {}, directory))).toHaveLength(1);
 });
 
 describe('plain connections stay on this machine, unless TLS_DIR or PLAINTEXT says otherwise', () => {

@@ -14,6 +14,7 @@ export { inferHostRole, type HostRole } from './host/host-role.js';
 export { loadNodeChoices, loadNodeConfig, type NodeConfig } from './node.js';
 export {
   computeClusterId,
+  DEFAULT_PORT,
   HTTP_PORT_OFFSET,
   listsConflict,
   offsetPort,
@@ -26,7 +27,8 @@ export {
   quorumSize,
   shortenNodeList,
 } from './node-list.js';
-export { name as nodeName, parseEndpoint, endpointText } from './parsers.js';
+export { name as nodeName } from './parsers.js';
+export { parseEndpoint, endpointText } from '../text/addresses.js';
 export { ConfigError, type Problem } from './problem.js';
 export {
   loadProxyConfig,

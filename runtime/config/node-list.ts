@@ -3,8 +3,8 @@
  * exchange such lists as text, so each list has one canonical form.
  */
 import { createHash } from 'node:crypto';
-import { isIP } from 'node:net';
-import { parseEndpoint, endpointText, PORT_MAX } from './parsers.js';
+import { parseEndpoint, endpointText, PORT_MAX } from '../text/addresses.js';
+import { parseItems } from './parsers.js';
 import type { Parser } from './setting.js';
 
 /** The port of a node whose entry has none. */
@@ -105,10 +105,11 @@ export function formatNodeAddress({ host, port, peerPort }: Omit<NodeAddress, 'i
   return endpointText(host, port) + peerPortSuffix;
 }
 
-/** Parses `host:port` or `host:port/peerPort`. Returns null if the text is invalid. */
+/** Parses `host`, `host:port` or `host:port/peerPort`. Returns null if the text is invalid. */
 export function parseNodeAddress(text: string): Omit<NodeAddress, 'id'> | null {
-  const match = /^([^/]+)(?:\/(\d{1,5}))?$/.exec(text);
-  const endpoint = parseEndpoint(match?.[1] ?? '');
+  // A peer port needs a port before it, so that a network such as 10.0.0.0/24 is not an address.
+  const match = /^([^/]+)(?:(?<=:\d+)\/(\d{1,5}))?$/.exec(text);
+  const endpoint = parseEndpoint(match?.[1] ?? '', DEFAULT_PORT);
   if (endpoint === null) return null;
   const peerPort =
     match?.[2] === undefined ? offsetPort(endpoint.port, PEER_PORT_OFFSET) : Number(match[2]);
@@ -117,19 +118,12 @@ export function parseNodeAddress(text: string): Omit<NodeAddress, 'id'> | null {
 
 /** Parses addresses without ids, separated by commas, into their canonical texts. Returns null if one is invalid. */
 export function parseAddressList(text: string): string[] | null {
-  const addresses = text.split(',').map((each) => parseNodeAddress(addDefaultPort(each.trim())));
-  return addresses.every((each) => each !== null) ? addresses.map(formatNodeAddress) : null;
+  return parseItems(text, parseNodeAddress)?.map(formatNodeAddress) ?? null;
 }
 
 function parseEntry(text: string): NodeAddress | null {
   const match = /^(\d{1,10})=(.+)$/.exec(text);
-  const address = parseNodeAddress(addDefaultPort(match?.[2] ?? ''));
+  const address = parseNodeAddress(match?.[2] ?? '');
   const id = Number(match?.[1]);
   return address !== null && id >= 1 && id <= NODE_ID_MAX ? { id, ...address } : null;
-}
-
-function addDefaultPort(address: string): string {
-  if (isIP(address) === 6) return endpointText(address, DEFAULT_PORT);
-  // Leave a bare number unchanged, so that it is rejected. It is probably a port whose host is missing.
-  return /^\d+$|:\d+(?:\/\d+)?$/.test(address) ? address : `${address}:${DEFAULT_PORT}`;
 }

@@ -5,6 +5,7 @@
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { isPem } from '../../core/text/safe-text.js';
+import { isHost, normalizeClientEndpoint, normalizeEndpoint, PORT_MAX } from '../text/addresses.js';
 import type { Parser } from './setting.js';
 import { GIB, HOUR_MS, KIB, MIB, MINUTE_MS } from './settings/units.js';
 
@@ -13,7 +14,6 @@ export interface MsRange {
   readonly max: number;
 }
 
-export const PORT_MAX = 65_535;
 const DURATION_MS_MAX = 10 * MINUTE_MS;
 const ELECTION_TIMEOUT_MS_MIN = 30;
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: MINUTE_MS, h: HOUR_MS };
@@ -115,10 +115,13 @@ export const name: Parser<string> = {
   parse: (text) => (/^[\p{L}\p{N}][\p{L}\p{N}._-]{0,39}$/u.test(text) ? text : null),
 };
 
-export const host: Parser<string> = {
-  unit: 'IP address or host name',
-  expected: 'expected a host name or IP address, without a port',
-  parse: (text) => (isHost(text) ? text : null),
+/** As in etcd, a name is refused: Debian and Ubuntu resolve a machine's own name to 127.0.1.1, which no other machine reaches. */
+export const listenAddress: Parser<string> = {
+  unit: 'IP address',
+  expected:
+    'expected an IP address of this machine without a port, or 0.0.0.0 for all. A host name is not allowed, ' +
+    'because it often means a loopback address on its own machine',
+  parse: (text) => (isIP(text) !== 0 || text === 'localhost' ? text : null),
 };
 
 export const hosts: Parser<readonly string[]> = {
@@ -147,18 +150,13 @@ export const path: Parser<string> = {
 };
 
 export const endpoints: Parser<readonly string[]> = {
-  expected: 'expected host:port, such as 127.0.0.1:2379, or several separated by commas',
-  parse: (text) => parseList(text, (each) => parseEndpoint(each) !== null),
+  expected: 'expected host or host:port, such as 127.0.0.1:2379, or several separated by commas',
+  parse: (text) => parseItems(text, normalizeEndpoint),
 };
 
-/** Matches the parts of a URL around its `host:port`. */
-export const SCHEME_AND_SLASH = /^https?:\/\/|\/$/g;
-
-/** Like `endpoints`, but it also accepts URLs, as etcdctl does. */
 export const endpointsOrUrls: Parser<readonly string[]> = {
   expected: endpoints.expected,
-  parse: (text) =>
-    parseList(text, (each) => parseEndpoint(each.replace(SCHEME_AND_SLASH, '')) !== null),
+  parse: (text) => parseItems(text, normalizeClientEndpoint),
 };
 
 const ETCD_URL = /^etcd(s?):\/\/(.+)$/;
@@ -177,21 +175,6 @@ export const etcdAddresses: Parser<{
     return addresses === null ? null : { isSecure: tlsSuffix === 's', addresses };
   },
 };
-
-/** Parses `host:port`; an IPv6 address needs brackets. Returns null if the text is invalid. */
-export function parseEndpoint(
-  text: string,
-): { readonly host: string; readonly port: number } | null {
-  const match = /^(\[[^\]]+\]|[^:]+):(\d{1,5})$/.exec(text);
-  const portNumber = port.parse(match?.[2] ?? '');
-  const hostName = (match?.[1] ?? '').replace(/^\[|\]$/g, '');
-  return portNumber === null || !isHost(hostName) ? null : { host: hostName, port: portNumber };
-}
-
-/** Formats `host:port`, with brackets around an IPv6 address. */
-export function endpointText(hostName: string, portNumber: number): string {
-  return hostName.includes(':') ? `[${hostName}]:${portNumber}` : `${hostName}:${portNumber}`;
-}
 
 /** Makes the value of a path setting absolute. A relative path starts in `directory`, and null stays null. */
 export function resolvePath(value: string | null, directory: string): string | null {
@@ -214,21 +197,22 @@ function parseMs(text: string, defaultUnit: string | null): number | null {
   return Number.isInteger(ms) ? ms : null;
 }
 
-/** Splits a text at its commas. Returns null if any item is invalid. */
-export function parseList(
+/** Splits a text at its commas, and parses each item. Returns null if any item is invalid. */
+export function parseItems<Item>(
   text: string,
-  isValid: (item: string) => boolean,
-): readonly string[] | null {
-  const all = text.split(',').map((each) => each.trim());
-  return all.every(isValid) ? all : null;
+  parse: (item: string) => Item | null,
+): Item[] | null {
+  const items = text.split(',').map((each) => parse(each.trim()));
+  return items.every((item) => item !== null) ? items : null;
+}
+
+/** Like `parseItems`, for items that stay as they are. */
+export function parseList(text: string, isValid: (item: string) => boolean): string[] | null {
+  return parseItems(text, (item) => (isValid(item) ? item : null));
 }
 
 function inRangeOrNull(value: number, min: number, max: number): number | null {
   return value >= min && value <= max ? value : null;
-}
-
-export function isHost(text: string): boolean {
-  return isIP(text) !== 0 || /^[a-z0-9]([a-z0-9._-]{0,252}[a-z0-9])?$/i.test(text);
 }
 
 /** Parses `name:password`. The name ends at the first colon, so the password may contain colons. */

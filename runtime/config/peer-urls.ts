@@ -3,7 +3,7 @@
  * With this, `etcdctl member add` and `etcdctl member list` work on a Relevo cluster.
  */
 import { parseNodeAddress, formatNodeAddress, PEER_PORT_OFFSET } from './node-list.js';
-import { endpointText } from './parsers.js';
+import { endpointText } from '../text/addresses.js';
 
 export interface MemberAddress {
   /** The address in the form of NODES, or an empty text if it is not known yet. */

@@ -4,13 +4,14 @@
  */
 import { hostname } from 'node:os';
 import { REQUEST_BYTES_CEILING } from '../../core/api/sizes.js';
+import { endpointText, hostOf } from '../text/addresses.js';
 import { clientProfile, checkPlaintextHosts, type Profile } from '../tls/index.js';
 import { withDirectoryCluster } from './sources/directory-cluster.js';
 import { thisMachine, type Machine } from './host/machine.js';
 import { deriveConnectionLimits, type ConnectionLimits } from './limits.js';
 import { formatNodeList } from './node-list.js';
 import { checkListenAddress } from './host/own-entry.js';
-import { endpointText, resolvePath } from './parsers.js';
+import { resolvePath } from './parsers.js';
 import { deepFreeze, SettingsReader } from './reader.js';
 import { BACKEND_SETTINGS, PROXY_SETTINGS } from './settings/index.js';
 import type { Environment } from './sources/names.js';
@@ -34,6 +35,8 @@ export interface ProxyConfig
   readonly fragmentBytesMax: number;
   readonly name: string;
   readonly nodeList: string;
+  /** Whether the user has set `httpPort`. If the default is in use, the proxy takes another port. */
+  readonly isHttpPortGiven: boolean;
   readonly dashboard: DashboardConfig;
   /** The etcd cluster behind the proxy, or null if the proxy uses Relevo's nodes. */
   readonly backend: EtcdBackend | null;
@@ -105,6 +108,7 @@ export function loadProxyConfig(
     fragmentBytesMax: values.requestBytesMax + GRPC_OVERHEAD_BYTES,
     name: values.name ?? `proxy-${values.port}`,
     nodeList: formatNodeList(values.nodes),
+    isHttpPortGiven: sources.given(PROXY_SETTINGS.httpPort.name) !== undefined,
     ...resolveTlsPaths(values, directory),
     warnings: [...sources.warnings, ...tlsWarnings, ...warnAboutMemory(values.memoryBytesMax)],
     backend: buildBackend(values, directory),
@@ -122,7 +126,7 @@ function checkBackend(reader: SettingsReader, values: ProxyValues): void {
   const { backend, plaintext, backendAuthority, backendCertificate, backendKey } = PROXY_SETTINGS;
   const { isSecure, addresses } = values.backend;
   if (addresses.length === 0) return;
-  const hosts = addresses.map((address) => address.replace(/:\d+$/, ''));
+  const hosts = addresses.map(hostOf);
   reader.check([backend, plaintext], () =>
     isSecure || checkPlaintextHosts(hosts, values.plaintext, backend.name) === null
       ? null

@@ -1,6 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { transformSync } from 'esbuild';
-import { ConfigError, envExample, loadNodeConfig, loadProxyConfig } from './index.js';
+import {
+  ConfigError,
+  envExample,
+  loadClientConfig,
+  loadNodeConfig,
+  loadProxyConfig,
+} from './index.js';
 import type { Machine } from './host/machine.js';
 
 const NODES = '172.31.0.11,172.31.0.12,172.31.0.13';
@@ -69,6 +75,32 @@ test('a name in another domain is another machine', () => {
   expect(idIn('db.prod.example,db.staging.example')).toBe(2);
   expect(idIn('web,db')).toBe(2);
   expect(() => idIn('web.prod.example,db.prod.example')).toThrow('set NODE_ID');
+});
+
+test.each([
+  ['10.0.0.1', '10.0.0.1'],
+  ['ada.example', 'ada.example'],
+  ['fd00::1', '[fd00::1]'],
+  ['[fd00::1]', '[fd00::1]'],
+])('each setting takes the address %s without a port', (given, host) => {
+  expect(proxy({ ...SHORT, NODES: given }).nodeList).toBe(`1=${host}:6787`);
+  expect(node({ ...SHORT, MOVED_TO: given }).movedTo).toEqual([`${host}:6787`]);
+  const endpoints = [`${host}:2379`];
+  expect(proxy({ ...SHORT, PROXY_ENDPOINTS: given, BACKEND: `etcd://${given}` })).toMatchObject({
+    endpoints,
+    backend: { addresses: endpoints },
+  });
+  expect(loadClientConfig(['--endpoints', given], SHORT, '/nowhere')).toMatchObject({ endpoints });
+});
+
+test('no service listens on a host name, which may mean 127.0.1.1 on its own machine', () => {
+  const refusal = expect.stringMatching(/^expected an IP address of this machine/) as string;
+  expect(problemsOf(() => proxy({ ...SHORT, PROXY_HOST: BOB.name }))).toEqual({
+    PROXY_HOST: refusal,
+  });
+  expect(problemsOf(() => node({ ...SHORT, HOST: BOB.name }))).toEqual({ HOST: refusal });
+  expect(node({ ...SHORT, NODES: `ada,${BOB.name}` }).host).toBe('0.0.0.0');
+  expect(proxy({ ...SHORT, PROXY_HOST: 'localhost' }).host).toBe('localhost');
 });
 
 test('behind NAT, a node may have an address in NODES that its machine does not have', () => {

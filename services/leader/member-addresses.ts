@@ -1,6 +1,6 @@
 /** Checks the name and the address that an operator gives for a member. It is a port, because it needs Node's parsers. */
 import { refused } from '../../core/kv/index.js';
-import { parseNodeAddress, nodeName } from '../../runtime/config/index.js';
+import { formatNodeAddress, parseNodeAddress, nodeName } from '../../runtime/config/index.js';
 import { addressFromUrls, hasAnyUrl } from '../../runtime/config/peer-urls.js';
 import type { Ports } from '../node/core/ports.js';
 
@@ -20,10 +20,12 @@ export const resolveAddress: NonNullable<Ports['resolveAddress']> = (
   }
   if (address === '')
     return action === 'add' ? change : refused('invalid', 'expected the new address of the node');
-  if (parseNodeAddress(address) === null) {
-    const message = `${address.slice(0, 80)} is not an address; expected host:port, or host:port/peerPort`;
+  const parsed = parseNodeAddress(address);
+  if (parsed === null) {
+    const message = `${address.slice(0, 80)} is not an address; expected host, host:port, or host:port/peerPort`;
     return refused('invalid', message);
   }
+  const resolved = { ...change, address: formatNodeAddress(parsed) };
   // The empty name keeps the recorded name, and the empty list clears the old URLs.
-  return action === 'add' ? change : { ...change, name: '', peerUrls: [] };
+  return action === 'add' ? resolved : { ...resolved, name: '', peerUrls: [] };
 };

@@ -18,7 +18,7 @@ export function explainListenError(
   port: number,
 ): Error {
   const text = error instanceof Error ? error.message : String(error);
-  const code = /EADDRINUSE|EACCES|EADDRNOTAVAIL|ENOTFOUND/.exec(text)?.[0];
+  const code = /EADDRINUSE|EACCES|EADDRNOTAVAIL/.exec(text)?.[0];
   const address = `${host}:${port} (${setting})`;
   const hostSetting = setting.startsWith('PROXY') ? 'PROXY_HOST' : 'HOST';
   switch (code) {
@@ -31,7 +31,6 @@ export function explainListenError(
         `this user is not allowed to listen on ${address}; set ${setting} to a port above 1023, or grant the permission`,
       );
     case 'EADDRNOTAVAIL':
-    case 'ENOTFOUND':
       return new StartRefused(
         `${host} is not an address of this machine; set ${hostSetting} to one ` +
           `of its addresses (${formatAddresses(thisMachine())}), or to 0.0.0.0 for all`,

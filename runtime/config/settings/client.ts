@@ -5,7 +5,7 @@ import { SECURITY_SETTINGS } from './shared.js';
 
 export const CLIENT_SETTINGS = {
   endpoints: setting('RELEVO_ENDPOINTS', {
-    unit: 'host:port or URLs, separated by commas',
+    unit: 'host, host:port or URLs, separated by commas',
     default: '127.0.0.1:2379',
     description:
       'Addresses of proxies. The client uses the first one that answers, so one address is ' +

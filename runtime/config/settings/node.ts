@@ -52,7 +52,7 @@ export const NODE_SETTINGS = {
     description:
       'The address to listen on. 0.0.0.0 accepts connections from every network. All but ' +
       'loopback addresses require TLS_DIR or PLAINTEXT=all.',
-    parser: parsers.host,
+    parser: parsers.listenAddress,
   }),
   port: optionalSetting('PORT', {
     default: "this node's port in NODES",

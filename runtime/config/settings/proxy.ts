@@ -17,7 +17,7 @@ export const PROXY_SETTINGS = {
     description:
       'The address on which the proxy listens. By default only this machine can connect. Its ' +
       'private address, or 0.0.0.0 for all addresses, requires TLS_DIR or PLAINTEXT=all.',
-    parser: parsers.host,
+    parser: parsers.listenAddress,
   }),
   port: setting('PROXY_PORT', {
     default: '2379',
@@ -45,7 +45,8 @@ export const PROXY_SETTINGS = {
   httpPort: setting('PROXY_HTTP_PORT', {
     default: '8080',
     description:
-      'The port for health checks, metrics and the dashboard: /livez, /readyz, /metrics and /.',
+      'The port for health checks, metrics and the dashboard: /livez, /readyz, /metrics and /. If you ' +
+      'do not set it, and 8080 is in use, the proxy takes a free port and logs it.',
     parser: parsers.port,
   }),
   dashboard: setting('DASHBOARD', {
@@ -68,7 +69,7 @@ export const PROXY_SETTINGS = {
     unit: 'host names, separated by commas',
     default: 'localhost',
     description:
-      'The host names that a browser may use for the dashboard, in addition to PROXY_HOST and ' +
+      'The host names that a browser may use for the dashboard, in addition to the ' +
       'IP addresses of this machine. Requests with another name are rejected. This protects ' +
       'against a hostile web page whose name resolves to this machine (DNS rebinding).',
     parser: parsers.hosts,

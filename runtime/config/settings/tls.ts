@@ -3,6 +3,7 @@
  * names follow etcd's flags. runtime/tls/README.md explains who may connect with which certificate.
  */
 import { translateCipherSuites, TLS_VERSIONS } from '../../tls/index.js';
+import { isHost } from '../../text/addresses.js';
 import * as parsers from '../parsers.js';
 import { optionalSetting, setting, type Parser } from '../setting.js';
 
@@ -15,7 +16,7 @@ const commonNames: Parser<readonly string[]> = {
 const hostnames: Parser<readonly string[]> = {
   unit: 'host names or IP addresses, separated by commas',
   expected: parsers.hosts.expected,
-  parse: (text) => parsers.parseList(text, (name) => parsers.isHost(name.replace(/^\*\./, ''))),
+  parse: (text) => parsers.parseList(text, (name) => isHost(name.replace(/^\*\./, ''))),
 };
 
 const fileSetting = (name: string, defaultText: string, description: string) =>

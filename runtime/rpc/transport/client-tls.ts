@@ -4,6 +4,7 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
+import { hostOf } from '../../text/addresses.js';
 import type { PeerCertificate, SecureContext, TLSSocket } from 'node:tls';
 import { CLUSTER_SERVER_NAME, hasHost, verifyNames, type TlsIdentity } from '../../tls/index.js';
 
@@ -31,8 +32,7 @@ type Verifier = (certificate: X509Certificate) => string | null;
  */
 export function clientTlsOptions(identity: TlsIdentity | null, address: string): ClientTlsOptions {
   if (identity === null) return null;
-  // Remove the port, and the brackets around an IPv6 address.
-  const host = address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
+  const host = hostOf(address);
   const trustKind = identity.profile.trust.kind;
   const hostName = isIP(host) === 0 ? host : PLACEHOLDER_SERVER_NAME;
   return buildOptions(

@@ -3,7 +3,12 @@
  * environment, which overrides `.env` and the defaults.
  */
 import { InvalidArgumentError, Option, type Command as Parser } from 'commander';
-import { loadClientConfig, type ClientConfig } from '../../../runtime/config/index.js';
+import {
+  DEFAULT_PORT,
+  loadClientConfig,
+  type ClientConfig,
+} from '../../../runtime/config/index.js';
+import { normalizeEndpoint } from '../../../runtime/text/addresses.js';
 import { parseRequestId } from '../index.js';
 import type { CliEnvironment } from './environment.js';
 
@@ -12,8 +17,6 @@ export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
 
 /** The options as commander has parsed them. */
 export type Options = Readonly<Record<string, unknown>>;
-
-const DEFAULT_HOST = '127.0.0.1';
 
 export interface Settings extends ClientConfig {
   readonly format: OutputFormat;
@@ -44,9 +47,12 @@ export function addGlobalOptions(parser: Parser, format: OutputFormat = 'table')
   return parser
     .option(
       '--endpoints <list>',
-      "proxies as host:port,... (RELEVO_ENDPOINTS; default: this directory's cluster, or 127.0.0.1:2379)",
+      "proxies as host[:port],... (RELEVO_ENDPOINTS; default: this directory's cluster, or 127.0.0.1:2379)",
     )
-    .option('--node <node>', 'connect to a node instead of a proxy; give its port or host:port')
+    .option(
+      '--node <node>',
+      'connect to a node instead of a proxy; give its port, host or host:port',
+    )
     .option('--via <name>', 'like --node, but find the address of the node by its name')
     .option(
       '--timeout <time>',
@@ -83,7 +89,10 @@ export function addGlobalOptions(parser: Parser, format: OutputFormat = 'table')
 /** Combines the parsed options with the environment. Throws a ConfigError that names all mistakes. */
 export function loadSettings(options: Options, cli: CliEnvironment): Settings {
   const { node, output, requestId: id } = options;
-  const endpoints = typeof node === 'string' ? withDefaultHost(node) : options['endpoints'];
+  const endpoints =
+    typeof node === 'string'
+      ? (normalizeEndpoint(node, DEFAULT_PORT) ?? node)
+      : options['endpoints'];
   const argv = toArgv({ ...options, endpoints }, CONFIG_FLAGS);
   return {
     ...loadClientConfig(argv, cli.environment, cli.directory, cli.userDirectory),
@@ -101,10 +110,6 @@ export function toArgv(options: Options, flags: Readonly<Record<string, string>>
     const value = options[name];
     return typeof value === 'string' ? [`${flag}=${value}`] : [];
   });
-}
-
-function withDefaultHost(text: string): string {
-  return /^\d+$/.test(text) ? `${DEFAULT_HOST}:${text}` : text;
 }
 
 function checkRequestId(text: string): string {

@@ -1,9 +1,6 @@
 /** Parses the endpoints for `Relevo.connect`. Like etcd's clients, it also accepts URLs. */
 import { escapeControl, withoutSecrets } from '../../../core/text/safe-text.js';
-
-const LOOPBACK = '127.0.0.1';
-/** etcd's port for clients, and that of a proxy. */
-const DEFAULT_PORT = '2379';
+import { normalizeClientEndpoint } from '../../../runtime/text/addresses.js';
 
 export interface Endpoints {
   /** Each address has the form `host:port`. */
@@ -13,7 +10,7 @@ export interface Endpoints {
 }
 
 /**
- * Accepts `host:port`, only a port for this machine, or a URL with `http` or `https`. Several are separated by commas, or given as a
+ * Accepts `host`, `host:port`, only a port for this machine, or a URL with `http` or `https`. Several are separated by commas, or given as a
  * list. Throws a TypeError that names the wrong one.
  */
 export function parseEndpoints(endpoints: string | readonly string[]): Endpoints {
@@ -32,21 +29,15 @@ export function parseEndpoints(endpoints: string | readonly string[]): Endpoints
 
 const isText = (value: unknown): value is string => typeof value === 'string';
 
-/** Matches an IPv6 address in brackets, or a name or an IPv4 address. */
-const HOST = String.raw`(\[[^\]]+\]|[^\s/:@?#]+)`;
-const URL_FORM = new RegExp(String.raw`^https?://${HOST}(?::(\d{1,5}))?/?$`);
-const ADDRESS_FORM = new RegExp(String.raw`^(?:${HOST}:)?(\d{1,5})$`);
-
 function parseAddress(text: string, all: readonly string[]): string {
-  const match = URL_FORM.exec(text) ?? ADDRESS_FORM.exec(text);
-  const [, host = LOOPBACK, port = DEFAULT_PORT] = match ?? [];
-  if (match === null || Number(port) < 1 || Number(port) > 65_535) {
+  const address = normalizeClientEndpoint(text);
+  if (address === null) {
     // A password with a comma spans several endpoints, so it can be hidden only in the whole list.
     const mayHavePassword = all.some((each) => each.includes('@'));
     const safeText = escapeControl(withoutSecrets(mayHavePassword ? all.join(',') : text));
     throw new TypeError(
-      `invalid endpoint '${safeText}'; expected host:port, https://host:port, or a port from 1 to 65535`,
+      `invalid endpoint '${safeText}'; expected host, host:port, https://host:port, or a port from 1 to 65535`,
     );
   }
-  return `${host}:${port}`;
+  return address;
 }

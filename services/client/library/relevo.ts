@@ -103,7 +103,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   }
 
   /**
-   * Connects to one of the endpoints, which are proxies or nodes: `host:port`, a URL, or only a port for this machine.
+   * Connects to one of the endpoints, which are proxies or nodes: `host[:port]`, a URL, or only a port for this machine.
    * Several are given as a list, or separated by commas. The first one is tried first. When a connection breaks, the
    * next one is tried. Rejects with a `RelevoError`, with a `TypeError` for an invalid endpoint, or with a `TlsProblem`
    * for an invalid TLS file.

@@ -9,6 +9,7 @@ import {
   TlsIdentity,
   type Profile,
 } from '../../../runtime/tls/index.js';
+import { hostOf } from '../../../runtime/text/addresses.js';
 import { RelevoError } from './error.js';
 import type { ConnectOptions, TlsFiles } from './types.js';
 
@@ -24,7 +25,7 @@ export function chooseIdentity(
 ): TlsIdentity | null {
   const { tls, plaintext = false } = options;
   if (tls !== undefined) return loadIdentity(toTlsProfile(tls));
-  const remote = endpoints.find((endpoint) => !isLoopback(endpoint.replace(/:\d+$/, '')));
+  const remote = endpoints.find((endpoint) => !isLoopback(hostOf(endpoint)));
   if (plaintext || remote === undefined) return null;
   throw new RelevoError(
     'plaintext',

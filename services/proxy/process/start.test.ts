@@ -395,6 +395,26 @@ describe('a proxy in front of one real node', () => {
     expect(failure).toBeInstanceOf(StartRefused);
     expect(String(failure)).toMatch(/PROXY_PORT/);
   });
+
+  test('a busy HTTP port stops a proxy only if the user has chosen it', async () => {
+    const beside = { ...config, port: 0 };
+    await expect(startProxy(beside, quiet)).rejects.toThrow(/PROXY_HTTP_PORT\) is in use/);
+
+    const { isHttpPortGiven } = loadProxyConfig([], {}, directory);
+    const lines: string[] = [];
+    const second = await startProxy({ ...beside, isHttpPortGiven }, (level, _event, { message }) =>
+      lines.push(`${level} ${message}`),
+    );
+    const response = await fetch(`http://127.0.0.1:${second.httpPort}/livez`).finally(() =>
+      second.stop(),
+    );
+    expect(response.status).toBe(200);
+    expect(lines).toContainEqual(
+      expect.stringMatching(
+        `^warn .* at port ${second.httpPort}: .*:${config.httpPort} .* is in use`,
+      ),
+    );
+  });
 });
 
 test('if nothing listens, connect fails after its timeout, and says why', async () => {

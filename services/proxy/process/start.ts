@@ -95,6 +95,7 @@ const OTHER_SERVICES = ['relevo.v1.Session', 'relevo.v1.Admin', 'relevo.v1.Archi
 const DRAIN_TIMEOUT_MS = 3_000;
 /** How long clients with a session in this process get to leave. Closing their streams makes their writes `unknown`. */
 const LEAVE_TIMEOUT_MS = 500;
+const ANY_PORT = 0;
 const STOP_POLL_MS = 5;
 const LOGIN_CHECK_TIMEOUT_MS = 5_000;
 /** The clients inside the proxy get no window (0), because one caller could fill it for all others. */
@@ -231,18 +232,7 @@ export class RunningProxy {
     addMemoryMetrics(metrics, this.#config.memory, () => ({ clients: this.#clientMemory.bytes }));
     addProcessMetrics(metrics, this.#eventLoop.durations, this.#tlsIdentities);
     try {
-      this.#httpServer = await startHttpPort({
-        host,
-        port: httpPort,
-        metrics,
-        notReady: () => this.notReady(),
-        limit: new ConnectionLimit(this.#connectionLimits.http),
-        memory: this.#clientMemory,
-        secure: chooseHttpIdentity(this.#tlsIdentities.server, host, this.#config.plaintext),
-        handleOtherPath: (request, response, keepOpen) =>
-          answerMonitoring(request, response, this.#monitoring) ||
-          this.#dashboard.answer(request, response, keepOpen),
-      });
+      this.#httpServer = await this.#openHttpPort(httpPort);
     } catch (error) {
       await this.stop();
       throw explainListenError(error, 'PROXY_HTTP_PORT', host, httpPort);
@@ -307,6 +297,33 @@ export class RunningProxy {
     this.#tlsIdentities.server?.close();
     this.#tlsIdentities.client?.close();
     this.#log('info', 'stopped', { message: 'has stopped' });
+  }
+
+  /** Many programs use port 8080. The clients do not need it, so it stops the proxy only if the user has chosen it. */
+  async #openHttpPort(port: number): Promise<HttpPort> {
+    const { host, plaintext, isHttpPortGiven } = this.#config;
+    try {
+      return await startHttpPort({
+        host,
+        port,
+        metrics: this.#monitoring.metrics,
+        notReady: () => this.notReady(),
+        limit: new ConnectionLimit(this.#connectionLimits.http),
+        memory: this.#clientMemory,
+        secure: chooseHttpIdentity(this.#tlsIdentities.server, host, plaintext),
+        handleOtherPath: (request, response, keepOpen) =>
+          answerMonitoring(request, response, this.#monitoring) ||
+          this.#dashboard.answer(request, response, keepOpen),
+      });
+    } catch (error) {
+      if (isHttpPortGiven || port === ANY_PORT) throw error;
+      const other = await this.#openHttpPort(ANY_PORT);
+      const { message } = explainListenError(error, 'PROXY_HTTP_PORT', host, port);
+      this.#log('warn', 'other-http-port', {
+        message: `has health, metrics and the dashboard at port ${other.port}: ${message}`,
+      });
+      return other;
+    }
   }
 
   #createServer(): GrpcServer {

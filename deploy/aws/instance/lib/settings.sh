@@ -50,6 +50,7 @@ first_settings() {
   if is_node; then
     echo "AUDIT_LOG=$DATA_ROOT/audit.jsonl"
   else
+    echo "PROXY_HTTP_PORT=$(http_port)"
     echo "DASHBOARD_TOKEN=$(od -An -N24 -tx1 /dev/urandom | tr -d ' \n')"
   fi
 }

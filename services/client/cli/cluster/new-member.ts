@@ -1,12 +1,7 @@
 /** Parses the arguments of `relevo member add`, and builds the instructions for starting the new node. */
 import { clusterNameOf } from '../../../../core/session/cluster-id.js';
 import type { MemberList } from '../../../../proto/generated/relevo/v1/admin.js';
-import {
-  parseNodeAddress,
-  formatNodeAddress,
-  parseNodeList,
-  nodeName,
-} from '../../../../runtime/config/index.js';
+import { parseNodeAddress, formatNodeAddress, nodeName } from '../../../../runtime/config/index.js';
 import { isLoopback } from '../../../../runtime/tls/index.js';
 import { shellQuote } from '../../../../core/text/shell-quote.js';
 import type { Invocation } from '../invocation.js';
@@ -74,9 +69,8 @@ function parseArguments(
 }
 
 function normalizeAddress(text: string): string {
-  // The parser of NODES also accepts `ID=` and lists, but only one plain address is valid here.
-  const [node, ...others] = (text.includes('=') ? null : parseNodeList(text)) ?? [];
-  if (node !== undefined && others.length === 0) return formatNodeAddress(node);
+  const node = parseNodeAddress(text);
+  if (node !== null) return formatNodeAddress(node);
   throw new UsageError(`"${text}" is not an address; expected HOST, or HOST:PORT`);
 }
 

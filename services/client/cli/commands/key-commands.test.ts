@@ -306,15 +306,22 @@ describe('help and version', () => {
 });
 
 describe('the options for connecting and reading', () => {
-  test('R55 --node takes a port or host:port, --endpoints and the environment take lists', async () => {
+  test('R55 --node takes a port, a host or both, --endpoints and the environment take lists', async () => {
     world.environment = { RELEVO_ENDPOINTS: 'one:1,two:2', PLAINTEXT: 'all' };
 
     await world.run('ls');
     await world.run('--node', '6788', 'ls');
     await world.run('--node', 'host:6788', 'ls');
-    await world.run('--endpoints', 'three:3', 'ls');
+    await world.run('--node', 'host', 'ls');
+    await world.run('--endpoints', 'three:3,four', 'ls');
 
-    expect(world.dialled).toEqual(['one:1,two:2', '127.0.0.1:6788', 'host:6788', 'three:3']);
+    expect(world.dialled).toEqual([
+      'one:1,two:2',
+      '127.0.0.1:6788',
+      'host:6788',
+      'host:6787',
+      'three:3,four:2379',
+    ]);
   });
 
   test('--consistency stale asks for a stale read', async () => {

@@ -233,7 +233,7 @@ test.each([
     ['add', 'dee', '10.0.0.2:2379'],
     /a member already has the address 10.0.0.2:2379; .*member remove bob/,
   ],
-  [['update', 'bob'], /expected member update NODE HOST:PORT/],
+  [['update', 'bob'], /expected member update NODE HOST/],
   [['remove', 'eve'], /there is no member eve; the members are ada, bob, cy/],
   [['replace', 'eve'], /there is no member eve/],
   [['promote', '9'], /there is no member 9/],

@@ -33,7 +33,7 @@ const ACTIONS: Actions<Action> = {
   promote: ['NODE', promote],
   remove: ['NODE', remove],
   replace: ['NODE', replace],
-  update: ['NODE HOST:PORT', update],
+  update: ['NODE HOST', update],
 };
 
 export const member = withSubcommands(

@@ -7,15 +7,31 @@ import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { AtomicFile, WriteFailed } from '../../../../runtime/lifecycle/atomic-file.js';
-import { Interrupted, UsageError } from '../exit-code.js';
+import { Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 
-/** The first bytes of a gzip file (RFC 1952, section 2.3.1). */
-const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);
+/** This many bytes at the start of a file are enough to recognize its format. */
+const HEAD_BYTES = 300;
+/** The first bytes of a gzip file (RFC 1952, section 2.3.1), in hexadecimal. */
+const GZIP_MAGIC = /^1f8b/;
+/** The same for the formats that the user must unpack. */
+const PACKED_MAGICS = {
+  zip: /^504b0304/,
+  tar: /^.{514}7573746172(00|202000)/,
+  '7z': /^377abcaf271c/,
+  rar: /^526172211a07/,
+  bzip2: /^425a683.314159265359/,
+  xz: /^fd377a585a00/,
+  zstd: /^28b52ffd/,
+  lz4: /^04224d18/,
+};
+
+export const readHead = (path: string): Promise<Buffer> =>
+  buffer(createReadStream(path, { end: HEAD_BYTES }));
 
 /**
  * Calls `use` with the path of a regular file that has the uncompressed bytes of `source`, which is a path or `-` for
- * standard input. Throws a UsageError if the source can't be read, and `WriteFailed` if there is no room for the copy.
+ * standard input. Throws a UsageError if the source can't be read or is packed, and `WriteFailed` if there is no room for the copy.
  */
 export async function withPlainFile<Result>(
   { cli, signal }: Invocation,
@@ -35,9 +51,14 @@ export async function withPlainFile<Result>(
       const input = source === '-' ? cli.openInput() : createReadStream(source);
       await pipeline(input, createCopy('input'), { signal });
     }
-    const magic = await buffer(createReadStream(path, { start: 0, end: GZIP_MAGIC.length - 1 }));
-    if (magic.equals(GZIP_MAGIC))
+    if (GZIP_MAGIC.test((await readHead(path)).toString('hex')))
       await pipeline(createReadStream(path), createGunzip(), createCopy('plain'), { signal });
+    const head = (await readHead(path)).toString('hex');
+    const [format] = Object.entries(PACKED_MAGICS).find(([, magic]) => magic.test(head)) ?? [];
+    if (format !== undefined)
+      throw new PreconditionFailed(
+        `${name} is packed with ${format}; unpack it, and give the file that is in it`,
+      );
   };
   try {
     await copyIfNeeded().catch((error: unknown) => {

@@ -117,8 +117,15 @@ test('a freshly mounted volume counts as empty', async () => {
 const flipped = Buffer.from(SNAPSHOT);
 flipped.write('y', flipped.lastIndexOf('xxxx'));
 const many = Array.from({ length: 6_000 }, (_, at) => putAt(2, at, String(at)));
+/** tar begins with the name of its first file, and has its own name at byte 257. */
+const tar = Buffer.concat([
+  Buffer.from(`${'db'.padEnd(257, '\0')}ustar`.padEnd(512, '\0')),
+  SNAPSHOT,
+]);
 
 test.each<[string, Uint8Array, string[], RegExp]>([
+  ['a .tgz', gzipSync(tar), [], /snapshot is packed with tar; unpack it/],
+  ['a .zip', Buffer.concat([Buffer.from('PK\x03\x04'), SNAPSHOT]), [], /with zip; unpack it/],
   ['a changed value', flipped, [], /SHA-256 does not match/],
   ['a file without its checksum', DATABASE, [], /without a checksum.*--skip-hash-check/],
   ['half a gzip file', gzipSync(SNAPSHOT).subarray(0, 500), [], /snapshot: unexpected end of file/],

@@ -431,6 +431,7 @@ test('import writes only differences, and deletes only with --prune', async () =
 test.each([
   ['a = 2\nb\n', 'line 2'],
   ['', 'is empty'],
+  ['PK\x03\x04 = 1', 'unpack it'],
   ['# outdated 0\n', 'has no keys yet'],
 ])('import of %j writes nothing', async (text, problem) => {
   await write('a=1');

@@ -1,20 +1,16 @@
 /** Reads the input of `relevo import`, whose first bytes tell its format. */
-import { createReadStream, readFileSync } from 'node:fs';
-import { buffer } from 'node:stream/consumers';
+import { readFileSync } from 'node:fs';
 import { parseStateLine } from '../../../../core/kv/index.js';
 import { toUtf8 } from '../../../../runtime/text/encoding.js';
 import { BackupReader, tryRead } from '../backup/backup-reader.js';
 import { EtcdSnapshotFile } from '../backup/etcd-snapshot-file.js';
-import { withPlainFile } from '../backup/plain-file.js';
+import { readHead, withPlainFile } from '../backup/plain-file.js';
 import { PreconditionFailed } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { Progress } from '../output/progress.js';
 import { parseEtcdJson, parseKeyText } from './key-text.js';
 import type { Entry } from './plan.js';
 import { isInScope, type Scope } from './scope.js';
-
-/** This many bytes at the start of a file are enough to recognize its format. */
-const HEAD_BYTES = 100;
 
 export interface FileOptions {
   readonly prune?: true;
@@ -54,7 +50,7 @@ async function* readEntries(
       snapshot.close();
     }
   }
-  const head = toUtf8(await buffer(createReadStream(path, { end: HEAD_BYTES }))).toString();
+  const head = toUtf8(await readHead(path)).toString();
   // A later format of an export must begin with a header too, and `BackupReader` refuses it (docs/releases.md).
   if (/^\{"(backup|snapshot|export)":/.test(head)) {
     const backup = new BackupReader(path, progress);

@@ -1,12 +1,13 @@
 /**
  * Produces the text of keys.txt, the file in which people can read a node's data with `cat`. It has the line `#
- * revision 42`, and then `key = value` for each key, in the order of their bytes. It depends only on the keys and
- * values of that revision, so it is the same on all nodes.
+ * revision 42`, and then `key = value` for each key, in the order of their bytes. It depends only on the keys,
+ * values and leases of that revision, so it is the same on all nodes.
  */
 import type { RangeCursor } from '../ranges/range-cursor.js';
 import { ReadableBytes } from './readable-bytes.js';
 import type { Store } from '../store.js';
 import { StoredPair } from '../data/stored-pair.js';
+import { NO_LEASE } from '../types.js';
 
 /** This many keys take about 1 ms. A slice also ends after 256 KiB of keys and values. */
 const KEYS_PER_SLICE = 1_000;
@@ -62,7 +63,7 @@ export class KeyListing {
     for (const pair of pairs) {
       if (!(pair instanceof StoredPair))
         throw new TypeError('a range with values has only stored pairs.');
-      text.addLine(pair.keyBytes, pair.valueBytes);
+      text.addLine(pair.keyBytes, pair.valueBytes, pair.lease !== NO_LEASE);
     }
     this.#keyCount += pairs.length;
     return text.take();

@@ -58,7 +58,9 @@ export class ReadableBytes {
     for (let at = 0; at < text.length; at++) this.#bytes[this.#length++] = text.charCodeAt(at);
   }
 
-  addLine(key: Uint8Array, value: Uint8Array): void {
+  /** A key with a lease becomes a comment. The text has no leases, so an import would create a lock that never expires. */
+  addLine(key: Uint8Array, value: Uint8Array, hasLease: boolean): void {
+    if (hasLease) this.addAscii('# with a lease: ');
     this.addKey(key);
     this.addAscii(' = ');
     this.addValue(value);

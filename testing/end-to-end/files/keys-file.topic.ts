@@ -63,6 +63,19 @@ describe('keys.txt and inspect', () => {
     expect(JSON.stringify(JSON.parse(json.out))).toContain('\u009b2J\u202e');
   });
 
+  test('an import of keys.txt does not bring back a lock', async () => {
+    const { cluster, connect, relevo: run, directory } = await ownCluster(ONE_NODE);
+    const client = await connect();
+    const lock = await client.lock('app/lock');
+    const [text = ''] = await textsAt(cluster, (await client.put('app/colour', 'blue')).revision);
+    expect(text).toContain('\n# with a lease: app/lock');
+    writeFileSync(join(directory, 'copy.txt'), text);
+    await lock.release();
+    await client.delete({ prefix: 'app/' });
+    expect(await run('import', join(directory, 'copy.txt'), '--yes')).toMatchObject({ status: 0 });
+    expect((await run('ls', 'app/', '--keys')).out).toBe('app/colour\n');
+  });
+
   test('a file that is too large to keep fresh names a command, which prints the current keys', async () => {
     const { cluster, connect } = await ownCluster(ONE_NODE);
     const ada = cluster.node('ada');

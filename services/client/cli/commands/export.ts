@@ -25,11 +25,7 @@ export const exportKeys: Command<[string?], { rev?: Moment }> = {
     text.addAscii(`${EXPORT_HEADER}\n`);
     let leased = 0;
     for await (const { pairs } of readPages(await invocation.client(), keys, NO_LIMIT, options)) {
-      for (const { key, value, lease } of pairs) {
-        // The text has no leases, so an import would create a lock that never expires.
-        if (lease !== NO_LEASE) text.addAscii('# with a lease: ');
-        text.addLine(key, value);
-      }
+      for (const { key, value, lease } of pairs) text.addLine(key, value, lease !== NO_LEASE);
       leased += pairs.filter(({ lease }) => lease !== NO_LEASE).length;
       const lines = Buffer.from(text.take());
       print.bytes(invocation.cli.stdout.needsAscii === true ? escapeNonAscii(lines) : lines);

@@ -25,15 +25,9 @@ export const importKeys: Command<[string], PlanOptions & ScopeOptions & FileOpti
       throw new UsageError('--prune needs --prefix PREFIX or --all');
     const scope = named ?? ALL_KEYS;
     const entries = await readImportFile(invocation, file, scope, options);
-    // An import skips the keys with a lease, so a file with only those counts as empty.
-    if (options.prune && entries.every(hasLease)) {
-      throw new PreconditionFailed(
-        'the file has no such key, so --prune would delete them all. Check the file and the prefix, or use del',
-      );
-    }
-    if (entries.length === 0 && options.prefix !== undefined)
+    // An import skips the keys with a lease, so a file with only those counts as empty. --prune would then delete all keys.
+    if (entries.every(hasLease))
       throw new PreconditionFailed('the file has no such key. Check the file and the prefix');
-    if (entries.length === 0) invocation.print.note('The file has no keys.');
     const plan = options.prune
       ? await planState(invocation, scope, entries)
       : await planPuts(invocation, entries);

@@ -201,6 +201,7 @@ test.each([
   ['del --prefix = --key64', ''],
   ["import - --prefix '' --prune --yes", 'b = 1\n# end'],
   ['import - --prefix a --prune --yes', 'b = 1\n# end'],
+  ['import - --yes', '# revision 2\n# with a lease: lock = 1\n'],
   ['import - --all --prune --yes', '# end'],
   ['import - --all --prune --yes', '{"header":{}}'],
 ])('%s with the input %j destroys nothing', async (line, input) => {
@@ -349,7 +350,6 @@ test.each([
   ["undo --resume ''", 'plan is empty'],
   ["undo --rev 2 --archive ''", 'archive is empty'],
   ['import - --prefix typo', 'has no such key'],
-  ['import -', 'does not mark leases'],
 ])('%s says: %s', async (line, problem) => {
   world.input = Buffer.from('# revision 2\na = 1');
   const { exit, err } = await run(line);

@@ -63,10 +63,6 @@ async function* readEntries(
     throw new PreconditionFailed(`${name} has no keys yet; use export`);
   if (head.startsWith('# outdated '))
     invocation.print.note(`${name} is marked as outdated: it may lack the newest writes`);
-  if (/^# (revision|outdated) \d/.test(head))
-    invocation.print.note(
-      `${name} does not mark leases. Remove the lines of locks and registrations, or they come back and never expire.`,
-    );
   const bytes = tryRead(name, () => toUtf8(readFileSync(path)));
   const isJson = /^\s*\{\s*"(header|kvs|count)"\s*:/.test(head);
   yield* isJson ? parseEtcdJson(bytes, name) : parseKeyText(bytes, name, options.prune);

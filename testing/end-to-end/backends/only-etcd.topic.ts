@@ -12,6 +12,7 @@ import {
   type EtcdOptions,
 } from '../etcd-fixture.js';
 import { relevo as command, spawnRelevo, until } from '../fixture.js';
+import { withServiceManager } from '../releases/service-manager.js';
 import { takeChanges } from './changes.js';
 
 const ONE_MEMBER = { members: 1 };
@@ -176,10 +177,20 @@ describe('only in front of etcd', () => {
       expect(await client.get('stop')).toMatchObject({ version: 1 + errors.length });
     });
 
-    test('rolling visits each member, and does not claim to know about restarts', async () => {
-      const { environment } = await overEtcd({});
-      const { status, out } = await spawnRelevo(['rolling', '--run', 'true'], { environment });
+    test('rolling sees the restart of each member', async () => {
+      const { relevo, etcd } = await overEtcd({});
+      const restart = async (name: string): Promise<number> => {
+        const member = etcd.member(Number(name.slice(1)));
+        await member.kill();
+        await member.start();
+        return 0;
+      };
+      const { status, out } = await withServiceManager(restart, (run) =>
+        relevo('rolling', '--run', run),
+      );
       expect([status, out.match(/healthy after [\d.]+ s$/gm)?.length]).toEqual([0, 3]);
+      const idle = await relevo('rolling', '--run', 'true', '--wait', '300ms');
+      expect(idle.status).toBe(2);
     });
 
     test('the death of the leader is invisible, also with two proxies', async () => {

@@ -112,7 +112,6 @@ describe('a rolling upgrade', () => {
     expect(new Set(order).size).toBe(3);
     expect(stdout).toMatch(/transferred the leadership to/);
     expect(stdout).toMatch(/done: 3 nodes, and all are healthy/);
-    expect(stdout).not.toMatch(/was not restarted/);
     expect(acknowledged).toBeGreaterThan(10 * CALLERS);
     // Each acknowledged write was applied exactly once.
     expect(versions.reduce((sum, version) => sum + version, 0)).toBe(acknowledged);

@@ -358,6 +358,27 @@ describe('rolling', () => {
     expect(out).toBe(`zoë_2: false zoë_2 6788 ${host}\n`);
   });
 
+  test('stops at the first node that its command does not restart', async () => {
+    setCluster('bob', 'b:1');
+
+    const { exit, out, err } = await world.run('rolling', '--run', 'true', '--wait', '1ms');
+
+    expect([exit, out]).toEqual([2, 'bob: true\n']);
+    expect(err).toContain('bob: the command did not restart the node');
+  });
+
+  test('runs nothing if a node answers, which does not see the restarts of the others', async () => {
+    const bob = view(6788, 'bob', NodeRole.NODE_ROLE_FOLLOWER, 12);
+    const unseen = { ...bob, state: bob.state && { ...bob.state, incarnation: '' } };
+    const nodes = [view(6787, 'ada', NodeRole.NODE_ROLE_LEADER, 12), unseen];
+    world.cluster = { ...threeNodes(), nodes };
+
+    const { exit, out, err } = await world.run('rolling', '--run', 'true');
+
+    expect([exit, out]).toEqual([2, '']);
+    expect(err).toContain('only a proxy sees restarts');
+  });
+
   test.each([
     ['ends the term of the node that it restarts', 6787, [4]],
     ['does not depose a leader that was elected after it read the roles', 6788, []],

@@ -7,7 +7,6 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
 import { healthText } from '../../../../runtime/rpc/admin/admin.js';
 import { ANY_NODE, type Invocation } from '../invocation.js';
-import { isEtcdMember } from '../cluster/status-client.js';
 import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
 import { parseDurationMs, parseWholeNumber } from '../option-values.js';
 import { findVersionConflict, findUpgradeConflict } from '../cluster/compatibility.js';
@@ -17,8 +16,8 @@ const DEFAULT_WAIT_MS = 120_000;
 /** The next node waits until no node is more than this many log entries behind. */
 const DEFAULT_LAG_MAX = 1_000;
 const POLL_MS = 100;
-/** How long the proxy may take to notice a new process. */
-const RESTART_DETECTION_MS = 3_000;
+/** After the command has returned, the old process may seem healthy for this long. */
+const OLD_PROCESS_MS_MAX = 10_000;
 
 /**
  * A name, a host, or an IPv6 address in brackets, which can neither start a shell command nor be taken for an option.
@@ -54,9 +53,12 @@ export const rolling: Command<[], RollingOptions> = {
   },
   async run(invocation, _args, options) {
     await waitUntilHealthy(invocation, options, 'before the first node');
-    await refuseIncompatible(invocation);
+    const states = await readStates(invocation);
+    if (states.some(({ incarnation }) => incarnation === ''))
+      throw new PreconditionFailed('only a proxy sees restarts; give its address with --endpoints');
+    refuseIncompatible(invocation, states);
     // An unsafe name or host is refused before the first node is changed.
-    for (const node of await readStates(invocation)) expandTemplate(options.run, node);
+    for (const node of states) expandTemplate(options.run, node);
     const finishedIds = new Set<number>();
     for (;;) {
       const node = await chooseNextNode(invocation, finishedIds);
@@ -77,8 +79,7 @@ interface RollingOptions {
 }
 
 /** Throws if the nodes are incompatible with the release of this program, which is assumed to be the new release. */
-async function refuseIncompatible(invocation: Invocation): Promise<void> {
-  const states = await readStates(invocation);
+function refuseIncompatible(invocation: Invocation, states: readonly NodeState[]): void {
   const problem = findUpgradeConflict(invocation.cli.program, 'the new release', states);
   if (problem === null) return;
   throw new PreconditionFailed(
@@ -114,23 +115,18 @@ async function restartNode(
         'check the cluster with `relevo cluster`, and run this command again',
     );
   }
-  const restartedPromptly = await waitForRestart(invocation, node);
-  await waitUntilHealthy(invocation, options, `after ${name}`);
-  // On a slow host, the new process may appear only after `waitForRestart` has given up. etcd does not report restarts.
-  const restarted =
-    restartedPromptly || isEtcdMember(node) || (await hasNewProcess(invocation, node));
-  const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1);
-  print.line(`${name}: healthy after ${seconds} s${restarted ? '' : ' (it was not restarted)'}`);
-}
-
-/** Waits until the proxy reports a new process of the node. Returns false after `RESTART_DETECTION_MS`. */
-async function waitForRestart(invocation: Invocation, node: NodeState): Promise<boolean> {
-  const deadline = performance.now() + RESTART_DETECTION_MS;
-  while (performance.now() < deadline) {
-    if (await hasNewProcess(invocation, node)) return true;
+  const deadline = performance.now() + Math.min(options.wait, OLD_PROCESS_MS_MAX);
+  while (!(await hasNewProcess(invocation, node))) {
+    if (performance.now() > deadline) {
+      throw new PreconditionFailed(
+        `${name}: the command did not restart the node, and the remaining nodes were not changed. Correct --run`,
+      );
+    }
     await pause(POLL_MS);
+    await waitUntilHealthy(invocation, options, `after ${name}`);
   }
-  return false;
+  await waitUntilHealthy(invocation, options, `after ${name}`);
+  print.line(`${name}: healthy after ${((performance.now() - startedMs) / 1_000).toFixed(1)} s`);
 }
 
 /** Whether the node has restarted. Its incarnation is an id that changes at each start, and is empty if unknown. */

@@ -560,7 +560,8 @@ export class EtcdMember {
       commitIndex: raftIndex,
       appliedIndex: raftAppliedIndex,
       revision: header?.revision ?? 0,
-      incarnation: String(header?.memberId ?? ''),
+      // etcd does not report its restarts, but each one breaks the connection.
+      incarnation: `${header?.memberId ?? 0}/${this.failuresTotal}`,
       voters: this.#cluster.voterCount,
       release: `etcd-${version}`,
       dataBytes: status.dbSizeInUse,

@@ -4,7 +4,7 @@
  */
 import { keyLine } from '../../core/kv/index.js';
 import { Refusal } from '../../services/archiver/core/archive.js';
-import { readMoment } from '../../services/archiver/core/moments.js';
+import { readChangesAfter, readMoment } from '../../services/archiver/core/moments.js';
 import type { Moment } from '../../services/archiver/core/series-reader.js';
 import type { History } from './history.js';
 import type { MemoryStore } from './store.js';
@@ -65,6 +65,24 @@ export function checkExact(
   throw new Violation(
     `${JSON.stringify(moment)} of ${life} restores a wrong state, of revision ${state.revision}`,
   );
+}
+
+/** Throws unless the changes after a revision are those of one of the histories, as far as the reader says that it got. */
+export function checkChanges(
+  store: MemoryStore,
+  life: string,
+  histories: readonly History[],
+  after: number,
+): void {
+  const read: string[] = [];
+  const reached = store.read(life, (archive) =>
+    readChangesAfter(archive, after, (change) => read.push(keyLine(change))),
+  );
+  const revisions = Array.from({ length: reached - after }, (_, index) => after + 1 + index);
+  const changesOf = (history: History) =>
+    revisions.flatMap((each) => history.at(each)?.changes ?? []);
+  if (!histories.some((history) => changesOf(history).map(keyLine).join() === read.join()))
+    throw new Violation(`${life} has wrong changes from revision ${after} to ${reached}`);
 }
 
 /** `lostAt` is the time of the last loss of a file, and `oldestMs` the start of the retention period. */

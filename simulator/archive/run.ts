@@ -8,7 +8,7 @@ import { NEWEST, type Moment } from '../../services/archiver/core/series-reader.
 import { verifyLife } from '../../services/archiver/core/verify.js';
 import { Random } from '../cluster/random.js';
 import type { History, Write } from './history.js';
-import { checkClaim, checkExact, NOTICE_MS, restore, Violation } from './oracle.js';
+import { checkChanges, checkClaim, checkExact, NOTICE_MS, restore, Violation } from './oracle.js';
 import { noFaults } from './process.js';
 import { DAY_MS, MINUTE_MS, START_MS, World } from './world.js';
 
@@ -274,6 +274,7 @@ class Run {
         { kind: 'time', timeMs: now },
       ]);
       world.log(checkExact(store, life, histories, moment)?.message ?? `restored a ${moment.kind}`);
+      if (moment.kind === 'revision') checkChanges(store, life, histories, revision);
     }
     for (const claim of chosen)
       checkClaim(store, claim, this.#lostAt, now - world.config.retentionMs);

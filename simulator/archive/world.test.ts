@@ -3,6 +3,7 @@ import { changesFile } from '../../core/storage/index.js';
 import { Refusal } from '../../services/archiver/core/archive.js';
 import { findExpired, Inventory } from '../../services/archiver/core/inventory.js';
 import { fileName } from '../../services/archiver/core/layout.js';
+import { readChangesAfter } from '../../services/archiver/core/moments.js';
 import { NEWEST } from '../../services/archiver/core/series-reader.js';
 import type { SeriesWriter } from '../../services/archiver/core/series-writer.js';
 import { verifyLife } from '../../services/archiver/core/verify.js';
@@ -70,6 +71,21 @@ test.each([
     expect(restored()).toBe(4);
   },
 );
+
+test('the changes after a revision come from all series, and end at a gap', () => {
+  start({ filesMax: 2 });
+  writeFor(4);
+  const readAfter = (revision: number) => {
+    const read: number[] = [];
+    const reached = world.store.read(null, (archive) =>
+      readChangesAfter(archive, revision, ({ modRevision }) => read.push(modRevision)),
+    );
+    return { read, reached };
+  };
+  expect(readAfter(2)).toEqual({ read: [3, 4, 5, 6, 7, 8], reached: 8 });
+  world.store.files.delete(nameOf(2, 2));
+  expect(readAfter(2)).toEqual({ read: [3, 4], reached: 4 });
+});
 
 test('a store that loses every file gets only as many bases as the budget allows', () => {
   start({ extraBaseBytes: 0 });

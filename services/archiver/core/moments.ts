@@ -1,11 +1,12 @@
 /** Reads one moment of an archive, for `restore` and `undo`. It returns the exact state, or refuses. */
-import { formatTime } from '../../../core/kv/index.js';
+import { formatTime, type Pair } from '../../../core/kv/index.js';
 import { describePosition, Refusal, UNKNOWN_TIME, Unusable, OtherFormat } from './archive.js';
 import type { Archive, Position, SeriesEnd } from './archive.js';
 import { BASE_FILE, lastFileOf, NO_FOLDER, type Series } from './layout.js';
 import { catching, type Steps } from './ports.js';
 import {
   compareWith,
+  NEWEST,
   SeriesReader,
   type KeyConsumer,
   type Moment,
@@ -60,6 +61,35 @@ export function* readMoment<Item>(
   }
   const beginning = nextBase === null ? '' : describePosition(nextBase);
   throw refusal ?? missingMoment(archive, moment, `it begins at revision ${beginning}`);
+}
+
+/**
+ * Gives the changes after a revision to `onChange`, in their order, up to the end of the archive or its first gap. Returns the
+ * revision that it has reached. `readMoment` explains `ownLife` and the errors.
+ */
+export function* readChangesAfter(
+  archive: Archive,
+  revision: number,
+  onChange: (change: Pair) => void,
+  ownLife: string | null = null,
+): Steps<number> {
+  const noKeys = { convert: () => null, begin: () => undefined, add: () => undefined };
+  let reached = revision;
+  for (const series of chooseLife(archive, yield* listLives(archive), ownLife).allSeries) {
+    const base = yield* catching(Unusable, archive.readHeader(series, BASE_FILE));
+    if (base instanceof Unusable || base.revision > reached) continue;
+    if (yield* endsBefore(archive, series, { kind: 'revision', revision: reached + 1 })) continue;
+    const after = reached;
+    const { at } = yield* new SeriesReader(archive, series, noKeys).readChanges(
+      NEWEST,
+      (change) => {
+        // Series can overlap.
+        if (change.modRevision > after) onChange(change);
+      },
+    );
+    reached = Math.max(reached, at.revision);
+  }
+  return reached;
 }
 
 function chooseLife(archive: Archive, lives: readonly Life[], ownLife: string | null): Life {

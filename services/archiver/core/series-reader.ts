@@ -81,16 +81,19 @@ export class SeriesReader<Item> {
 
   /**
    * Reads up to the moment, which must not be before the base. Returns the position, and what has ended the reading.
-   * Later files are not read, so their damage does not matter.
+   * Later files are not read, so their damage does not matter. `onChange` gets each change; a deletion is a tombstone.
    */
-  *readChanges(moment: Moment): Steps<{ at: Position; endedBy: 'moment' | 'end' | Unusable }> {
+  *readChanges(
+    moment: Moment,
+    onChange?: (change: Pair) => void,
+  ): Steps<{ at: Position; endedBy: 'moment' | 'end' | Unusable }> {
     const lastFile = lastFileOf(this.#series);
     this.#at = yield* this.#archive.readHeader(this.#series, BASE_FILE);
     for (let file = 1; compareWith(moment, this.#at) < 0; file++) {
       if (file > lastFile) return { at: this.#at, endedBy: 'end' };
       const lines = yield* catching(Unusable, this.#readFile(file));
       if (lines instanceof Unusable) return { at: this.#at, endedBy: lines };
-      if (!this.#apply(lines, moment)) break;
+      if (!this.#apply(lines, moment, onChange)) break;
     }
     return { at: this.#at, endedBy: 'moment' };
   }
@@ -149,14 +152,21 @@ export class SeriesReader<Item> {
   }
 
   /** Returns false if it has stopped at the moment. */
-  #apply(lines: readonly (StateLine | AuthReader)[], moment: Moment): boolean {
+  #apply(
+    lines: readonly (StateLine | AuthReader)[],
+    moment: Moment,
+    onChange?: (change: Pair) => void,
+  ): boolean {
     for (const line of lines) {
       if (line instanceof AuthReader) this.#auth = line.auth;
       else if (line.kind === 'lease') this.#ttls.set(line.lease.lease, line.lease.ttl);
-      else if (line.kind === 'old') this.#changed.set(copyKey(line.version.key), null);
-      else if (line.kind === 'key')
+      else if (line.kind === 'old') {
+        this.#changed.set(copyKey(line.version.key), null);
+        onChange?.(line.version);
+      } else if (line.kind === 'key') {
         this.#changed.set(copyKey(line.pair.key), this.#consumer.convert(line.pair));
-      else if (line.kind === 'stamp') {
+        onChange?.(line.pair);
+      } else if (line.kind === 'stamp') {
         // Several stamps can have the wanted time, and all of them count, up to one whose time is unknown.
         const isMomentComplete =
           compareWith(moment, this.#at) === 0 &&

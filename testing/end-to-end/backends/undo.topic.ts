@@ -72,6 +72,7 @@ describe('undo and import', () =>
       expect(await succeed(`export when/ --rev ${time}`)).toContain('when/a = good');
       expect(await succeed(`watch when/ --count 1 --from ${time}`)).toContain('bad');
       expect((await relevo('cas', 'when/a', 'x', '--rev', time)).status).toBe(1);
+      expect((await relevo('undo', 'when/b', '--since', '2999-01-01', '--yes')).status).toBe(1);
       await succeed(`undo --prefix when/ --since ${time} --yes`);
       expect(await succeed('ls when/ -o raw')).toBe('when/a\ngood\n');
     });

@@ -88,6 +88,35 @@ describe('the archive', () => {
       await expect(bench.restore(1e9)).rejects.toThrow('it ends at revision');
     });
 
+    test('--deletions brings back the last values from the archive, as from the history', async () => {
+      const undo = (since: number, ...more: string[]) =>
+        bench.run(`undo --prefix app/ --since ${since} --deletions --yes`, ...more);
+      const fromArchive = ['--archive', bench.folder];
+      const since = (await client.put('app/m', 'outdated')).revision + 1;
+      for (const key of ['app/m', 'app/young', 'app/kept']) await client.put(key, 'latest');
+      const lost = await readModel(client);
+      for (const source of [[], fromArchive]) {
+        await client.delete({ prefix: 'app/' });
+        const written = await write('app/kept', 'default');
+        if (source === fromArchive) await compact(written);
+        const { status, err } = await undo(since, ...source);
+        const offered = await bench.run(`${err.trimEnd().split(': relevo ').at(-1) ?? ''} --yes`);
+        expect([status, offered.status, await readModel(client)]).toEqual([1, 0, lost]);
+      }
+
+      await bench.stop();
+      await client.put('app/m', 'not archived');
+      await client.delete('app/m');
+      expect(await undo(since, ...fromArchive)).toMatchObject({ status: 0 });
+      expect((await client.get('app/m'))?.text).toBe('not archived');
+      await compact((await client.delete('app/young')).revision);
+      const partial = await undo(since, ...fromArchive, '--overwrite', '--dry-run');
+      expect([partial.status, partial.err]).toEqual([
+        1,
+        expect.stringContaining('does not continue'),
+      ]);
+    });
+
     test('it misses nothing while it is stopped, or its target is away', async () => {
       await bench.stop();
       const missed = await client.put('a', 'while stopped');

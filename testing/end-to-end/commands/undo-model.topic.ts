@@ -1,8 +1,9 @@
 /** Goes back to each revision of a random history while leaders are killed, and compares the keys with a model. */
+import { isDeepStrictEqual } from 'node:util';
 import type { RelevoClient } from '../../../services/client/index.js';
 import { Random } from '../../../simulator/cluster/random.js';
 import { IS_FULL_SIZE, sized } from '../../jest/size.js';
-import { afterTest, leaderOf, outputOf, ownCluster, relevo, type Fixture } from '../fixture.js';
+import { afterTest, leaderOf, ownCluster, relevo, type Fixture } from '../fixture.js';
 import { ArchiveBench } from './archive-bench.js';
 import { RandomHistory, readModel, type Model } from './random-history.js';
 
@@ -36,10 +37,10 @@ class Operator {
     await this.#restarted;
   }
 
-  async run(line: string): Promise<void> {
+  run(line: string): ReturnType<typeof relevo> {
     const { directory, environment } = this.#fixture;
     const onConnect = (client: RelevoClient) => this.observe(client);
-    await outputOf(relevo(line.split(' '), { directory, environment, onConnect }));
+    return relevo(line.split(' '), { directory, environment, onConnect });
   }
 
   #killVictim(): void {
@@ -77,9 +78,21 @@ describe('undo and the archive beside a model', () => {
       const history = new RandomHistory(client, random);
       const expectKeysOf = async (revision: number, line: string): Promise<void> => {
         const before = await readModel(client);
-        await operator.run(`${line} --yes --batch ${random.pick([1, 3, 125])}`);
-        const keys = afterUndo(before, history.states.get(revision) ?? new Map());
-        expect({ line, keys: await readModel(client) }).toEqual({ line, keys });
+        const { status, err } = await operator.run(
+          `${line} --yes --batch ${random.pick([1, 3, 125])}`,
+        );
+        const past: Model = history.states.get(revision) ?? new Map();
+        const keys = afterUndo(before, past);
+        const isBack = [...past].every(
+          ([key, pair]) => pair.lease !== 0 || keys.get(key)?.lease === 0,
+        );
+        const expected = isBack && !isDeepStrictEqual(keys, before) ? 0 : 1;
+        expect({ line, err, status, keys: await readModel(client) }).toEqual({
+          line,
+          err,
+          status: expected,
+          keys,
+        });
       };
       archive.endpoints = fixture.endpoint;
       await archive.start('wrote the base');

@@ -1,8 +1,15 @@
 /** Reads one moment of an archive, for `restore` and `undo`. A moment that the archive lacks is an error. */
-import { fromBytes, keyLine, NO_LEASE, type LeaseId } from '../../../../core/kv/index.js';
+import {
+  fromBytes,
+  isTombstone,
+  keyLine,
+  NO_LEASE,
+  type LeaseId,
+  type Pair,
+} from '../../../../core/kv/index.js';
 import { describePosition } from '../../../archiver/core/archive.js';
 import { lifeName } from '../../../archiver/core/layout.js';
-import { readMoment } from '../../../archiver/core/moments.js';
+import { readChangesAfter, readMoment } from '../../../archiver/core/moments.js';
 import {
   NEWEST,
   type KeyConsumer,
@@ -15,6 +22,7 @@ import { withScratchFile } from '../backup/plain-file.js';
 import type { Invocation } from '../invocation.js';
 import type { Moment } from '../moment.js';
 import type { Entry } from '../undo/plan.js';
+import { isInScope, type Scope } from '../undo/scope.js';
 import { readArchive } from './archive.js';
 
 /** Calls `use` with the path of a temporary backup of this moment. Null means the newest one. */
@@ -50,25 +58,53 @@ export function withArchivedBackup<Result>(
   });
 }
 
-/** Returns the sorted keys with this prefix, and the revision of the moment. If the archive has several folders, it reads that of this cluster. */
+/** Returns the sorted keys of the scope, and the revision of the moment. */
 export async function readArchivedKeys(
   invocation: Invocation,
   location: string,
   moment: Moment,
-  prefix: Uint8Array,
+  scope: Scope,
 ): Promise<{ revision: number; entries: Entry[] }> {
-  const start = fromBytes(prefix);
   const entries: Entry[] = [];
-  const clusterFolder = await readIdentity(invocation).then(lifeName, () => null);
+  const clusterFolder = await readClusterFolder(invocation);
   const { revision } = await readState<Entry>(invocation, location, moment, clusterFolder, {
     begin: () => void entries.splice(0),
-    convert: ({ key, value, lease }) =>
-      key.startsWith(start)
-        ? { key: Buffer.from(key, 'latin1'), value: Buffer.from(value, 'latin1'), lease }
-        : null,
+    convert: (pair) => toEntry(scope, pair),
     add: (entry) => entries.push(entry),
   });
   return { revision, entries };
+}
+
+/** Gives `onDeleted` what each deletion after the moment has removed. Returns the revision up to which the archive has them. */
+export async function readArchivedDeletions(
+  invocation: Invocation,
+  location: string,
+  moment: Moment,
+  scope: Scope,
+  onDeleted: (entry: Entry) => void,
+): Promise<number> {
+  const { revision, entries } = await readArchivedKeys(invocation, location, moment, scope);
+  const latest = new Map(entries.map((entry) => [fromBytes(entry.key), entry]));
+  const onChange = (change: Pair): void => {
+    const entry = isTombstone(change) ? latest.get(change.key) : toEntry(scope, change);
+    if (entry && isTombstone(change)) onDeleted(entry);
+    else if (entry) latest.set(fromBytes(entry.key), entry);
+  };
+  const clusterFolder = await readClusterFolder(invocation);
+  return readArchive(invocation, location, (archive) =>
+    readChangesAfter(archive, revision, onChange, clusterFolder),
+  );
+}
+
+/** If the archive has several folders, an undo reads that of this cluster. */
+const readClusterFolder = (invocation: Invocation): Promise<string | null> =>
+  readIdentity(invocation).then(lifeName, () => null);
+
+/** Returns null for a key outside the scope. */
+function toEntry(scope: Scope, pair: Pair): Entry | null {
+  const key = Buffer.from(pair.key, 'latin1');
+  if (!isInScope(scope, key)) return null;
+  return { key, value: Buffer.from(pair.value, 'latin1'), lease: pair.lease };
 }
 
 async function readState<Item>(
@@ -85,7 +121,6 @@ async function readState<Item>(
     readMoment(archive, wanted, consumer, clusterFolder),
   );
   const newest = moment === null ? ', the newest' : '';
-  if (!invocation.print.isJson)
-    invocation.print.note(`Read revision ${describePosition(state)}${newest} of the archive.`);
+  invocation.print.note(`Read revision ${describePosition(state)}${newest} of the archive.`);
   return state;
 }

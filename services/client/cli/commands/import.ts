@@ -2,7 +2,7 @@
 import type { Command } from '../command.js';
 import { PreconditionFailed, UsageError } from '../exit-code.js';
 import { readImportFile, type FileOptions } from '../undo/import-file.js';
-import { hasLease, planPuts, planState } from '../undo/plan.js';
+import { hasLease, planState, planSteps, stepsToCreate } from '../undo/plan.js';
 import { addPlanOptions, runPlan, type PlanOptions } from '../undo/run-plan.js';
 import { ALL_KEYS, parseScope, type ScopeOptions } from '../undo/scope.js';
 
@@ -30,7 +30,7 @@ export const importKeys: Command<[string], PlanOptions & ScopeOptions & FileOpti
       throw new PreconditionFailed('the file has no such key. Check the file and the prefix');
     const plan = options.prune
       ? await planState(invocation, scope, entries)
-      : await planPuts(invocation, entries);
+      : await planSteps(invocation, stepsToCreate(entries), /* overwrite */ true);
     return runPlan(invocation, plan, options);
   },
 };

@@ -159,6 +159,38 @@ test('--deletions brings back the last values, also of younger keys, and overwri
   expect(await state()).toBe('a=2 b=2 c=1 d=1');
 });
 
+test.each(['--rev 5', '--all --since 3 --deletions'])(
+  'the command that undo %s prints for a kept key brings back the lost value',
+  async (words) => {
+    for (const pairs of ['b=outdated', 'b=latest', 'c=young']) await write(pairs);
+    await client.delete({ all: true });
+    await write('b=default c=default');
+    for (const expected of ['b=latest c=default', 'b=latest c=young']) {
+      const { exit, err } = await run(`undo ${words} --yes`);
+      expect([exit, (await runOffered(err)).exit, await state()]).toEqual([1, 0, expected]);
+    }
+  },
+);
+
+test.each(['a --rev 3', '--prefix typo --since 2', '--all --since 2 --deletions'])(
+  'undo %s finds nothing to undo, and exits with 1',
+  async (words) => {
+    for (const pairs of ['a=1', 'b=1']) await write(pairs);
+    expect([(await run(`undo ${words} --yes`)).exit, await state()]).toEqual([1, 'a=1 b=1']);
+  },
+);
+
+test.each(['undo --all --since 3', 'import -'])(
+  '%s exits with 1 if a lease keeps a key from getting its value',
+  async (line) => {
+    await write('a=1 b=1');
+    world.input = (await run('export')).bytes;
+    await client.put('a', '2', { ttl: 60 });
+    await write('b=2');
+    expect([(await run(`${line} --yes`)).exit, await state()]).toEqual([1, 'a=2 b=1']);
+  },
+);
+
 test('nothing is written without a yes', async () => {
   await write('a=1');
   expect(await run('undo --rev 2')).toMatchObject({ exit: 2 });
@@ -345,7 +377,6 @@ describe('an unfinished plan', () => {
 });
 
 test.each([
-  ['undo a --since 2999-01-01', 'is in the future'],
   ['undo a --since 9', 'revision 9 does not exist yet. To choose'],
   ["undo --resume ''", 'plan is empty'],
   ["undo --rev 2 --archive ''", 'archive is empty'],

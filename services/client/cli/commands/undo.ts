@@ -6,7 +6,7 @@ import { ExitCode, PreconditionFailed, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { FIRST_REVISION, parseMoment, type Moment } from '../moment.js';
 import { askForChoice, offerChoices, toArguments } from '../undo/choices.js';
-import { planUndo, type Mistake } from '../undo/mistake.js';
+import { planUndo, type Mistake, type MistakeOptions } from '../undo/mistake.js';
 import { planSteps } from '../undo/plan.js';
 import { addPlanOptions, readCluster, runPlan, type PlanOptions } from '../undo/run-plan.js';
 import { SavedPlan } from '../undo/saved-plan.js';
@@ -25,13 +25,13 @@ Examples:
 It shows what it would write, and asks. It never changes a key with a lease,
 such as a lock. Before it writes, it saves the old and the new values in
 ~/.relevo_undo (RELEVO_UNDO_DIR), for --resume and --rollback.
-The exit code is 1 if you say no, or if a key was kept for a later change.`;
+The exit code is 1 if you say no, if there is nothing to undo, or if a key
+does not get its value back.`;
 
-interface UndoOptions extends PlanOptions, ScopeOptions {
+interface UndoOptions extends PlanOptions, ScopeOptions, MistakeOptions {
   readonly rev?: number;
   readonly since?: Moment;
   readonly deletions?: true;
-  readonly archive?: string;
   readonly resume?: string;
   readonly rollback?: string;
 }
@@ -43,7 +43,7 @@ export const undo: Command<[string?], UndoOptions> = {
   completes: 'key',
   failsFast: true,
   options(parser) {
-    const selectors = ['prefix', 'all', 'rev', 'since', 'deletions', 'archive'];
+    const selectors = ['prefix', 'all', 'rev', 'since', 'deletions', 'overwrite', 'archive'];
     parser
       .option('--prefix <prefix>', 'the keys that start with this text')
       .option('--all', 'all keys')
@@ -54,6 +54,7 @@ export const undo: Command<[string?], UndoOptions> = {
         parseStart,
       )
       .option('--deletions', 'with --since: only bring back deleted keys')
+      .option('--overwrite', 'with --rev or --deletions: do not keep later changes')
       .option('--archive <location>', 'read the past from this archive, not from the cluster')
       .addOption(
         new Option('--resume <plan>', 'finish an interrupted undo or import').conflicts(selectors),
@@ -150,23 +151,21 @@ async function undoMistake(
   options: UndoOptions,
 ): Promise<ExitCode> {
   const { archive } = options;
-  const plan = await planUndo(invocation, scope, mistake, archive).catch(explainDenial);
+  const plan = await planUndo(invocation, scope, mistake, options).catch(explainDenial);
   const exit = await runPlan(invocation, plan, options);
-  const source = archive === undefined ? [] : ['--archive', archive];
-  const format = (what: Mistake, keys: Scope): string =>
-    formatUndo(invocation, [...toArguments(what), ...source], keys);
+  const words = [...toArguments(mistake), ...(archive === undefined ? [] : ['--archive', archive])];
   const [kept] = plan.conflicts;
   if (kept !== undefined) {
-    const since = mistake.kind === 'revision' ? mistake.revision : mistake.since;
+    const command = formatUndo(invocation, [...words, '--overwrite'], { key: kept });
+    invocation.print.note(`To undo the later changes of a kept key too: ${command}`);
+  } else if (plan.edits.length + plan.leased.length === 0) {
     invocation.print.note(
-      `To undo the later changes of a kept key too: ${format({ kind: 'changes', since }, { key: kept })}`,
-    );
-  } else if ('key' in scope && plan.edits.length + plan.leased.length === 0) {
-    invocation.print.note(
-      `For all keys that start with this text: ${format(mistake, { prefix: scope.key })}`,
+      'key' in scope
+        ? `For all keys that start with this text: ${formatUndo(invocation, words, { prefix: scope.key })}`
+        : `Check the keys and the moment, with its time zone. To see the changes: ${formatUndo(invocation, [], scope)}`,
     );
   }
-  return exit;
+  return plan.edits.length === 0 ? ExitCode.negative : exit;
 }
 
 async function runSaved(

@@ -1,6 +1,6 @@
 /** Plans the undo of a mistake, from the history of the cluster or from an archive. */
 import { hasCode } from '../../index.js';
-import { readArchivedKeys } from '../archive/past.js';
+import { readArchivedDeletions, readArchivedKeys } from '../archive/past.js';
 import { PreconditionFailed } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { NEWEST_REVISION, resolveMoment, type Moment } from '../moment.js';
@@ -9,55 +9,53 @@ import {
   planState,
   planSteps,
   stepsBack,
+  stepsToCreate,
   type Entry,
   type Plan,
   type SortedEntries,
 } from './plan.js';
 import { replay } from './replay.js';
-import { isInScope, readScope, type Scope } from './scope.js';
+import { replayUpTo } from './revision-list.js';
+import { readScope, type Scope } from './scope.js';
 import { formatUndo } from './undo-command.js';
-
-/** The clock of the cluster may be this far ahead of the operator's. */
-const CLOCK_SKEW_MS = 60_000;
 
 /** A revision in `since` is itself a part of the mistake. */
 export type Mistake =
   | { readonly kind: 'revision'; readonly revision: number }
   | { readonly kind: 'changes' | 'deletions'; readonly since: Moment };
 
-/** Throws PreconditionFailed if the source lacks the state before the mistake. `archive` is a location. */
+export interface MistakeOptions {
+  /** The location of an archive. */
+  readonly archive?: string;
+  /** Undo the mistake also in the keys that have changed since. */
+  readonly overwrite?: true;
+}
+
+/** Throws PreconditionFailed if the source lacks the state before the mistake. */
 export async function planUndo(
   invocation: Invocation,
   scope: Scope,
   mistake: Mistake,
-  archive?: string,
+  { archive, overwrite }: MistakeOptions,
 ): Promise<Plan> {
   const stateAt = (moment: Moment) => readPast(invocation, scope, moment, archive);
   const start = mistake.kind === 'revision' ? mistake.revision : mistake.since;
   const before = typeof start === 'number' ? start - 1 : start;
-  const isInFuture = start instanceof Date && start.getTime() > Date.now() + CLOCK_SKEW_MS;
-  if (isInFuture && archive === undefined)
-    throw new PreconditionFailed(
-      `${start.toISOString()} is in the future; check the time zone, or give a revision`,
-    );
   try {
     if (mistake.kind === 'revision')
-      return await planSteps(invocation, await stepsBack(stateAt(before), stateAt(start)));
+      return await planSteps(
+        invocation,
+        await stepsBack(stateAt(before), stateAt(start)),
+        overwrite,
+      );
     if (mistake.kind === 'changes') {
       // A wrong time or archive may have none of the keys, and the plan would then delete them all.
       const isExact = typeof before === 'number' && archive === undefined;
       const past = isExact ? stateAt(before) : refuseEmpty(invocation, scope, stateAt(before));
       return await planState(invocation, scope, past);
     }
-    const deleted = archive === undefined ? await readDeleted(invocation, scope, before) : null;
-    if (deleted !== null) {
-      const steps = deleted.map((target) => ({ key: target.key, expected: null, target }));
-      return await planSteps(invocation, steps);
-    }
-    const source = archive === undefined ? 'With this old etcd' : 'From an archive';
-    invocation.print.note(`${source}, missing keys come back as they were at that moment.`);
-    const plan = await planState(invocation, scope, stateAt(before));
-    return { ...plan, edits: plan.edits.filter(({ current }) => current === null) };
+    const { deleted, isPartial } = await readDeleted(invocation, scope, before, archive);
+    return { ...(await planSteps(invocation, stepsToCreate(deleted), overwrite)), isPartial };
   } catch (error) {
     if (hasCode(error, 'revision-in-future'))
       throw new PreconditionFailed(
@@ -77,13 +75,9 @@ async function* readPast(
   moment: Moment,
   archive: string | undefined,
 ): AsyncGenerator<Entry> {
-  if (archive === undefined) {
+  if (archive === undefined)
     yield* readScope(invocation, scope, await resolveMoment(invocation, moment));
-    return;
-  }
-  const prefix = 'key' in scope ? scope.key : scope.prefix;
-  const { entries } = await readArchivedKeys(invocation, archive, moment, prefix);
-  yield* entries.filter(({ key }) => isInScope(scope, key));
+  else yield* (await readArchivedKeys(invocation, archive, moment, scope)).entries;
 }
 
 async function* refuseEmpty(
@@ -103,30 +97,57 @@ async function* refuseEmpty(
   );
 }
 
-/** Returns the sorted keys that were deleted after the moment, with their last values. Null means that etcd is too old. */
+/**
+ * Returns the sorted keys that were deleted after the moment, each with the value of its last deletion. An archive lacks the
+ * newest revisions, so the history always has the last word. `isPartial` means that there is a gap between the two.
+ */
 async function readDeleted(
   invocation: Invocation,
   scope: Scope,
   after: Moment,
-): Promise<Entry[] | null> {
+  archive: string | undefined,
+): Promise<{ deleted: Entry[]; isPartial: boolean }> {
+  const deleted = new Map<string, Entry>();
+  const record = (entry: Entry): void => {
+    const name = entry.key.toString('latin1');
+    // No plan writes a value with a lease, so such a value must not replace an earlier one.
+    if (!hasLease(entry) || !deleted.has(name)) deleted.set(name, entry);
+  };
+  const revision = await (archive === undefined
+    ? resolveMoment(invocation, after)
+    : readArchivedDeletions(invocation, archive, after, scope, record));
+  let isPartial = false;
+  try {
+    await replayDeletions(invocation, scope, revision, record);
+  } catch (error) {
+    isPartial = hasCode(error, 'revision-compacted') || hasCode(error, 'revision-in-future');
+    if (!isPartial || archive === undefined) throw error;
+    invocation.print.note(
+      `The archive reaches revision ${revision}, and the history does not continue there. A key that was deleted later may stay missing, or get an older value. If the archiver is behind, wait for it.`,
+    );
+  }
+  return { deleted: [...deleted.values()].sort((a, b) => a.key.compare(b.key)), isPartial };
+}
+
+/** Gives `onDeleted` what each deletion after this revision has removed. Throws unless the history has that revision. */
+async function replayDeletions(
+  invocation: Invocation,
+  scope: Scope,
+  revision: number,
+  onDeleted: (entry: Entry) => void,
+): Promise<void> {
   const client = await invocation.client();
-  const revision = await resolveMoment(invocation, after);
   const countAt = (at: number) =>
     client.range(scope, { ...invocation.callOptions(), countOnly: true, revision: at });
   const { revision: newest } = await countAt(NEWEST_REVISION);
-  const options = { from: revision + 1, to: newest, only: 'deletes', previous: true } as const;
-  const deleted = new Map<string, Entry>();
-  try {
-    for await (const { key, previous } of replay(invocation, scope, options)) {
-      const name = key.toString('latin1');
-      // No plan writes a value with a lease, so such a value must not replace an earlier one.
-      if (previous && !(hasLease(previous) && deleted.has(name))) deleted.set(name, previous);
+  let from = revision + 1;
+  await replayUpTo(invocation, scope, revision, newest, async (end) => {
+    const options = { ...end, from, only: 'deletes', previous: true } as const;
+    for await (const change of replay(invocation, scope, options)) {
+      if (change.previous) onDeleted(change.previous);
+      from = change.revision;
     }
-  } catch (error) {
-    if (hasCode(error, 'unimplemented')) return null;
-    throw error;
-  }
+  });
   // A replay skips compacted revisions, but this read fails for them.
   await countAt(revision);
-  return [...deleted.values()].sort((a, b) => a.key.compare(b.key));
 }

@@ -38,9 +38,11 @@ export interface Plan {
   /** In the order of their keys. */
   readonly edits: readonly Edit[];
   /** The keys that stay as they are, because they have a lease now or in the source. */
-  readonly leased: readonly Buffer[];
+  readonly leased: readonly Edit[];
   /** The keys that stay as they are, because they do not have the expected value. */
   readonly conflicts: readonly Buffer[];
+  /** The source may lack a part of the mistake. */
+  readonly isPartial?: boolean;
 }
 
 export const hasLease = (entry: Entry | null): boolean => (entry?.lease ?? 0) !== 0;
@@ -58,20 +60,23 @@ export async function planState(
   return toPlan(edits);
 }
 
-/** Plans to write these sorted entries, and to delete nothing. */
-export async function planPuts(invocation: Invocation, entries: readonly Entry[]): Promise<Plan> {
-  const puts = entries.map((target) => ({ key: target.key, target }));
-  return toPlan(await withCurrent(invocation, puts));
-}
-
-/** Plans these sorted steps. A key that already has its target needs no write. */
-export async function planSteps(invocation: Invocation, steps: readonly Step[]): Promise<Plan> {
+/** Plans these sorted steps. A key that already has its target needs no write. With `overwrite`, any value is as expected. */
+export async function planSteps(
+  invocation: Invocation,
+  steps: readonly Step[],
+  overwrite = false,
+): Promise<Plan> {
   return toPlan(await withCurrent(invocation, steps), ({ current, expected, modRevision }) => {
+    if (overwrite) return true;
     if (modRevision !== undefined && modRevision !== (current?.modRevision ?? 0)) return false;
     // The end of a lease is not a later change that somebody wants to keep.
     return isSame(current, hasLease(expected) ? null : expected);
   });
 }
+
+/** Returns the steps that create these entries. */
+export const stepsToCreate = (entries: readonly Entry[]): Step[] =>
+  entries.map((target) => ({ key: target.key, expected: null, target }));
 
 /** Returns the steps that lead from `after` back to `before`. */
 export async function stepsBack(before: SortedEntries, after: SortedEntries): Promise<Step[]> {
@@ -87,11 +92,11 @@ function toPlan<Item extends Edit>(
   isAsExpected: (item: Item) => boolean = () => true,
 ): Plan {
   const edits: Edit[] = [];
-  const leased: Buffer[] = [];
+  const leased: Edit[] = [];
   const conflicts: Buffer[] = [];
   for (const item of items) {
     if (isSame(item.current, item.target)) continue;
-    if (hasLease(item.current) || hasLease(item.target)) leased.push(item.key);
+    if (hasLease(item.current) || hasLease(item.target)) leased.push(item);
     else if (isAsExpected(item)) edits.push(item);
     else conflicts.push(item.key);
   }

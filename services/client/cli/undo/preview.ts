@@ -33,7 +33,7 @@ export function* describePlan(
   yield* list('Create', create, describeEdit);
   yield* list('Change', change, describeEdit, Infinity);
   yield* list('Delete', remove, describeEdit, Infinity);
-  yield* list('Leave alone, because of a lease', leased, formatKey);
+  yield* list('Leave alone, because of a lease', leased, ({ key }) => formatKey(key));
   yield* list('Keep, because of a later change', conflicts, formatKey);
 }
 

@@ -8,11 +8,15 @@ import type { Invocation } from '../invocation.js';
 /** A watch that is behind ignores a request for progress, so the request is repeated. */
 const PROGRESS_INTERVAL_MS = 20;
 
-interface ReplayOptions extends Pick<WatchOptions, 'only' | 'previous'> {
-  readonly from: number;
+export interface ReplayEnd {
   readonly to: number;
   /** One of the keys is known to change at `to` or later, so the replay ends without a report of progress. */
   readonly endsWithChange?: boolean;
+}
+
+interface ReplayOptions extends ReplayEnd, Pick<WatchOptions, 'previous'> {
+  readonly from: number;
+  readonly only?: 'deletes' | undefined;
 }
 
 /**
@@ -27,7 +31,9 @@ export async function* replay(
   const { to, endsWithChange = false, ...watchOptions } = options;
   if (options.from > to) return;
   const client = await invocation.client();
-  const watch = client.watch(keys, { ...watchOptions, signal: invocation.signal });
+  // The server must not filter out the change that ends the replay.
+  const only = endsWithChange ? undefined : options.only;
+  const watch = client.watch(keys, { ...watchOptions, only, signal: invocation.signal });
   // The public type `Watcher` cannot ask for progress.
   assert(watch instanceof Watch);
   const timer = endsWithChange
@@ -35,7 +41,9 @@ export async function* replay(
     : setInterval(() => watch.askProgress(), PROGRESS_INTERVAL_MS);
   try {
     for await (const { revision, changes, isPartial } of watch) {
-      yield* changes.filter((change) => change.revision <= to);
+      yield* changes.filter(
+        (each) => each.revision <= to && (!options.only || each.kind === 'delete'),
+      );
       if (revision > to || (revision === to && !isPartial)) return;
     }
     throw new Interrupted();

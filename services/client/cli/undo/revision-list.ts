@@ -4,7 +4,7 @@ import { nullIf } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { FIRST_REVISION, NEWEST_REVISION } from '../moment.js';
 import { hasLease } from './plan.js';
-import { replay } from './replay.js';
+import { replay, type ReplayEnd } from './replay.js';
 
 /** Without `diff`, a revision keeps only this many of its changes. */
 const SAMPLE_CHANGES = 3;
@@ -59,15 +59,9 @@ export async function listRevisions(
   const bounds = await client.describeRevisions([], call).catch(nullIf('unimplemented'));
   const { oldest, revision } = bounds ?? (await searchBounds(invocation, keys));
   const first = options.onlyUndoable ? oldest + 1 : oldest;
-  const range = { ...options, from: Math.max(first, options.from), to: revision };
-  let found = await readNewest(invocation, keys, range).catch(nullIf('unimplemented'));
-  if (found === null) {
-    const to = await searchLateChange(invocation, keys, oldest, revision);
-    invocation.print.note(
-      'This etcd is too old to show for certain the newest changes of deleted keys.',
-    );
-    found = await readNewest(invocation, keys, { ...range, to, endsWithChange: true });
-  }
+  const found = await replayUpTo(invocation, keys, oldest, revision, (end) =>
+    readNewest(invocation, keys, { ...options, ...end, from: Math.max(first, options.from) }),
+  );
   const shown = found.slice(-options.limit);
   const wanted = [...shown.flatMap(({ changes }) => changes.slice(0, 1)), { revision: oldest }];
   const stamps = bounds === null ? [] : (await client.describeRevisions(wanted, call)).stamps;
@@ -79,25 +73,38 @@ export async function listRevisions(
   };
 }
 
+/** Runs `read`, which replays changes up to `newest`. If etcd is too old for that, it runs it again with another end. */
+export async function replayUpTo<Result>(
+  invocation: Invocation,
+  keys: KeySelector,
+  oldest: number,
+  newest: number,
+  read: (end: ReplayEnd) => Promise<Result>,
+): Promise<Result> {
+  const result = await read({ to: newest }).catch(nullIf('unimplemented'));
+  if (result !== null) return result;
+  const to = await searchLateChange(invocation, keys, oldest, newest);
+  invocation.print.note(
+    'This etcd is too old to show for certain the newest changes of deleted keys.',
+  );
+  return read({ to, endsWithChange: true });
+}
+
 /** A watch reads only forwards. So this replays ever longer windows, the newest first, until it has more than `limit`. */
 async function readNewest(
   invocation: Invocation,
   keys: KeySelector,
-  options: ListOptions & { to: number; endsWithChange?: boolean },
+  options: ListOptions & ReplayEnd,
 ): Promise<RevisionSummary[]> {
-  const { limit, diff, onlyUndoable = false, only, ...range } = options;
+  const { limit, diff, onlyUndoable = false, ...range } = options;
+  const previous = diff || onlyUndoable;
   let found: RevisionSummary[] = [];
   let { to } = range;
   for (let size = limit + 1; to >= range.from && found.length <= limit; size *= WINDOW_GROWTH) {
     const from = Math.max(range.from, to - size + 1);
     const window: RevisionSummary[] = [];
-    // The server must not filter out the change that ends the replay.
-    const filter = {
-      only: range.endsWithChange ? undefined : only,
-      previous: diff || onlyUndoable,
-    };
-    for await (const change of replay(invocation, keys, { ...range, ...filter, from, to })) {
-      if ((only && change.kind === 'put') || (onlyUndoable && isLeased(change))) continue;
+    for await (const change of replay(invocation, keys, { ...range, previous, from, to })) {
+      if (onlyUndoable && isLeased(change)) continue;
       const { revision } = change;
       let summary = window.at(-1);
       if (summary?.revision !== revision) {

@@ -4,7 +4,7 @@ import type { Command as Parser } from 'commander';
 import { ExitCode, exitCodeForError, PreconditionFailed } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { parsePositiveNumber } from '../option-values.js';
-import type { Plan } from './plan.js';
+import { hasLease, type Plan } from './plan.js';
 import { formatKeyCount, countPlan, describePlan, formatKey, summarizePlan } from './preview.js';
 import { orderForQuota } from './quota.js';
 import { SavedPlan } from './saved-plan.js';
@@ -69,7 +69,7 @@ async function readRevision(invocation: Invocation, { edits: [edit] }: Plan): Pr
   return (await client.getWithMeta(edit.key, invocation.callOptions())).revision;
 }
 
-/** Shows the plan, asks, and writes it. The exit code is 1 if a key was kept for a later change. */
+/** Shows the plan, asks, and writes it. */
 export async function runPlan(
   invocation: Invocation,
   plan: Plan,
@@ -98,8 +98,11 @@ export async function runPlan(
   return exitCodeForPlan(plan);
 }
 
-const exitCodeForPlan = ({ conflicts }: Plan): ExitCode =>
-  conflicts.length > 0 ? ExitCode.negative : ExitCode.ok;
+/** It is 1 if a key does not get its value. A value with a lease does not count, because it belongs to its program. */
+function exitCodeForPlan({ conflicts, leased, isPartial }: Plan): ExitCode {
+  const isBlocked = leased.some(({ target }) => target !== null && !hasLease(target));
+  return conflicts.length > 0 || isBlocked || isPartial ? ExitCode.negative : ExitCode.ok;
+}
 
 /** Prints a line for people. It stays out of standard output if that has a format for programs. */
 const show = ({ print }: Invocation, line: string): void =>

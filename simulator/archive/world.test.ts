@@ -160,6 +160,32 @@ test.each([
   expect(restoredAt(timeMs + MINUTE_MS)).toBe(5);
 });
 
+test.each([
+  [{}, /^4$/],
+  [{ archiverClock: -400 }, /^4$/],
+  [{ leaderClock: -3_000 }, /^4$/],
+  [{ archiverClock: -3_000 }, /a clock was wrong/],
+  [{ archiverClock: 3_000 }, /a clock was wrong/],
+  [{ leaderClock: 3_000 }, /a clock was wrong/],
+  [{ archiverClock: -3_000, proxyClock: -3_000 }, /a clock was wrong/],
+])('with the errors %j, a time just before a deletion gives %s', (errors, expected) => {
+  world = new World(new Random(1));
+  Object.assign(world.faults, errors);
+  world.start();
+  world.run(1_000);
+  writeFor(3);
+  const timeMs = world.now - 100;
+  world.write(['key', null]);
+  world.run(10 * MINUTE_MS);
+  expect(String(restoredAt(timeMs))).toMatch(expected);
+  expect(world.report?.clocksDiffer).toBe(typeof restoredAt(timeMs) === 'string');
+  expect(restored({ kind: 'revision', revision: 4 })).toBe(4);
+
+  Object.assign(world.faults, { archiverClock: 0, proxyClock: 0, leaderClock: 0 });
+  writeFor(4);
+  expect(restoredAt(world.now - 1.5 * MINUTE_MS)).toBe(8);
+});
+
 test.each([365, -365])(
   'a jump of %d days on the host of archiver and proxy deletes nothing, and gives no wrong state',
   (days) => {

@@ -88,7 +88,6 @@ export class Collector {
   #quietUntilMs: number | null = null;
   #auth: Auth;
   #sample: Sample | null;
-  #clocksDiffer = false;
 
   /** It collects about `bytesMax`, but always whole revisions. Further changes wait in the cluster's history. */
   constructor(host: Host, start: Start, bytesMax: number) {
@@ -108,7 +107,7 @@ export class Collector {
   }
 
   get clocksDiffer(): boolean {
-    return this.#clocksDiffer;
+    return !this.#times.clocksAgree;
   }
 
   /** What `take` has returned so far ends here. */
@@ -129,7 +128,6 @@ export class Collector {
       const leases = ids.length === 0 ? null : yield* cluster('readLeases', ids);
       const auth = isCurrent && readsUsers ? yield* cluster('readUsers') : null;
       const offsetMs = yield* confirmCluster(this.#host, this.end);
-      this.#clocksDiffer = offsetMs === null;
       if (!this.#times.setClock(offsetMs, this.#host.now()))
         throw new CallFailed('the clocks have gone back');
       if (leases !== null) this.#addLines(tableLines({ leases, auth: new Auth() }));

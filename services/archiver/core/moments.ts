@@ -147,14 +147,14 @@ function* readSeries<Item>(
   if (endedBy instanceof OtherFormat) throw endedBy;
   if (endedBy instanceof Unusable)
     throw new Refusal(`${endedBy.message}. The files before it reach ${reached}`);
+  if (moment.kind === 'time' && at.timeMs === UNKNOWN_TIME) {
+    const why = `the archiver did not know the time of revision ${at.revision}, because it was away or a clock was wrong`;
+    throw missingMoment(archive, moment, `${why}. Give a revision`);
+  }
   if (endedBy === 'end' && moment.kind !== 'newest') {
     const gap =
       nextBase && `it has a gap between ${reached} and revision ${describePosition(nextBase)}`;
     throw missingMoment(archive, moment, gap ?? `it ends at ${reached}`);
-  }
-  if (moment.kind === 'time' && at.timeMs === UNKNOWN_TIME) {
-    const why = `the archiver did not know the time of revision ${at.revision}, because it was away or a clock was wrong`;
-    throw missingMoment(archive, moment, `${why}. Give a revision`);
   }
   return state;
 }

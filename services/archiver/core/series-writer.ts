@@ -14,7 +14,7 @@ import { UNKNOWN_TIME, type FileSummary, type Position } from './archive.js';
 import { confirmCluster, type Batch, type Sample, type Start } from './collector.js';
 import { BASE_FILE, fileName, lastFileOf, type Series } from './layout.js';
 import { CallFailed, cluster, store, type Hash, type Host, type Steps } from './ports.js';
-import { probe, SKEW_MS_MAX } from './timekeeper.js';
+import { DELAY_MS_MAX, probe } from './timekeeper.js';
 
 /** The time to live of a lease that ended before the archiver could ask for it. */
 export const UNKNOWN_TTL_SECONDS = 60;
@@ -129,7 +129,7 @@ export function* prepareBase(
   yield* cluster('copyKeys', from?.revision ?? null, {
     begin(revision) {
       // The revision was the newest at some time since `askedAt`. After a slow answer, that is too imprecise.
-      const isTimely = offsetMs !== null && host.now() - askedAt <= SKEW_MS_MAX;
+      const isTimely = offsetMs !== null && host.now() - askedAt <= DELAY_MS_MAX;
       const timeMs = isTimely ? Math.floor(host.now() + offsetMs) : UNKNOWN_TIME;
       copy = new BaseCopy(host, plan, { revision, timeMs: from?.timeMs ?? timeMs });
     },

@@ -1,12 +1,14 @@
 /**
  * Decides the times in an archive. A restore of a time returns the state of the last stamp before it, so a wrong stamp is a
- * wrong restore. A time therefore counts only if two clocks agree on it. Any other is `UNKNOWN_TIME`, which a restore refuses.
+ * wrong restore. A time therefore counts only while the clocks agree. Any other is `UNKNOWN_TIME`, which a restore refuses.
  */
 import { UNKNOWN_TIME } from './archive.js';
 import { cluster, type ClusterIdentity, type Host, type Steps } from './ports.js';
 
-/** Two clocks agree if they differ by at most this. It is also the precision of a time without a leader's stamp. */
-export const SKEW_MS_MAX = 5_000;
+/** Two clocks agree if they differ by at most this. */
+const SKEW_MS_MAX = 500;
+/** A time may be late by this much, because a commit or a message was slow. */
+export const DELAY_MS_MAX = 5_000;
 /** Two readings that each agree with a third clock differ by at most this. A larger difference is a jump. */
 const JITTER_MS_MAX = 2 * SKEW_MS_MAX;
 
@@ -19,8 +21,8 @@ export interface Probe extends ClusterIdentity {
 export function* probe(host: Host): Steps<Probe> {
   const sentAt = host.now();
   const identity = yield* cluster('identify');
-  const now = host.now();
   const wallMs = host.wallClock();
+  const now = host.now();
   const roundTripMs = now - sentAt;
   const aheadMs = wallMs - identity.clockMs;
   const agrees = aheadMs >= -SKEW_MS_MAX && aheadMs <= SKEW_MS_MAX + roundTripMs;
@@ -33,7 +35,9 @@ export class Timekeeper {
   /** No revision that is still to come was committed before this time. */
   #completeMs: number;
   #offsetMs: number | null = null;
-  #clocksAgree = false;
+  #proxyAgrees = false;
+  /** Only a revision shows the leader's clock, so this stays until the next one. */
+  #leaderAgrees = true;
   #hasJumped = false;
 
   /** `timeMs` is that of the archive's end. */
@@ -42,9 +46,13 @@ export class Timekeeper {
     this.#completeMs = timeMs;
   }
 
+  get clocksAgree(): boolean {
+    return this.#proxyAgrees && this.#leaderAgrees;
+  }
+
   /** Returns false if the clocks have gone back behind the archive's end. Only a new series can have such times. */
   setClock(offsetMs: number | null, now: number): boolean {
-    this.#clocksAgree = offsetMs !== null;
+    this.#proxyAgrees = offsetMs !== null;
     if (offsetMs === null) return true;
     if (this.#offsetMs !== null)
       this.#hasJumped ||= Math.abs(offsetMs - this.#offsetMs) > JITTER_MS_MAX;
@@ -52,17 +60,18 @@ export class Timekeeper {
     return !isBehind(now + offsetMs, this.#highestMs);
   }
 
-  /** Returns the time of the next revision: the leader's if plausible, or else its arrival if that is precise enough. */
+  /** Returns the time of the next revision: the leader's, as in the history, or else its arrival if that is precise enough. */
   stamp(leaderMs: number | null, receivedAt: number): number {
-    if (!this.#clocksAgree || this.#offsetMs === null || this.#hasJumped) return UNKNOWN_TIME;
-    if (this.#completeMs === UNKNOWN_TIME) return UNKNOWN_TIME;
+    if (!this.#proxyAgrees || this.#offsetMs === null || this.#hasJumped) return UNKNOWN_TIME;
     const receivedMs = receivedAt + this.#offsetMs;
-    const isPlausible =
-      leaderMs !== null &&
-      leaderMs >= this.#completeMs - SKEW_MS_MAX &&
-      leaderMs <= receivedMs + SKEW_MS_MAX;
-    if (isPlausible) return this.#advance(Math.min(leaderMs, receivedMs));
-    return receivedMs - this.#completeMs <= SKEW_MS_MAX ? this.#advance(receivedMs) : UNKNOWN_TIME;
+    if (leaderMs !== null)
+      this.#leaderAgrees =
+        leaderMs >= this.#completeMs - DELAY_MS_MAX && leaderMs <= receivedMs + SKEW_MS_MAX;
+    if (!this.#leaderAgrees || this.#completeMs === UNKNOWN_TIME) return UNKNOWN_TIME;
+    // An earlier time is from a slow commit, or from a clock that is behind.
+    if (leaderMs !== null && leaderMs >= this.#completeMs - SKEW_MS_MAX)
+      return this.#advance(leaderMs);
+    return receivedMs - this.#completeMs <= DELAY_MS_MAX ? this.#advance(receivedMs) : UNKNOWN_TIME;
   }
 
   /**
@@ -70,9 +79,9 @@ export class Timekeeper {
    * complete, or null if no clock can say. After a jump of the clocks, it returns `UNKNOWN_TIME` once.
    */
   complete(askedAt: number): number | null {
-    if (!this.#clocksAgree || this.#offsetMs === null) return null;
+    if (!this.#proxyAgrees || this.#offsetMs === null) return null;
     this.#completeMs = askedAt + this.#offsetMs;
-    if (!this.#hasJumped) return this.#advance(this.#completeMs);
+    if (!this.#hasJumped) return this.#leaderAgrees ? this.#advance(this.#completeMs) : null;
     this.#hasJumped = false;
     return UNKNOWN_TIME;
   }

@@ -78,6 +78,11 @@ describe('the archive', () => {
       await compact(await write('other', 'stays'));
       expect(await bench.restoreModel(time)).toEqual(good);
       expect((await bench.restore(time)).at(-1)).toMatchObject({ lease: { ttl: 500 } });
+      const restored = await bench.run(
+        `restore ARCHIVE --node-id 6787 -o json --at ${time}`,
+        `${bench.folder}-node`,
+      );
+      expect(restored.err).toMatch(new RegExp(`revision ${deletion.revision - 1} \\(20.*Z\\)`));
       for (const moment of [`--since ${time}`, `--rev ${deletion.revision}`]) {
         const line = `undo ${moment} --prefix app/ --archive ARCHIVE --yes`;
         expect(await bench.run(line)).toMatchObject({ status: 0 });

@@ -9,7 +9,7 @@ const REMEDY = 'check that `relevo archive run` is running, and read its log';
 const GAP_REMEDY =
   'run `relevo archive verify` to see which revisions are missing. The warning ends when the gap is older than RELEVO_ARCHIVE_DAYS';
 const CLOCK_REMEDY =
-  'correct the clocks of the archiver and the proxy; until then, restore by revision';
+  'correct the clocks of the archiver, the proxy and the nodes; until then, restore by revision';
 
 /** Takes the answer of each proxy, and uses the newest report. */
 export function checkArchive(statuses: readonly (ArchiveStatus | undefined)[]): Finding {

@@ -25,9 +25,11 @@ export const importKeys: Command<[string], PlanOptions & ScopeOptions & FileOpti
       throw new UsageError('--prune needs --prefix PREFIX or --all');
     const scope = named ?? ALL_KEYS;
     const entries = await readImportFile(invocation, file, scope, options);
-    // An import skips the keys with a lease, so a file with only those counts as empty. --prune would then delete all keys.
+    // A failed program in a pipe leaves an empty input, for which --prune would delete everything.
     if (entries.every(hasLease))
-      throw new PreconditionFailed('the file has no such key. Check the file and the prefix');
+      throw new PreconditionFailed(
+        'the file has no such key without a lease. Check the file and the prefix',
+      );
     const plan = options.prune
       ? await planState(invocation, scope, entries)
       : await planSteps(invocation, stepsToCreate(entries), /* overwrite */ true);

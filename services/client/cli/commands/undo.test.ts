@@ -233,6 +233,8 @@ test.each([
   ['del --prefix = --key64', ''],
   ["import - --prefix '' --prune --yes", 'b = 1\n# end'],
   ['import - --prefix a --prune --yes', 'b = 1\n# end'],
+  ['import - --yes', '# outdated 0\n'],
+  ['import - --yes', '{"count":3}'],
   ['import - --yes', '# revision 2\n# with a lease: lock = 1\n'],
   ['import - --all --prune --yes', '# end'],
   ['import - --all --prune --yes', '{"header":{}}'],
@@ -461,9 +463,8 @@ test('import writes only differences, and deletes only with --prune', async () =
 
 test.each([
   ['a = 2\nb\n', 'line 2'],
-  ['', 'is empty'],
+  ['', 'may be truncated'],
   ['PK\x03\x04 = 1', 'unpack it'],
-  ['# outdated 0\n', 'has no keys yet'],
 ])('import of %j writes nothing', async (text, problem) => {
   await write('a=1');
   world.input = Buffer.from(text);

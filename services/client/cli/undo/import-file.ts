@@ -5,7 +5,6 @@ import { toUtf8 } from '../../../../runtime/text/encoding.js';
 import { BackupReader, tryRead } from '../backup/backup-reader.js';
 import { EtcdSnapshotFile } from '../backup/etcd-snapshot-file.js';
 import { readHead, withPlainFile } from '../backup/plain-file.js';
-import { PreconditionFailed } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { Progress } from '../output/progress.js';
 import { parseEtcdJson, parseKeyText } from './key-text.js';
@@ -57,10 +56,6 @@ async function* readEntries(
     yield* parseStateLines(backup.keyLines(backup.check()));
     return;
   }
-  // A failed program in a pipe leaves an empty input, for which --prune would delete everything.
-  if (head === '') throw new PreconditionFailed(`${name} is empty`);
-  if (/^# outdated 0\r?\n/.test(head))
-    throw new PreconditionFailed(`${name} has no keys yet; use export`);
   if (head.startsWith('# outdated '))
     invocation.print.note(`${name} is marked as outdated: it may lack the newest writes`);
   const bytes = tryRead(name, () => toUtf8(readFileSync(path)));

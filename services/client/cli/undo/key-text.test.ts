@@ -52,7 +52,6 @@ test.each([
   ['"kvs":[', 'cannot read its JSON'],
   ['"kvs":1', 'not a list'],
   ['"more":true', 'incomplete'],
-  ['"count":3', 'only counts'],
   ['"kvs":[{"key":"YQ=="},{"key":"Yg=="}]', 'without --keys-only'],
   ['"kvs":[null]', 'pair 1: it has no key'],
   ['"kvs":[{"key":"YQ==","value":"a b"}]', 'not base64'],

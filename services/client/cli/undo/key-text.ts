@@ -67,17 +67,16 @@ function decodeEscapes(text: string, location: string): Buffer {
 
 /** Returns the sorted entries of the output of `etcdctl get -w json`. */
 export function parseEtcdJson(bytes: Buffer, name: string): Entry[] {
-  let response: { kvs?: unknown; more?: unknown; count?: unknown };
+  let response: { kvs?: unknown; more?: unknown };
   try {
     // As a number, a lease id would lose its low bits.
     response = JSON.parse(bytes.toString().replace(/("lease"\s*:\s*)(-?\d+)/g, '$1"$2"')) as object;
   } catch (error) {
     throw invalid(name, `cannot read its JSON: ${(error as Error).message}`);
   }
-  const { kvs = [], more, count = 0 } = response;
+  const { kvs = [], more } = response;
   if (!Array.isArray(kvs)) throw invalid(name, '"kvs" is not a list');
   if (more === true) throw invalid(name, 'it is incomplete; run etcdctl get without --limit');
-  if (kvs.length === 0 && count !== 0) throw invalid(name, 'it only counts the keys');
   const entries = sortUnique(
     kvs.map((pair: Record<string, unknown> | null, index) => {
       const location = `${name}, pair ${index + 1}`;

@@ -7,6 +7,7 @@ import { timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import type { DashboardConfig } from '../../runtime/config/index.js';
+import { hostOf } from '../../runtime/text/addresses.js';
 import { isLoopback } from '../../runtime/tls/index.js';
 
 export interface Denial {
@@ -30,7 +31,7 @@ export class Guard {
 
   /** Checks the host name and the origin. Every request to the dashboard must pass this. */
   checkOrigin(request: IncomingMessage): Denial | null {
-    const name = parseHost(request.headers.host ?? '');
+    const name = hostOf(request.headers.host ?? '').toLowerCase();
     if (!this.#isAllowedHost(name)) {
       const text = `the dashboard is not available under the name ${name.slice(0, 80) || '(none)'}; add the name to DASHBOARD_HOSTS`;
       return { status: 421, text };
@@ -99,14 +100,6 @@ const CROSS_SITE: Denial = {
   status: 403,
   text: 'the request comes from another web page; only the dashboard of this proxy may send it',
 };
-
-/** Returns the name in a Host header in lower case, without port and brackets. */
-function parseHost(header: string): string {
-  return header
-    .toLowerCase()
-    .replace(/:\d+$/, '')
-    .replace(/^\[|\]$/g, '');
-}
 
 /** Compares in constant time, to prevent timing attacks. */
 function matchesToken(presented: string, token: string): boolean {

@@ -39,18 +39,18 @@ export const nodes: Parser<readonly NodeAddress[]> = {
     `expected 1 to ${NODES_MAX} nodes, separated by commas: all as addresses, such as 10.0.0.1,10.0.0.2,10.0.0.3, or ` +
     'all as id=host:port (or id=host:port/peerPort), without duplicate ids or addresses',
   parse(text) {
-    const entries = text.split(',').map((each) => each.trim());
     const hasIds = text.includes('=');
-    const parsed = entries.map((each, index) => parseEntry(hasIds ? each : `${index + 1}=${each}`));
-    const validNodes = parsed.filter((each) => each !== null);
-    if (validNodes.length !== parsed.length || validNodes.length > NODES_MAX) return null;
-    const addresses = validNodes.flatMap(({ host, port, peerPort }) => [
+    const list = parseItems(text, (each, index) =>
+      parseEntry(hasIds ? each : `${index + 1}=${each}`),
+    );
+    if (list === null || list.length > NODES_MAX) return null;
+    const addresses = list.flatMap(({ host, port, peerPort }) => [
       endpointText(host, port),
       endpointText(host, peerPort),
     ]);
     if (new Set(addresses).size !== addresses.length) return null;
-    if (new Set(validNodes.map(({ id }) => id)).size !== validNodes.length) return null;
-    return validNodes.sort((first, second) => first.id - second.id);
+    if (new Set(list.map(({ id }) => id)).size !== list.length) return null;
+    return list.sort((first, second) => first.id - second.id);
   },
 };
 

@@ -151,7 +151,7 @@ export const path: Parser<string> = {
 
 export const endpoints: Parser<readonly string[]> = {
   expected: 'expected host or host:port, such as 127.0.0.1:2379, or several separated by commas',
-  parse: (text) => parseItems(text, normalizeEndpoint),
+  parse: (text) => parseItems(text, (each) => normalizeEndpoint(each)),
 };
 
 export const endpointsOrUrls: Parser<readonly string[]> = {
@@ -200,9 +200,9 @@ function parseMs(text: string, defaultUnit: string | null): number | null {
 /** Splits a text at its commas, and parses each item. Returns null if any item is invalid. */
 export function parseItems<Item>(
   text: string,
-  parse: (item: string) => Item | null,
+  parse: (item: string, index: number) => Item | null,
 ): Item[] | null {
-  const items = text.split(',').map((each) => parse(each.trim()));
+  const items = text.split(',').map((each, index) => parse(each.trim(), index));
   return items.every((item) => item !== null) ? items : null;
 }
 

@@ -166,7 +166,6 @@ test.each([
   ['127.8.9.1', true],
   ['localhost', true],
   ['::1', true],
-  ['[::1]', true],
   ['0.0.0.0', false],
   ['::', false],
   ['10.0.0.1', false],

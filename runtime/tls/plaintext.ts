@@ -13,9 +13,7 @@ export type Plaintext = (typeof PLAINTEXT)[number];
 
 /** Returns whether `host` is localhost or a loopback address. It does not resolve names. */
 export function isLoopback(host: string): boolean {
-  const bare = host.replace(/^\[|\]$/g, '');
-  if (bare === 'localhost' || bare === '::1') return true;
-  return isIP(bare) === 4 && bare.startsWith('127.');
+  return host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'));
 }
 
 /**

@@ -3,13 +3,13 @@
  * process listens, or the host is down. Nodes, proxies and the command line use the result in their error messages.
  */
 import { connect } from 'node:net';
-import { experimental } from '@grpc/grpc-js';
 import {
   explainFailedConnection,
   type Cause,
   type Destination,
   type PortState,
 } from '../../../core/diagnostics/connection-cause.js';
+import { parseEndpoint } from '../../text/addresses.js';
 import { HOST_NAMES, type HostNames } from './host-names.js';
 
 /** This leaves time for one retransmission, which TCP sends after one second. */
@@ -44,7 +44,7 @@ export async function probeCause(
 
 /** Whether the host at `host:port` accepts a connection. If so, a server that has not answered is slow, and not gone. */
 export async function isPortOpen(address: string, names: HostNames = HOST_NAMES): Promise<boolean> {
-  const { host = '', port = 0 } = experimental.splitHostPort(address) ?? {};
+  const { host = '', port = 0 } = parseEndpoint(address) ?? {};
   return (await probeCause({ kind: 'node', host, port, otherPort: null }, names)) === null;
 }
 

@@ -66,6 +66,8 @@ export const ERRORS = {
   internal: notDone('internal'),
   /** The JSON gateway has no such path. */
   'path-not-found': refused('notFound'),
+  /** The nodes belong to two clusters, and the proxy serves neither until an operator ends one. */
+  'two-clusters': notDone('unavailable'),
   'wrong-cluster': refused('failedPrecondition'),
   /** A watch or a long range can't continue, because the cluster no longer has the history that it began in. */
   'cluster-replaced': refused('failedPrecondition'),

@@ -140,6 +140,12 @@ export class Store {
     return this.#state.keyspace.compacted;
   }
 
+  /** The time of the newest revision in milliseconds since 1970, or null if it has none. */
+  get lastWriteMs(): number | null {
+    const { timeline, revision } = this.#state.keyspace;
+    return timeline.timeOf(revision) || null;
+  }
+
   /** The time of `compactedRevision` in milliseconds since 1970, or null if it has none. */
   get compactedTimeMs(): number | null {
     const { timeline, compacted } = this.#state.keyspace;

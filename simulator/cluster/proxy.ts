@@ -6,7 +6,7 @@ import type { Welcome } from '../../core/session/frames.js';
 import { ApiServer } from './etcd-api/server.js';
 import { checkRouting, QUEUE_REQUESTS_AT_ONCE } from './invariants/bounded-routing.js';
 import { checkUnanswered, requestsMaxOf } from './invariants/unanswered.js';
-import { Router, ROUTER_DEFAULTS } from './state-machines.js';
+import { ClusterIdentity, Router, ROUTER_DEFAULTS } from './state-machines.js';
 import { describeRouterReport, type RouterReport } from './state-machines.js';
 import type { Side, Stream } from './network.js';
 import type { SimulatedNode } from './node/node.js';
@@ -26,6 +26,8 @@ const REDIAL_MS_MAX = 250;
 
 export class SimulatedProxy extends Process {
   router: Router | null = null;
+  /** Decides which cluster the proxy serves. It is null if the process is down. */
+  identity: ClusterIdentity | null = null;
   /** The time of the world at which it was last cut off; Infinity: it still is. */
   cutOffUntil = -Infinity;
   /** This is null if the process is down, or no client speaks etcd's API. */
@@ -117,9 +119,28 @@ export class SimulatedProxy extends Process {
       },
       this.world.rules.router,
     );
+    this.identity = this.createIdentity();
     if (plan.etcdClients !== undefined || plan.hasUsers === true) this.api = this.makeApi();
     this.streams = this.createStreams();
     for (const session of this.sessions) this.dial(session);
+  }
+
+  /** An operator keeps NODES up to date: it lists the nodes that are in service. */
+  private createIdentity(): ClusterIdentity {
+    const listed = this.sessions.filter(({ node }) => node.inService).map(({ node }) => node.id);
+    const ports: ConstructorParameters<typeof ClusterIdentity>[2] = {
+      toRouter: (event) => this.handle(event),
+      reconnect: (id) => {
+        const session = this.sessions.find(({ node }) => Number(node.id) === id);
+        if (session === undefined || session.stream === null) return;
+        this.world.network.close(session.stream, 0, this.world.now);
+        session.open = false;
+        this.dial(session);
+      },
+      reportReplaced: () => this.say('its cluster was replaced'),
+      reportConflict: (message) => this.say(message ?? 'sees no second cluster any more'),
+    };
+    return new ClusterIdentity(this.world.clusterId, listed, ports, this.world.rules.identity);
   }
 
   private createStreams(): AdmittedStreams {
@@ -162,6 +183,7 @@ export class SimulatedProxy extends Process {
 
   protected die(): void {
     this.router = null;
+    this.identity = null;
     this.cutOffUntil = Math.min(this.cutOffUntil, this.world.now);
     this.api = null;
     this.streams = null;
@@ -241,7 +263,7 @@ export class SimulatedProxy extends Process {
     session.open = true;
     session.backOffMs = REDIAL_MS_MIN;
     const { welcome } = stream.answer;
-    this.handle({ type: 'node-connected', node: session.node.id, welcome });
+    this.identity?.connect(session.node.id, welcome);
   }
 
   private ended(stream: Stream<WireMessage>, side: Side): void {
@@ -256,7 +278,7 @@ export class SimulatedProxy extends Process {
     session.stream = null;
     if (session.open) {
       session.open = false;
-      this.handle({ type: 'node-lost', node: session.node.id });
+      this.identity?.disconnect(session.node.id, 'the connection is closed', this.clock);
       if (this.sessions.every(({ open }) => !open)) this.api?.answered.reset();
       this.dial(session);
       return;
@@ -275,7 +297,10 @@ export class SimulatedProxy extends Process {
       if (message.type === 'replies') {
         this.handle({ type: 'node-replies', node, replies: message.replies });
       } else if (message.type === 'state') {
-        this.handle({ type: 'node-state', node, state: message.state });
+        // Without epochs, the nodes never get the origin for which a proxy waits.
+        const { hasEpochs = false } = this.world.plan;
+        const state = hasEpochs ? message.state : { ...message.state, origin: 1 };
+        this.identity?.receiveState(node, state, this.clock);
       }
     }
   }

@@ -1,6 +1,7 @@
 /** The production state machines that run in the simulated world, and their types. All of them are pure. */
 import { ClientSession } from '../../services/client/core/session.js';
 import type { ReplicaRules } from '../../services/node/core/replica.js';
+import type { IdentityRules } from '../../services/proxy/backends/nodes/core/cluster-identity.js';
 import { Router } from '../../services/proxy/core/router.js';
 
 export { named } from '../../core/events/phrase.js';
@@ -16,6 +17,7 @@ export type {
   ReplicaRules,
   Report,
 } from '../../services/node/core/replica.js';
+export { ClusterIdentity } from '../../services/proxy/backends/nodes/core/cluster-identity.js';
 export { proxyStatus } from '../../services/proxy/core/metrics/proxy-status.js';
 export { ROUTER_DEFAULTS } from '../../services/proxy/core/router.js';
 export type { RouterConfig, RouterReport } from '../../services/proxy/core/router.js';
@@ -28,6 +30,7 @@ export interface WorldRules extends ReplicaRules {
   /** Rules of the data that replace those of `state` on single nodes, by the capacity of the node. */
   readonly stateOf?: (capacity: number) => Partial<NonNullable<ReplicaRules['state']>>;
   readonly router?: ConstructorParameters<typeof Router>[2];
+  readonly identity?: IdentityRules;
   readonly session?: ConstructorParameters<typeof ClientSession>[2];
   /** The properties whose violation the playground does not report. */
   readonly ignoredProperties?: readonly string[];

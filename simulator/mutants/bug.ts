@@ -41,7 +41,13 @@ export interface OneFaultHunt {
   readonly fault: string;
 }
 
-export type Hunt = SimulatorHunt | SmallWorldHunt | CrashStatesHunt | OneFaultHunt;
+/** Recovers a cluster from one node, and lets the lost hosts return. Each seed is one attempt. */
+export interface RecoveryHunt {
+  readonly by: 'recovery';
+  readonly rules: WorldRules;
+}
+
+export type Hunt = SimulatorHunt | SmallWorldHunt | CrashStatesHunt | OneFaultHunt | RecoveryHunt;
 
 export interface Mutant {
   /** A unique name. */

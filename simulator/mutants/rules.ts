@@ -3,6 +3,7 @@ import { SESSION_RULES } from '../../services/client/core/session.js';
 import { DETECTOR_RULES } from '../../core/failure-detector/index.js';
 import { productionRules } from '../../core/kv/index.js';
 import { NODE_RULES } from '../../services/node/core/replica.js';
+import { IDENTITY_RULES } from '../../services/proxy/backends/nodes/core/cluster-identity.js';
 import { ROUTER_RULES } from '../../services/proxy/core/router.js';
 import { RULES, type Rules } from '../../core/raft/index.js';
 import type { WorldRules } from '../cluster/index.js';
@@ -40,6 +41,7 @@ export function rulesOf(names: readonly string[]): WorldRules {
     ...table('node', NODE_RULES, wrong),
     ...table('storage', STORAGE_RULES, wrong),
     ...table('router', ROUTER_RULES, wrong),
+    ...table('identity', IDENTITY_RULES, wrong),
     ...table('session', SESSION_RULES, wrong),
   };
 }
@@ -61,9 +63,10 @@ function wrongOf(hunt: Hunt, node: number): Wrong {
       return { core: hunt.rules(node) };
     case 'crash states':
       return { storage: hunt.rules };
+    case 'recovery':
     case 'one fault':
     case 'simulator': {
-      const { raft, detector, state, node: nodes, storage, router, session } = hunt.rules;
+      const { raft, detector, state, node: nodes, storage, router, identity, session } = hunt.rules;
       return {
         ...(raft && { core: replacedIn(raft, RULES) }),
         ...(detector && { detector: replacedIn(detector, DETECTOR_RULES) }),
@@ -71,6 +74,7 @@ function wrongOf(hunt: Hunt, node: number): Wrong {
         ...(nodes && { node: replacedIn(nodes, NODE_RULES) }),
         ...(storage && { storage: replacedIn(storage, STORAGE_RULES) }),
         ...(router && { router: replacedIn(router, ROUTER_RULES) }),
+        ...(identity && { identity: replacedIn(identity, IDENTITY_RULES) }),
         ...(session && { session: replacedIn(session, SESSION_RULES) }),
       };
     }

@@ -1,6 +1,7 @@
 /** One interface for the checkers that mutants name. Each attempt can be repeated with the production rules. */
 import { RULES as RAFT_RULES, type Rules } from '../../core/raft/index.js';
 import { RULES as STORAGE_RULES } from '../../core/storage/index.js';
+import { returnOldHosts } from '../../simulator/cluster/cluster-replacement/old-hosts.js';
 import { complaintOf, run, type WorldRules } from '../../simulator/cluster/index.js';
 import { productionWire } from '../../simulator/cluster/wire.js';
 import { PROPERTIES, Search } from '../../simulator/model-checker/index.js';
@@ -29,6 +30,8 @@ export function attempt(hunt: Hunt, seed: number): Attempt {
       return simulate(hunt, seed);
     case 'one fault':
       return injectFault(hunt, seed);
+    case 'recovery':
+      return { violation: returnOldHosts(seed, hunt.rules), control: () => returnOldHosts(seed) };
     case 'crash states':
       return cutPower(hunt, seed);
     case 'small world':

@@ -6,6 +6,7 @@ import type { Admitted } from '../../../core/admission/admission.js';
 import type { MethodName } from '../../../core/api/methods.js';
 import type { Purpose } from '../../../core/api/purposes.js';
 import type { ConnectionProblems, Reply, Request } from '../../../core/session/frames.js';
+import type { NodeReport, SeenCluster } from '../../../core/session/seen-clusters.js';
 import type { AdminServer } from '../../../proto/generated/relevo/v1/admin.js';
 import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
 import type { ServerReadings } from '../../../runtime/telemetry/etcd-metrics.js';
@@ -35,6 +36,10 @@ export interface BackendStatus extends ServerReadings {
   readonly list: readonly { readonly id: number; readonly address: string }[];
   /** Why nodes can't be reached, if a cause is known. */
   readonly connectionProblems?: ConnectionProblems | undefined;
+  /** The nodes that answer, but whose cluster the proxy does not serve. */
+  readonly unusedNodes?: readonly NodeReport[];
+  /** All clusters, if the nodes belong to several. Otherwise it is empty. */
+  readonly conflict?: SeenCluster[];
   /** Returns the name that the node has reported, or an empty string. */
   reportedName(node: number): string;
   /** Returns the reported name, or else a name that is made from the id. */

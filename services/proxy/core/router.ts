@@ -135,6 +135,9 @@ export class Router {
       case 'nodes':
         this.#setMembers(event.nodes, now);
         return;
+      case 'two-clusters':
+        this.#dispatcher.twoClustersRefusal = event.refusal;
+        return;
       case 'stop':
         this.#clients.isStopping = true;
         this.#requestEvents.flush(now);

@@ -98,6 +98,8 @@ export type RouterEvent =
   | { readonly type: 'node-replies'; readonly node: number; readonly replies: readonly Reply[] }
   /** A long message of the node is arriving slowly. Its other answers wait behind that message. */
   | { readonly type: 'node-receiving'; readonly node: number }
+  /** The proxy serves neither of two clusters, and requests fail with this text. It is null when that has ended. */
+  | { readonly type: 'two-clusters'; readonly refusal: string | null }
   /** The proxy stops: new requests, and those that were never sent, fail. Requests in flight still finish. */
   | { readonly type: 'stop' };
 

@@ -7,6 +7,7 @@ import {
   unknownNodeState,
   type ClusterView,
 } from '../../../runtime/rpc/admin/admin.js';
+import type { NodeReport } from '../../../core/session/seen-clusters.js';
 import type { BackendStatus } from '../backends/backend.js';
 import { failoverStatus } from '../core/metrics/failover-meter.js';
 import type { RouterView } from '../core/types.js';
@@ -18,14 +19,21 @@ export function clusterView(
   { nodes, queued, lastFailover }: RouterView,
 ): ClusterView {
   const now = performance.now();
-  const nodeViews = nodes.map(({ id, state, connected, lastMessageAt, reads, writes }) => ({
-    state: state ?? unknownNodeState(id, backend.reportedName(id)),
-    silentMs: lastMessageAt === null ? 0 : Math.max(0, Math.round(now - lastMessageAt)),
-    address: backend.list.find((node) => node.id === id)?.address ?? '',
-    connected,
-    reads,
-    writes,
-  }));
+  const { unusedNodes = [], conflict = [] } = backend;
+  const nodeViews = nodes.map(({ id, state, connected, lastMessageAt, reads, writes }) => {
+    const address = backend.list.find((node) => node.id === id)?.address ?? '';
+    const unused = unusedNodes.find((node) => node.state.nodeId === id);
+    if (unused !== undefined)
+      return { state: unusedState(unused), silentMs: 0, address, connected: true, reads, writes };
+    return {
+      state: state ?? unknownNodeState(id, backend.reportedName(id)),
+      silentMs: lastMessageAt === null ? 0 : Math.max(0, Math.round(now - lastMessageAt)),
+      address,
+      connected,
+      reads,
+      writes,
+    };
+  });
   return {
     ...evaluateHealth(nodeViews),
     clusterId: backend.clusterId,
@@ -33,6 +41,16 @@ export function clusterView(
     servedBy,
     clockMs: Date.now(),
     connectionProblems: backend.connectionProblems,
+    ...(conflict.length > 0 && { conflict: { clusters: conflict } }),
     ...(lastFailover && { lastFailover: failoverStatus(lastFailover, now) }),
   };
+}
+
+/** Leaves out the role and the indexes, which mean nothing in the served cluster. An empty node says why it waits. */
+function unusedState({ clusterId, state }: NodeReport) {
+  const problemText = `it belongs to cluster ${clusterId}, which the proxy does not serve now`;
+  const own = { problem: state.problem, problemText: state.problemText };
+  const isWaiting = state.lastIndex === 0 && state.problem !== '';
+  const problem = isWaiting ? own : { problem: 'not-served', problemText };
+  return { ...unknownNodeState(state.nodeId, state.name), ...problem };
 }

@@ -259,8 +259,9 @@ export class RunningProxy {
   /** Returns why the cluster does not accept requests, as this proxy sees it, or null if it does. */
   notReady(): string | null {
     if (this.#isStopping) return 'the proxy is stopping';
-    const { health } = this.#clusterView();
+    const { health, conflict } = this.#clusterView();
     if (health.serves) return null;
+    if (conflict !== undefined) return 'the nodes belong to two clusters; run: relevo doctor';
     const now = performance.now();
     const reachesNode = this.view().nodes.some(
       ({ lastMessageAt, timeoutMs }) => lastMessageAt !== null && now - lastMessageAt < timeoutMs,

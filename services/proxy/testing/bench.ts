@@ -139,7 +139,7 @@ export class Bench {
   }
 }
 
-function createWelcome(node: number, requestsMax = 0, bytesMax = 0): Welcome {
+export function createWelcome(node: number, requestsMax = 0, bytesMax = 0): Welcome {
   return {
     protocol: 1,
     clusterId: 'c',

@@ -27,7 +27,7 @@ const SETTLE_MS = 20_000;
 const LOOK_EVERY_MS = 250;
 
 const ignore = (): void => undefined;
-const UNOBSERVED: NodeWatch = {
+export const UNOBSERVED: NodeWatch = {
   started: ignore,
   stepped: ignore,
   stopped: ignore,

@@ -197,7 +197,10 @@ export class SimulatedNode extends Process implements PeersOwner {
   accept(stream: Stream<WireMessage>): WireMessage | null {
     if (this.replica === null) return null;
     if (stream.kind === 'session')
-      return { type: 'welcome', welcome: welcomeOf(this.world.plan, this.world.clusterId, this) };
+      return {
+        type: 'welcome',
+        welcome: welcomeOf(this.world.plan, this.identity.clusterId, this),
+      };
     const { greeting } = stream;
     if (greeting.type !== 'peer-greeting') return null;
     const answer = this.peers.accept(greeting);

@@ -1,4 +1,5 @@
 /** Mutants of the proxy and the client: repeated requests, and the matching of answers. */
+import { hasLeader } from '../../../core/session/seen-clusters.js';
 import type { Mutant } from '../bug.js';
 import { courseOf, LATE_ANSWERS, RESENT, SENT_AND_GIVEN_UP } from './courses.js';
 import { worldRules } from './wrong.js';
@@ -114,6 +115,19 @@ export const EDGE_BUGS: readonly Mutant[] = [
       by: 'one fault',
       rules: worldRules({ router: { writesThroughFollower: () => false } }),
       fault: 'the leader and the proxy are cut off',
+    },
+  },
+  {
+    name: 'first-cluster-with-a-leader',
+    what: 'A starting proxy serves the first cluster in which a node knows a leader.',
+    rule: 'identity chooseCluster',
+    source: 'found here: lost hosts returned after a recovery, and a restart of the proxy undid it',
+    symptom: 'serves the old cluster',
+    hunt: {
+      by: 'recovery',
+      rules: worldRules({
+        identity: { chooseCluster: (candidates) => candidates.find(hasLeader) },
+      }),
     },
   },
 ];

@@ -3,6 +3,10 @@ import { SESSION_RULES, type SessionRules } from '../../../services/client/core/
 import { DETECTOR_RULES, type DetectorRules } from '../../../core/failure-detector/index.js';
 import { productionRules, type StateRules } from '../../../core/kv/index.js';
 import { NODE_RULES, type NodeRules } from '../../../services/node/core/replica.js';
+import {
+  IDENTITY_RULES,
+  type IdentityRules,
+} from '../../../services/proxy/backends/nodes/core/cluster-identity.js';
 import { ROUTER_RULES, type RouterRules } from '../../../services/proxy/core/router.js';
 import { RULES, type Rules } from '../../../core/raft/index.js';
 import type { WorldRules } from '../../cluster/index.js';
@@ -15,11 +19,12 @@ export interface Wrong {
   readonly node?: Partial<NodeRules>;
   readonly storage?: Partial<StorageRules>;
   readonly router?: Partial<RouterRules>;
+  readonly identity?: Partial<IdentityRules>;
   readonly session?: Partial<SessionRules>;
 }
 
 export function worldRules(wrong: Wrong): WorldRules {
-  const { core, detector, state, node, storage, router, session } = wrong;
+  const { core, detector, state, node, storage, router, identity, session } = wrong;
   return {
     ...(core && { raft: { ...RULES, ...core } }),
     ...(detector && { detector: { ...DETECTOR_RULES, ...detector } }),
@@ -27,6 +32,7 @@ export function worldRules(wrong: Wrong): WorldRules {
     ...(node && { node: { ...NODE_RULES, ...node } }),
     ...(storage && { storage: { ...STORAGE_RULES, ...storage } }),
     ...(router && { router: { ...ROUTER_RULES, ...router } }),
+    ...(identity && { identity: { ...IDENTITY_RULES, ...identity } }),
     ...(session && { session: { ...SESSION_RULES, ...session } }),
   };
 }

@@ -97,6 +97,20 @@ export interface ClusterResponse {
   lastFailover?: Failover | undefined;
   /** It is absent unless an archiver has reported to the answering proxy. */
   archive?: ArchiveStatus | undefined;
+  /** Present while the nodes that answer a proxy have the data of several clusters. */
+  conflict?: ClusterConflict | undefined;
+}
+
+export interface ClusterConflict {
+  clusters: SeenCluster[];
+}
+
+export interface SeenCluster {
+  id: string;
+  /** As in NodeState. */
+  origin: number;
+  /** The nodes that answer. It is empty for a cluster that the proxy has served, and still waits for. */
+  nodes: NodeState[];
 }
 
 export interface ListMembersRequest {}
@@ -606,6 +620,7 @@ function createBaseClusterResponse(): ClusterResponse {
     connectionProblems: undefined,
     lastFailover: undefined,
     archive: undefined,
+    conflict: undefined,
   };
 }
 
@@ -637,6 +652,9 @@ export const ClusterResponse: MessageFns<ClusterResponse> = {
     }
     if (message.archive !== undefined) {
       ArchiveStatus.encode(message.archive, writer.uint32(74).fork()).join();
+    }
+    if (message.conflict !== undefined) {
+      ClusterConflict.encode(message.conflict, writer.uint32(82).fork()).join();
     }
     return writer;
   },
@@ -724,6 +742,128 @@ export const ClusterResponse: MessageFns<ClusterResponse> = {
             }
 
             message.archive = ArchiveStatus.decode(reader, reader.uint32());
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.conflict = ClusterConflict.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseClusterConflict(): ClusterConflict {
+  return { clusters: [] };
+}
+
+export const ClusterConflict: MessageFns<ClusterConflict> = {
+  encode(message: ClusterConflict, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.clusters) {
+      SeenCluster.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ClusterConflict {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseClusterConflict();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.clusters.push(SeenCluster.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSeenCluster(): SeenCluster {
+  return { id: '', origin: 0, nodes: [] };
+}
+
+export const SeenCluster: MessageFns<SeenCluster> = {
+  encode(message: SeenCluster, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== '') {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.origin !== 0) {
+      writer.uint32(16).uint64(message.origin);
+    }
+    for (const v of message.nodes) {
+      NodeState.encode(v!, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SeenCluster {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSeenCluster();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.origin = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.nodes.push(NodeState.decode(reader, reader.uint32()));
             continue;
           }
         }

@@ -329,6 +329,10 @@ export interface NodeState {
   historyBytes?: number | undefined;
   /** The time of the oldest readable revision, in milliseconds since 1970. Absent if it has none, or nothing is compacted. */
   historyStartMs?: number | undefined;
+  /** The number of keys. With the next field, it helps an operator to compare two clusters. */
+  keys?: number | undefined;
+  /** The time of the newest revision, in milliseconds since 1970. Absent if it has none. */
+  lastWriteMs?: number | undefined;
 }
 
 /** Why a process cannot connect to nodes. */
@@ -1258,6 +1262,8 @@ function createBaseNodeState(): NodeState {
     isThrottling: undefined,
     historyBytes: undefined,
     historyStartMs: undefined,
+    keys: undefined,
+    lastWriteMs: undefined,
   };
 }
 
@@ -1364,6 +1370,12 @@ export const NodeState: MessageFns<NodeState> = {
     }
     if (message.historyStartMs !== undefined) {
       writer.uint32(408).uint64(message.historyStartMs);
+    }
+    if (message.keys !== undefined) {
+      writer.uint32(416).uint64(message.keys);
+    }
+    if (message.lastWriteMs !== undefined) {
+      writer.uint32(424).uint64(message.lastWriteMs);
     }
     return writer;
   },
@@ -1651,6 +1663,22 @@ export const NodeState: MessageFns<NodeState> = {
             }
 
             message.historyStartMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 52: {
+            if (tag !== 416) {
+              break;
+            }
+
+            message.keys = longToNumber(reader.uint64());
+            continue;
+          }
+          case 53: {
+            if (tag !== 424) {
+              break;
+            }
+
+            message.lastWriteMs = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -83,6 +83,8 @@ export function buildState(view: StatusView): NodeState {
     dataBytes: store.memory,
     historyBytes: store.sizes.historyBytes + store.sizes.compactedBytes,
     historyStartMs: store.compactedTimeMs ?? undefined,
+    keys: store.keyCount,
+    lastWriteMs: store.lastWriteMs ?? undefined,
     authEnabled: health.completeness.knowsRights ? store.auth.enabled : undefined,
     dataLimitBytes: Number.isFinite(store.quota) ? store.quota : 0,
     timeout: describeTimeout(view),

@@ -30,9 +30,9 @@ type NodeEvents = Omit<Required<SessionEvents>, 'connecting' | 'lost'> & {
 };
 
 export interface DialOptions {
-  readonly config: Pick<ProxyConfig, 'name' | 'nodeList' | 'fastHttp2'>;
-  /** The id or the name of the cluster that the node must belong to. */
-  readonly clusterId: () => string;
+  readonly config: Pick<ProxyConfig, 'name' | 'clusterName' | 'nodeList' | 'fastHttp2'>;
+  /** A node that is only in NODES is probably gone. It is dialled rarely, and its failures are not logged. */
+  readonly isMember: boolean;
   /** The certificate that the proxy presents to the node, or null without TLS. */
   readonly identity: TlsIdentity | null;
   readonly names: HostNames;
@@ -66,6 +66,10 @@ export class NodeDialer {
     this.#log = log;
   }
 
+  get isMember(): boolean {
+    return this.#options.isMember;
+  }
+
   /** The last failure, or null if there was none since the last successful connection. */
   get failure(): DialFailure | null {
     return this.#failure;
@@ -84,13 +88,13 @@ export class NodeDialer {
       lost: (end) => this.#onLost(end.message, end.rejected, end.timedOut),
       state: (state) => this.#onState(state),
     };
-    const { config, addresses, clusterId, identity, names } = this.#options;
-    const { name, fastHttp2 } = config;
+    const { config, addresses, identity, names } = this.#options;
+    const { name, clusterName, fastHttp2 } = config;
     const candidates = addresses();
     const failures = this.#failure?.count ?? 0;
     this.#address = candidates[failures % candidates.length] ?? '';
     const kind = PeerKind.PEER_KIND_PROXY;
-    const greeting = { ...greetingVersions(PROGRAM), kind, name, clusterId: clusterId() };
+    const greeting = { ...greetingVersions(PROGRAM), kind, name, clusterId: clusterName };
     const dial = fastHttp2 ? dialFastStream : undefined;
     const options = { identity, names, dial, timeout: this.#timeout };
     this.stream = dialSession(this.#address, greeting, events, options);
@@ -103,8 +107,13 @@ export class NodeDialer {
     this.stream = null;
   }
 
+  reconnect(): void {
+    this.stream?.close();
+    this.#onLost('the proxy has closed the connection', /* isRejection */ false);
+  }
+
   /** Closes the connection. Dials again later, because the node may have changed by then. */
-  reject(reason: string): void {
+  #reject(reason: string): void {
     this.stream?.close();
     this.#onLost(reason, /* isRejection */ true);
   }
@@ -112,7 +121,7 @@ export class NodeDialer {
   #onWelcome(welcome: Welcome): void {
     const id = this.#nodeId;
     if (welcome.nodeId === 0) {
-      this.reject(`${this.#address} is a proxy, not node ${id}; correct NODES on the proxy`);
+      this.#reject(`${this.#address} is a proxy, not node ${id}; correct NODES on the proxy`);
       return;
     }
     if (welcome.nodeId !== id) {
@@ -138,7 +147,7 @@ export class NodeDialer {
     }
     const ours = shortenNodeList(this.#options.config.nodeList);
     const theirs = shortenNodeList(state.members);
-    this.reject(
+    this.#reject(
       `${this.#address} is node ${this.#unexpectedNodeId}, not node ${this.#nodeId}; NODES is ${ours} on the ` +
         `proxy, but ${theirs} on that node. Use the same list, in the same order, on all hosts`,
     );
@@ -151,7 +160,7 @@ export class NodeDialer {
       this.isUp = false;
       // The router's report already names the node, so the reason leaves out its address.
       this.#events.lost(message.replace(`${this.#address}: `, '').replace(this.#address, 'it'));
-    } else if (isRejection && message !== this.#rejectionReason) {
+    } else if (isRejection && this.isMember && message !== this.#rejectionReason) {
       // `ConnectionWatch` logs the other failures, when it knows their cause.
       this.#rejectionReason = message;
       this.#log('warn', 'node-unreachable', {
@@ -163,7 +172,7 @@ export class NodeDialer {
     const count = (this.#failure?.count ?? 0) + 1;
     this.failuresTotal += 1;
     this.#failure = { message, isRejection, isTimeout, count };
-    const delayMs = isRejection ? REJECTED_DELAY_MS : backoffMs(count);
+    const delayMs = isRejection || !this.isMember ? REJECTED_DELAY_MS : backoffMs(count);
     this.#redialTimer = setTimeout(() => this.dial(), delayMs);
   }
 }

@@ -1,6 +1,7 @@
 /**
  * The back end for Relevo's own nodes. It keeps a connection to each node, and turns their messages into events of the
- * router. It starts with the setting NODES, and then follows the list of members that the nodes report.
+ * router. It starts with the setting NODES, and then follows the list of members that the nodes report. It
+ * keeps dialling the other nodes of NODES, because they may return as a second cluster.
  */
 import {
   endpointText,
@@ -21,6 +22,7 @@ import type {
   Request,
   Welcome,
 } from '../../../../core/session/frames.js';
+import type { NodeReport, SeenCluster } from '../../../../core/session/seen-clusters.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { RouterEvent } from '../../core/types.js';
 import type { Backend, BackendServices, BackendStatus, ProxyContext } from '../backend.js';
@@ -51,8 +53,6 @@ export class Nodes implements Backend, BackendStatus {
   /** The reported member lists that contradict NODES. Each is logged once. */
   readonly #loggedConflicts = new Set<string>();
   readonly #clusterIdentity: ClusterIdentity;
-  /** The last state of each connected node of this cluster. */
-  readonly #states = new Map<number, NodeState>();
   sessionTimeoutMs = DEFAULT_SESSION_TIMEOUT_MS;
 
   constructor(
@@ -66,9 +66,13 @@ export class Nodes implements Backend, BackendStatus {
     this.#notifyRouter = notifyRouter;
     this.#log = log;
     this.#members = config.nodes;
-    this.#clusterIdentity = new ClusterIdentity(config.clusterName, {
-      reject: (node, reason) => this.#dialers.get(node)?.reject(reason),
-      isOutnumbered: () => this.#isOutnumbered(),
+    this.#clusterIdentity = new ClusterIdentity(config.clusterName, this.routerConfig.nodes, {
+      toRouter: notifyRouter,
+      reconnect: (node) => this.#dialers.get(node)?.reconnect(),
+      reportConflict: (message) => {
+        if (message !== null) log('warn', 'two-clusters', { message: `two clusters: ${message}` });
+        else log('info', 'one-cluster', { message: 'sees no second cluster any more' });
+      },
       reportReplaced: (origin) => {
         const message = 'the nodes were wiped or restored; watches from before end with an error';
         log('warn', 'cluster-replaced', {
@@ -98,12 +102,20 @@ export class Nodes implements Backend, BackendStatus {
     return this.#connectionWatch.problems;
   }
 
+  get unusedNodes(): readonly NodeReport[] {
+    return this.#clusterIdentity.unused;
+  }
+
+  get conflict(): SeenCluster[] {
+    return this.#clusterIdentity.conflict;
+  }
+
   get hasLeader(): boolean {
-    return [...this.#states.values()].some((state) => state.leader !== 0 && !isHalted(state));
+    return this.#clusterIdentity.states.some((state) => state.leader !== 0 && !isHalted(state));
   }
 
   get size(): DataSize | null {
-    const [newest] = [...this.#states.values()].sort((a, b) => b.appliedIndex - a.appliedIndex);
+    const [newest] = this.#clusterIdentity.states.sort((a, b) => b.appliedIndex - a.appliedIndex);
     if (newest === undefined) return null;
     return { total: newest.dataBytes, inUse: newest.dataBytes, quota: newest.dataLimitBytes };
   }
@@ -113,7 +125,7 @@ export class Nodes implements Backend, BackendStatus {
   }
 
   get sendFailures(): BackendStatus['sendFailures'] {
-    return Array.from(this.#dialers, ([id, { failuresTotal }]) => [id, failuresTotal]);
+    return this.#members.map(({ id }) => [id, this.#dialers.get(id)?.failuresTotal ?? 0]);
   }
 
   get routerConfig(): Backend['routerConfig'] {
@@ -128,19 +140,23 @@ export class Nodes implements Backend, BackendStatus {
     return this.#clusterIdentity.id;
   }
 
-  /** Connects to the nodes in the list, and closes the connections to all others. */
+  /** Connects to the members and to the nodes of NODES, and closes the connections to all others. */
   connect(): void {
-    const ids = this.#members.map(({ id }) => id);
+    const memberIds = this.#members.map(({ id }) => id);
+    // A new member may have the address of a removed one.
+    const others = this.#config.nodes.filter(
+      (node) => !this.#members.some(({ host, port }) => host === node.host && port === node.port),
+    );
+    const ids = new Set([...memberIds, ...others.map(({ id }) => id)]);
     for (const [id, dialer] of this.#dialers) {
-      if (ids.includes(id)) continue;
+      if (ids.has(id) && dialer.isMember === memberIds.includes(id)) continue;
       dialer.close();
       this.#dialers.delete(id);
-      this.#states.delete(id);
-      this.#clusterIdentity.disconnect(id);
+      this.#clusterIdentity.disconnect(id, 'it is no longer a member', performance.now());
     }
-    const added = ids.filter((id) => !this.#dialers.has(id));
-    for (const id of added) this.#dialers.set(id, this.#createDialer(id));
-    this.#notifyRouter({ type: 'nodes', nodes: ids });
+    const added = [...ids].filter((id) => !this.#dialers.has(id));
+    for (const id of added) this.#dialers.set(id, this.#createDialer(id, memberIds.includes(id)));
+    this.#notifyRouter({ type: 'nodes', nodes: memberIds });
     for (const id of added) this.#dialers.get(id)?.dial();
   }
 
@@ -189,9 +205,9 @@ export class Nodes implements Backend, BackendStatus {
     return [...listed, ...this.#config.nodes.filter(isExtraAddress)];
   }
 
-  /** Lists the nodes without a connection, so that `ConnectionWatch` can diagnose the cause. */
+  /** Lists the members without a connection, so that `ConnectionWatch` can diagnose the cause. */
   #listMissingConnections(): MissingConnection[] {
-    const down = [...this.#dialers].filter(([, { isUp }]) => !isUp);
+    const down = [...this.#dialers].filter(([, { isMember, isUp }]) => isMember && !isUp);
     return down.map(([node, { failure, rejection }]) => {
       const destinations = this.#findEntries(node).map(({ host, port, peerPort }) => {
         return { kind: 'node', host, port, otherPort: peerPort } as const;
@@ -202,31 +218,15 @@ export class Nodes implements Backend, BackendStatus {
     });
   }
 
-  /** Whether our cluster has no leader, and most nodes were rejected, which suggests that they form another cluster. */
-  #isOutnumbered(): boolean {
-    const rejected = [...this.#dialers.values()].filter(({ failure }) => failure?.isRejection);
-    return 2 * rejected.length > this.#dialers.size && !this.hasLeader;
-  }
-
   #onConnected(node: number, welcome: Welcome): void {
-    if (!this.#clusterIdentity.connect(node, welcome.clusterId)) return;
     this.sessionTimeoutMs = welcome.sessionTimeoutMs;
     this.#nodeNames.set(node, welcome.name);
-    this.#notifyRouter({ type: 'node-connected', node, welcome });
-  }
-
-  #onLost(node: number, reason: string): void {
-    this.#states.delete(node);
-    this.#clusterIdentity.disconnect(node);
-    this.#notifyRouter({ type: 'node-lost', node, reason });
+    this.#clusterIdentity.connect(node, welcome);
   }
 
   #onState(node: number, state: NodeState): void {
-    const verdict = this.#clusterIdentity.checkState(node, state);
-    if (verdict !== 'ignored') this.#notifyRouter({ type: 'node-state', node, state });
-    if (verdict !== 'ours') return;
-    this.#states.set(node, state);
-    if (this.#clusterIdentity.recordState(state)) this.#followMembers(state.members);
+    const hasNewMembers = this.#clusterIdentity.receiveState(node, state, performance.now());
+    if (hasNewMembers) this.#followMembers(state.members);
   }
 
   /** `members` is the list of the cluster, in the format of NODES. */
@@ -246,21 +246,20 @@ export class Nodes implements Backend, BackendStatus {
     this.connect();
   }
 
-  #createDialer(id: number): NodeDialer {
+  #createDialer(id: number, isMember: boolean): NodeDialer {
     const notifyRouter = this.#notifyRouter;
     return new NodeDialer(
       id,
       {
         config: this.#config,
-        clusterId: () =>
-          this.#clusterIdentity.isChosen ? this.clusterId : this.#config.clusterName,
+        isMember,
         identity: this.#tlsIdentity,
         names: this.#hostNames,
         addresses: () => this.#listAddresses(id),
       },
       {
         connected: (welcome) => this.#onConnected(id, welcome),
-        lost: (reason) => this.#onLost(id, reason),
+        lost: (reason) => this.#clusterIdentity.disconnect(id, reason, performance.now()),
         state: (state) => this.#onState(id, state),
         receiving: () => notifyRouter({ type: 'node-receiving', node: id }),
         replies: (replies) => notifyRouter({ type: 'node-replies', node: id, replies }),

@@ -44,6 +44,8 @@ export interface Duties {
 export class Dispatcher {
   /** The counts since the start, for the metrics. */
   readonly counters = { resends: 0, timedOut: 0 };
+  /** The error text for requests while the proxy serves neither of two clusters, or else null. */
+  twoClustersRefusal: string | null = null;
   readonly #config: RouterConfig;
   readonly #rules: RouterRules;
   readonly #duties: Duties;
@@ -139,7 +141,8 @@ export class Dispatcher {
    * event. Returns true if the limit for one event has left work undone.
    */
   processWaiting(now: number): boolean {
-    const hasMoreToReject = this.#clients.isStopping && this.#rejectUnsent(now);
+    const isRefusing = this.#clients.isStopping || this.twoClustersRefusal !== null;
+    const hasMoreToReject = isRefusing && this.#rejectUnsent(now);
     if (now >= this.#sweepAt) this.#sweepTimeouts(now);
     return hasMoreToReject || (this.#duties.queue.length > 0 && this.#drainQueue(now));
   }
@@ -312,7 +315,7 @@ export class Dispatcher {
     return expired && this.#rules.isUnknownAfterExpiry(mayHaveHappened);
   }
 
-  /** Fails the requests that were never sent, because the proxy is stopping. Returns true if more may be left. */
+  /** Fails the requests that were never sent, because the proxy stops or refuses. Returns true if more may be left. */
   #rejectUnsent(now: number): boolean {
     const limit = this.#config.queueRequestsAtOnce;
     let unsentCount = 0;
@@ -321,8 +324,11 @@ export class Dispatcher {
       unsentCount += 1;
       return unsentCount > limit;
     });
+    const refusal = this.twoClustersRefusal;
     for (const pending of unsent) {
-      this.#clients.settle(pending, replies.stopping(pending.request.id), now);
+      const { id } = pending.request;
+      const reply = refusal === null ? replies.stopping(id) : replies.twoClusters(id, refusal);
+      this.#clients.settle(pending, reply, now);
     }
     return unsent.length === limit;
   }

@@ -116,6 +116,10 @@ export function stopping(id: number): Reply {
   return failure(id, Outcome.notDone, 'stopping', 'this proxy is stopping; use another, or wait');
 }
 
+export function twoClusters(id: number, text: string): Reply {
+  return failure(id, Outcome.notDone, 'two-clusters', text);
+}
+
 export function cancelled(pending: PendingRequest): Reply {
   return unanswered(pending, 'cancelled', 'the request was cancelled');
 }

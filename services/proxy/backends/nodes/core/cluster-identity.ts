@@ -1,45 +1,88 @@
 /**
- * Decides which cluster a proxy belongs to, and rejects the nodes of any other. `Nodes` asks it before the router sees
- * a connection or a state, so that clients never get a mix of two clusters' data.
+ * Decides which cluster a proxy serves. The router learns only of the nodes of that cluster, so that clients never get
+ * a mix of two clusters' data. The proxy never chooses between two clusters:
  *
- * Two values identify a cluster. Its *id* is derived from the settings, so a node with a wrong list of nodes has
- * another id. Its *origin* is a number (0 while unknown) that changes when the cluster is wiped or restored. The proxy
- * chooses the first cluster in which a node knows a leader, and chooses again when it has lost all nodes of that
- * cluster.
+ * - It keeps its cluster while a node of it answers.
+ * - Otherwise it asks all nodes, and serves a cluster only if no other one can have a leader.
+ * - It leaves its cluster only for a replacement, which has taken over one of its nodes. So a restart of its nodes
+ *   does not hand the clients to another cluster.
+ *
+ * It needs no timer, because each node reports its state ten times a second. Times are ms of one monotonic clock.
  */
-import type { NodeState } from '../../../../../core/session/frames.js';
+import type { NodeState, Welcome } from '../../../../../core/session/frames.js';
+import {
+  canLead,
+  groupByCluster,
+  hasData,
+  hasLeader,
+  nameCluster,
+  type NodeReport,
+  type SeenCluster,
+} from '../../../../../core/session/seen-clusters.js';
 import { KnownRevisions } from '../../../api/core/known-revisions.js';
+import type { RouterEvent } from '../../../core/types.js';
 
-const WRONG_ORIGIN =
-  'its data has another origin than that of the others: they are from before and after a wipe or a restore; its log says what to do';
+/**
+ * How long the proxy waits for the nodes that do not answer, after it has found a cluster. A refused connection is no
+ * answer, because the host may be booting. So a dead node delays the start of a proxy by this time.
+ */
+export const ASK_ALL_MS = 2_000;
+
+/** The simulator replaces this rule, to show what breaks without it. */
+export const IDENTITY_RULES = Object.freeze({
+  /** A proxy without a cluster takes the only candidate, after it has asked all nodes. */
+  chooseCluster: (candidates: readonly SeenCluster[], hasAskedAll: boolean) =>
+    hasAskedAll && candidates.length === 1 ? candidates[0] : undefined,
+});
+
+export type IdentityRules = typeof IDENTITY_RULES;
 
 export interface IdentityPorts {
-  /** Closes the connection to a node. It may call `disconnect` before it returns. */
-  reject(node: number, reason: string): void;
+  toRouter(event: RouterEvent): void;
+  /** Closes the connection to a node, which ends the requests that it has, and dials it again. */
+  reconnect(node: number): void;
   /** Reports that the cluster was wiped or restored, and now has this origin. */
   reportReplaced(origin: number): void;
-  /** Whether the chosen cluster has no leader, and most addresses have nodes of another cluster. */
-  isOutnumbered(): boolean;
+  /** Reports each change of `conflict` in a sentence, or its end with null. */
+  reportConflict(message: string | null): void;
+}
+
+interface Connection {
+  readonly welcome: Welcome;
+  state: NodeState | null;
+  /** Whether the router knows of this connection. */
+  isRouted: boolean;
 }
 
 export class ClusterIdentity {
   readonly revisions = new KnownRevisions();
+  readonly #nodesToAsk: readonly number[];
   readonly #ports: IdentityPorts;
-  readonly #clusterIdByNode = new Map<number, string>();
+  readonly #rules: IdentityRules;
+  readonly #connections = new Map<number, Connection>();
   #id: string;
-  #origin = 0;
-  #fullId = '';
-  #isChosen = false;
+  /** The last cluster that the proxy has served with a leader, and the nodes that it had. */
+  #own: { id: string; origin: number; fullId: string; nodeIds: Set<number> } | null = null;
+  /** The only cluster that the proxy could serve next, and how long it waits for other nodes. */
+  #candidate: { id: string | null; waitsUntil: number } = { id: null, waitsUntil: 0 };
+  #conflictMessage: string | null = null;
   #leaderTerm = 0;
   #leadersSeen = 0;
   /** The newest list of members, and the applied index of the node that reported it. */
   #members = '';
   #membersAppliedIndex = 0;
 
-  /** `name` is a placeholder for the id until a node has connected. */
-  constructor(name: string, ports: IdentityPorts) {
+  /** `name` is a placeholder for the id until a node has answered. `nodes` are the ids in NODES. */
+  constructor(
+    name: string,
+    nodes: readonly number[],
+    ports: IdentityPorts,
+    rules = IDENTITY_RULES,
+  ) {
     this.#id = name;
+    this.#nodesToAsk = nodes;
     this.#ports = ports;
+    this.#rules = rules;
   }
 
   get id(): string {
@@ -48,93 +91,167 @@ export class ClusterIdentity {
 
   /** The id together with the origin, once that is known. */
   get fullId(): string {
-    return this.#fullId || this.#id;
-  }
-
-  /** While this is false, nodes of several clusters may be connected. */
-  get isChosen(): boolean {
-    return this.#isChosen;
+    return this.#own?.fullId ?? this.#id;
   }
 
   get leadersSeen(): number {
     return this.#leadersSeen;
   }
 
-  /** Checks a new connection. Returns false if it has rejected the node. */
-  connect(node: number, clusterId: string): boolean {
-    this.#clusterIdByNode.set(node, clusterId);
-    if (!this.#isChosen) this.#setId(clusterId);
-    if (clusterId === this.#id) return true;
-    this.#rejectForeign(node, clusterId);
-    return false;
+  /** The last state of each node that the proxy uses. */
+  get states(): NodeState[] {
+    const routed = [...this.#connections.values()].filter(({ isRouted }) => isRouted);
+    return routed.flatMap(({ state }) => state ?? []);
   }
 
-  disconnect(node: number): void {
-    this.#clusterIdByNode.delete(node);
-    if ([...this.#clusterIdByNode.values()].includes(this.#id)) return;
-    this.#isChosen = false;
+  /** The nodes that answer, but that the proxy does not use. */
+  get unused(): NodeReport[] {
+    return this.#listReports().filter(({ state }) => !this.states.includes(state));
+  }
+
+  /** All clusters with data if there are several, or else none. The proxy's own counts until it is replaced. */
+  get conflict(): SeenCluster[] {
+    const clusters = groupByCluster(this.#listReports()).filter(hasData);
+    const own = this.#own;
+    if (own !== null && !clusters.some((cluster) => this.#mayServe(cluster)))
+      clusters.push({ id: own.id, origin: own.origin, nodes: [] });
+    return clusters.length > 1 ? clusters : [];
+  }
+
+  connect(node: number, welcome: Welcome): void {
+    this.#connections.set(node, { welcome, state: null, isRouted: false });
+  }
+
+  disconnect(node: number, reason: string, now: number): void {
+    if (!this.#connections.has(node)) return;
+    this.#forget(node, reason);
+    this.#update(now);
+  }
+
+  /** Passes a state to the router if the node belongs to the served cluster. Returns true if it has new members. */
+  receiveState(node: number, state: NodeState, now: number): boolean {
+    const connection = this.#connections.get(node);
+    if (connection === undefined) return false;
+    const origins = [connection.state?.origin, state.origin];
+    const staysOwn = connection.isRouted && origins.every((each) => each === this.#own?.origin);
+    connection.state = state;
+    if (staysOwn) this.#passState(node, state);
+    else this.#update(now, node);
+    return connection.isRouted && this.#recordMembers(state);
+  }
+
+  /** Gives the router the nodes of the served cluster, and takes all others from it. `sender` has a new state. */
+  #update(now: number, sender?: number): void {
+    const clusters = groupByCluster(this.#listReports());
+    const served = this.#chooseCluster(clusters, now);
+    this.#id = (served ?? this.#own ?? clusters[0])?.id ?? this.#id;
+    const isOurs = (state: NodeState): boolean => served?.nodes.includes(state) === true;
+    for (const [node, { state, isRouted }] of this.#connections) {
+      if (!isRouted || state === null || isOurs(state)) continue;
+      this.#forget(node, 'the nodes belong to several clusters');
+      this.#ports.reconnect(node);
+    }
+    const isLed = served !== undefined && hasLeader(served);
+    if (served !== undefined) this.#recordOwn(served, clusters);
+    for (const [node, connection] of this.#connections) {
+      const { welcome, state, isRouted } = connection;
+      if (state === null || !isOurs(state) || (isRouted && node !== sender)) continue;
+      // A new cluster gets its origin just after its first election. Wait for it, or clients would see `fullId` change.
+      if (state.leader !== 0 && !isLed) continue;
+      if (!isRouted) this.#ports.toRouter({ type: 'node-connected', node, welcome });
+      connection.isRouted = true;
+      this.#passState(node, state);
+    }
+    this.#reportConflict(served);
+  }
+
+  /** Returns the cluster to serve now, if any. Without a leader, it can still answer stale reads. */
+  #chooseCluster(clusters: readonly SeenCluster[], now: number): SeenCluster | undefined {
+    const own = clusters.find((cluster) => this.#isOwn(cluster));
+    if (own !== undefined) return own;
+    const ranks = [clusters.filter(canLead), clusters.filter(hasData)];
+    const candidates = ranks.find(({ length }) => length > 0) ?? clusters;
+    const id = candidates.length === 1 ? (candidates[0]?.id ?? null) : null;
+    if (id !== this.#candidate.id) this.#candidate = { id, waitsUntil: now + ASK_ALL_MS };
+    if (this.#nodesToAsk.every((node) => this.#connections.get(node)?.state))
+      this.#candidate.waitsUntil = now;
+    const chosen = this.#rules.chooseCluster(candidates, now >= this.#candidate.waitsUntil);
+    return chosen !== undefined && this.#mayServe(chosen) ? chosen : undefined;
+  }
+
+  #isOwn({ id, origin }: SeenCluster): boolean {
+    return id === this.#own?.id && origin === this.#own.origin;
+  }
+
+  /** Whether the cluster is the proxy's first one, its own, or a replacement of its own. */
+  #mayServe(cluster: SeenCluster): boolean {
+    const own = this.#own;
+    if (own === null || cluster.id === own.id) return true;
+    return cluster.nodes.some(({ nodeId }) => own.nodeIds.has(nodeId));
+  }
+
+  /** A served cluster becomes the proxy's own when it has a leader. */
+  #recordOwn(served: SeenCluster, clusters: readonly SeenCluster[]): void {
+    const { id, origin } = served;
+    if (this.#own === null || !this.#isOwn(served)) {
+      if (!hasLeader(served)) return;
+      if (this.#own !== null) this.#ports.reportReplaced(origin);
+      this.#own = { id, origin, fullId: `${id}/${origin}`, nodeIds: new Set() };
+      this.#leaderTerm = 0;
+      this.revisions.reset();
+    }
+    // A node that leaves a cluster with a leader is a stray, and does not replace that cluster.
+    const strays = hasLeader(served) ? clusters.filter((cluster) => cluster !== served) : [];
+    for (const { nodeId } of strays.flatMap(({ nodes }) => nodes)) this.#own.nodeIds.delete(nodeId);
+    for (const { nodeId } of served.nodes) this.#own.nodeIds.add(nodeId);
+  }
+
+  #forget(node: number, reason: string): void {
+    const wasRouted = this.#connections.get(node)?.isRouted === true;
+    this.#connections.delete(node);
+    if (wasRouted) this.#ports.toRouter({ type: 'node-lost', node, reason });
+    if (this.states.length > 0) return;
+    // The nodes may return with older data, and so with lower revisions and indexes.
     this.revisions.reset();
+    this.#membersAppliedIndex = 0;
   }
 
-  /**
-   * Classifies a node's state, and may choose the cluster or reject the node. `undecided`: the node has a different id,
-   * but no cluster is chosen yet. `ignored`: the router must not see this state.
-   */
-  checkState(node: number, { leader, origin }: NodeState): 'ours' | 'undecided' | 'ignored' {
-    const knowsLeader = leader !== 0;
-    // A new cluster gets its origin just after its first election. Wait for it, or clients would see `fullId` change.
-    if (!this.#isChosen && knowsLeader && origin === 0) return 'ignored';
-    const clusterId = this.#clusterIdByNode.get(node) ?? '';
-    // A node that was left out of a restore must not keep the proxy from the restored cluster.
-    if (!knowsLeader && this.#ports.isOutnumbered()) this.#isChosen = false;
-    if (knowsLeader && !this.#isChosen) this.#chooseCluster(clusterId, origin ?? 0);
-    if (this.#isChosen && origin && origin !== this.#origin) this.#ports.reject(node, WRONG_ORIGIN);
-    else if (clusterId === this.#id) return 'ours';
-    return this.#isChosen ? 'ignored' : 'undecided';
+  #listReports(): NodeReport[] {
+    const byNodeId = [...this.#connections].sort(([a], [b]) => a - b);
+    return byNodeId.flatMap(([, { welcome, state }]) =>
+      state === null ? [] : { clusterId: welcome.clusterId, state },
+    );
   }
 
-  /** Records a state of this cluster. Returns true if it has a newer, different list of members. */
-  recordState({ revision, leader, term, members, appliedIndex }: NodeState): boolean {
-    this.revisions.add(revision);
-    if (leader !== 0 && term > this.#leaderTerm) {
-      this.#leaderTerm = term;
+  /** Callers get the error at once only if two clusters can lead. Any other conflict may end with a node's start. */
+  #reportConflict(served: SeenCluster | undefined): void {
+    const { conflict } = this;
+    const isRefusing = served === undefined && conflict.filter(canLead).length > 1;
+    const action = served?.id ?? (isRefusing ? 'none of them' : 'none of them yet');
+    const names = conflict.map(nameCluster).join(' and ');
+    const text = `the nodes belong to different clusters, ${names}, and the proxy serves ${action}; to end one, run: relevo doctor`;
+    const message = conflict.length === 0 ? null : text;
+    if (message === this.#conflictMessage) return;
+    this.#conflictMessage = message;
+    this.#ports.toRouter({ type: 'two-clusters', refusal: isRefusing ? message : null });
+    this.#ports.reportConflict(message);
+  }
+
+  #passState(node: number, state: NodeState): void {
+    this.revisions.add(state.revision);
+    if (state.leader !== 0 && state.term > this.#leaderTerm) {
+      this.#leaderTerm = state.term;
       this.#leadersSeen += 1;
     }
+    this.#ports.toRouter({ type: 'node-state', node, state });
+  }
+
+  /** Returns true if the state has a newer, different list of members. */
+  #recordMembers({ members, appliedIndex }: NodeState): boolean {
     if (appliedIndex < this.#membersAppliedIndex) return false;
     const hasChanged = members !== this.#members;
     this.#members = members;
     this.#membersAppliedIndex = appliedIndex;
     return hasChanged;
-  }
-
-  /** The cluster may have been wiped or restored meanwhile, so its indexes and revisions may be lower now. */
-  #chooseCluster(clusterId: string, origin: number): void {
-    this.#setId(clusterId);
-    if (this.#origin !== 0 && origin !== this.#origin) {
-      this.#ports.reportReplaced(origin);
-      this.#leaderTerm = 0;
-    }
-    this.#origin = origin;
-    this.#fullId = `${clusterId}/${origin}`;
-    this.#membersAppliedIndex = 0;
-    this.revisions.reset();
-    this.#isChosen = true;
-    for (const [node, otherId] of this.#clusterIdByNode) {
-      if (otherId !== clusterId) this.#rejectForeign(node, otherId);
-    }
-  }
-
-  /** Another cluster has its own log, so the known indexes and terms do not apply to it. */
-  #setId(clusterId: string): void {
-    if (clusterId === this.#id) return;
-    this.#id = clusterId;
-    this.#leaderTerm = 0;
-    this.#members = '';
-    this.#membersAppliedIndex = 0;
-  }
-
-  #rejectForeign(node: number, clusterId: string): void {
-    const reason = `it belongs to cluster ${clusterId}, but the others to ${this.#id}; its log shows which setting differs`;
-    this.#ports.reject(node, reason);
   }
 }

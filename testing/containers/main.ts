@@ -113,6 +113,13 @@ function relevo(service: string, words: string): Promise<string> {
   return run(`docker compose exec -T ${service} relevo ${words}`);
 }
 
+/** A slow host gets warnings, and so the exit status 1. */
+async function doctor(service: string): Promise<string> {
+  const findings = await relevo(service, 'doctor || test $? = 1');
+  assert.doesNotMatch(findings, /^BAD/m);
+  return findings;
+}
+
 /** Runs the example for Compose in docs/operate.md that contains `text`. */
 function runExample(text: string): Promise<string> {
   const page = readFileSync(join(REPOSITORY, 'docs/operate.md'), 'utf8');
@@ -122,8 +129,8 @@ function runExample(text: string): Promise<string> {
 }
 
 async function checkCommands(): Promise<void> {
-  assert.match(await relevo('proxy', 'doctor'), /^ok +list of nodes/m);
-  assert.match(await relevo('cy', 'doctor'), /disk space: .* \/data\/cy/);
+  assert.match(await doctor('proxy'), /^ok +list of nodes/m);
+  assert.match(await doctor('cy'), /disk space: .* \/data\/cy/);
   assert.match(await relevo('bob', 'get greeting'), /hello/);
   assert.match(await relevo('bob', 'inspect'), /greeting/);
 }

@@ -23,7 +23,6 @@ export {
   isHalted,
   type ClusterView,
   type ReportedNode,
-  type EvaluatedCluster,
 } from './cluster-health.js';
 
 /** Connects to the Admin service at `address`. The caller must close the client. */

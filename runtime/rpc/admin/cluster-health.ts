@@ -18,7 +18,7 @@ export interface ClusterView extends ClusterResponse {
   readonly health: ClusterHealth;
 }
 
-export interface EvaluatedCluster {
+interface EvaluatedCluster {
   readonly nodes: NodeView[];
   readonly health: ClusterHealth;
 }

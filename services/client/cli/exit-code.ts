@@ -3,7 +3,7 @@ import { ConfigError } from '../../../runtime/config/index.js';
 import { WriteFailed } from '../../../runtime/lifecycle/atomic-file.js';
 import { InvalidLocation } from '../../archiver/store/target.js';
 import { hasCode, RelevoError } from '../index.js';
-import type { EvaluatedCluster } from '../../../runtime/rpc/admin/admin.js';
+import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
 import { TlsProblem } from '../../../runtime/tls/index.js';
 import { AdminRefused, StatusUnavailable, WrongCluster } from './cluster/status-client.js';
 
@@ -32,9 +32,10 @@ export const ExitCode = {
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 
 /** Returns the exit code of `relevo cluster` and `relevo doctor`. A healthy node has an empty `problem`. */
-export function exitCodeForHealth({ nodes, health }: EvaluatedCluster): ExitCode {
+export function exitCodeForHealth({ nodes, health, conflict }: ClusterView): ExitCode {
   if (!health.serves) return ExitCode.notServing;
-  if (nodes.every(({ problem }) => problem === '')) return ExitCode.ok;
+  if (nodes.every(({ problem }) => problem === ''))
+    return conflict === undefined ? ExitCode.ok : ExitCode.negative;
   return health.failuresTolerated > 0 ? ExitCode.degraded : ExitCode.noFaultTolerance;
 }
 

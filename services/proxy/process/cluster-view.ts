@@ -34,6 +34,7 @@ export function clusterView(
       writes,
     };
   });
+  const servedId = nodes.some(({ connected }) => connected) ? backend.clusterId : '';
   return {
     ...evaluateHealth(nodeViews),
     clusterId: backend.clusterId,
@@ -41,7 +42,7 @@ export function clusterView(
     servedBy,
     clockMs: Date.now(),
     connectionProblems: backend.connectionProblems,
-    ...(conflict.length > 0 && { conflict: { clusters: conflict } }),
+    ...(conflict.length > 0 && { conflict: { clusters: conflict, servedId } }),
     ...(lastFailover && { lastFailover: failoverStatus(lastFailover, now) }),
   };
 }

@@ -54,6 +54,15 @@ async function doctor(
 const named = (found: readonly Found[], what: string): Found | undefined =>
   found.find((each) => each.what === what);
 
+/** A busy host, or one with little free space, gets warnings about what the doctor measures. */
+function expectAllWell(status: number | null, found: readonly Found[]): void {
+  const problems = found.filter(({ grade }) => grade === 'bad' || grade === 'warn');
+  const isMeasured = ({ grade, what }: Found) =>
+    grade === 'warn' && /^(disk|port|clock) /.test(what);
+  expect(problems.filter((each) => !isMeasured(each))).toEqual([]);
+  expect(status).toBe(problems.length === 0 ? 0 : 1);
+}
+
 describe('relevo doctor', () => {
   beforeEach(async () => {
     fixture = await sharedCluster({ tls: true });
@@ -61,8 +70,7 @@ describe('relevo doctor', () => {
 
   test('a healthy cluster has no findings', async () => {
     const { status, found } = await doctor();
-    expect(found.filter(({ grade }) => grade === 'bad')).toEqual([]);
-    expect(status).toBe(0);
+    expectAllWell(status, found);
     const looked = found.map(({ what }) => what);
     for (const what of [
       'Node.js',
@@ -82,8 +90,7 @@ describe('relevo doctor', () => {
     'the settings that a %s has are enough, with TLS as well',
     async (kind) => {
       const { status, found } = await doctor({}, kind);
-      expect(found.filter(({ grade }) => grade === 'bad')).toEqual([]);
-      expect(status).toBe(0);
+      expectAllWell(status, found);
       const clocks = found.filter(({ what }) => what.startsWith('clock of'));
       expect(clocks).toHaveLength(kind === 'client' ? 1 : 3);
       for (const { seen } of clocks) expect(seen).toMatch(/from the clock of this host/);
@@ -91,6 +98,11 @@ describe('relevo doctor', () => {
       expect(skipped).toEqual(kind === 'client' ? ['list of nodes', 'archive'] : []);
     },
   );
+
+  test('a warning is enough for an error status', async () => {
+    const { status, found } = await doctor({ PORT: '1' });
+    expect([status, named(found, 'settings')?.grade]).toEqual([1, 'warn']);
+  });
 
   test('each problem is named, with what to do', async () => {
     const { cluster, directory } = fixture;

@@ -198,6 +198,8 @@ describe('identities', () => {
     await until('cy has found ada', () => existsSync(join(cy.dataDirectory, 'identity.json')));
     await cluster.start('bob');
     await until('cy leaves ada', () => logOf(cy).includes('joins a node that was restored'));
+    // The proxy keeps its cluster while that answers.
+    await cluster.stop('ada');
     await untilItAnswers(cluster.endpoints.join());
     for (let n = 0; n < 6; n++) expect(await client.get('k')).toBeNull();
   });

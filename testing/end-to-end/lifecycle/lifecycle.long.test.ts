@@ -7,3 +7,4 @@ import './identity.topic.js';
 import './copied-disk.topic.js';
 import './stopping.topic.js';
 import './hangup.topic.js';
+import './two-clusters.topic.js';

@@ -176,7 +176,8 @@ const inspect: PageStep = {
     const inspected = world.type(`set +e\n${world.page.take('inspect')}`);
     await inspected.ended();
     assert.match(inspected.text, /put x = 1[^]*ada[^]*bob[^]*cy/);
-    const checked = await typed(world, `set +e\n${world.page.take('doctor')}`);
+    // A warning gives the exit status 1.
+    const checked = await typed(world, `set +e\n${world.page.take('doctor')}\ntest $? -le 1`);
     assert.match(checked, /172\.31\.0\.11[^]*\/var\/lib\/relevo\/data/);
     return 'put x = 1';
   },

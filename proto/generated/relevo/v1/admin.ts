@@ -103,6 +103,8 @@ export interface ClusterResponse {
 
 export interface ClusterConflict {
   clusters: SeenCluster[];
+  /** The id of the cluster that the proxy serves, or empty if it serves none. It is absent if no proxy was asked. */
+  servedId?: string | undefined;
 }
 
 export interface SeenCluster {
@@ -766,13 +768,16 @@ export const ClusterResponse: MessageFns<ClusterResponse> = {
 };
 
 function createBaseClusterConflict(): ClusterConflict {
-  return { clusters: [] };
+  return { clusters: [], servedId: undefined };
 }
 
 export const ClusterConflict: MessageFns<ClusterConflict> = {
   encode(message: ClusterConflict, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.clusters) {
       SeenCluster.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.servedId !== undefined) {
+      writer.uint32(18).string(message.servedId);
     }
     return writer;
   },
@@ -796,6 +801,14 @@ export const ClusterConflict: MessageFns<ClusterConflict> = {
             }
 
             message.clusters.push(SeenCluster.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.servedId = reader.string();
             continue;
           }
         }

@@ -6,6 +6,7 @@ import type { NodeView } from '../../../../proto/generated/relevo/v1/admin.js';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
 import { printableRelease } from '../../../../core/session/versions.js';
 import type { Invocation } from '../invocation.js';
+import { adviseOnOutage, describeConflict } from '../cluster/outage-advice.js';
 import { describeQuotaUsage } from '../cluster/quota-usage.js';
 import type { Service } from '../cluster/services.js';
 import { findNodeName } from '../cluster/status-client.js';
@@ -52,7 +53,7 @@ export const cluster: Command<[], { watch?: true }> = {
   aliases: ['status', 'nodes', 'ps', 'health', 'info'],
   usage: '',
   summary:
-    'show the role, health, log and address of each node; exit code 0 if all are healthy, otherwise 5 to 7',
+    'show the role, health, log and address of each node; exit code 0 if all are healthy, 5 to 7 if not, 1 for two clusters',
   options(parser) {
     parser.option('-w, --watch', 'refresh the table until you press Ctrl+C');
   },
@@ -245,5 +246,8 @@ function printStatus({ print, cli }: Invocation, status: ClusterView): ExitCode 
   } else {
     print.table(COLUMNS, formatRows(status));
   }
+  if (status.conflict !== undefined)
+    for (const line of describeConflict(status.conflict)) print.note(line);
+  else if (!status.health.serves) print.note(adviseOnOutage(status));
   return exitCodeForHealth(status);
 }

@@ -51,7 +51,7 @@ export const doctor: Command<[], DoctorOptions> = {
   name: 'doctor',
   usage: '',
   summary:
-    'check this host, its connections and the cluster for problems; exit code 5 to 7 for unhealthy nodes, 3 if nothing answers, 1 for other problems',
+    'check this host, its connections and the cluster for problems; exit code 5 to 7 for unhealthy nodes, 3 if nothing answers, 1 for any other problem or warning',
   options(parser) {
     parser.option(
       '--as <role>',
@@ -69,7 +69,8 @@ export const doctor: Command<[], DoctorOptions> = {
     const health = view === null ? ExitCode.ok : exitCodeForHealth(view);
     if (health !== ExitCode.ok) return health;
     if (isUnavailable) return ExitCode.unavailable;
-    return findings.some(({ grade }) => grade === 'bad') ? ExitCode.negative : ExitCode.ok;
+    const isWell = findings.every(({ grade }) => grade === 'ok' || grade === 'skipped');
+    return isWell ? ExitCode.ok : ExitCode.negative;
   },
 };
 
@@ -157,7 +158,7 @@ async function checkCluster(invocation: Invocation, plan: CheckPlan): Promise<Do
   const answers = await queryTargets(invocation, plan);
   const view = answers === null ? null : combineAnswers(plan, answers);
   const findings = [
-    ...(answers === null ? [CLUSTER_SKIPPED] : checkAnswers(plan, answers)),
+    ...(answers === null ? [CLUSTER_SKIPPED] : checkAnswers(plan, answers, view)),
     ...(view === null ? [] : checkHealth(view)),
   ];
   // Only a client asks the proxies.
@@ -201,7 +202,11 @@ function combineAnswers(
   return answers.find(({ view }) => view !== null)?.view ?? null;
 }
 
-function checkAnswers({ targets, expected }: CheckPlan, answers: readonly Answer[]): Finding[] {
+function checkAnswers(
+  { targets, expected }: CheckPlan,
+  answers: readonly Answer[],
+  cluster: ClusterView | null,
+): Finding[] {
   const findings = answers.map((answer, at) => {
     const name = targets[at]?.name ?? '';
     if (answer.view !== null) return checkClock(name, answer);
@@ -213,6 +218,8 @@ function checkAnswers({ targets, expected }: CheckPlan, answers: readonly Answer
       badFinding('cluster', first?.failure ?? '', 'start the services, and check their logs'),
     );
   }
+  // Two clusters have two lists of members, and NODES may be right for either.
+  if (cluster?.conflict !== undefined) return findings;
   if (expected !== null) return [...findings, ...checkIdentity(expected, answers)];
   const why =
     'a client has no NODES setting; on the host of a service, use --as node or --as proxy';

@@ -1,6 +1,7 @@
+import type { NodeState } from '../../../../proto/generated/relevo/v1/session.js';
 import { evaluateHealth, unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
 import { parseNodeList } from '../../../../runtime/config/index.js';
-import { checkHealth, currentNodes } from './cluster.js';
+import { checkHealth, combineNodeViews, currentNodes } from './cluster.js';
 import { checkHistory } from './history.js';
 
 const MIB = 1024 * 1024;
@@ -63,4 +64,52 @@ test('after a replacement, the doctor checks the new node and not the removed on
     currentNodes({ clusterName, nodes }, answers).map(({ host }) => host);
   expect(hosts('shop')).toEqual(['bob', 'dee']);
   expect(hosts('other')).toEqual(['ada', 'bob']);
+});
+
+type Report = Partial<NodeState> & { readonly clusterId: string };
+
+/** Returns the findings for nodes that say this about themselves. A node with null does not answer. */
+function findingsFor(...reports: (Report | null)[]) {
+  const members = reports.map((_, at) => `${at + 1}=host${at + 1}:6787`).join();
+  const answers = reports.map((report, at) => {
+    if (report === null) return { view: null, failure: 'refused', aheadMs: 0 };
+    const state = {
+      ...unknownNodeState(at + 1, `n${at + 1}`),
+      incarnation: 'x',
+      members,
+      ...report,
+    };
+    const node = { state, address: '', connected: true, silentMs: 0, reads: 0, writes: 0 };
+    const view = { clusterId: report.clusterId, servedBy: state.name, queued: 0, clockMs: 0 };
+    return { view: { ...view, ...evaluateHealth([node]) }, failure: '', aheadMs: 0 };
+  });
+  const view = combineNodeViews(parseNodeList(members) ?? [], answers);
+  return view === null ? [] : checkHealth(view);
+}
+
+test('the doctor compares a stray node with the one that has the data, and advises no repair', () => {
+  const installed = { dataDirectory: '/var/lib/relevo/data', lastWriteMs: 1_000 };
+  const findings = findingsFor(
+    { clusterId: 'old', origin: 7, lastIndex: 9, keys: 200, ...installed },
+    { clusterId: 'configured' },
+    { clusterId: 'backup', lastIndex: 2, keys: 100, processId: 41 },
+  );
+  expect(findings).toMatchObject([{ grade: 'bad', remedy: '' }]);
+  expect(findings[0]?.seen.split('\n').slice(1, -1)).toEqual([
+    '  cluster old (n1): 200 keys, last write 1970-01-01T00:00:01.000Z, no leader',
+    '    to end it, stop n1: on host1, run: sudo systemctl disable --now relevo-node',
+    '  cluster backup (n3): 100 keys, last write unknown, no leader',
+    '    to end it, stop n3: on host3, run: kill 41',
+  ]);
+});
+
+const WITH_DATA = { clusterId: 'restored', lastIndex: 5 };
+const EMPTY = { clusterId: 'configured' };
+
+test.each([
+  ['after a restore', [WITH_DATA, WITH_DATA, null, EMPTY, EMPTY]],
+  ['to found a cluster', [EMPTY, EMPTY, null]],
+])('the doctor names the node for which the others wait %s', (_, reports) => {
+  const health = findingsFor(...reports).find(({ what }) => what === 'health');
+  expect(health?.remedy).toMatch(/^start the node at host3:6787: /);
 });

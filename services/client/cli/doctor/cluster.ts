@@ -3,6 +3,7 @@
  * another cluster, unhealthy nodes, a full quota and mixed releases.
  */
 import { matchesCluster } from '../../../../core/session/cluster-id.js';
+import { groupByCluster, hasData } from '../../../../core/session/seen-clusters.js';
 import {
   listsConflict,
   parseNodeList,
@@ -19,6 +20,7 @@ import {
 } from '../../../../runtime/rpc/admin/admin.js';
 import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
 import { describeRelease, printableRelease } from '../../../../core/session/versions.js';
+import { adviseOnOutage, describeConflict } from '../cluster/outage-advice.js';
 import { describeQuotaUsage } from '../cluster/quota-usage.js';
 import { ExitCode, exitCodeForHealth } from '../exit-code.js';
 import { findVersionConflict } from '../cluster/compatibility.js';
@@ -90,7 +92,12 @@ export function combineNodeViews(
     const address = `${host}:${port}`;
     return { state, address, connected: false, silentMs: 0, reads: 0, writes: 0 };
   });
-  return { ...first, ...evaluateHealth(reports) };
+  const selfReports = views.flatMap(({ clusterId, nodes: known }) =>
+    known.flatMap(({ state }) => (state?.incarnation ? { clusterId, state } : [])),
+  );
+  const clusters = groupByCluster(selfReports).filter(hasData);
+  const conflict = clusters.length > 1 ? { clusters } : undefined;
+  return { ...first, ...evaluateHealth(reports), conflict };
 }
 
 /**
@@ -152,7 +159,10 @@ export function checkIdentity(expected: ExpectedCluster, answers: readonly Answe
 
 /** Checks the health of the nodes, with the same definition as `relevo cluster`. */
 export function checkHealth(view: ClusterView): Finding[] {
-  const { nodes, health } = view;
+  const { nodes, health, conflict } = view;
+  // The problems of single nodes follow from the conflict, and their remedies could hit the wrong cluster.
+  if (conflict !== undefined)
+    return [badFinding('clusters', describeConflict(conflict).join('\n'), '')];
   const exit = exitCodeForHealth(view);
   const isTolerable = exit === ExitCode.ok || exit === ExitCode.degraded;
   const createFinding = isTolerable && health.statesDiffer !== true ? warnFinding : badFinding;
@@ -167,7 +177,9 @@ export function checkHealth(view: ClusterView): Finding[] {
   const leaderText =
     leader?.state === undefined ? '' : `; ${leader.state.name} leads in term ${leader.state.term}`;
   const detail = `${healthText(health)}${leaderText}`;
-  const remedy = 'repair the nodes that have a problem, one at a time';
+  const remedy = health.serves
+    ? 'repair the nodes that have a problem, one at a time'
+    : adviseOnOutage(view);
   return [
     ...unhealthy,
     ...connectionCauses(view).map((cause) => createFinding('network', cause, '')),

@@ -1,0 +1,52 @@
+/** What `relevo cluster` and `relevo doctor` advise if the nodes belong to several clusters, or wait for other nodes. */
+import { formatTime } from '../../../../core/kv/index.js';
+import type { NodeState } from '../../../../core/session/frames.js';
+import {
+  hasLeader,
+  nameCluster,
+  type SeenCluster,
+} from '../../../../core/session/seen-clusters.js';
+import type { ClusterConflict } from '../../../../proto/generated/relevo/v1/admin.js';
+import { parseNodeList } from '../../../../runtime/config/index.js';
+import type { ClusterView } from '../../../../runtime/rpc/admin/admin.js';
+
+const RUNBOOK = 'docs/runbooks/quorum-lost.md';
+
+/** Returns the lines that compare the clusters, and say how to end each. It recommends none: only the operator knows. */
+export function describeConflict({ clusters, servedId }: ClusterConflict): string[] {
+  const served = servedId === undefined ? '' : `, and the proxy serves ${servedId || 'none'}`;
+  return [
+    `the nodes belong to ${clusters.length} different clusters${served}. Decide which one stays, and end only the other:`,
+    ...clusters.flatMap((cluster) => [
+      `  cluster ${nameCluster(cluster)}: ${describeData(cluster)}`,
+      ...cluster.nodes.map((node) => `    to end it, stop ${node.name}: ${stopCommand(node)}`),
+    ]),
+    `  Restart each proxy that has served the ended cluster. Delete no data; see ${RUNBOOK}#two-clusters`,
+  ];
+}
+
+function describeData(cluster: SeenCluster): string {
+  const [newest] = [...cluster.nodes].sort((a, b) => b.appliedIndex - a.appliedIndex);
+  if (newest === undefined) return 'the proxy has served it, and waits for its nodes';
+  const { keys = 0, lastWriteMs } = newest;
+  const lastWrite = lastWriteMs === undefined ? 'unknown' : formatTime(lastWriteMs);
+  return `${keys} keys, last write ${lastWrite}, ${hasLeader(cluster) ? 'has a' : 'no'} leader`;
+}
+
+/** The data directory shows how the node was started. systemd and Docker would start a killed process again. */
+function stopCommand({ nodeId, name, members, dataDirectory, processId }: NodeState): string {
+  if (dataDirectory === `/data/${name}`) return `docker compose stop ${name}`;
+  const host = parseNodeList(members)?.find(({ id }) => id === nodeId)?.host ?? 'its host';
+  const isInstalled = dataDirectory === '/var/lib/relevo/data';
+  return `on ${host}, run: ${isInstalled ? 'sudo systemctl disable --now relevo-node' : `kill ${processId}`}`;
+}
+
+/** Says what to do for a cluster that does not serve. Its running nodes have a problem too, but need no repair. */
+export function adviseOnOutage({ nodes }: ClusterView): string {
+  const missing = nodes.filter(({ problem }) => problem === 'unreachable' || problem === 'silent');
+  if (missing.length === 0) return `keep all data directories, and see ${RUNBOOK}`;
+  const names = missing.map(({ state, address }) =>
+    state?.name ? `${state.name} (${address})` : `the node at ${address}`,
+  );
+  return `start ${names.join(' and ')}: the others wait for that. If data is lost for good, see ${RUNBOOK}`;
+}

@@ -5,6 +5,7 @@ import { AdmittedStreams } from './admitted-streams.js';
 import type { Welcome } from '../../core/session/frames.js';
 import { ApiServer } from './etcd-api/server.js';
 import { checkRouting, QUEUE_REQUESTS_AT_ONCE } from './invariants/bounded-routing.js';
+import { MonotonicReads } from './invariants/monotonic-reads.js';
 import { checkUnanswered, requestsMaxOf } from './invariants/unanswered.js';
 import { ClusterIdentity, Router, ROUTER_DEFAULTS } from './state-machines.js';
 import { describeRouterReport, type RouterReport } from './state-machines.js';
@@ -30,6 +31,8 @@ export class SimulatedProxy extends Process {
   identity: ClusterIdentity | null = null;
   /** The time of the world at which it was last cut off; Infinity: it still is. */
   cutOffUntil = -Infinity;
+  /** One check for each time that the process has run. */
+  readonly readChecks: MonotonicReads[] = [];
   /** This is null if the process is down, or no client speaks etcd's API. */
   private api: ApiServer | null = null;
   private streams: AdmittedStreams | null = null;
@@ -88,6 +91,8 @@ export class SimulatedProxy extends Process {
 
   protected boot(): void {
     const { plan } = this.world;
+    const readCheck = new MonotonicReads();
+    this.readChecks.push(readCheck);
     this.router = new Router(
       {
         ...ROUTER_DEFAULTS,
@@ -109,11 +114,13 @@ export class SimulatedProxy extends Process {
           });
         },
         toClient: (connection, replies) => {
+          readCheck.recordReplies(connection, replies);
           if (connection < 0) this.api?.replies(connection, replies);
           else this.streams?.reply(connection, replies);
         },
 
         report: (report) => {
+          readCheck.recordReport(report);
           this.report(report);
         },
       },
@@ -137,7 +144,10 @@ export class SimulatedProxy extends Process {
         session.open = false;
         this.dial(session);
       },
-      reportReplaced: () => this.say('its cluster was replaced'),
+      reportReplaced: () => {
+        this.say('its cluster was replaced');
+        this.handle({ type: 'cluster-replaced' });
+      },
       reportConflict: (message) => this.say(message ?? 'sees no second cluster any more'),
     };
     return new ClusterIdentity(this.world.clusterId, listed, ports, this.world.rules.identity);
@@ -238,6 +248,7 @@ export class SimulatedProxy extends Process {
 
   private handle(event: Parameters<Router['handle']>[0]): void {
     if (this.router === null) return;
+    this.readChecks.at(-1)?.recordEvent(event);
     this.router.handle(event, this.clock);
     checkRouting(this.name, this.router.work);
   }

@@ -86,8 +86,12 @@ export function runPlan(plan: Plan, options: RunOptions = {}): RunResult {
     live(world);
     const verification = verify(world.history, world.reference, finalStatuses(world));
     ({ checked, undecided } = verification);
+    const [wentBack] = world.proxies.flatMap(({ name, readChecks }) =>
+      readChecks.flatMap(({ violation }) => (violation === null ? [] : `${name}: ${violation}`)),
+    );
     if (verification.objection !== null)
       failure = { property: 'history', reason: verification.objection };
+    else if (wentBack !== undefined) failure = { property: 'monotonic reads', reason: wentBack };
   } catch (error) {
     failure = failureOf(error);
   }

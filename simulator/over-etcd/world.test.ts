@@ -1,3 +1,4 @@
+import { ROUTER_RULES } from '../../services/proxy/core/router.js';
 import { etcdWire } from './wire.js';
 import { EVENTS, runOverEtcd, type WorldEvent } from './world.js';
 import { sized } from '../../testing/jest/size.js';
@@ -12,6 +13,14 @@ test('in front of etcd, no write and no event is repeated, lost or wrong', () =>
     expect(violation).toBeNull();
   }
   expect(EVENTS.filter((event) => !seen.has(event))).toEqual([]);
+});
+
+test('planted: a serializable read that goes back in time is found', () => {
+  const rules = { ...ROUTER_RULES, isTooOld: () => false };
+  const violations = [1, 2, 3, 4, 5].map((seed) =>
+    runOverEtcd(seed, { wire: etcdWire, note: () => undefined, rules }),
+  );
+  expect(violations.join()).toContain('went back in time');
 });
 
 test('the same seed gives the same run', () => {

@@ -5,6 +5,7 @@ import type {
   Member,
   WritePorts,
 } from '../../services/proxy/backends/etcd/core/exactly-once/types.js';
+import type { RouterRules } from '../../services/proxy/core/router.js';
 import { Random } from '../cluster/random.js';
 import type { EtcdWire } from './codecs.js';
 import { ModelEtcd } from './etcd.js';
@@ -20,6 +21,7 @@ import {
   type Wanted,
 } from './workload.js';
 import { RANGE_EVENTS } from './ranges/members.js';
+import { SerializableWorld } from './ranges/serializable-world.js';
 import { RangeWorld } from './ranges/world.js';
 import { WATCH_EVENTS } from './watches/events.js';
 import { WatchWorld } from './watches/world.js';
@@ -57,6 +59,8 @@ export interface WorldOptions {
   readonly wire: EtcdWire;
   /** Gets each event; `detail` is for a trace. */
   readonly note: (event: WorldEvent, detail: () => string) => void;
+  /** Replaces the rules of the router for serializable reads. */
+  readonly rules?: RouterRules;
 }
 
 interface Pending {
@@ -76,6 +80,8 @@ export function runOverEtcd(seed: number, options: WorldOptions): string | null 
     violation = new World(new Random(seed), options).run();
     if (violation === null) new WatchWorld(new Random(seed), options.note).run();
     if (violation === null) new RangeWorld(new Random(seed), options.wire, options.note).run();
+    if (violation === null)
+      new SerializableWorld(new Random(seed), options.note, options.rules).run();
   } catch (error) {
     violation = String(error);
   }

@@ -66,7 +66,7 @@ export interface CallOptions {
 
 export interface ReadOptions extends CallOptions {
   readonly consistency?: Consistency | undefined;
-  /** The answer comes from at least this revision. With `stale`, this lets a client read its own writes. */
+  /** The answer comes from at least this revision. With `stale`, a client then reads its own writes also at another proxy or node. */
   readonly minRevision?: number | undefined;
   /** Reads the state at this revision. The default, 0, is the current state. */
   readonly revision?: number | undefined;

@@ -71,7 +71,9 @@ export class ReadBalancing {
       : nodes.filter((node) => node.state?.role !== NodeRole.learner);
     const readers = this.#findReaders(eligible, leader);
     this.#readers = readers;
-    this.#staleReaders = findStaleReaders(eligible);
+    const staleReaders = findStaleReaders(eligible);
+    // Without a leader, a node that is behind stays behind.
+    this.#staleReaders = readers.length > 0 ? staleReaders : findNewest(staleReaders);
     if (readers.length !== previous.length || readers.some((node) => !previous.includes(node))) {
       this.#report({ type: 'readers', nodes: readers.map((node) => node.id) });
     }
@@ -101,6 +103,11 @@ function findStaleReaders(nodes: readonly TrackedNode[]): readonly TrackedNode[]
   const healthy = usable.filter((node) => node.state?.problem === '');
   const followers = healthy.filter((node) => node.state?.role !== NodeRole.leader);
   return firstNonEmpty(followers, healthy, usable);
+}
+
+function findNewest(nodes: readonly TrackedNode[]): readonly TrackedNode[] {
+  const revision = Math.max(...nodes.map(({ state }) => state?.revision ?? 0));
+  return nodes.filter(({ state }) => state?.revision === revision);
 }
 
 function findHighestCommitIndex(nodes: readonly TrackedNode[]): number {

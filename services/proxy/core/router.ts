@@ -138,6 +138,9 @@ export class Router {
       case 'two-clusters':
         this.#dispatcher.twoClustersRefusal = event.refusal;
         return;
+      case 'cluster-replaced':
+        this.#dispatcher.monotonicReads.reset();
+        return;
       case 'stop':
         this.#clients.isStopping = true;
         this.#requestEvents.flush(now);
@@ -194,6 +197,7 @@ export class Router {
   #receiveState(node: TrackedNode, state: NodeState, now: number): void {
     if (!node.connected) return;
     node.recordState(state, now);
+    this.#dispatcher.monotonicReads.recordState(state);
     if (state.authEnabled !== undefined)
       this.#areUsersOff = !this.nodes.some((each) => each.state?.authEnabled);
     this.#failovers.recordState(node.id, state, node.requests.writesWaitingSince, now);

@@ -1,4 +1,7 @@
 /** Each rule of the router: what holds with production's, and what breaks without it. */
+import { METHODS } from '../../../core/api/methods.js';
+import { encode } from '../../../core/protobuf/index.js';
+import { RangeRequest, RangeResponse } from '../../../proto/generated/messages.js';
 import { NodeRole, Outcome, RequestKind } from '../../../core/session/frames.js';
 import { CLIENT, Bench, codes, read, reply, sequences, write } from '../testing/bench.js';
 import { ROUTER_RULES, type RouterRules } from './rules.js';
@@ -174,6 +177,18 @@ const CASES: readonly {
     kept: [1, 1],
     planted: { nextReader: ([first]) => first },
     broken: [2, 0],
+  },
+  {
+    rule: 'isTooOld',
+    scenario: (bench) => {
+      const range = { method: METHODS.Range.number, payload: encode(RangeRequest, { key: 'k' }) };
+      bench.request(CLIENT, read(1, { ...range, kind: RequestKind.staleRead }));
+      answer(bench, 2, { payload: encode(RangeResponse, { header: { revision: 4 } }) });
+      return bench.takeAnswers(CLIENT).length;
+    },
+    kept: 0,
+    planted: { isTooOld: () => false },
+    broken: 1,
   },
   {
     rule: 'mayQueue',

@@ -45,6 +45,9 @@ export const ROUTER_RULES = Object.freeze({
     return waitedMs >= timeoutMs ? 'unanswered' : null;
   },
 
+  /** The answer to a stale read is too old if the proxy knew a newer revision when the read arrived. */
+  isTooOld: (revision: number, knownRevision: number): boolean => revision < knownRevision,
+
   /** "Session expired" becomes "unknown" if an earlier attempt may have been applied before the expiry. */
   isUnknownAfterExpiry: (mayHaveHappened: boolean): boolean => mayHaveHappened,
 

@@ -100,6 +100,8 @@ export type RouterEvent =
   | { readonly type: 'node-receiving'; readonly node: number }
   /** The proxy serves neither of two clusters, and requests fail with this text. It is null when that has ended. */
   | { readonly type: 'two-clusters'; readonly refusal: string | null }
+  /** The cluster was wiped or restored, so its revisions may be lower now. */
+  | { readonly type: 'cluster-replaced' }
   /** The proxy stops: new requests, and those that were never sent, fail. Requests in flight still finish. */
   | { readonly type: 'stop' };
 

@@ -7,6 +7,7 @@ import { ApiClient, encoded, type ClientSetup, type Script } from './client.js';
 import { joined } from './own-session.js';
 
 const PAUSE_MS = 40;
+const READ_AGAIN_CHANCE = 0.2;
 const SERIALIZABLE = encoded('Range', { serializable: true });
 
 export class ApiCaller extends ApiClient {
@@ -51,5 +52,13 @@ export class ApiCaller extends ApiClient {
       );
     }
     this.workload.settled(call);
+    if (call.answer !== null && this.random.chance(READ_AGAIN_CHANCE))
+      yield* this.readAgain(action.subject, this.random.pick([0, call.answer.revision]));
+  }
+
+  /** A serializable transaction, as in etcd's `concurrency.NewSTM`. Only invariants/monotonic-reads.ts judges it. */
+  private *readAgain(key: string, revision: number): Script {
+    const success = [{ requestRange: { key, revision, serializable: true } }];
+    yield* this.call('Txn', encoded('Txn', { success }));
   }
 }

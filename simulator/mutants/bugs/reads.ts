@@ -96,6 +96,19 @@ export const READ_BUGS: readonly Mutant[] = [
     hunt: {
       by: 'simulator',
       rules: worldRules({ node: { hasRevision: () => true } }),
+      // A proxy would repeat most of these reads.
+      course: { ...FOLLOWERS_BEHIND, fixed: { ...FOLLOWERS_BEHIND.fixed, directChance: 1 } },
+    },
+  },
+  {
+    name: 'read-goes-back-in-time',
+    what: 'The proxy passes on a stale read that is older than an answer that it has given before.',
+    rule: 'router isTooOld (monotonic reads)',
+    source: 'Terry et al., 1994; a client of etcd relies on it, because it talks to one member',
+    symptom: 'went back in time',
+    hunt: {
+      by: 'simulator',
+      rules: worldRules({ router: { isTooOld: () => false } }),
       course: FOLLOWERS_BEHIND,
     },
   },

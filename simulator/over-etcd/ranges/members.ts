@@ -12,9 +12,10 @@ import {
   FAILURE_DETECTION,
   SlowReads,
 } from '../../../services/proxy/backends/etcd/core/slow-reads.js';
-import { Router, ROUTER_DEFAULTS } from '../../../services/proxy/core/router.js';
+import { Router, ROUTER_DEFAULTS, type RouterRules } from '../../../services/proxy/core/router.js';
 import type { RouterEvent } from '../../../services/proxy/core/types.js';
 import { EventQueue } from '../../cluster/event-queue.js';
+import { MonotonicReads } from '../../cluster/invariants/monotonic-reads.js';
 import type { Random } from '../../cluster/random.js';
 
 export const RANGE_EVENTS = [
@@ -25,6 +26,7 @@ export const RANGE_EVENTS = [
   'failed member',
   'complete range',
   'failed range',
+  'repeated read',
 ] as const;
 export type RangeNote = (event: (typeof RANGE_EVENTS)[number], detail: () => string) => void;
 
@@ -52,11 +54,17 @@ export class RoutedMembers {
   }));
   readonly #tasks = new EventQueue<() => void>();
   readonly #replies: Reply[] = [];
+  readonly #readCheck = new MonotonicReads();
   #now = 0;
   #leadership = { leader: 1, term: 1 };
 
   /** `answer` executes a read at a member. */
-  constructor(random: Random, note: RangeNote, answer: (node: number, request: Request) => Reply) {
+  constructor(
+    random: Random,
+    note: RangeNote,
+    answer: (node: number, request: Request) => Reply,
+    rules?: RouterRules,
+  ) {
     this.#random = random;
     this.#note = note;
     this.#answer = answer;
@@ -66,8 +74,12 @@ export class RoutedMembers {
         toNode: (node, requests) => {
           for (const request of requests) this.#serve(this.#members[node - 1] as Member, request);
         },
-        toClient: (_, replies) => this.#replies.push(...replies),
+        toClient: (connection, replies) => {
+          this.#readCheck.recordReplies(connection, replies);
+          this.#replies.push(...replies);
+        },
         report: (report) => {
+          this.#readCheck.recordReport(report);
           if (report.type !== 'taken-back') return;
           note('moved page', () => JSON.stringify(report));
           if (this.healthyIds.includes(report.node))
@@ -76,6 +88,7 @@ export class RoutedMembers {
             );
         },
       },
+      rules,
     );
     this.#emit({ type: 'client-opened', connection: CONNECTION });
     for (const member of this.#members) {
@@ -89,7 +102,7 @@ export class RoutedMembers {
     return this.#members.filter(({ state }) => state === 'healthy').map(({ id }) => id);
   }
 
-  /** Sends a read to the router, and lets time pass until its reply. */
+  /** Sends a read to the router, and lets time pass until its reply. Throws if the read goes back in time. */
   read(request: Request): Reply {
     this.#emit({
       type: 'client-requests',
@@ -97,6 +110,7 @@ export class RoutedMembers {
       requests: asAdmitted([request]),
     });
     for (;;) {
+      if (this.#readCheck.violation !== null) throw new Error(this.#readCheck.violation);
       const reply = this.#replies.pop();
       if (reply !== undefined) return reply;
       const { nextTime } = this.#tasks;
@@ -133,6 +147,7 @@ export class RoutedMembers {
       voters: NODES.length,
       commitIndex: 0,
       appliedIndex: 0,
+      revision: 0,
     } as NodeState;
     this.#emit({ type: 'node-state', node: member.id, state });
     this.#after(STEP_MS, () => this.#poll(member, known));
@@ -171,6 +186,7 @@ export class RoutedMembers {
   }
 
   #emit(event: RouterEvent): void {
+    this.#readCheck.recordEvent(event);
     this.#router.handle(event, this.#now);
   }
 }

@@ -5,4 +5,5 @@ import './undo.topic.js';
 import './history.topic.js';
 import './users.topic.js';
 import './only-etcd.topic.js';
+import './serializable-reads.topic.js';
 import './large-ranges.topic.js';

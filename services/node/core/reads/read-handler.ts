@@ -135,11 +135,9 @@ export class ReadHandler {
       this.#replies.refused({ connection, id: request.id }, wrongKindRefusal(operation));
       return;
     }
-    const { revision = 0, progress } = operation.kind === 'range' ? operation : {};
-    // A linearizable read of a revision that does not exist yet is refused; a stale one waits. A range that another node
-    // began continues when this node has its revision.
-    const neededRevision = Math.max(linearizable ? 0 : revision, progress?.revision ?? 0);
-    const minRevision = Math.max(request.minRevision, neededRevision);
+    // A range that another node began continues when this node has its revision.
+    const progress = operation.kind === 'range' ? operation.progress : undefined;
+    const minRevision = Math.max(request.minRevision, progress?.revision ?? 0);
     const read = this.#createRead(connection, request, operation, now, linearizable, minRevision);
     if (!this.#countDecoded(read)) return;
     const hasRevision = this.#rules.hasRevision(read.minRevision, store.revision);

@@ -70,14 +70,15 @@ export class EtcdCluster implements Cluster {
         const caller = new ReadingCaller(call.caller, reserve, call.page?.canShrink === true);
         const read = { caller, deadline: call.deadline, signal: call.signal, requestId: null };
         return upstream
-          .send(envelope, read, payloadOf)
+          .send(envelope, read, this.#recordHeader)
           .catch((error: unknown) => caller.rethrow(error));
       });
     }
     // The request id `ONCE` sends the write without a session, so it is never retried.
-    const sendOnce = () => upstream.send(envelope, { ...call, requestId: ONCE }, this.#recordWrite);
+    const sendOnce = () =>
+      upstream.send(envelope, { ...call, requestId: ONCE }, this.#recordHeader);
     if (route === 'sentOnce') return sendOnce();
-    const response = upstream.send(envelope, call, this.#recordWrite);
+    const response = upstream.send(envelope, call, this.#recordHeader);
     if (method.name !== 'DeleteRange' && method.name !== 'Txn') return response;
     // Over its quota, etcd refuses the put of the deduplication key. Deletes free space, so resend them without it.
     return response.catch((error: unknown) => {
@@ -92,8 +93,8 @@ export class EtcdCluster implements Cluster {
 
   readonly alarms: Cluster['alarms'] = (...args) => this.#members.alarms(...args);
 
-  /** Records the revision of a write, because a watch that begins after the write must not get its event. */
-  readonly #recordWrite = ({ payload }: Done): Uint8Array => {
+  /** Records the revision of a response, because a watch that begins afterwards must not get the events up to it. */
+  readonly #recordHeader = ({ payload }: Done): Uint8Array => {
     this.#members.recordHeader(decodeViews(AnyResponse, payload).header);
     return payload;
   };
@@ -120,5 +121,3 @@ function hasPut({ success, failure }: Txn): boolean {
       requestPut !== undefined || (requestTxn !== undefined && hasPut(requestTxn)),
   );
 }
-
-const payloadOf = ({ payload }: Done): Uint8Array => payload;

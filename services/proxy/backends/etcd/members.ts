@@ -275,6 +275,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     const message = 'etcd was wiped or restored; watches from before end with an error';
     this.#log('warn', 'cluster-replaced', { message: `cluster replaced: ${message}` });
     this.#leaderTerm = this.#highestTerm = 0;
+    this.#notifyRouter({ type: 'cluster-replaced' });
     for (const member of this.#byNodeId.values()) member.watches.failAll();
   }
 

@@ -98,7 +98,7 @@ export class NodeCluster implements Cluster {
    * discards earlier parts.
    */
   async readInParts(request: Uint8Array, call: ApiCall, onPart: PartReader): Promise<Uint8Array> {
-    const envelope = this.#rangeEnvelope(METHODS.Range, decode(RangeRequest, request), request);
+    const envelope = createEnvelope(METHODS.Range, findRoute(METHODS.Range, request), request);
     const last = await this.#upstream.readInParts(envelope, call, (part, isFirst) =>
       onPart(extractPairs(part), isFirst),
     );
@@ -153,7 +153,7 @@ export class NodeCluster implements Cluster {
 
   #readRange(method: Method, request: Uint8Array, call: ApiCall): Promise<EncodedMessage> {
     const range = decode(RangeRequest, request);
-    const envelope = this.#rangeEnvelope(method, range, request);
+    const envelope = createEnvelope(method, METHODS.Range.route(range), request);
     const upstream = this.#upstream;
     return upstream.unread.read(call, (reserve) => {
       // A read of a single key has only one part.
@@ -161,15 +161,6 @@ export class NodeCluster implements Cluster {
       const collected = upstream.collect(envelope, call, reserve);
       return collected.then(([parts, last]) => this.#assembleResponse(last, parts));
     });
-  }
-
-  /**
-   * A range at a revision that the proxy has not seen is always linearizable. In a stale read, the node would wait for
-   * that revision. Only a linearizable read finds out that it does not exist.
-   */
-  #rangeEnvelope(method: Method, range: RangeRequest, request: Uint8Array): EncodedRequest {
-    const isRevisionKnown = range.revision <= 0 || range.revision <= this.revision;
-    return createEnvelope(method, isRevisionKnown ? METHODS.Range.route(range) : 'read', request);
   }
 
   readonly #toResponse = (done: Done): Uint8Array => joined(this.#assembleResponse(done));

@@ -74,6 +74,7 @@ export class Nodes implements Backend, BackendStatus {
         else log('info', 'one-cluster', { message: 'sees no second cluster any more' });
       },
       reportReplaced: (origin) => {
+        notifyRouter({ type: 'cluster-replaced' });
         const message = 'the nodes were wiped or restored; watches from before end with an error';
         log('warn', 'cluster-replaced', {
           message: `cluster replaced: ${message}`,

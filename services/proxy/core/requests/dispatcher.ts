@@ -24,6 +24,7 @@ import type { WriteRouting } from '../write-routing.js';
 import type { ClientCalls } from './client-calls.js';
 import * as replies from './error-replies.js';
 import { exceedsLossLimit, mustWaitForMajority } from './lost-attempts.js';
+import { MonotonicReads } from './monotonic-reads.js';
 import { PendingRequest, copyWithId, type ClientLink } from './pending-request.js';
 import { classifyRequest, type RequestType } from './request-type.js';
 
@@ -46,6 +47,7 @@ export class Dispatcher {
   readonly counters = { resends: 0, timedOut: 0 };
   /** The error text for requests while the proxy serves neither of two clusters, or else null. */
   twoClustersRefusal: string | null = null;
+  readonly monotonicReads: MonotonicReads;
   readonly #config: RouterConfig;
   readonly #rules: RouterRules;
   readonly #duties: Duties;
@@ -63,6 +65,7 @@ export class Dispatcher {
     work: RouterWork,
     report: Report,
   ) {
+    this.monotonicReads = new MonotonicReads(rules, duties);
     this.#config = config;
     this.#rules = rules;
     this.#duties = duties;
@@ -143,6 +146,7 @@ export class Dispatcher {
   processWaiting(now: number): boolean {
     const isRefusing = this.#clients.isStopping || this.twoClustersRefusal !== null;
     const hasMoreToReject = isRefusing && this.#rejectUnsent(now);
+    for (const pending of this.monotonicReads.takeBackWithoutLeader()) this.#enqueue(pending, now);
     if (now >= this.#sweepAt) this.#sweepTimeouts(now);
     return hasMoreToReject || (this.#duties.queue.length > 0 && this.#drainQueue(now));
   }
@@ -188,9 +192,10 @@ export class Dispatcher {
     const flow = this.#clients.fairShare.findFlow(connection, request.kind, now);
     const timeoutMs =
       type === 'watch' ? Infinity : effectiveTimeoutMs(request, this.#config.requestTimeoutMs);
-    this.#arrivalCount += 1;
+    const order = ++this.#arrivalCount;
     const deadline = now + timeoutMs;
-    return new PendingRequest(client, flow, request, type, this.#arrivalCount, now, deadline);
+    const { newestRevision } = this.monotonicReads;
+    return new PendingRequest(client, flow, request, type, order, now, deadline, newestRevision);
   }
 
   /** Returns the node for a request, or why the request must wait. */
@@ -265,8 +270,9 @@ export class Dispatcher {
     now: number,
   ): void {
     requests.recordStreamMessage(pending, now);
-    if (pending.isSettled) {
+    if (pending.isSettled || !this.monotonicReads.accept(pending, reply)) {
       requests.withdraw(pending);
+      if (!pending.isSettled) this.#enqueue(pending, now);
       return;
     }
     requests.calls.received(pending, reply);
@@ -280,6 +286,10 @@ export class Dispatcher {
   #receiveResult(node: TrackedNode, pending: PendingRequest, reply: Reply, now: number): void {
     node.requests.complete(pending);
     if (pending.isSettled) return;
+    if (!this.monotonicReads.accept(pending, reply)) {
+      this.#enqueue(pending, now);
+      return;
+    }
     const isOk = reply.outcome === Outcome.ok;
     if (isOk && pending.type === 'read' && !pending.isServed) {
       node.timeout.recordReadLatency(now - pending.sentAt);

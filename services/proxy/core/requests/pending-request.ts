@@ -96,6 +96,8 @@ export class PendingRequest implements OutgoingCall {
   isUnanswered = false;
   /** Whether this attempt of a watch begins without ReadIndex, because the cluster has no leader. */
   skipsLeader = false;
+  /** The stale read that `request` repeats as a linearizable one while there is a leader (monotonic-reads.ts). */
+  staleRequest: Request | null = null;
   /** The place after the last message of a stream, from which any node can resume it. */
   position: StoredPosition;
   /** Its memory in the pool of the clients, or null if it needs none (`ClientCalls.reserve`). */
@@ -105,16 +107,18 @@ export class PendingRequest implements OutgoingCall {
 
   /**
    * `request` is what the client has sent, with the client's own id. `order` numbers the requests by their arrival, and
-   * stays the same in a retry. `deadline` is the end of the client's timeout.
+   * stays the same in a retry. `deadline` is the end of the client's timeout. `knownRevision` is the newest that the
+   * proxy had seen when the request arrived.
    */
   constructor(
     readonly client: ClientLink,
     readonly flow: Flow,
     public request: Request,
-    readonly type: RequestType,
+    public type: RequestType,
     readonly order: number,
     readonly arrivedAt: number,
     readonly deadline: number,
+    readonly knownRevision = 0,
   ) {
     this.bytes = countedRequestBytes(request);
     this.position = storePosition(request.position);
@@ -122,6 +126,13 @@ export class PendingRequest implements OutgoingCall {
     this.isNonLoginWrite = type === 'write' && request.kind !== RequestKind.login;
     this.expiresAt = deadline;
     this.credit = request.credit;
+  }
+
+  /** Changes the consistency of a read that is not in the queue. Its attempts so far do not count as failed. */
+  replaceRead(type: 'read' | 'stale', request: Request): void {
+    this.type = type;
+    this.request = request;
+    this.attempts = 0;
   }
 
   /** Copies the bytes of the request. They are views, and would keep the whole buffer in which they arrived. */

@@ -127,11 +127,11 @@ describe('after the first page', () => {
     return pages;
   }
 
-  test('a member that is behind gets a linearizable read at the same revision', () => {
+  test('a page for the leader is linearizable, because the leader may be behind too', () => {
     const pages = begin();
-    expect(pages.retryAfter('revision-in-future')).toBe(true);
+    expect(nextOf(pages)).toMatchObject({ serializable: true, revision: REVISION });
+    while (!pages.options.isForLeader) expect(pages.retryAfter('login-expired')).toBe(true);
     expect(nextOf(pages)).toMatchObject({ serializable: false, revision: REVISION });
-    expect(pages.retryAfter('revision-in-future')).toBe(false);
   });
 
   test('an unknown token is retried a limited number of times, and a missing right is not', () => {

@@ -93,7 +93,9 @@ export class RangePages {
 
   /** The encoded RangeRequest for the next page. The first covers the whole range, so etcd checks all rights at once. */
   get request(): Uint8Array {
-    return encode(RangeRequest, this.#next);
+    // The router repeats a serializable read at a member that is behind, but not a request for the leader.
+    const serializable = this.#next.serializable && !this.options.isForLeader;
+    return encode(RangeRequest, { ...this.#next, serializable });
   }
 
   /** How to read the next page. */
@@ -147,11 +149,6 @@ export class RangePages {
       return true;
     }
     if (this.#result === null) return false;
-    if (code === 'revision-in-future' && next.serializable) {
-      // This member is behind the one that answered the first page. A linearizable read waits for it.
-      next.serializable = false;
-      return true;
-    }
     // A member that has restarted has forgotten etcd's simple tokens, but the others still know them.
     return code === 'login-expired' && this.#tokenRetries++ < TOKEN_RETRIES_MAX;
   }

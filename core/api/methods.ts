@@ -66,7 +66,7 @@ const ROWS = {
     http: ['lease/leases', 'kv/lease/leases'],
   },
 
-  Authenticate: { number: 20, route: 'login', overEtcd: 'leaderRead', http: ['auth/authenticate'] },
+  Authenticate: { number: 20, route: 'login', http: ['auth/authenticate'] },
   AuthEnable: authChange(21, 'auth/enable'),
   AuthDisable: authChange(22, 'auth/disable'),
   AuthStatus: authRead(23, 'auth/status'),

@@ -58,6 +58,7 @@ import {
   clientToken,
   invokeAsProxy,
   type Invoke,
+  type InvokeAs,
 } from './login.js';
 import { MemberWatches } from './member-watches.js';
 import { TokenCheck } from './token-check.js';
@@ -139,6 +140,8 @@ export class EtcdMember {
   #tokens = new TokenCheck(() => this.#readCurrentStatus());
   /** Our faster HTTP/2 client, for keep-alives and the KV service, which are nearly all calls. It opens lazily. */
   #fastConnection: ClientConnection | null = null;
+  /** The proxy's own login, while it runs at this member. */
+  #ownLogin: Promise<Uint8Array> | null = null;
   /** The replies of this turn of the event loop, which become one event of the router. */
   #replies: Reply[] = [];
   #timer: NodeJS.Timeout | undefined;
@@ -216,6 +219,7 @@ export class EtcdMember {
     this.#electionWatch.close();
     const client = this.#client;
     this.#client = null;
+    this.#ownLogin = null;
     this.#tokens = new TokenCheck(() => this.#readCurrentStatus());
     this.watches.clear();
     client?.close();
@@ -404,9 +408,18 @@ export class EtcdMember {
 
   /** Returns a function that makes calls with the proxy's own rights. */
   asProxy(timeoutMs: number): Invoke {
-    const { user } = this.#cluster;
-    return (...request) =>
-      invokeAsProxy(user, (...call) => this.#call(...call, timeoutMs), ...request);
+    const invokeAs: InvokeAs = (method, message, token) =>
+      method === 'Authenticate'
+        ? this.#logIn(message)
+        : this.#call(method, message, token, timeoutMs);
+    return (...request) => invokeAsProxy(this.#cluster.user, invokeAs, ...request);
+  }
+
+  /** A password check may take seconds, and etcd finishes an abandoned one. So all calls share one, without a timeout. */
+  #logIn(request: Uint8Array): Promise<Uint8Array> {
+    return (this.#ownLogin ??= this.#call('Authenticate', request, '', NO_TIMEOUT).finally(() => {
+      this.#ownLogin = null;
+    }));
   }
 
   /** Returns the cluster's current revision, from a linearizable read. */

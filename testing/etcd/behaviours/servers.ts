@@ -3,12 +3,13 @@ import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { EtcdCluster, untilItAnswers } from '../../../tools/bench/etcd/etcd-cluster.js';
 import { proxyFor } from '../../../tools/bench/etcd/etcd-proxy.js';
-import { withCluster } from '../../end-to-end/temporary.js';
+import { leaderOf, withCluster } from '../../end-to-end/temporary.js';
+import { leaderAmong } from '../metrics.js';
 import { PASSWORD } from '../program.js';
 import type { Setup } from './behaviour.js';
 
 /** `address`: `host:port`. */
-export type Body = (address: string) => Promise<void>;
+export type Body = (address: string, killLeader: () => Promise<unknown>) => Promise<void>;
 export type WithServer = (setup: Setup, body: Body) => Promise<void>;
 
 /** Data in memory, because nothing needs to survive a power failure here. */
@@ -21,11 +22,14 @@ export const withRelevo: WithServer = ({ members = 1, settings = {} }, body) => 
     environment: settings,
     ...(electionTimeout && { electionTimeout }),
   };
-  return withCluster(options, ({ cluster }) => body(cluster.endpoints[0] ?? ''));
+  return withCluster(options, ({ cluster }) =>
+    body(cluster.endpoints[0] ?? '', async () => cluster.kill(await leaderOf(cluster))),
+  );
 };
 
 export function withEtcd(program: string): WithServer {
-  return (setup, body) => withMembers(program, setup, (etcd) => body(etcd.addresses[0] ?? ''));
+  return (setup, body) =>
+    withMembers(program, setup, (etcd) => body(etcd.addresses[0] ?? '', () => killLeaderOf(etcd)));
 }
 
 export function withProxyOverEtcd(program: string): WithServer {
@@ -36,11 +40,15 @@ export function withProxyOverEtcd(program: string): WithServer {
       try {
         await proxy.process.start();
         await untilItAnswers(proxy.address);
-        await body(proxy.address);
+        await body(proxy.address, () => killLeaderOf(etcd));
       } finally {
         await proxy.process.kill();
       }
     });
+}
+
+async function killLeaderOf(etcd: EtcdCluster): Promise<void> {
+  await etcd.member(await leaderAmong(etcd.addresses)).kill();
 }
 
 async function withMembers(

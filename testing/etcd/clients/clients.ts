@@ -40,6 +40,11 @@ export const GO_FOR_HARNESS: Kit = {
   download: 'go list -deps ./harness',
   build: `${GO_BUILD} ./harness`,
 };
+export const GO_FOR_STM: Kit = {
+  ...GO,
+  download: 'go list -deps ./stm',
+  build: `${GO_BUILD} ./stm`,
+};
 const INSTALLED_ETCDCTL: Kit = {
   folder: 'go',
   versions: 'etcdctl version',

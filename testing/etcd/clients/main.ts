@@ -9,8 +9,9 @@ import process from 'node:process';
 import Table from 'cli-table3';
 import { Command, InvalidArgumentError } from 'commander';
 import { Cluster } from '../../../tools/cluster/index.js';
-import { CLIENTS, versionOf, type Client } from './clients.js';
+import { CLIENTS, GO_FOR_STM, versionOf, type Client } from './clients.js';
 import { runGoLoad } from './go-load.js';
+import { runGoStm } from './go-stm.js';
 import { runThroughKills, type Result } from './kills.js';
 import { prepare } from './program.js';
 
@@ -21,17 +22,33 @@ interface Options {
   readonly only: readonly Client[];
   readonly kills: number;
   readonly load?: true;
+  readonly stm?: true;
 }
 
 const program = new Command('etcd-clients')
   .description('Real clients of etcd, while the leader is killed again and again.')
   .option('--only <names>', 'some of the clients, such as go,python', named, CLIENTS)
   .option('--kills <count>', 'how often the leader is killed', whole, 5)
-  .option('--load', 'afterwards, the Go client makes many calls and large reads');
+  .option('--load', 'afterwards, the Go client makes many calls, large reads and transactions')
+  .option(
+    '--stm',
+    'only the transactions of the Go client; with --kills 0, to compare their rates',
+  );
 program.parse();
 process.on('SIGTERM', () => process.exit(143));
 process.on('SIGINT', () => process.exit(130));
-process.exitCode = await main(program.opts());
+const options = program.opts<Options>();
+process.exitCode = await (options.stm === true ? compareStm(options) : main(options));
+
+async function compareStm({ kills }: Options): Promise<number> {
+  const obstacle = await prepare(GO_FOR_STM);
+  if (obstacle !== null) {
+    console.log(obstacle.text);
+    return obstacle.isMissing ? 77 : 1;
+  }
+  await runGoStm(/* hasFailover */ kills > 0);
+  return 0;
+}
 
 async function main({ only, kills, load }: Options): Promise<number> {
   const kits = [...new Set(only.map(({ kit }) => kit))];
@@ -53,7 +70,10 @@ async function main({ only, kills, load }: Options): Promise<number> {
     ...(await withCluster((cluster) => runThroughKills(cluster, ready, kills))),
   ];
   print(results);
-  if (load === true) await runGoLoad();
+  if (load === true) {
+    await runGoLoad();
+    await runGoStm(/* hasFailover */ true);
+  }
   return results.every(({ problems }) => problems.length === 0) ? 0 : 1;
 }
 

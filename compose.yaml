@@ -25,7 +25,6 @@ x-node: &node
   <<: *cluster
   HOST: 0.0.0.0
   HTTP_PORT: 8080
-  CLUSTER_STATE: ${CLUSTER_STATE:-new}
   # For the command `relevo` in these containers.
   RELEVO_ENDPOINTS: proxy:2379
 

@@ -73,7 +73,7 @@ export function startElection(raft: RunningState, hinted: boolean, transfer: boo
   sendToVoters(raft, { type: 'vote-request', term: raft.term, last: raft.log.last, transfer });
 }
 
-/** A node is `muted` if it has no data although the cluster has. `lost` is set if its disk lost acknowledged entries. */
+/** A node is `muted` if it has no data although the cluster may have. `lost` is set if its disk lost acknowledged entries. */
 function mayCampaign(raft: RunningState): boolean {
   return raft.rules.mayCampaign(
     isVoterOrLeaving(raft),

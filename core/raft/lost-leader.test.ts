@@ -102,10 +102,9 @@ describe('elections: the lost connection as a hint', () => {
   });
 });
 
-describe('a blank node among others with history', () => {
+describe('a blank node', () => {
   test('neither votes nor campaigns until it is led', () => {
-    const node = new Solo();
-    node.step({ type: 'peer-has-history' });
+    const node = new Solo({}, { mayCampaign: false });
     node.from(2, voteRequest(3));
     node.from(2, preVoteRequest(3));
     expect(node.sentOne('pre-vote-reply').granted).toBe(false);
@@ -116,14 +115,13 @@ describe('a blank node among others with history', () => {
     expect(node.raft.role).toBe('pre-candidate');
   });
 
-  test('is silent from the start in a cluster that exists; one with history is not silenced', () => {
-    const blank = new Solo({}, { mayCampaign: false });
-    blank.from(2, voteRequest(1));
-    expect(blank.sent('vote-reply')).toEqual([]);
-    const old = new Solo({}, { vote: { term: term(1), votedFor: null } });
-    old.step({ type: 'peer-has-history' });
-    old.from(2, voteRequest(2));
-    expect(old.sentOne('vote-reply').granted).toBe(true);
+  test('votes as soon as all nodes are known to be empty', () => {
+    const node = new Solo({}, { mayCampaign: false });
+    node.from(2, voteRequest(1));
+    expect(node.sent('vote-reply')).toEqual([]);
+    node.step({ type: 'all-empty' });
+    node.from(2, voteRequest(1));
+    expect(node.sentOne('vote-reply').granted).toBe(true);
   });
 
   test('stays one through a restart until something that it was sent is durable', () => {

@@ -21,12 +21,6 @@ describe('starting', () => {
     expect(node.raft.deadline()).toBeGreaterThanOrEqual(6_000);
   });
 
-  test('a blank node has no history; a term, an entry or a snapshot is history', () => {
-    expect(new Solo().raft.hasHistory).toBe(false);
-    expect(new Solo({}, { vote: { term: term(1), votedFor: null } }).raft.hasHistory).toBe(true);
-    expect(new Solo({}, { entries: entriesOf([0]) }).raft.hasHistory).toBe(true);
-  });
-
   test('R42 an entry of a later term than the record shows that the term was entered', () => {
     const node = new Solo(
       {},

@@ -12,7 +12,7 @@ import { applyChange } from './membership.js';
 import { changeBlockedReason } from './proposal.js';
 import { readIndexRetryDue } from './read-index.js';
 import { initialState, type RaftState } from './state.js';
-import { hasHistory, step } from './step.js';
+import { step } from './step.js';
 import { describeDetection, electionDue } from './suspicion.js';
 import type {
   SnapshotMeta,
@@ -170,9 +170,9 @@ export class Raft {
     return this.state.snapshot;
   }
 
-  /** True if the log or a snapshot contains anything, or if the node has ever entered a term. */
-  get hasHistory(): boolean {
-    return hasHistory(this.state);
+  /** True while this node has no data, and therefore neither votes nor campaigns. */
+  get isMuted(): boolean {
+    return this.state.muted;
   }
 
   /** The last entry that this node acknowledged and that its disk then lost. Null if nothing is missing. */

@@ -107,8 +107,8 @@ export interface CommonState {
   /** The newest snapshot on this node's disk. */
   snapshot: SnapshotMeta | null;
   /**
-   * True if this node has no data, but the cluster has. Its disk may have been replaced, with its votes and
-   * acknowledged entries. So it neither votes nor campaigns until it gets entries.
+   * True if this node has no data, but the cluster may have. Its disk may have been replaced, with its votes and
+   * acknowledged entries. So it neither votes nor campaigns until it gets entries, or all nodes are empty.
    */
   muted: boolean;
   readonly timers: Timers;

@@ -54,11 +54,6 @@ export function step(raft: RunningState, event: RaftEvent, now: number): Effect[
   return raft.effects;
 }
 
-/** True if the log or a snapshot contains anything, or if the node has ever entered a term. */
-export function hasHistory({ log, term, snapshot }: RunningState): boolean {
-  return log.lastIndex > 0 || term > 0 || snapshot !== null;
-}
-
 function beginStep(raft: RunningState, now: number): void {
   raft.effects = [];
   raft.truncatedFrom = null;
@@ -144,8 +139,8 @@ function dispatch(raft: RunningState, event: RaftEvent): void {
     case 'campaign':
       if (raft.role !== 'leader') startPreVote(raft, false);
       break;
-    case 'peer-has-history':
-      if (!hasHistory(raft)) mute(raft);
+    case 'all-empty':
+      raft.muted = false;
       break;
     case 'disk-stalled':
       onDiskStalled(raft);
@@ -196,12 +191,6 @@ function onConnectionLost(raft: RunningState, peer: NodeId): void {
   if (raft.leadership !== null) onFollowerLost(raft, raft.leadership, peer);
   else if (raft.config.hints && raft.role === 'follower' && raft.leader === peer)
     scheduleEarlyPreVote(raft, firstHintDue(raft));
-}
-
-/** Stops this node from voting and campaigning until it has entries (see `muted` in `state.ts`). */
-function mute(raft: RunningState): void {
-  raft.muted = true;
-  if (raft.role !== 'follower') becomeFollower(raft, raft.term, null);
 }
 
 function onMessage(raft: RunningState, from: NodeId, message: Message): void {

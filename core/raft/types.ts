@@ -261,8 +261,8 @@ export type RaftEvent =
   | { readonly type: 'snapshot-gone'; readonly to: NodeId; readonly index: LogIndex }
   /** Makes the election timer expire now. A node that was first started as leader begins with this. */
   | { readonly type: 'campaign' }
-  /** This node has no data, but a reachable peer has. Do not vote or campaign until a leader has sent entries. */
-  | { readonly type: 'peer-has-history' }
+  /** No node has data, so the cluster is new. A muted node may now vote and campaign. */
+  | { readonly type: 'all-empty' }
   /** Leader: the disk is too slow. Transfer leadership, or step down. */
   | { readonly type: 'disk-stalled' }
   /** Leader: the disk failed. This is the last event. Ask another node to lead, even if its log is not complete yet. */

@@ -26,6 +26,7 @@ export {
   QUARANTINE,
   README,
   UNFINISHED,
+  RESTORING,
 } from './paths.js';
 export { encodeCommitted, readIdentity } from './metadata-files.js';
 export { prepareQuarantine } from './recovery/quarantine.js';
@@ -35,6 +36,7 @@ export { RULES, type StorageRules } from './rules.js';
 export {
   backupReader,
   backupWriter,
+  beginRestore,
   RESTORED_INDEX,
   restoreDirectory,
   type BackupHeader,

@@ -34,8 +34,8 @@ export function readIdentity(bytes: Uint8Array): Identity | null {
   if (!isValidText(storeId) || typeof askedToLead !== 'boolean') return null;
   if (!Array.isArray(voters) || !voters.every(isCount)) return null;
   if (address !== undefined && !isValidText(address)) return null;
-  const restore = value['restore'] === undefined ? undefined : readRestore(value['restore']);
-  if (restore === null) return null;
+  const { restore } = value;
+  if (restore !== undefined && restore !== 'source' && restore !== 'founder') return null;
   const ids = { nodeId: nodeId(node), voters: voters.map(nodeId) };
   return {
     format,
@@ -47,12 +47,6 @@ export function readIdentity(bytes: Uint8Array): Identity | null {
     ...(restore && { restore }),
     ...(address !== undefined && { address }),
   };
-}
-
-function readRestore(value: unknown): Identity['restore'] | null {
-  const { atMs, role } = asObject(value);
-  const isRole = role === 'source' || role === 'founder' || role === 'joiner';
-  return isCount(atMs) && isRole ? { atMs, role } : null;
 }
 
 /** A vote with the ids of the directory that wrote it, so that recovery can refuse a file copied from another node. */

@@ -10,6 +10,8 @@ export const VOTE = 'vote.json';
 export const COMMITTED = 'committed.json';
 /** The current keys and values, for people. The node writes it, and storage never reads it. */
 export const KEYS = 'keys.txt';
+/** This file exists from the beginning of a restore until its end. */
+export const RESTORING = 'unfinished-restore.txt';
 /** The directory of the log. Each of its numbered files is a segment. */
 export const LOG = 'log';
 /** This file exists while a segment is being truncated. */

@@ -120,16 +120,11 @@ export interface Identity {
   readonly voters: readonly NodeId[];
   /** True if a node that was first started as leader has asked for leadership. It asks only once. */
   readonly askedToLead: boolean;
-  /** It is absent unless a restore has made the cluster. See docs/decisions/restore-once.md. */
-  readonly restore?: {
-    /** The time of the restore, in ms since 1970. It is equal on all nodes. */
-    readonly atMs: number;
-    /**
-     * The `source` was restored, and the others started empty. A `founder` came while only the source had data, so it
-     * may vote at once. A `joiner` came later, and votes when it has data.
-     */
-    readonly role: 'source' | 'founder' | 'joiner';
-  };
+  /**
+   * The `source` was restored. A `founder` started empty while only the source had data, so it may vote at once. All other
+   * nodes lack this field. See docs/decisions/restore-once.md.
+   */
+  readonly restore?: 'source' | 'founder';
   /** The node's own address in NODES at its last start. It is absent until a node has started with this directory. */
   readonly address?: string;
 }
@@ -167,7 +162,13 @@ export interface Blank {
 /** Why a directory cannot be used. The message names the file, the line and what to do. */
 export interface Refusal {
   readonly code:
-    'damaged' | 'other-node' | 'other-cluster' | 'other-format' | 'vote-missing' | 'disk-failed';
+    | 'damaged'
+    | 'other-node'
+    | 'other-cluster'
+    | 'other-format'
+    | 'vote-missing'
+    | 'unfinished-restore'
+    | 'disk-failed';
   readonly message: string;
 }
 

@@ -33,7 +33,6 @@ export const OWN_CERTIFICATES = Object.values({
 export const PER_PROCESS_SETTINGS: readonly string[] = [
   NODE_SETTINGS.nodeId,
   NODE_SETTINGS.name,
-  NODE_SETTINGS.clusterState,
   NODE_SETTINGS.host,
   NODE_SETTINGS.port,
   NODE_SETTINGS.peerPort,

@@ -69,8 +69,8 @@ export interface NodeConfig extends Omit<NodeValues, keyof NodeLimits>, NodeLimi
   readonly nodeList: string;
   /** The id with which a new cluster forms. A node that has data keeps the id in its data directory. */
   readonly clusterId: string;
-  /** If true, a node with an empty data directory may vote and campaign. */
-  readonly clusterIsNew: boolean;
+  /** If true, this node never helps to found a cluster. */
+  readonly mustJoin: boolean;
   /** An absolute path. */
   readonly dataDirectory: string;
   /** True if the election timeout adapts to the measured delays. The range below then applies only while no leader is known. */
@@ -118,7 +118,7 @@ export function loadNodeConfig(
     httpPort: values.httpPort ?? offsetPort(port, HTTP_PORT_OFFSET),
     nodeList: formatNodeList(values.nodes),
     clusterId: computeClusterId(values.clusterName, values.nodes),
-    clusterIsNew: values.clusterState === 'new',
+    mustJoin: values.clusterState === 'existing',
     dataDirectory: resolve(directory, values.dataDirectory ?? `data/${name}`),
     heartbeatMs: values.heartbeatMs ?? Math.min(DEFAULT_HEARTBEAT_MS, heartbeatMsMax),
     adaptive: values.electionTimeout === 'auto',

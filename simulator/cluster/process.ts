@@ -42,6 +42,7 @@ export type WireMessage =
       readonly storeId: string;
       readonly incarnation: string;
       readonly hasHistory: boolean;
+      readonly mustJoin: boolean;
       readonly recordedAt: number;
       readonly recordedStores: string[];
       readonly origin: number;

@@ -234,8 +234,6 @@ export class Deployment {
   async wipe({ name, process, dataDirectory }: ClusterNode): Promise<void> {
     await kill([process]);
     rmSync(dataDirectory, { recursive: true });
-    const environment = { ...process.settings.environment, CLUSTER_STATE: 'existing' };
-    process.settings = { ...process.settings, environment };
     await process.start();
     await untilLive(this.cluster, name);
   }

@@ -30,6 +30,7 @@ const CHANGES = 'archive/life-relevo-0f1c5e7a-1234567890/00000001-00000001.jsonl
 const CRC_32C_HEADER =
   '{"snapshot":{"format":1,"clusterId":"relevo-c4987cc7","index":10,"term":1,"chain":"0629bd71","membership":{"voters":[6787,6788,6789],"learners":[]}},"crc":"6e4fef1f"}\n';
 
+const UNCOMPARED = /lock\.json|unfinished-restore\.txt/;
 const NEWER = 'a newer release of Relevo wrote it in format 7';
 const HIGHER_LEVEL = 'a newer release of Relevo wrote it at format level 99';
 
@@ -98,7 +99,7 @@ async function findWrongAnswers(
   message: string,
   readers = readersOf(path),
 ): Promise<string[]> {
-  const before = hashFolder(folder, /lock\.json/);
+  const before = hashFolder(folder, UNCOMPARED);
   const answers = [];
   for (const words of readers) {
     const { exit, out, err } = await world.run(...words);
@@ -112,7 +113,8 @@ async function findWrongAnswers(
     );
     answers.push('code' in result ? result.message : 'the node starts');
   }
-  if (hashFolder(folder, /lock\.json/) !== before) answers.push('a file was changed');
+  // A failed restore leaves only its mark.
+  if (hashFolder(folder, UNCOMPARED) !== before) answers.push('a file was changed');
   // The name of the folder is random, so it can contain any word.
   return answers
     .map((text) => text.replaceAll(folder, ''))

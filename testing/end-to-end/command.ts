@@ -86,7 +86,9 @@ export async function relevo(
   return { status, out: stdout.text, err: stderr.text };
 }
 
-export interface SpawnOptions extends Pick<CommandOptions, 'directory' | 'environment' | 'input'> {
+export interface SpawnOptions extends Pick<CommandOptions, 'directory' | 'environment'> {
+  /** Standard input. The default is empty. */
+  readonly input?: string | Uint8Array | Readable;
   /** A prefix for the command, such as `ip netns exec ada`. */
   readonly launcher?: readonly string[];
   /** The script to run, such as that of an unpacked release. The default is the command of this repository. */

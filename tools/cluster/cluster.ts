@@ -2,11 +2,9 @@
  * Starts and controls a cluster of real processes on this host, for `npm start`, the end-to-end tests and the
  * benchmark. The nodes and proxies are children of this process, and always end with it (see `process.ts`).
  */
-import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { join } from 'node:path';
 import { ConnectTimeout } from '../../core/failure-detector/connect-timeout.js';
-import { readIdentity } from '../../core/storage/index.js';
 import { type LocalCluster } from '../../runtime/config/index.js';
 import { toTlsProfile } from '../../services/client/library/tls.js';
 import { StatusClient, findLeader, type ClusterView } from '../../services/client/cli/index.js';
@@ -174,8 +172,6 @@ export class Cluster {
   }
 
   async startAll(): Promise<void> {
-    // The empty nodes beside a restored one must not form a cluster of their own.
-    if (this.nodes.some(isRestored)) this.#markFormed();
     if (this.#layout.options.tls === true) await ensureCertificates(this.#layout);
     await Promise.all(this.#processes().map((process) => this.#start(process)));
   }
@@ -244,7 +240,6 @@ export class Cluster {
       }
       await pause(POLL_MS);
     }
-    if (this.nodes.every((node) => node.process.state === 'running')) this.#markFormed();
   }
 
   /** Chooses id, name and ports of a further node. It does not run yet, and is not a member yet. */
@@ -384,15 +379,6 @@ export class Cluster {
     throw new ClusterError(code, `${describeDeath(dead)}:\n${explainExit(dead.settings.logFile)}`);
   }
 
-  /** Records that the cluster has run. From now on, even a node that lost its data starts as `existing`. */
-  #markFormed(): void {
-    const { record, dataDirectory } = this.#layout;
-    if (record.formed) return;
-    this.#layout = { ...this.#layout, record: { ...record, formed: true } };
-    writeRecord(dataDirectory, this.#layout.record);
-    for (const node of this.nodes) node.process.settings = nodeSettings(this.#layout, node);
-  }
-
   #processes(): readonly ClusterProcess[] {
     return [...this.nodes, ...this.proxies].map((entry) => entry.process);
   }
@@ -418,9 +404,4 @@ function connectableHost(host: string | null, hostAddress: string): string {
 function describeDeath({ name, exit, settings }: ClusterProcess): string {
   const cause = exit?.signal ?? `exit code ${String(exit?.code)}`;
   return `${name} stopped unexpectedly (${cause}); its log is ${settings.logFile}`;
-}
-
-function isRestored({ dataDirectory }: ClusterNode): boolean {
-  const file = join(dataDirectory, 'identity.json');
-  return existsSync(file) && readIdentity(readFileSync(file))?.restore !== undefined;
 }

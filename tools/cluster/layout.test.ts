@@ -156,24 +156,13 @@ describe('the settings of the processes', () => {
     expect([proxyConfig.port, proxyConfig.httpPort]).toEqual([2379, 8080]);
   });
 
-  test('let the first node ask for the leadership, and start all as new until the cluster has formed', async () => {
+  test('let the first node ask for the leadership', async () => {
     const layout = await plan();
-    const before = layout.record.nodes.map((node) => nodeSettings(layout, node));
-    const formed = { ...layout, record: { ...layout.record, formed: true } };
-    const after = formed.record.nodes.map((node) => nodeSettings(formed, node));
-
-    expect(before.map(({ program }) => /services.(\w+)/.exec(program)?.[1])).toEqual([
+    const settings = layout.record.nodes.map((node) => nodeSettings(layout, node));
+    expect(settings.map(({ program }) => /services.(\w+)/.exec(program)?.[1])).toEqual([
       'leader',
       'follower',
       'follower',
     ]);
-    expect(before.map(({ environment }) => environment['CLUSTER_STATE'])).toEqual([
-      'new',
-      'new',
-      'new',
-    ]);
-    expect(new Set(after.map(({ environment }) => environment['CLUSTER_STATE']))).toEqual(
-      new Set(['existing']),
-    );
   });
 });

@@ -170,7 +170,6 @@ export function nodeSettings(layout: Layout, node: NodeRecord): ProcessSettings 
   return buildProcessSettings(layout, campaigns ? 'leader' : 'follower', node.name, {
     NODE_ID: String(node.id),
     NODE_NAME: node.name,
-    CLUSTER_STATE: layout.record.formed ? 'existing' : 'new',
     HOST: processHost(layout, node.name),
     PORT: String(node.port),
     PEER_PORT: String(node.peerPort),

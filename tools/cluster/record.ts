@@ -28,11 +28,6 @@ export interface ClusterRecord {
   readonly format: number;
   readonly clusterName: string;
   readonly host: string;
-  /**
-   * True once all nodes have run at the same time. From then on, a node without data has lost it, and must not start as
-   * a new one.
-   */
-  readonly formed: boolean;
   readonly nodes: readonly NodeRecord[];
 }
 
@@ -94,7 +89,7 @@ export function newRecord(
   host: string,
   nodes: readonly NodeRecord[],
 ): ClusterRecord {
-  return { format: FORMAT, clusterName, host, formed: false, nodes };
+  return { format: FORMAT, clusterName, host, nodes };
 }
 
 /**
@@ -143,7 +138,6 @@ function validateRecord(value: unknown): ClusterRecord {
   const isValid =
     typeof record.clusterName === 'string' &&
     typeof record.host === 'string' &&
-    typeof record.formed === 'boolean' &&
     Array.isArray(record.nodes) &&
     record.nodes.length > 0 &&
     record.nodes.every(isNodeRecord);

@@ -23,6 +23,7 @@ import {
   numberInName,
   PARTIAL,
   QUARANTINE,
+  RESTORING,
   segmentPath,
   UNFINISHED,
   VOTE,
@@ -88,6 +89,12 @@ function* recoverOrThrow(
   isDryRun: boolean,
 ): Steps<Recovered | Blank> {
   const root = yield* listDirectory('.');
+  if (root.includes(RESTORING)) {
+    throw new Refused({
+      code: 'unfinished-restore',
+      message: `${RESTORING}: a restore of this directory has failed or was interrupted. Run relevo restore again, or delete the directory to start this node empty.`,
+    });
+  }
   // This file is read before the log, because both advance while `inspect` reads the directory of a running node.
   const committedBytes = root.includes(COMMITTED) ? yield* readFile(COMMITTED) : null;
   const names = {

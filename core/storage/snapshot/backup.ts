@@ -7,12 +7,12 @@ import { logIndex, nodeId, term, type Vote } from '../../raft/index.js';
 import { encodeSnapshotHeader, readSnapshotHeader } from './snapshot-file.js';
 import { emptyLog, initialise } from '../recovery/initialise.js';
 import { lineFile, LineFileReader, LineFileWriter, type HeaderParser } from './line-file.js';
-import { snapshotPath, DATA, UNFINISHED } from '../paths.js';
+import { snapshotPath, DATA, RESTORING, UNFINISHED } from '../paths.js';
 import { RULES } from '../rules.js';
 import { seal, unseal, FORMAT, asObject } from '../sealed-line.js';
 import { performAll, type Steps } from '../disk/steps.js';
 import type { DiskOperation, Identity, StateReader } from '../types.js';
-import { writePart, finishFile } from '../disk/file-operations.js';
+import { writePart, finishFile, newFile } from '../disk/file-operations.js';
 
 export interface BackupHeader {
   /** The cluster that the backup was taken from. */
@@ -44,15 +44,20 @@ export const RESTORED_INDEX = 1;
 /** `chain` is the log's initial checksum. */
 const SNAPSHOT_POSITION = { index: RESTORED_INDEX, term: 1, chain: 0 } as const;
 
+/** Marks an empty directory, so that no node starts with it until `restoreDirectory` has finished. */
+export function beginRestore(): Steps<void> {
+  const text = new TextEncoder().encode('A restore of this directory has not finished.\n');
+  return performAll([...newFile(RESTORING, text), { op: 'sync-directory', path: '.' }]);
+}
+
 /**
- * Creates the data directory of the first node of a new cluster, with the given state. `atMs` is the current time, in ms
- * since 1970. identity.json is written last, because a directory without it counts as blank.
+ * Creates the data directory of the first node of a new cluster, with the given state. Run `beginRestore` first.
+ * The directory can be used only after the last step.
  */
 export function* restoreDirectory(
   node: { readonly nodeId: number } & Pick<Identity, 'clusterId' | 'name' | 'storeId'>,
   voters: readonly number[],
   stateLines: Iterable<string>,
-  atMs: number,
 ): Steps<void> {
   const index = logIndex(SNAPSHOT_POSITION.index);
   const { clusterId } = node;
@@ -63,7 +68,7 @@ export function* restoreDirectory(
     nodeId: nodeId(node.nodeId),
     voters: membership.voters,
     askedToLead: false,
-    restore: { atMs, role: 'source' },
+    restore: 'source',
   };
   const header = encodeSnapshotHeader({ clusterId, at: SNAPSHOT_POSITION, membership });
   const vote: Vote = { term: term(SNAPSHOT_POSITION.term), votedFor: null };
@@ -71,6 +76,10 @@ export function* restoreDirectory(
     yield* performAll(writeSnapshot(snapshotPath(index), lineFile(header, stateLines)));
     yield* performAll(emptyLog(identity, SNAPSHOT_POSITION));
   });
+  yield* performAll([
+    { op: 'remove', path: RESTORING },
+    { op: 'sync-directory', path: '.' },
+  ]);
 }
 
 /** Writes a file in parts under a temporary name, and then renames it. */

@@ -75,8 +75,8 @@ export const EVENT_TEXTS = checkTranslations({
     '#{node} est le leader du mandat {term}',
   ],
   'waits-for-data': [
-    'aún no tiene datos, pero otros sí: espera a un líder',
-    'il n’a pas encore de données, mais d’autres en ont : il attend un leader',
+    'aún no tiene datos, y puede que otros sí',
+    'il n’a pas encore de données, et d’autres en ont peut-être',
   ],
   'older-term': [
     'su mandato {term} es anterior al mío, {ownTerm}',
@@ -113,10 +113,7 @@ export const EVENT_TEXTS = checkTranslations({
     'su disco perdió entradas hasta la {index}, que ya había aceptado',
     'son disque a perdu des entrées jusqu’à {index}, qu’il avait acceptées',
   ],
-  'no-data': [
-    'aún no tiene datos, pero otros sí',
-    'il n’a pas encore de données, mais d’autres en ont',
-  ],
+  'no-data': ['aún no tiene datos', 'il n’a pas encore de données'],
   'not-a-voter': ['no tiene voto', 'il n’a pas le droit de vote'],
   'election-won': [
     'lidera en el mandato {term} con los votos de {voters} ({count} de {total})',

@@ -47,7 +47,7 @@ write_archive_settings "$NEW_ARCHIVE_ENV"
 # This comes before the units, so that a reboot after a failed restore does not start an empty node.
 if [[ -n $RESTORE ]]; then
   replace_data "$RESTORE" "${RESTORE_OPTIONS[@]}"
-  if [[ $NODES == *,* ]]; then say 'do not restore the other nodes: install them with "follower --join", and add --replace-data if they have data'; fi
+  if [[ $NODES == *,* ]]; then say 'do not restore the other nodes: install them as usual, and add --replace-data if they have data'; fi
 elif [[ -n $REPLACES_DATA ]]; then
   set_data_aside
 fi

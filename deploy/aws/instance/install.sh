@@ -22,14 +22,14 @@ NODES are the private addresses of all nodes, in the same order on every host:
 
   --plaintext            use no certificates: everyone who can reach the ports can read and write
   --certificates DIR     use TLS, with the directory that "relevo certs" made for this host
-  --join                 never form a cluster: join a restored node, or a running cluster (see "relevo member")
+  --join                 never found a cluster: join a running one (see "relevo member")
   --moved                this node has moved here with its data, from another address; never use it for a copy
   --archive LOCATION     keep a continuous backup in s3://BUCKET/PATH or in a folder; use it on one host; "off" ends it
   --archive-env FILE     settings for --archive and --restore as NAME=value, such as the keys for S3
   --restore SOURCE       start the first node of a new cluster with the data of an archive, a backup or a snapshot of etcd
   --at REVISION|TIME     with --restore: the moment in the archive; default: the newest
   --keep-revisions       with --restore: as in "relevo restore", for a move from etcd
-  --replace-data         with --restore or --join: move the data of this stopped node aside
+  --replace-data         move the data of this stopped node aside; it gets new data from --restore, or from the other nodes
   --artefact FILE|URL    default: the newest relevo-*.tgz next to this script
   --sha256 SUM           the checksum of the artefact; a URL needs it, and so does a file of another user
   --delete-data          with remove: delete the data too'

@@ -80,12 +80,12 @@ describe('--restore', () => {
   });
 });
 
-test('--join --replace-data keeps the data of a stopped node aside, and starts it empty', () => {
+test('--replace-data keeps the data of a stopped node aside, and starts it empty', () => {
   install('--restore s3://b/old');
   host.replies.push({ when: /ActiveState/, out: 'active' });
-  assert.match(install('--join --replace-data', 2), /this node is running/);
+  assert.match(install('--replace-data', 2), /this node is running/);
   host.replies.pop();
-  const [, kept = ''] = /now in \S+\/(\S+)/.exec(install('--join --replace-data')) ?? [];
+  const [, kept = ''] = /now in \S+\/(\S+)/.exec(install('--replace-data')) ?? [];
   assert.equal(host.read('data', kept, 'identity.json'), '2 s3://b/old');
   assert.ok(!existsSync(host.path('data/data')));
   assert.equal(host.dotEnv('relevo-node')['CLUSTER_STATE'], 'existing');
@@ -135,7 +135,6 @@ test('wrong options change nothing', () => {
     ['--restore', /needs a value/],
     ['--restore nowhere', /no such file or folder/],
     ['--restore s3://b/a --join', /only for the first node of a new cluster/],
-    ['--replace-data', /needs --restore or --join/],
     ['--at 7', /need --restore/],
     ['--archive backups', /an absolute path/],
     ['--archive s3://b/%h', /letters, digits/],

@@ -24,9 +24,8 @@ export const NODE_SETTINGS = {
   clusterState: setting('CLUSTER_STATE', {
     default: 'new',
     description:
-      'new: a node with an empty data directory may vote, which is necessary to form a cluster. ' +
-      'Set existing after the cluster has formed, and to join a restored node. Then a node whose disk was wiped cannot vote ' +
-      'until it has the data again, so no acknowledged write is lost.',
+      'new: if all nodes in NODES are empty, they found a cluster. existing: this node only joins one. ' +
+      'Use it so that a cluster does not start again empty after all its disks are gone.',
     parser: parsers.choice(['new', 'existing']),
   }),
   movedTo: optionalSetting('MOVED_TO', {

@@ -23,20 +23,20 @@ export class FirstLeadership {
 
   /**
    * Returns the identity to save, once, as soon as a request can succeed. Otherwise it returns null. Without a leader,
-   * the node must reach a majority. With one, it must have applied all committed entries.
+   * the node must have a vote, and reach a majority. With one, it must have applied all committed entries.
    */
   poll(
-    raft: Pick<Raft, 'role' | 'leader' | 'commitIndex' | 'membership'>,
+    raft: Pick<Raft, 'role' | 'leader' | 'commitIndex' | 'membership' | 'isMuted'>,
     appliedIndex: number,
     reachablePeers: Pick<ReadonlySet<NodeId>, 'has'>,
   ): Identity | null {
     if (this.#isReady) return null;
-    const { role, leader, commitIndex, membership } = raft;
+    const { role, leader, commitIndex, membership, isMuted } = raft;
     if (leader === null) {
       const { voters } = membership;
       const peers = voters.filter((id) => id !== this.#identity.nodeId && reachablePeers.has(id));
       const reachableWithSelf = peers.length + 1;
-      this.#isReady = isQuorum(reachableWithSelf, voters.length);
+      this.#isReady = !isMuted && isQuorum(reachableWithSelf, voters.length);
     } else {
       const hasCaughtUp = commitIndex > 0 && appliedIndex >= commitIndex;
       this.#isReady = role === 'leader' || hasCaughtUp;

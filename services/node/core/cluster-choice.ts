@@ -1,6 +1,6 @@
 /**
- * Decides which cluster a node without data joins, from the answers of the other nodes in NODES. After a restore, these
- * may belong to several clusters. See docs/decisions/restore-once.md.
+ * Decides which cluster a node without data belongs to, from the answers of the other nodes in NODES. It never chooses
+ * between two clusters. See docs/decisions/restore-once.md.
  */
 import { nodeId, type Raft } from '../../../core/raft/index.js';
 import { RESTORED_INDEX, type Identity } from '../../../core/storage/index.js';
@@ -10,40 +10,57 @@ export interface ClusterAnswer {
   readonly clusterId: string;
   readonly firstVoters: readonly number[];
   readonly lastIndex: number;
-  readonly restoredAtMs?: number | undefined;
   readonly needsFounders?: boolean | undefined;
 }
 
 /** The part of identity.json that a joining node takes from the others. */
 export type FoundCluster = Pick<Identity, 'clusterId' | 'voters' | 'restore'>;
 
+export type ClusterChoice =
+  | { readonly kind: 'one'; readonly cluster: FoundCluster }
+  /** Only an operator knows which of them should stay. */
+  | { readonly kind: 'several'; readonly clusterIds: readonly string[] }
+  /** No answer shows data, but some nodes have not answered. */
+  | { readonly kind: 'unknown' };
+
 /** Returns the answer of a running node. */
 export function describeOwnCluster(
   { clusterId, voters, restore }: FoundCluster,
   { lastIndex, commitIndex }: Pick<Raft, 'lastIndex' | 'commitIndex'>,
 ): ClusterAnswer {
-  const answer = { clusterId, firstVoters: voters, lastIndex };
-  if (restore === undefined) return answer;
-  const needsFounders = restore.role === 'source' && commitIndex <= RESTORED_INDEX;
-  return { ...answer, restoredAtMs: restore.atMs, needsFounders };
+  const needsFounders = restore === 'source' && commitIndex <= RESTORED_INDEX;
+  return { clusterId, firstVoters: voters, lastIndex, needsFounders };
 }
 
-/** Returns the cluster of the latest restore, or else that with the longest log. Returns null if no node has data. */
-export function chooseCluster(answers: readonly ClusterAnswer[]): FoundCluster | null {
-  const withData = answers
-    .filter(({ lastIndex }) => lastIndex > 0)
-    .sort((a, b) => (b.restoredAtMs ?? 0) - (a.restoredAtMs ?? 0) || b.lastIndex - a.lastIndex);
-  const [best] = withData;
-  if (best === undefined) return null;
-  const { clusterId, restoredAtMs: atMs } = best;
-  const voters = best.firstVoters.map(nodeId);
-  if (atMs === undefined) return { clusterId, voters };
+/**
+ * Returns the one cluster that has data. If all nodes are empty, it returns `configured`, the cluster that the settings
+ * describe. `answers` has null for each node that has not answered.
+ */
+export function chooseCluster(
+  configured: FoundCluster,
+  answers: readonly (ClusterAnswer | null)[],
+): ClusterChoice {
+  const withData = answers.filter((answer) => answer !== null).filter((each) => each.lastIndex > 0);
+  const [first] = withData;
+  if (first === undefined)
+    return answers.includes(null) ? { kind: 'unknown' } : { kind: 'one', cluster: configured };
+  const clusterIds = [...new Set(withData.map(({ clusterId }) => clusterId))];
+  if (clusterIds.length > 1) return { kind: 'several', clusterIds };
+  const cluster = { clusterId: first.clusterId, voters: first.firstVoters.map(nodeId) };
   // If a second node has the data, writes may be committed, and this node may have lost them with an earlier disk.
-  const isFounder = withData.every((each) => each.clusterId !== clusterId || each.needsFounders);
-  return { clusterId, voters, restore: { atMs, role: isFounder ? 'founder' : 'joiner' } };
+  const isFounder = withData.every(({ needsFounders }) => needsFounders);
+  return { kind: 'one', cluster: isFounder ? { ...cluster, restore: 'founder' } : cluster };
 }
 
-/** Whether a restore has made the first cluster, and the second one is older. */
-export function isLaterRestore(first: FoundCluster, second: FoundCluster): boolean {
-  return (first.restore?.atMs ?? 0) > (second.restore?.atMs ?? 0);
+/**
+ * Returns the cluster with which a node without data must start anew, or null if it stays as it is. `own` is null for a
+ * blank directory. A blank node that has found no cluster waits in the configured one, in which it is muted.
+ */
+export function clusterToEnter(
+  own: FoundCluster | null,
+  configured: FoundCluster,
+  choice: ClusterChoice,
+): FoundCluster | null {
+  if (choice.kind !== 'one') return own === null ? configured : null;
+  return choice.cluster.clusterId === own?.clusterId ? null : choice.cluster;
 }

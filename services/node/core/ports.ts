@@ -10,6 +10,7 @@ import type { NodeState, Reply, Request } from '../../../core/session/frames.js'
 import type { Disk, DiskCompletion, SnapshotHash } from '../../../core/storage/index.js';
 import type { Phrase } from '../../../core/events/phrase.js';
 import type { ClientMemory } from '../../../core/memory/client-memory.js';
+import type { DataStatement } from './founding.js';
 import type { PeerRefusal } from './removal.js';
 import type { MemberDescription } from '../../../proto/generated/messages.js';
 
@@ -176,14 +177,13 @@ export type ReplicaEvent =
   | { readonly type: 'login-used'; readonly token: string }
   | { readonly type: 'connection-closed'; readonly connection: ConnectionId }
   /** A peer has opened a stream, and has described itself in the first message (its greeting). */
-  | (Pick<Member, 'storeId' | 'name' | 'address' | 'capacity'> & {
-      readonly type: 'peer-greeted';
-      readonly peer: NodeId;
-      /** Whether the log of the peer has entries. */
-      readonly hasHistory: boolean;
-      /** The highest format level that the peer can read. */
-      readonly formatMax: number;
-    })
+  | (Pick<Member, 'storeId' | 'name' | 'address' | 'capacity'> &
+      DataStatement & {
+        readonly type: 'peer-greeted';
+        readonly peer: NodeId;
+        /** The highest format level that the peer can read. */
+        readonly formatMax: number;
+      })
   /** A peer has answered this node's connection. `refusal` is null if it accepted this node. */
   | { readonly type: 'peer-admission'; readonly peer: NodeId; readonly refusal: PeerRefusal | null }
   /** A stream to or from this peer broke. The last messages, or the replies to them, may be lost. */

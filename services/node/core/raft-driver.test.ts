@@ -31,7 +31,7 @@ const config = {
   electionTimeoutMsMin: 1_000,
   electionTimeoutMsMax: 1_000,
   heartbeatMs: 100,
-  clusterIsNew: true,
+  mustJoin: false,
   asksToLead: false,
   readTimeoutMs: 1_000,
   diskStallMs: 1_000,
@@ -56,7 +56,9 @@ class Leader {
   constructor() {
     const found = new StorageHarness(3).start();
     const identity = { ...found.identity, voters: [1, 2].map(nodeId) };
-    const from = { ...found, identity, state: new SnapshotRestorer() };
+    // A node that has seen a first election fail needs no greetings to campaign.
+    const vote = { term: term(1), votedFor: null };
+    const from = { ...found, identity, vote, state: new SnapshotRestorer() };
     this.replica = new Replica(config, from, {
       disk: { submit: (request) => this.#writes.push(request) },
       network: {

@@ -1,4 +1,4 @@
-/** What a node is when it starts: by its log first, then by its vote, then by its settings. */
+/** What a node is when it starts: by its log first, then by its vote. */
 import { logIndex, nodeId, term, type Vote } from '../../../core/raft/index.js';
 import { encodeCommand, SnapshotRestorer } from '../../../core/kv/index.js';
 import { commandBody, commands, StorageHarness } from '../../../simulator/cluster/index.js';
@@ -14,7 +14,7 @@ const ports: Ports = {
   report: () => undefined,
 };
 
-function configOf(clusterIsNew: boolean): ReplicaConfig {
+function configOf(): ReplicaConfig {
   return {
     nodeId: nodeId(1),
     name: 'ada',
@@ -25,7 +25,7 @@ function configOf(clusterIsNew: boolean): ReplicaConfig {
     nodes: new Map(),
     capacity: 0,
     seed: 1,
-    clusterIsNew,
+    mustJoin: false,
     electionTimeoutMsMin: 1_000,
     electionTimeoutMsMax: 2_000,
     heartbeatMs: 100,
@@ -44,7 +44,7 @@ function configOf(clusterIsNew: boolean): ReplicaConfig {
 }
 
 /** Restarted with this vote on its disk, and so many entries. */
-function mutedAfter(vote: Vote | null, entries: number, clusterIsNew: boolean): boolean {
+function mutedAfter(vote: Vote | null, entries: number): boolean {
   const bench = new StorageHarness(3);
   bench.start();
   if (vote !== null) bench.storage.saveVote(vote);
@@ -55,24 +55,19 @@ function mutedAfter(vote: Vote | null, entries: number, clusterIsNew: boolean): 
   expect(recovered.vote).toEqual(vote ?? { term: 0, votedFor: null });
   expect(recovered.entries.at(-1)?.index ?? 0).toBe(logIndex(entries));
   const from = { ...recovered, state: new SnapshotRestorer() };
-  return new Replica(configOf(clusterIsNew), from, ports).raft.dump().muted;
+  return new Replica(configOf(), from, ports).raft.dump().muted;
 }
 
 const learnt: Vote = { term: term(5), votedFor: null, muted: true };
 const voted: Vote = { term: term(5), votedFor: nodeId(2) };
 
 describe('a blank node', () => {
-  test('is muted in a cluster that exists, and not in a new one', () => {
-    expect([mutedAfter(null, 0, false), mutedAfter(null, 0, true)]).toEqual([true, false]);
+  test('is muted, also if it has learnt a term', () => {
+    expect([mutedAfter(null, 0), mutedAfter(learnt, 0)]).toEqual([true, true]);
   });
 
-  test('that learnt a term is one still after a restart, whatever the settings say', () => {
-    expect([mutedAfter(learnt, 0, false), mutedAfter(learnt, 0, true)]).toEqual([true, true]);
-  });
-
-  test('that has been led, or took part in an election that nobody won, is none', () => {
-    expect([mutedAfter(learnt, 3, false), mutedAfter(learnt, 3, true)]).toEqual([false, false]);
-    expect([mutedAfter(voted, 0, false), mutedAfter(voted, 0, true)]).toEqual([false, false]);
+  test('that has been led, or took part in an election that nobody won, is not', () => {
+    expect([mutedAfter(learnt, 3), mutedAfter(voted, 0)]).toEqual([false, false]);
   });
 });
 
@@ -93,7 +88,7 @@ test('a start keeps few objects of a long log, and still has every entry', () =>
   const recovered = recover(9);
   if ('code' in recovered) throw new Error(recovered.message);
   expect(recovered.entries.length).toBeLessThan(55_000);
-  const { raft } = new Replica(configOf(false), recovered, ports);
+  const { raft } = new Replica(configOf(), recovered, ports);
   const textOf = (entries: typeof log): string =>
     entries.map((each) => [each.index, each.term, 'text' in each.body && each.body.text]).join();
   expect(textOf([...raft.entriesBetween(logIndex(0), raft.lastIndex)]) === textOf(log)).toBe(true);

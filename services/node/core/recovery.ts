@@ -5,6 +5,7 @@
 import { productionRules, Store, SnapshotRestorer } from '../../../core/kv/index.js';
 import { Raft, type Membership } from '../../../core/raft/index.js';
 import { Storage, type Recovered } from '../../../core/storage/index.js';
+import { foundsAlone } from './founding.js';
 import type { Ports } from './ports.js';
 import { replicationLimits, unitsPerSlice, type ReplicaConfig } from './replica-config.js';
 
@@ -23,9 +24,9 @@ export interface RecoveredReplica extends Recovered {
 export function restoreRaft(config: ReplicaConfig, recovered: Recovered): Raft {
   const { vote, base, entries, commitIndex, snapshot, identity } = recovered;
   const isEmpty = entries.length === 0 && snapshot === null;
-  // A "muted" node must not campaign while it is empty, because it joins an existing cluster. The flag is saved with
-  // the vote. An empty node with a term above 0 and no flag has seen a first election fail, so it may campaign.
-  const isFounder = identity.restore ? identity.restore.role === 'founder' : config.clusterIsNew;
+  // An empty node is "muted" until it gets data, or all nodes are empty (`founding.ts`). The flag is saved with the vote.
+  // An empty node with a term above 0 and no flag has seen a first election fail, so it may campaign.
+  const isFounder = foundsAlone(config, identity.voters) || identity.restore === 'founder';
   const isMuted = vote.muted === true || (vote.term === 0 && !isFounder);
   const mayCampaign = !isEmpty || !isMuted;
   const membership = initialMembership(recovered);
@@ -62,10 +63,10 @@ export function restoreStore(
 export function initialMembership({ snapshot, identity }: Recovered): Membership {
   if (snapshot !== null) return snapshot.membership;
   const { voters, nodeId, restore } = identity;
-  // An empty node must never lead a restored cluster. So it is a learner until it gets the snapshot.
-  return restore === undefined
-    ? { voters, learners: [] }
-    : { voters: voters.filter((id) => id !== nodeId), learners: [nodeId] };
+  // A founder votes, but must never lead the restored cluster. So it is a learner until it gets the snapshot.
+  return restore === 'founder'
+    ? { voters: voters.filter((id) => id !== nodeId), learners: [nodeId] }
+    : { voters, learners: [] };
 }
 
 function toRaftConfig(config: ReplicaConfig): ConstructorParameters<typeof Raft>[0] {

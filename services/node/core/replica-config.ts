@@ -58,8 +58,8 @@ export interface ReplicaConfig {
   /** Multiplies the delay between losing the connection to the leader and campaigning. Only simulations set it. */
   readonly hintPauses?: number;
   readonly seed: number;
-  /** True for CLUSTER_STATE=new: a node with an empty directory may vote and campaign. */
-  readonly clusterIsNew: boolean;
+  /** True for CLUSTER_STATE=existing: this node never helps to found a cluster (`founding.ts`). */
+  readonly mustJoin: boolean;
   /** The node asks for the leadership once, on its first start. */
   readonly asksToLead: boolean;
   readonly leader: LeaderConfig;

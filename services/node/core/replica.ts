@@ -57,6 +57,7 @@ import type { Failure } from './health/problems.js';
 import { StateCheck } from './health/state-check.js';
 import { Members, type Directory } from './members.js';
 import { PeerPolicy } from './peer-policy.js';
+import { Founding } from './founding.js';
 import type { PeerMessage, Ports, ReplicaEvent } from './ports.js';
 import { RaftDriver } from './raft-driver.js';
 import {
@@ -104,6 +105,7 @@ export class Replica {
   readonly raft: Raft;
   readonly storage: Storage;
   readonly peerPolicy: PeerPolicy;
+  readonly founding: Founding;
   readonly cluster: ClusterContext;
   readonly counters = new ReplicaCounters();
   readonly #config: ReplicaConfig;
@@ -153,7 +155,10 @@ export class Replica {
     const applier = new Applier({ ...base, writes, snapshots }, store, membership);
     const completeness = new Completeness(config.nodeId, identity.storeId, raft, applier);
     completeness.onAppended(entries);
-    const health = new NodeHealth(config, raft, completeness);
+    const describe = (node: NodeId) =>
+      this.nameOf(node) ?? this.addressesOf(node)[0] ?? `node ${node}`;
+    const founding = new Founding(config, raft, describe);
+    const health = new NodeHealth(config, raft, completeness, founding);
     const members = new Members(config, identity.storeId);
     members.onAppended(entries, store.appliedIndex);
     const records = new MemberRecords(config, identity.storeId, members.connected);
@@ -175,6 +180,7 @@ export class Replica {
     this.#requests = requests;
     this.#applier = applier;
     this.#members = members;
+    this.founding = founding;
     this.#health = health;
     this.#stateCheck = stateCheck;
     this.#leadership = leadership;
@@ -381,6 +387,7 @@ export class Replica {
         this.#requests.forwarding.onPeerBroken(event.peer);
         this.#stateCheck.resendTo(event.peer);
         this.#members.onDisconnected(event.peer);
+        this.founding.onDisconnected(event.peer);
         return;
       case 'peer-lost':
         this.#step({ type: 'connection-lost', peer: event.peer });
@@ -454,14 +461,13 @@ export class Replica {
   }
 
   #onGreeting(event: ReplicaEvent & { type: 'peer-greeted' }): void {
-    const { peer, storeId, name, address, capacity, hasHistory, formatMax } = event;
+    const { peer, storeId, name, address, capacity, formatMax } = event;
     this.#members.onGreeting(peer, { storeId, name, address, capacity }, formatMax);
     this.#memberRecords.onGreeting();
     this.#catchUpEvents.onGreeting(peer);
     this.#stateCheck.resendTo(peer);
-    // A founder knows that the restored node has data, and must vote for it.
-    if (this.identity.restore?.role === 'founder') return;
-    if (hasHistory && !this.raft.hasHistory) this.#step({ type: 'peer-has-history' });
+    this.founding.onGreeting(peer, event);
+    if (this.founding.isDue) this.#step({ type: 'all-empty' });
   }
 
   #onPeerMessage(from: NodeId, message: PeerMessage): void {

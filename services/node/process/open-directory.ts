@@ -21,7 +21,7 @@ import { randomBytes } from 'node:crypto';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import { nodeId } from '../../../core/raft/index.js';
 import type { Program } from '../../../core/session/versions.js';
-import { findCluster, haveOthersFormedCluster } from './peers/find-cluster.js';
+import { findCluster } from './peers/find-cluster.js';
 import { Replica, type RecoveredReplica } from '../core/replica.js';
 import type { NodeDisk } from './environment.js';
 import { ClientMemory } from '../../../core/memory/client-memory.js';
@@ -48,7 +48,7 @@ export async function prepareDirectory(
 
 /**
  * Recovers the data directory, and initialises it first if it is empty. A node without data asks the other nodes, and
- * joins their cluster if they have formed one without it. Throws the storage's `Refused` if the directory needs another
+ * enters their cluster if they have one. Throws the storage's `Refused` if the directory needs another
  * release, is damaged, or belongs to another node.
  */
 export async function recoverDirectory(
@@ -64,19 +64,18 @@ export async function recoverDirectory(
   const recover = () =>
     disk.runStart(Replica.recover(expectedIdentity, undefined, disk, program.formatMax));
   let result = await recover();
-  if (hasNoData(result) && (await haveOthersFormedCluster(config, clientTls, result.identity))) {
-    const message = 'the nodes in NODES formed a cluster without this one, which joins it now';
-    log('warn', 'leaves-its-own-cluster', { message: `leaves its own cluster: ${message}` });
-    await disk.runStart(Storage.forget(result.identity));
-    result = await recover();
-  }
   // Only a failed recovery has a `code`. `blank` means that the directory is not initialised yet.
-  if ('code' in result && result.code === 'blank') {
+  const isBlank = 'code' in result && result.code === 'blank';
+  const own = hasNoData(result) ? result.identity : null;
+  const cluster = isBlank || own !== null ? await findCluster(config, clientTls, own) : null;
+  if (cluster !== null) {
+    if (own !== null) await disk.runStart(Storage.forget(own));
     const storeId = randomBytes(8).toString('hex');
-    const cluster = await findCluster(config, clientTls, log);
     const identity = { ...cluster, format: 1, nodeId: id, name, storeId, askedToLead: false };
     const vote = { term: 0, votedFor: null } as RecoveredReplica['vote'];
     await disk.runStart(Storage.initialise(identity, vote));
+    if (cluster.clusterId !== config.clusterId)
+      log('info', 'joins-a-cluster', { message: `joins the cluster ${cluster.clusterId}` });
     result = await recover();
   }
   if ('code' in result)

@@ -1,7 +1,7 @@
 /**
  * Runs a node as a program, for the `main.ts` of the leader and the follower. It loads the settings, starts the
  * node (`start.ts`), and adds the audit log, health checks and metrics. It also restarts a node whose full disk
- * has room again, and an empty node that finds a restored cluster.
+ * has room again, and an empty node that finds its cluster.
  */
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
@@ -32,7 +32,7 @@ import { nodeProfiles } from '../../../runtime/tls/index.js';
 import { AuditLog } from './files/audit-log.js';
 import { hasRoom } from './files/free-space.js';
 import { connectionLimits } from './grpc-servers.js';
-import { waitForRestore } from './peers/find-cluster.js';
+import { waitForOtherCluster } from './peers/find-cluster.js';
 import { orderCandidates, isClusterRestart } from './peers/local-nodes.js';
 import { addNodeMetrics } from './telemetry/node-metrics.js';
 import { startNode, type RunningNode, type StartOptions } from './start.js';
@@ -61,15 +61,15 @@ export function runNode(
   );
 }
 
-const RESTART_POLL_MS = 2_000;
+const RESTART_POLL_MS = 1_000;
 /** Prevents a restart loop: a disk with a quota can refuse writes although it reports free space. */
 const RESTART_INTERVAL_MS_MIN = 10_000;
 
 interface ServingNode extends RunningService {
   /** Whether the disk was full. The node then writes nothing until it restarts. */
   isDiskFull(): boolean;
-  /** Whether the node has no data, and would join a restored cluster at its next start. */
-  hasFoundRestore(): boolean;
+  /** Whether the node has no data, and would enter another cluster at its next start. */
+  hasFoundCluster(): boolean;
 }
 
 /** Runs the node, and restarts it in this process when that solves its problem. */
@@ -83,7 +83,7 @@ async function serveWithRestarts(
   let restarting = Promise.resolve();
   let restartedAt = -Infinity;
   const findReason = async (): Promise<string | null> => {
-    if (serving.hasFoundRestore()) return 'it has no data, and joins a node that was restored';
+    if (serving.hasFoundCluster()) return 'it has no data, and has found its cluster';
     if (!serving.isDiskFull() || performance.now() - restartedAt < RESTART_INTERVAL_MS_MIN)
       return null;
     const hasInjectedDiskFault = (faultInjector?.diskFaults().length ?? 0) > 0;
@@ -157,15 +157,18 @@ async function serve(
   );
   const stopWatching = watchReadiness(notReady, (reason) => setServing(reason === null));
   const search = new AbortController();
-  let hasFoundRestore = false;
-  waitForRestore(config, identities.client, node.replica, search.signal).then((isFound) => {
-    hasFoundRestore = isFound;
-  }, fatal);
+  let hasFoundCluster = false;
+  waitForOtherCluster(config, identities.client, node.replica, log, search.signal).then(
+    (isFound) => {
+      hasFoundCluster = isFound;
+    },
+    fatal,
+  );
   return {
     label: `node ${config.nodeId} (${config.name}) on port ${config.port}`,
     notReady,
     isDiskFull: () => node.replica.state().problem === 'disk-full',
-    hasFoundRestore: () => hasFoundRestore,
+    hasFoundCluster: () => hasFoundCluster,
     stop: async () => {
       search.abort();
       stopWatching();

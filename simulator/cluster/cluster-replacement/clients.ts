@@ -4,6 +4,7 @@ import {
   CompareTarget,
   LeaseGrantResponse,
   LeaseKeepAliveResponse,
+  RangeResponse,
   TxnResponse,
   WatchResponse,
 } from '../../../proto/generated/messages.js';
@@ -110,6 +111,31 @@ export class LibraryClient extends ClientProcess {
   protected override message(callId: number, _number: number, payload: Uint8Array): void {
     this.beliefs.take(decode(WatchResponse, payload));
     this.after(0, () => this.taken(callId));
+  }
+
+  protected timerDue(timer: Timer): void {
+    if (timer.kind === 'callback') timer.run();
+  }
+}
+
+/** Reads the names of all earlier visitors, and then adds its own. */
+export class Visitor extends ClientProcess {
+  /** It is null until the read has succeeded. */
+  seen: string[] | null = null;
+  isAcknowledged = false;
+
+  protected override boot(): void {
+    super.boot();
+    this.send(encodeRequest('Range', { key: 'visitor', rangeEnd: 'visitos' }));
+  }
+
+  protected settle(_callId: number, settlement: Settlement): void {
+    if (settlement.outcome !== 'ok') return;
+    if (this.seen !== null) this.isAcknowledged = true;
+    else {
+      this.seen = decode(RangeResponse, settlement.payload).kvs.map(({ key }) => key);
+      this.after(0, () => this.send(encodeRequest('Put', { key: this.name, value: '' })));
+    }
   }
 
   protected timerDue(timer: Timer): void {

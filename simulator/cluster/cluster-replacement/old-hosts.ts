@@ -51,7 +51,7 @@ class OldHostsWorld extends Simulation<never> {
     this.run(this.now + PHASE_MS);
     const backup = [...(survivor.replica?.store.lines() ?? [])];
     for (const node of [survivor, ...oldHosts]) node.losePower();
-    restoreNode(survivor, [survivor], backup, `${this.clusterId}-0000000b`, Math.floor(this.now));
+    restoreNode(survivor, [survivor], backup, `${this.clusterId}-0000000b`);
     return (
       this.reboot('the recovery', [survivor], 'served') ??
       this.reboot('the return of the old hosts', oldHosts, 'served') ??

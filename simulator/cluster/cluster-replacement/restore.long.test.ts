@@ -1,16 +1,11 @@
-/** One node is restored, and the others join it empty. */
+/** One node is restored, and the others join it empty. start-orders.long.test.ts tries each order. */
 import assert from 'node:assert/strict';
-import { IS_FULL_SIZE, sized } from '../../../testing/jest/size.js';
+import { sized } from '../../../testing/jest/size.js';
 import type { SimulatedNode } from '../node/node.js';
 import { ReplacementWorld } from './world.js';
 
 /** Time for several elections. */
 const STEP_MS = 6_000;
-const ORDERS_OF_THREE = ['012', '021', '102', '120', '201', '210'];
-/** The joiners are alike, so only the place of the restored node, 0, makes a difference. */
-const ORDERS = IS_FULL_SIZE
-  ? [...ORDERS_OF_THREE, '01234', '40123', '34012', '23401', '12340']
-  : ['012', '102', '120', '34012'];
 
 /** A running cluster, and its backup with two keys and a lease. */
 function setUp(seed: number, nodeCount: number) {
@@ -24,7 +19,7 @@ function setUp(seed: number, nodeCount: number) {
     writer.freeze();
     return writer.acknowledgedWrites > 0;
   };
-  const stopAll = (): void => world.nodes.forEach((each) => world.stop(each));
+  const stopAll = (): void => world.nodes.forEach((each) => each.losePower());
   assert.ok(takesWrites(...world.nodes));
   const backup = world.backUp();
   const lock = backup.find((line) => line.startsWith('{"key":"job"'));
@@ -38,54 +33,17 @@ function setUp(seed: number, nodeCount: number) {
   return { world, node, backup, takesWrites, stopAll, expectJoined };
 }
 
-describe.each(['are stopped', 'run until their turn'])('the old nodes %s', (oldNodes) => {
-  test.each(ORDERS)(
-    'in the order %s, writes begin when the restored node has a majority',
-    (order) => {
-      const { world, node, backup, ...checks } = setUp(Number(order), order.length);
-      if (oldNodes === 'are stopped') checks.stopAll();
-      const started: SimulatedNode[] = [];
-      for (const place of order) {
-        if (place === '0') world.restore(node(0), backup);
-        else world.join(node(place));
-        started.push(node(place));
-        const hasMajority = started.includes(node(0)) && started.length > order.length / 2;
-        expect(checks.takesWrites(...started)).toBe(hasMajority);
-        if (hasMajority) checks.expectJoined(node(0), started);
-      }
-      world.stop(node(0));
-      expect(checks.takesWrites(...started)).toBe(true);
-    },
-  );
-});
-
-test.each(ORDERS_OF_THREE)('a node of a first restore does not undo a second: %s', (order) => {
-  const { world, node, backup, takesWrites, stopAll, expectJoined } = setUp(Number(order), 3);
-  stopAll();
-  world.restore(node(0), backup);
-  world.join(node(1));
-  expect(takesWrites(node(0))).toBe(true);
-  stopAll();
-  for (const place of order) {
-    if (place === '0') node(0).start();
-    else if (place === '1') world.restore(node(1), backup);
-    else world.join(node(2));
-    expect(takesWrites(node(0))).toBe(false);
-  }
-  expect(takesWrites(node(2))).toBe(true);
-  expectJoined(node(1), [node(2)]);
-});
-
-test('if each node is restored, none takes a write, and an emptied one joins the last', () => {
+test('an empty node waits while each other node is restored, and joins the one that stays', () => {
   const { world, node, backup, takesWrites, stopAll, expectJoined } = setUp(1, 3);
   stopAll();
-  for (const each of world.nodes) {
-    world.restore(each, backup);
-    expect(takesWrites(...world.nodes)).toBe(false);
-  }
-  world.join(node(0));
-  expect(takesWrites(node(0))).toBe(true);
-  expectJoined(node(2), [node(0)]);
+  world.restore(node(0), backup);
+  world.restore(node(1), backup);
+  world.pass(STEP_MS);
+  world.join(node(2));
+  expect(takesWrites(...world.nodes)).toBe(false);
+  node(1).losePower();
+  expect(takesWrites(node(2))).toBe(true);
+  expectJoined(node(0), [node(2)]);
 });
 
 test('two empty nodes elect no leader while the restored one is down', () => {
@@ -97,7 +55,7 @@ test('two empty nodes elect no leader while the restored one is down', () => {
   world.join(node(1));
   world.join(node(2));
   expect(takesWrites(node(1), node(2))).toBe(false);
-  expect(node(1).replica?.identity.restore?.role).toBe('founder');
+  expect(node(1).replica?.identity.restore).toBe('founder');
   node(0).resume();
   expect(takesWrites(node(1))).toBe(true);
   expectJoined(node(0), world.nodes);
@@ -120,9 +78,10 @@ test.each(Array.from({ length: sized(4) }, (_, at) => at + 1))(
   (seed) => {
     const { world, node, backup, ...checks } = setUp(seed, seed % 2 === 0 ? 3 : 5);
     const random = world.random.fork();
-    for (const each of world.nodes) world.join(each);
+    checks.stopAll();
     world.restore(node(0), backup);
-    while (!world.nodes.every(({ isUp }) => isUp)) world.pass(1);
+    world.pass(STEP_MS);
+    for (const each of world.nodes.slice(1)) world.join(each);
     for (let cuts = 0; cuts < 8; cuts++) {
       // The critical time begins with an election.
       const end = world.now + STEP_MS;

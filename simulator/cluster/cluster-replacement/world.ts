@@ -3,6 +3,7 @@
  * this world has its own: no id comes twice, no lock has two holders, and a watch is either exact or has ended with an error.
  */
 import { startOf, type Store } from '../../../core/kv/index.js';
+import type { Identity } from '../../../core/storage/index.js';
 import { quietPlan } from '../experiments/availability.js';
 import { PropertyBroken } from '../invariants/index.js';
 import { namedNode } from '../node/config.js';
@@ -13,7 +14,7 @@ import { SimulatedProxy } from '../proxy.js';
 import { Random } from '../random.js';
 import { Simulation } from '../simulation.js';
 import { Trace } from '../trace.js';
-import { EtcdClient, LibraryClient, WATCHED_KEY, type Beliefs } from './clients.js';
+import { EtcdClient, LibraryClient, Visitor, WATCHED_KEY, type Beliefs } from './clients.js';
 import { lookForCluster, restoreNode } from './restore.js';
 
 /** `restart` is the control: the nodes keep their data, and no client may lose anything. */
@@ -25,6 +26,8 @@ const PHASE_MS = 8_000;
 const SETTLE_MS = 20_000;
 /** How often an empty node asks the others for their cluster. */
 const LOOK_EVERY_MS = 250;
+/** A restore has removed its mark only after this many operations of its disk. */
+const RESTORE_OPERATIONS = 22;
 
 const ignore = (): void => undefined;
 export const UNOBSERVED: NodeWatch = {
@@ -40,11 +43,9 @@ export const UNOBSERVED: NodeWatch = {
 export class ReplacementWorld extends Simulation<never> {
   readonly isCalm = true;
   readonly nodes: readonly SimulatedNode[];
-  private readonly proxies: readonly SimulatedProxy[];
+  readonly proxies: readonly SimulatedProxy[];
   private readonly library: LibraryClient[] = [];
   private readonly etcd: EtcdClient[] = [];
-  /** The nodes that were started empty, with CLUSTER_STATE=existing. */
-  private readonly joiners = new Set<SimulatedNode>();
   private nextNumber = 0;
 
   constructor(seed: number, fixed: Partial<Parameters> = {}, nodeCount?: number) {
@@ -107,33 +108,51 @@ export class ReplacementWorld extends Simulation<never> {
     return [...this.newestStore().lines()];
   }
 
-  /** Stops the node, restores the backup on it, and starts it. */
-  restore(node: SimulatedNode, backup: readonly string[]): void {
-    this.stop(node);
-    const clusterId = `${this.clusterId}-${this.random.bits().toString(16).padStart(8, '0')}`;
-    restoreNode(node, this.nodes, backup, clusterId, Math.floor(this.now));
+  /** Stops the node, restores the backup on it as the first of `nodes`, and starts it. */
+  restore(node: SimulatedNode, backup: readonly string[], nodes = this.nodes): void {
+    node.losePower();
+    restoreNode(node, nodes, backup, this.newClusterId());
     node.start();
   }
 
-  /** Stops the node, and starts it with an empty disk. It looks for its cluster during `pass`. */
-  join(node: SimulatedNode): void {
-    this.stop(node);
-    node.wipe();
-    this.joiners.add(node);
-  }
-
-  stop(node: SimulatedNode): void {
+  /** Like `restore`, but the command is killed at a random point. */
+  restoreHalf(node: SimulatedNode, backup: readonly string[]): void {
     node.losePower();
-    this.joiners.delete(node);
+    restoreNode(
+      node,
+      this.nodes,
+      backup,
+      this.newClusterId(),
+      this.random.below(RESTORE_OPERATIONS),
+    );
+    node.spoiled = true;
+    node.start();
   }
 
-  /** Runs the world for about this time. */
+  /** Stops the node, and starts it with an empty disk and default settings. */
+  join(node: SimulatedNode): void {
+    node.losePower();
+    node.wipe();
+    this.look(node, null);
+  }
+
+  /** Runs the world for about this time, in which the empty nodes look for their cluster. */
   pass(ms: number): void {
     for (let left = ms; left > 0; left -= LOOK_EVERY_MS) {
-      for (const node of this.joiners)
-        lookForCluster(node, this.nodes, `${node.name}-${this.random.bits()}`);
+      for (const node of this.nodes) {
+        if (node.replica?.raft.lastIndex === 0) this.look(node, node.replica.identity);
+      }
       this.run(this.now + LOOK_EVERY_MS);
     }
+  }
+
+  /** Starts a client that visits the first proxy once. */
+  addVisitor(): Visitor {
+    const number = this.nextNumber++;
+    const client = new Visitor(this, number, `visitor${number}`, 1, this.proxies.slice(0, 1));
+    this.put(client);
+    client.start();
+    return client;
   }
 
   /** Starts a client that keeps writing to these nodes. It takes a lock too, if that is free. */
@@ -149,6 +168,15 @@ export class ReplacementWorld extends Simulation<never> {
 
   private get clients(): readonly (LibraryClient | EtcdClient)[] {
     return [...this.library, ...this.etcd];
+  }
+
+  private look(node: SimulatedNode, own: Identity | null): void {
+    const configured = { clusterId: this.clusterId, voters: this.nodes.map(({ id }) => id) };
+    lookForCluster(node, own, this.nodes, configured, `${node.name}-${this.random.bits()}`);
+  }
+
+  private newClusterId(): string {
+    return `${this.clusterId}-${this.random.bits().toString(16).padStart(8, '0')}`;
   }
 
   private addClients(): void {

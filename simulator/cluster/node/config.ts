@@ -54,7 +54,7 @@ export function replicaConfigOf(
   plan: Plan,
   node: Configured,
   seed: number,
-  clusterIsNew: boolean,
+  mustJoin: boolean,
   rules: ReplicaRules,
 ): ReplicaConfig {
   const timeouts = electionTimeouts(plan, node);
@@ -74,7 +74,7 @@ export function replicaConfigOf(
       plan.adaptive === true && timeouts.electionTimeoutMsMin < timeouts.electionTimeoutMsMax,
     ...(plan.hintPauses === undefined ? {} : { hintPauses: plan.hintPauses }),
     seed,
-    clusterIsNew,
+    mustJoin,
     asksToLead: false,
     leader: {
       snapshot: {

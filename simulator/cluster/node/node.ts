@@ -50,8 +50,8 @@ export class SimulatedNode extends Process implements PeersOwner {
   inService: boolean;
   /** The node lost its directory, and returned with an empty one. The others reject it until it was removed. */
   wiped = false;
-  /** The node may form a cluster with the other initial voters. */
-  private isNew: boolean;
+  /** The node has CLUSTER_STATE=existing. */
+  private readonly mustJoin: boolean;
   /** The disk no longer contains everything that the node wrote. */
   spoiled = false;
   /** While its log is damaged: the last entry that a note confirms. Recovery may remove the entries after it. */
@@ -80,7 +80,7 @@ export class SimulatedNode extends Process implements PeersOwner {
     super(world, number, name, clockRate);
     this.id = id;
     this.inService = voters.includes(this.id);
-    this.isNew = this.inService;
+    this.mustJoin = !this.inService;
     this.peers = new NodePeers(
       world,
       this,
@@ -184,7 +184,6 @@ export class SimulatedNode extends Process implements PeersOwner {
     this.say('its disk is lost, and replaced by an empty one');
     this.disk.wipe();
     this.wiped = true;
-    this.isNew = false;
   }
 
   /** The wiped node was removed, and may join again. */
@@ -343,7 +342,7 @@ export class SimulatedNode extends Process implements PeersOwner {
     };
     const seed = this.random.bits();
     const { program } = this;
-    const config = { ...replicaConfigOf(plan, this, seed, this.isNew, rules), program };
+    const config = { ...replicaConfigOf(plan, this, seed, this.mustJoin, rules), program };
     this.replica = this.world.makeReplica(config, recovered, {
       disk: this.disk,
       network: {
@@ -426,6 +425,7 @@ export class SimulatedNode extends Process implements PeersOwner {
       recordedStores: this.replica?.directory.recordedStores ?? [],
       origin: this.replica?.directory.origin ?? 0,
       hasHistory: (raft?.lastIndex ?? 0) > 0,
+      mustJoin: this.mustJoin,
       versions: { ...this.program, formatLevel: this.replica?.store.formatLevel ?? 1 },
     };
   }

@@ -126,7 +126,7 @@ export class NodePeers {
     if (side === 0 && !this.links.opened(stream, greeting)) return;
     if (side === 0) this.admitted(greeting.node, null);
     else this.incoming.set(stream.id, nodeId(greeting.node));
-    const { node, storeId, name, hasHistory, versions } = greeting;
+    const { node, storeId, name, hasHistory, mustJoin, versions } = greeting;
     const { formatMax } = versions;
     this.greetings.set(node, greeting);
     if (this.isOtherDirectory(node)) return;
@@ -137,6 +137,7 @@ export class NodePeers {
       address: `simulated:${String(node)}`,
       capacity: capacityOf(this.world.plan, peer),
       hasHistory,
+      mustJoin,
       formatMax,
     };
     this.owner.step({ type: 'peer-greeted', peer, ...said });

@@ -1,5 +1,5 @@
 /** A key with a time to live, while the leader that measures the time dies. */
-import { emptyCluster, idleCluster, leaderOf, outputOf, until } from '../fixture.js';
+import { emptyCluster, leaderOf, outputOf, until } from '../fixture.js';
 
 describe('leases', () => {
   test('a key of set --ttl outlives the leader and expires once, not early; a shorter lease that is kept alive stays', async () => {
@@ -22,16 +22,5 @@ describe('leases', () => {
     kept.stop();
     expect(await kept.ended).toBeNull();
     await until('the other key has expired', async () => (await client.get('kept')) === null);
-  });
-
-  test('a new cluster has leases and users, although one of its nodes has never started', async () => {
-    const { cluster, connect } = await idleCluster({});
-    await Promise.all(['ada', 'bob', 'proxy'].map((name) => cluster.start(name)));
-    const client = await connect();
-    const { lease } = await client.lease.grant(60);
-    await client.put('k', 'v', { lease });
-    await client.auth.addUser('ada', null);
-    expect(await client.get('k')).toMatchObject({ text: 'v', lease });
-    expect((await client.auth.status()).users).toMatchObject([{ name: 'ada' }]);
   });
 });

@@ -17,12 +17,10 @@ async function start(program: 'leader' | 'follower' | 'proxy', awaited = '"liste
 
 const run = (...words: string[]): Promise<string> => outputOf(relevo(words, { directory: folder }));
 
-/** The followers elect one of them before the leader starts. */
-async function startLeaderLast() {
+/** Followers with data elect one of them before the leader starts. Empty ones wait for it. */
+async function startLeaderLast(awaited: string) {
   const [bob, cy] = [await start('follower'), await start('follower')];
-  await until('a follower is elected', () =>
-    (bob.output() + cy.output()).includes('"role":"leader"'),
-  );
+  await until(`a follower prints ${awaited}`, () => (bob.output() + cy.output()).includes(awaited));
   return { ada: await start('leader', '"role":"leader"'), bob, cy };
 }
 
@@ -36,7 +34,7 @@ describe('services that are started by hand', () => {
   });
 
   test('R2 R3 follower, follower, leader, proxy, client: the leader leads, and each comes back with its data', async () => {
-    const { ada, bob, cy } = await startLeaderLast();
+    const { ada, bob, cy } = await startLeaderLast('has no data, and waits for');
     await start('proxy');
     expect([ada.name, bob.name, cy.name]).toEqual(['ada', 'bob', 'cy']);
     await run('set', 'greeting', 'hello');
@@ -56,7 +54,9 @@ describe('services that are started by hand', () => {
 
     // After all nodes were stopped, the one that is started as leader leads again.
     for (const node of running.reverse()) await node.stop();
-    expect((await startLeaderLast()).ada.output()).not.toContain('rejoins as follower');
+    expect((await startLeaderLast('"role":"leader"')).ada.output()).not.toContain(
+      'rejoins as follower',
+    );
   });
 
   test('nodes that start at the same moment become different nodes, and one more is refused', async () => {

@@ -3,7 +3,7 @@ import { IS_FULL_SIZE } from '../../jest/size.js';
 import { idleCluster, until, untilLive } from '../fixture.js';
 import { changeSettings, logOf } from '../processes.js';
 
-/** The proof tries all 24. In CI, ada is the last node in by-hand.topic.ts, and the first in five-terminals.topic.ts. The proxy is first in identity.topic.ts. */
+/** The proof tries all 24. In CI, ada is the last node in by-hand.topic.ts, and the first in five-terminals.topic.ts. */
 const ORDERS = IS_FULL_SIZE ? permutations(['ada', 'bob', 'cy', 'proxy']) : [];
 
 describe('the first start', () => {
@@ -30,14 +30,16 @@ describe('the first start', () => {
     const correct = changeSettings(cy, { NODES: withoutBob.join() });
     await cluster.startAll();
     await until('it says what to do', () => logOf(cy).includes('it then joins the other'));
+    await until('the others wait', () =>
+      logOf(cluster.node('ada')).includes('has no data, and waits'),
+    );
 
-    await (await connect()).put('a', '1');
     await cluster.stop('cy');
     correct();
     await cluster.start('cy');
     await cluster.waitUntilReady();
+    await (await connect()).put('a', '1');
     expect((await (await connect('cy')).get('a'))?.text).toBe('1');
-    expect(logOf(cy)).toContain('formed a cluster without this one');
   });
 });
 

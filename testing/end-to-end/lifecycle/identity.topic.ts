@@ -2,12 +2,21 @@
 import { once } from 'node:events';
 import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
 import type { Relevo } from '../../../services/client/index.js';
-import { untilItAnswers } from '../../../tools/bench/etcd/etcd-cluster.js';
 import type { Cluster, ClusterNode } from '../../../tools/cluster/index.js';
 import { Watches } from '../../etcd/watches.js';
-import { idleCluster, ONE_NODE, outputOf, ownCluster, relevo, until } from '../fixture.js';
+import {
+  ONE_NODE,
+  outputOf,
+  ownCluster,
+  relevo,
+  spawnRelevo,
+  until,
+  untilRecorded,
+} from '../fixture.js';
 import { logOf, wipe } from '../processes.js';
+import { runService } from '../service.js';
 
 const run = (...words: string[]): Promise<string> => outputOf(relevo(words));
 
@@ -17,17 +26,10 @@ async function backUp(cluster: Cluster, name: string): Promise<string> {
   return file;
 }
 
-async function restore(cluster: Cluster, node: ClusterNode, file: string): Promise<void> {
+function restoreWords(cluster: Cluster, node: ClusterNode, file: string): string[] {
   const nodes = cluster.nodes.map(({ id, address }) => `${id}=${address}`).join();
-  wipe(node);
-  await run(
-    'restore',
-    file,
-    node.dataDirectory,
-    `--nodes=${nodes}`,
-    `--cluster-name=${cluster.name}`,
-    `--node-id=${node.id}`,
-  );
+  const whose = [`--nodes=${nodes}`, `--cluster-name=${cluster.name}`, `--node-id=${node.id}`];
+  return ['restore', file, node.dataDirectory, ...whose];
 }
 
 async function post<Response>(cluster: Cluster, path: string, body: object): Promise<Response> {
@@ -61,7 +63,10 @@ const REPLACEMENTS: Record<
   wiped: (_: Cluster, node: ClusterNode) => Promise.resolve(() => wipe(node)),
   async restored(cluster: Cluster, node: ClusterNode) {
     const file = await backUp(cluster, 'backup');
-    return () => restore(cluster, node, file);
+    return () => {
+      wipe(node);
+      return run(...restoreWords(cluster, node, file));
+    };
   },
   async 'set back'(cluster: Cluster, node: ClusterNode) {
     const copy = `${node.dataDirectory}.copy`;
@@ -80,10 +85,7 @@ describe('identities', () => {
   test.each(Object.entries(REPLACEMENTS))(
     'a cluster that is %s behind running clients gives new ids, and ends their locks and watches',
     async (how, prepare) => {
-      const { cluster, connect } = await idleCluster({ nodes: 1 });
-      // After `waitUntilReady`, a node with an empty disk would no longer form a new cluster.
-      await cluster.startAll();
-      await untilItAnswers(cluster.endpoints.join());
+      const { cluster, connect } = await ownCluster({ nodes: 1 });
       const replace = await prepare(cluster, cluster.node('ada'));
       const old = await connect();
       const before = await idsOf(cluster, old);
@@ -164,43 +166,54 @@ describe('identities', () => {
     expect(new Set(ids).size).toBe(4);
   });
 
-  test('a node from before a wipe is refused by one that it never knew', async () => {
-    const { cluster, connect } = await idleCluster({});
-    for (const { name } of cluster.proxies) await cluster.start(name);
-    for (const name of ['ada', 'bob']) await cluster.start(name);
+  test('a node from before a wipe is refused', async () => {
+    const { cluster, connect } = await ownCluster({});
+    const ada = cluster.node('ada');
+    const oldDisk = `${ada.dataDirectory}.copy`;
+    await (await connect()).put('k', 'old');
+    for (const { name } of cluster.nodes) await cluster.stop(name);
+    cpSync(ada.dataDirectory, oldDisk, { recursive: true });
+    cluster.nodes.forEach(wipe);
+    for (const { name } of cluster.nodes) await cluster.start(name);
+    await cluster.waitUntilReady();
     const client = await connect();
-    await client.put('k', 'old');
-    await client.put('k', 'old');
-    for (const name of ['ada', 'bob']) await cluster.stop(name);
-    wipe(cluster.node('bob'));
-    for (const name of ['bob', 'cy']) await cluster.start(name);
     await client.put('k', 'new');
+    await untilRecorded(cluster);
+    await cluster.stop('ada');
+    wipe(ada);
+    cpSync(oldDisk, ada.dataDirectory, { recursive: true });
     await cluster.start('ada');
     await until('cy refuses ada', () => logOf(cluster.node('cy')).includes('from before a wipe'));
     for (let n = 0; n < 6; n++) expect((await client.get('k'))?.text).toBe('new');
   });
 
-  test('a node from an earlier restore does not undo a second one, even if it starts first', async () => {
+  test('empty nodes with default settings wait for the restored one, whose first restore is killed', async () => {
     const { cluster, connect } = await ownCluster({});
-    const [ada, bob, cy] = [cluster.node('ada'), cluster.node('bob'), cluster.node('cy')];
+    const ada = cluster.node('ada');
+    await (await connect()).put('k', 'saved');
     const file = await backUp(cluster, 'backup');
     for (const { name } of cluster.nodes) await cluster.kill(name);
-    await restore(cluster, ada, file);
-    [bob, cy].forEach(wipe);
-    for (const name of ['ada', 'bob']) await cluster.start(name);
-    await untilItAnswers(cluster.endpoints.join());
-    const client = await connect();
-    for (let n = 0; n < 10; n++) await client.put('k', 'first');
-    for (const name of ['ada', 'bob']) await cluster.kill(name);
+    cluster.nodes.forEach(wipe);
 
-    await restore(cluster, bob, file);
-    for (const name of ['ada', 'cy']) await cluster.start(name);
-    await until('cy has found ada', () => existsSync(join(cy.dataDirectory, 'identity.json')));
-    await cluster.start('bob');
-    await until('cy leaves ada', () => logOf(cy).includes('joins a node that was restored'));
-    // The proxy keeps its cluster while that answers.
-    await cluster.stop('ada');
-    await untilItAnswers(cluster.endpoints.join());
-    for (let n = 0; n < 6; n++) expect(await client.get('k')).toBeNull();
+    // It waits for its input.
+    const killed = spawnRelevo(restoreWords(cluster, ada, '-'), { input: new PassThrough() });
+    await until('it has begun', () =>
+      existsSync(join(ada.dataDirectory, 'unfinished-restore.txt')),
+    );
+    killed.child.kill('SIGKILL');
+    await killed;
+    for (const name of ['bob', 'cy']) await cluster.start(name);
+    expect(await runService('follower', ada.process.settings.environment)).toEqual({
+      status: 2,
+      output: expect.stringContaining('Run relevo restore again') as string,
+    });
+    await until('cy says for whom it waits', () =>
+      logOf(cluster.node('cy')).includes(`has no data, and waits for ${ada.address}`),
+    );
+
+    await run(...restoreWords(cluster, ada, file));
+    await cluster.start('ada');
+    await cluster.waitUntilReady();
+    expect((await (await connect()).get('k'))?.text).toBe('saved');
   });
 });

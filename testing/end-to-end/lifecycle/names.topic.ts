@@ -21,8 +21,6 @@ describe('the name server stops answering', () => {
     const client = await connect();
     await client.put('before', '1');
     const followers = await followersOf(cluster);
-    // Once the cluster has formed, its nodes get other settings at their next start.
-    useNames(cluster, nameServer);
     await until('every node has reached both others', () => cluster.nodes.every(knowsPeers));
     rmSync(nameServer);
     await Promise.all(followers.map((name) => cluster.kill(name)));

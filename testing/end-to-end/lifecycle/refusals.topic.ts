@@ -1,7 +1,7 @@
 /** Processes that must refuse to start, and nodes that the others must refuse. Each must say why, and what to do. */
 import { describeRejoin, rejoin } from '../../../tools/cluster/rejoin.js';
 import { ONE_NODE, ownCluster, until, untilLive, untilRecorded, type Fixture } from '../fixture.js';
-import { changeSettings, logOf, wipe } from '../processes.js';
+import { logOf, wipe } from '../processes.js';
 import { runService, type Environment } from '../service.js';
 
 /** The exit status of `relevo cluster` and `relevo doctor`. It is copied here, because users' scripts depend on it too. */
@@ -39,9 +39,7 @@ describe('refusals', () => {
 
     expect(await startWith({ CLUSTER_NAME: 'other' })).toEqual(refusal('Correct CLUSTER_NAME'));
     const NODES = `${id}=${address},1=127.0.0.1:1,2=127.0.0.1:2`;
-    expect(await startWith({ NODES, CLUSTER_STATE: 'new' })).toEqual(
-      refusal('a cluster of one node, but NODES lists 3'),
-    );
+    expect(await startWith({ NODES })).toEqual(refusal('a cluster of one node, but NODES lists 3'));
   });
 });
 
@@ -95,10 +93,9 @@ describe('a node whose disk was wiped may have promised votes, so', () => {
     await expectReadsElsewhere();
   });
 
-  test('its vote elects no leader, even if it claims to be new', async () => {
+  test('its vote elects no leader', async () => {
     const { cluster, connect } = await clusterWithWipedDisk();
     const client = await connect();
-    changeSettings(cluster.node('cy'), { CLUSTER_STATE: 'new' });
     await cluster.start('cy');
     // With the other follower gone as well, a vote of the wiped one would make a majority.
     await cluster.kill('bob');

@@ -138,6 +138,7 @@ function greetingOf(nodeId: number, toNodeId: number): PeerGreeting {
     storeId: `s${nodeId}`,
     incarnation: 'i',
     hasHistory: false,
+    mustJoin: false,
     recordedAt: 0,
     origin: 0,
     recordedStores: [],

@@ -65,6 +65,7 @@ const OURS: PeerGreeting = {
   storeId: '00112233',
   incarnation: 'i1',
   hasHistory: true,
+  mustJoin: false,
   recordedAt: 7,
   origin: 0,
   recordedStores: ['store'],

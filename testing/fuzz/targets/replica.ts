@@ -47,7 +47,7 @@ function configOf(): ReplicaConfig {
     electionTimeoutMsMax: 600,
     heartbeatMs: 30,
     seed: 7,
-    clusterIsNew: true,
+    mustJoin: false,
     asksToLead: true,
     readTimeoutMs: 200,
     trailingEntries: 10,
@@ -102,6 +102,12 @@ class ReplicaHarness {
     const recovered = this.#disk.runStart(Replica.recover(OWNER));
     if ('code' in recovered) throw new Error(recovered.message);
     this.replica = new Replica(configOf(), recovered, this.#ports());
+    // The peers say that they are empty. Otherwise the node would neither vote nor campaign.
+    for (const peer of ids.slice(1)) {
+      const member = { storeId: `store-${peer}`, name: `node-${peer}`, address: '', capacity: 0 };
+      const data = { hasHistory: false, mustJoin: false, formatMax: 1 };
+      this.handle({ type: 'peer-greeted', peer, ...member, ...data });
+    }
     this.pass(voters === 1 ? 100 : 0);
   }
 

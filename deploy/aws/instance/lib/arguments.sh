@@ -116,7 +116,6 @@ read_archive() {
 check_restore() {
   if [[ -z $RESTORE ]]; then
     [[ -z ${RESTORE_OPTIONS[*]} ]] || problems+=('--at and --keep-revisions need --restore')
-    [[ -z $REPLACES_DATA || -n $joins ]] || problems+=('--replace-data needs --restore or --join')
     [[ -z $REPLACES_DATA || $addresses == *,* ]] || problems+=('--replace-data: the list has no other node from which this one could get the data')
   elif [[ $role == proxy || $role == client || -n $joins ]]; then
     problems+=('--restore is only for the first node of a new cluster, and not for a proxy, a client or --join')
@@ -228,6 +227,8 @@ write_configuration() {
   state=$(installed STATE)
   # With --join, a node may have lost its data: it founds no cluster, and the others refuse it until "member replace".
   if [[ -n $joins && (${state:-new} == new || ! -e $DATA_ROOT/data/identity.json) ]]; then state=joining; fi
+  # A host whose data is moved aside gets that of the others.
+  if [[ -n $REPLACES_DATA && -z $RESTORE ]]; then state=joining; fi
   # The data belongs to the name with which the service runs, and the user may have changed that name.
   cluster_name=$(sed -n 's/^CLUSTER_NAME=//p' "$SETTINGS"/relevo-*/.env 2>/dev/null | tail -n 1) || true
   : "${cluster_name:=$(installed CLUSTER_NAME)}"

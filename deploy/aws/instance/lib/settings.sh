@@ -144,18 +144,12 @@ check_proxies() {
 
 # A person installs one host after the other, so the first ones can't be ready. The hosts of a stack start together.
 wait_for_service() {
-  local unit port end refusal patience=$((SECONDS + 10))
+  local unit port end refusal waiting
   unit=$(basename "$(unit_of_role)" .service)
   [[ -n $unit ]] || { check_proxies; return; }
   port=$(http_port)
   end=$((SECONDS + ${RELEVO_READY_SECONDS:-$(is_cloud && echo 300 || echo 30)}))
   until answers "$port" /livez; do
-    # A node that joins opens its ports only when another one has answered.
-    if ! is_cloud && ((SECONDS >= patience)) && [[ $(log_of "$unit" | tail -n 1) == *'looks for its cluster'* ]]; then
-      say "$NAME is running, and waits for a node that has data."
-      say "if one runs already, check the addresses ($NODES), and read: sudo journalctl -u $unit"
-      return
-    fi
     if ((SECONDS >= end)) || is_restarting "$unit"; then
       log_of "$unit" | tail -n 20 >&2
       fail 6 "$NAME did not start; the lines above are from: sudo journalctl -u $unit"
@@ -172,7 +166,8 @@ wait_for_service() {
         say "$NAME is running, but is not in the cluster; see sudo journalctl -u $unit"
         return
       fi
-      say "$NAME is running, and waits for a majority of the nodes."
+      waiting=$(curl -s --noproxy '*' --max-time 2 "http://127.0.0.1:$port/readyz" | grep -o 'it has no data.*') || true
+      say "$NAME is running; ${waiting:-it waits for a majority of the nodes.}"
       say "if they are installed already, check the addresses ($NODES), and read: sudo journalctl -u $unit"
       return
     fi

@@ -141,8 +141,6 @@ export interface MemberList {
   firstVoters: number[];
   /** An id that no member of this cluster has had. */
   nextId: number;
-  /** If a restore has made the cluster: its time, in ms since 1970. An empty node joins the latest restore. */
-  restoredAtMs?: number | undefined;
   /** The answering node is the restored one, and knows of no commit since then. It needs the votes of empty nodes. */
   needsFounders?: boolean | undefined;
 }
@@ -1024,7 +1022,6 @@ function createBaseMemberList(): MemberList {
     lastIndex: 0,
     firstVoters: [],
     nextId: 0,
-    restoredAtMs: undefined,
     needsFounders: undefined,
   };
 }
@@ -1049,9 +1046,6 @@ export const MemberList: MessageFns<MemberList> = {
     }
     if (message.nextId !== 0) {
       writer.uint32(48).uint32(message.nextId);
-    }
-    if (message.restoredAtMs !== undefined) {
-      writer.uint32(56).uint64(message.restoredAtMs);
     }
     if (message.needsFounders !== undefined) {
       writer.uint32(64).bool(message.needsFounders);
@@ -1120,14 +1114,6 @@ export const MemberList: MessageFns<MemberList> = {
             }
 
             message.nextId = reader.uint32();
-            continue;
-          }
-          case 7: {
-            if (tag !== 56) {
-              break;
-            }
-
-            message.restoredAtMs = longToNumber(reader.uint64());
             continue;
           }
           case 8: {

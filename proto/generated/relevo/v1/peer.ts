@@ -36,11 +36,10 @@ export interface PeerGreeting {
   /** The random id of the data directory. It shows if a known node has a new, empty disk. */
   storeId: string;
   incarnation: string;
-  /**
-   * True if the log has entries. A term alone is not enough: after a first election without a winner, nodes
-   * without entries must still be able to vote.
-   */
+  /** True if the log has entries. A cluster is founded only when all nodes say false here, and in `must_join`. */
   hasHistory: boolean;
+  /** True for CLUSTER_STATE=existing. */
+  mustJoin: boolean;
   /** The id that the caller expects the receiver to have. */
   toNodeId: number;
   /** The value of NODES, as `id=host:port`, sorted by id. Only for the log: lists may differ. */
@@ -264,6 +263,7 @@ function createBasePeerGreeting(): PeerGreeting {
     storeId: '',
     incarnation: '',
     hasHistory: false,
+    mustJoin: false,
     toNodeId: 0,
     nodeList: '',
     protocolMax: 0,
@@ -300,6 +300,9 @@ export const PeerGreeting: MessageFns<PeerGreeting> = {
     }
     if (message.hasHistory !== false) {
       writer.uint32(56).bool(message.hasHistory);
+    }
+    if (message.mustJoin !== false) {
+      writer.uint32(152).bool(message.mustJoin);
     }
     if (message.toNodeId !== 0) {
       writer.uint32(64).uint32(message.toNodeId);
@@ -404,6 +407,14 @@ export const PeerGreeting: MessageFns<PeerGreeting> = {
             }
 
             message.hasHistory = reader.bool();
+            continue;
+          }
+          case 19: {
+            if (tag !== 152) {
+              break;
+            }
+
+            message.mustJoin = reader.bool();
             continue;
           }
           case 8: {

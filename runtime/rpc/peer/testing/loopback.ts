@@ -29,6 +29,7 @@ export const greetingOf = (
   storeId: `store-${nodeId}`,
   incarnation: `start-${nodeId}`,
   hasHistory: false,
+  mustJoin: false,
   recordedAt: 0,
   origin: 0,
   recordedStores: [],

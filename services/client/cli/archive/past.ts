@@ -30,7 +30,7 @@ export function withArchivedBackup<Result>(
   invocation: Invocation,
   location: string,
   moment: Moment | null,
-  use: (path: string) => Promise<Result>,
+  use: (path: string) => Result | Promise<Result>,
 ): Promise<Result> {
   return withScratchFile(async (file, path) => {
     const writer = new BackupWriter(file, 'archive');

@@ -5,12 +5,20 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { LineTooLong, restoreDirectory } from '../../../../core/storage/index.js';
+import {
+  beginRestore,
+  LineTooLong,
+  restoreDirectory,
+  RESTORING,
+} from '../../../../core/storage/index.js';
 import { quorumSize } from '../../../../runtime/config/node-list.js';
 import { isLockFile } from '../../../../runtime/lifecycle/index.js';
 import { UsageError } from '../exit-code.js';
 import { makeDirectory } from '../files/disk-operations.js';
 import { whileLocked } from '../files/locked-directory.js';
+
+/** Only these are removed, because the operator may have put other files there, such as the backup. */
+const RESTORED_FILES = /^(?:log|data|quarantine|README\.txt|(?:vote|identity)\.json(?:\.tmp)?)$/;
 
 /** The settings of the first node. `nodes` are all voters of the new cluster, including this one. */
 export interface FirstNode {
@@ -21,50 +29,71 @@ export interface FirstNode {
   readonly nodes: readonly { readonly id: number }[];
 }
 
+/** Writes the data directory with these lines of a state, and returns the random id of the new cluster. */
+export type WriteState = (lines: Iterable<string>) => string;
+
 /**
- * Writes the data directory with these lines of a state, and returns the random id of the new cluster. After a failure
- * it removes what it has written. Throws as `requireEmpty` and `whileLocked` do.
+ * Runs `work`, which reads the saved data and calls `write` once. No node starts with the directory until `write` has
+ * ended, also after a failure or a kill; only another restore may use it then. Throws a UsageError if the
+ * directory is not empty, and otherwise as `whileLocked` does.
  */
-export async function createCluster(node: FirstNode, lines: Iterable<string>): Promise<string> {
+export async function createCluster<Result>(
+  node: FirstNode,
+  work: (write: WriteState) => Result | Promise<Result>,
+): Promise<Result> {
+  const { dataDirectory } = node;
+  requireEmpty(dataDirectory);
+  // This leaves a lock file that says "released". Without it, the node would wait ten seconds for its directory.
+  return whileLocked(dataDirectory, async () => {
+    requireEmpty(dataDirectory);
+    makeDirectory(dataDirectory, beginRestore());
+    removeFiles(dataDirectory);
+    try {
+      return await work((lines) => writeState(node, lines));
+    } catch (error) {
+      removeFiles(dataDirectory);
+      throw error instanceof LineTooLong ? new UsageError(error.message) : error;
+    }
+  });
+}
+
+function writeState(node: FirstNode, lines: Iterable<string>): string {
   const { nodeId, name, dataDirectory } = node;
   const clusterId = `${node.clusterName}-${randomBytes(4).toString('hex')}`;
   const identity = { clusterId, nodeId, name, storeId: randomBytes(8).toString('hex') };
   const voters = node.nodes.map(({ id }) => id);
-  const createsDirectory = !existsSync(dataDirectory);
-  // This leaves a lock file that says "released". Without it, the node would wait ten seconds for its directory.
-  await whileLocked(dataDirectory, () => {
-    requireEmpty(dataDirectory);
-    try {
-      makeDirectory(dataDirectory, restoreDirectory(identity, voters, lines, Date.now()));
-    } catch (error) {
-      const written = createsDirectory ? ['.'] : listEntries(dataDirectory);
-      for (const name of written)
-        rmSync(join(dataDirectory, name), { recursive: true, force: true });
-      throw error instanceof LineTooLong ? new UsageError(error.message) : error;
-    }
-  });
+  makeDirectory(dataDirectory, restoreDirectory(identity, voters, lines));
   return clusterId;
 }
 
-/** Throws a UsageError unless the directory is missing, or has only lock files. */
-export function requireEmpty(directory: string): void {
-  if (!existsSync(directory)) return;
-  if (listEntries(directory).every((name) => isLockFile(directory, name))) return;
+/** Throws a UsageError if the directory has other files than those of an unfinished restore. */
+function requireEmpty(directory: string): void {
+  const names = existsSync(directory) ? listFiles(directory) : [];
+  if (names.length === 0 || names.includes(RESTORING)) return;
   throw new UsageError(
-    `${directory} is not empty, and nothing was changed. A restore makes a new cluster: name a new directory with --data-dir. ` +
+    `${directory} is not empty, and nothing was changed. A restore makes a new cluster: stop all nodes, and rename the data directory of each. ` +
       'To bring back keys in a running cluster, use: relevo undo',
   );
+}
+
+/** Removes what a restore has written, but not its mark. */
+function removeFiles(directory: string): void {
+  for (const name of listFiles(directory).filter((each) => RESTORED_FILES.test(each)))
+    rmSync(join(directory, name), { recursive: true, force: true });
 }
 
 /** Says how to start a new cluster with this number of nodes. */
 export function describeStart(nodeCount: number): string {
   if (nodeCount === 1) return 'next: start this node. It is the only one, so it serves at once';
   return (
-    'next: start this node. Do not restore the others: start them with new, empty data directories and CLUSTER_STATE=existing. ' +
-    `They get the data by themselves. The cluster serves when ${quorumSize(nodeCount)} of the ${nodeCount} nodes have it`
+    'next: start all nodes, in any order. Do not restore the others: with empty data directories, they get the data from this one. ' +
+    `The cluster serves when ${quorumSize(nodeCount)} of the ${nodeCount} nodes have it`
   );
 }
 
-/** Leaves out lost+found, which a new file system has at its root, and the file of macOS's Finder. */
-const listEntries = (directory: string): string[] =>
-  readdirSync(directory).filter((name) => name !== 'lost+found' && name !== '.DS_Store');
+/** Leaves out the lock, lost+found, which a new file system has at its root, and the file of macOS's Finder. */
+function listFiles(directory: string): string[] {
+  return readdirSync(directory).filter(
+    (name) => name !== 'lost+found' && name !== '.DS_Store' && !isLockFile(directory, name),
+  );
+}

@@ -36,7 +36,7 @@ export const readHead = (path: string): Promise<Buffer> =>
 export async function withPlainFile<Result>(
   { cli, signal }: Invocation,
   source: string,
-  use: (path: string) => Promise<Result>,
+  use: (path: string) => Result | Promise<Result>,
 ): Promise<Result> {
   const name = source === '-' ? 'standard input' : source;
   let directory: string | undefined;

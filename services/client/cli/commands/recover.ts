@@ -119,7 +119,10 @@ async function replaceWithNewCluster(
     const found = readAndBackUp();
     const node = toFirstNode(found, newDirectory, nodes);
     rmSync(newDirectory, { recursive: true, force: true });
-    return { survivor: found, clusterId: await createCluster(node, encodeState(found)) };
+    return {
+      survivor: found,
+      clusterId: await createCluster(node, (write) => write(encodeState(found))),
+    };
   }).catch((error: unknown) => {
     rmSync(newDirectory, { recursive: true, force: true });
     throw error;

@@ -56,7 +56,7 @@ const stateOf = (node: number): string => linesOf(node).slice(1, -2).join('\n');
 test('each restore makes another cluster, and says how the other nodes join it', async () => {
   const { out } = await restore(SNAPSHOT, 1);
   await restore(SNAPSHOT, 2);
-  expect(out).toMatch(/CLUSTER_STATE=existing.*2 of the 2 nodes/);
+  expect(out).toMatch(/empty data directories.*2 of the 2 nodes/);
   expect(linesOf(2)[0]).not.toBe(linesOf(1)[0]);
 });
 
@@ -132,12 +132,19 @@ test.each<[string, Uint8Array, string[], RegExp]>([
   ['half a file', SNAPSHOT.subarray(0, 50_000), [], /incomplete/],
   ['half a file, unchecked', SNAPSHOT.subarray(0, 50_000), ['--skip-hash-check'], /50000 of/],
   ['more than the quota', databaseOf({ key: many }), ['--skip-hash-check'], /MAX_DATA_BYTES=2MiB/],
-])('%s gets a clear error, and leaves nothing behind', async (_, bytes, options, message) => {
-  world.environment = { MAX_DATA_BYTES: '1MiB' };
-  const { exit, err } = await restore(bytes, 1, ...options);
-  expect([exit, err]).toEqual([ExitCode.usage, expect.stringMatching(message)]);
-  expect(readdirSync(world.userDirectory)).toEqual(['snapshot']);
-});
+])(
+  '%s gets a clear error, and a directory that only another restore may use',
+  async (_, bytes, options, message) => {
+    world.environment = { MAX_DATA_BYTES: '1MiB' };
+    const { exit, err } = await restore(bytes, 1, ...options);
+    expect([exit, err]).toEqual([ExitCode.usage, expect.stringMatching(message)]);
+    const node = join(world.userDirectory, 'node-1');
+    expect(readdirSync(node)).toEqual(['lock.json', 'unfinished-restore.txt']);
+    world.environment = {};
+    expect(await restore(SNAPSHOT, 1)).toMatchObject({ exit: ExitCode.ok });
+    expect(readdirSync(node)).not.toContain('unfinished-restore.txt');
+  },
+);
 
 test('recover quotes the paths in the commands that it prints', async () => {
   await restore(SNAPSHOT, 1);

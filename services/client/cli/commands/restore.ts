@@ -10,7 +10,7 @@ import { withArchivedBackup } from '../archive/past.js';
 import { parseMoment, type Moment } from '../moment.js';
 import { BackupReader } from '../backup/backup-reader.js';
 import { EtcdSnapshotFile } from '../backup/etcd-snapshot-file.js';
-import { createCluster, describeStart, requireEmpty } from '../backup/new-cluster.js';
+import { createCluster, describeStart, type WriteState } from '../backup/new-cluster.js';
 import { withPlainFile } from '../backup/plain-file.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { checkSize, listOmissions } from '../backup/restore-checks.js';
@@ -74,16 +74,18 @@ export const restore: Command<[string, string?], RestoreOptions> = {
       ...(directory === undefined ? [] : [`--data-dir=${directory}`]),
     ];
     const config = loadNodeConfig(argv, invocation.cli.environment, invocation.cli.directory);
-    requireEmpty(config.dataDirectory);
     const isArchive = isArchiveLocation(file);
     if (!isArchive && options.at !== undefined)
       throw new UsageError(`--at needs an archive, but ${file} is neither a folder nor in S3`);
     if (isArchive && options.keepRevisions === true)
       throw new UsageError('--keep-revisions needs a file of `etcdctl snapshot save`');
-    const restoreFrom = (path: string) => restoreFile(invocation, path, config, options);
-    const result = await (isArchive
-      ? withArchivedBackup(invocation, file, options.at ?? null, restoreFrom)
-      : withPlainFile(invocation, file, restoreFrom));
+    const result = await createCluster(config, (write) => {
+      const restoreFrom = (path: string) =>
+        restoreFile(invocation, path, { config, write }, options);
+      return isArchive
+        ? withArchivedBackup(invocation, file, options.at ?? null, restoreFrom)
+        : withPlainFile(invocation, file, restoreFrom);
+    });
     printResult(invocation, config, result);
     return ExitCode.ok;
   },
@@ -96,28 +98,33 @@ interface RestoreResult extends BackupTables {
   readonly keepsRevisions: boolean;
 }
 
-async function restoreFile(
+interface Target {
+  readonly config: NodeConfig;
+  readonly write: WriteState;
+}
+
+function restoreFile(
   invocation: Invocation,
   file: string,
-  config: NodeConfig,
+  target: Target,
   options: RestoreOptions,
-): Promise<RestoreResult> {
+): RestoreResult {
   // This is null if the file is in Relevo's own format.
   const etcdSnapshot = EtcdSnapshotFile.open(file, new Progress(invocation));
-  if (etcdSnapshot === null) return restoreBackup(invocation, file, config, options);
+  if (etcdSnapshot === null) return restoreBackup(invocation, file, target, options);
   try {
-    return await restoreEtcdSnapshot(invocation, etcdSnapshot, config, options);
+    return restoreEtcdSnapshot(invocation, etcdSnapshot, target, options);
   } finally {
     etcdSnapshot.close();
   }
 }
 
-async function restoreBackup(
+function restoreBackup(
   invocation: Invocation,
   file: string,
-  config: NodeConfig,
+  { config, write }: Target,
   options: RestoreOptions,
-): Promise<RestoreResult> {
+): RestoreResult {
   const source = new BackupReader(file, new Progress(invocation));
   const plan = source.check();
   if (options.keepRevisions === true) {
@@ -126,21 +133,21 @@ async function restoreBackup(
     );
   }
   checkSize({ ...plan, historyMemory: 0 }, config, invocation.print);
-  const clusterId = await createCluster(config, source.lines(plan));
+  const clusterId = write(source.lines(plan));
   return { ...plan, clusterId, keepsRevisions: false };
 }
 
-async function restoreEtcdSnapshot(
+function restoreEtcdSnapshot(
   invocation: Invocation,
   etcdSnapshot: EtcdSnapshotFile,
-  config: NodeConfig,
+  { config, write }: Target,
   options: RestoreOptions,
-): Promise<RestoreResult> {
+): RestoreResult {
   const keepsRevisions = options.keepRevisions === true;
   const state = etcdSnapshot.check(options.skipHashCheck === true);
   const historyMemory = keepsRevisions ? state.counts.historyMemory : 0;
   checkSize({ ...state.counts, historyMemory }, config, invocation.print);
-  const clusterId = await createCluster(config, etcdSnapshot.lines(state, keepsRevisions));
+  const clusterId = write(etcdSnapshot.lines(state, keepsRevisions));
   for (const note of listOmissions(state, keepsRevisions, config)) invocation.print.note(note);
   const { revision, leases, auth, counts } = state;
   return { clusterId, keys: counts.keys, revision, leases, auth, keepsRevisions };

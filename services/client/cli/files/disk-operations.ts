@@ -13,6 +13,7 @@ import {
   readdirSync,
   readSync,
   renameSync,
+  rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
@@ -134,6 +135,9 @@ function performWrite(directory: string, operation: DiskOperation): void {
       return;
     case 'sync-directory':
       syncDirectory(join(directory, operation.path));
+      return;
+    case 'remove':
+      rmSync(join(directory, operation.path));
       return;
     case 'rename':
       renameSync(join(directory, operation.from), join(directory, operation.to));

@@ -48,7 +48,7 @@ const CONFIG: ReplicaConfig = {
   electionTimeoutMsMax: 600,
   heartbeatMs: 100,
   seed: 1,
-  clusterIsNew: true,
+  mustJoin: false,
   asksToLead: false,
   readTimeoutMs: HOUR_MS,
   trailingEntries: 1_000,

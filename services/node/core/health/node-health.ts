@@ -5,6 +5,7 @@
 import { type NodeId, type Raft, isQuorum } from '../../../../core/raft/index.js';
 import { STATE_INTERVAL_MS } from '../../../../core/session/frames.js';
 import { LeaderContact } from '../../../follower/core/leader-contact.js';
+import type { Founding } from '../founding.js';
 import { findRemoval, type PeerRefusal } from '../removal.js';
 import type { ReplicaConfig } from '../replica-config.js';
 import type { Completeness } from './completeness.js';
@@ -33,6 +34,7 @@ export class NodeHealth {
   readonly completeness: Completeness;
   readonly disk: DiskStall;
   readonly #raft: Raft;
+  readonly #founding: Pick<Founding, 'wait'>;
   readonly #self: NodeId;
   readonly #silenceMs: number;
   /** Why each peer rejected this node's last connection, or null if the peer accepted it. */
@@ -48,7 +50,9 @@ export class NodeHealth {
     config: Pick<ReplicaConfig, 'nodeId' | 'heartbeatMs' | 'diskStallMs'>,
     raft: Raft,
     completeness: Completeness,
+    founding: Pick<Founding, 'wait'>,
   ) {
+    this.#founding = founding;
     this.completeness = completeness;
     this.contact = new LeaderContact(config.nodeId);
     this.#self = config.nodeId;
@@ -108,6 +112,8 @@ export class NodeHealth {
     if (refusal !== null) return refusal;
     if (this.#isStopping) return STOPPING;
     if (this.disk.isStalled) return DISK_STALLED;
+    const { wait } = this.#founding;
+    if (wait !== null) return { code: 'no-leader', message: `it ${wait}` };
     const { reason, isReplaying } = this.completeness;
     const problem = this.contactProblem ?? checkLostEntries(this.#raft);
     // An incomplete state is reported as `behind`, unless another problem explains it.

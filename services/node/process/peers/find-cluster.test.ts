@@ -15,31 +15,29 @@ afterEach(() => {
 });
 
 /** A node that only answers which cluster it belongs to. `lastIndex` 0: it has no data either. */
-async function answering(clusterId: string, lastIndex: number, port = 0): Promise<number> {
+async function answering(clusterId: string, lastIndex: number): Promise<number> {
   const server = createPeerServer({ limits: PEER_PORT_LIMITS });
   servers.push(server);
   const list = { clusterId, members: [], lastIndex, firstVoters: [1, 2, 5], nextId: 6 };
   server.addService(AdminService, {
     listMembers: (_call: unknown, callback: sendUnaryData<MemberList>) => callback(null, list),
   });
-  return server.listen('127.0.0.1', port);
+  return server.listen('127.0.0.1', 0);
 }
 
 /** Node 1, with an empty directory. The other nodes have the ids from 2 on. */
-function configOf(ports: readonly number[], state: 'new' | 'existing' = 'new'): NodeConfig {
+function configOf(ports: readonly number[]): NodeConfig {
   const nodes = [1, ...ports].map((port, at) => `${at + 1}=127.0.0.1:${port}`);
   const settings = {
     NODE_ID: '1',
     NODES: nodes.join(','),
     CLUSTER_NAME: 'shop',
-    CLUSTER_STATE: state,
   };
   return loadNodeConfig([], settings, '/nowhere');
 }
 
 /** A busy host can need more than the usual second. */
 const ANSWER_MS_MAX = 30_000;
-const noLog = (): void => undefined;
 
 /** A port where nothing listens. */
 async function closedPort(): Promise<number> {
@@ -48,42 +46,44 @@ async function closedPort(): Promise<number> {
   return port;
 }
 
-test('a cluster forms from the nodes in NODES if none of them has data', async () => {
+const OTHER = { clusterId: 'shop-0000000c', voters: [] };
+
+test('a blank node that finds no data waits in the cluster of its settings', async () => {
   const config = configOf([await closedPort(), await answering('shop-00000000', 0)]);
-  const found = await findCluster(config, null, noLog);
+  const found = await findCluster(config, null, null, ANSWER_MS_MAX);
   expect(found).toEqual({ clusterId: config.clusterId, voters: [1, 2, 3] });
-  expect(found.clusterId).toMatch(/^shop-[0-9a-f]{8}$/);
+  expect(config.clusterId).toMatch(/^shop-[0-9a-f]{8}$/);
 });
 
-test('a node joins the cluster of the others; the longest log decides', async () => {
-  const ports = [await answering('shop-0000000a', 7), await answering('shop-0000000b', 70)];
-  const found = await findCluster(configOf(ports), null, noLog, ANSWER_MS_MAX);
-  expect(found).toEqual({ clusterId: 'shop-0000000b', voters: [1, 2, 5] });
+test('an empty node leaves another cluster only when all nodes have said that they are empty', async () => {
+  const empty = await answering('shop-00000000', 0);
+  const withSilent = configOf([empty, await closedPort()]);
+  expect(await findCluster(withSilent, null, OTHER, ANSWER_MS_MAX)).toBeNull();
+  const config = configOf([empty]);
+  expect((await findCluster(config, null, OTHER, ANSWER_MS_MAX))?.clusterId).toBe(config.clusterId);
+});
+
+test('a node joins the one cluster that has data, and neither of two', async () => {
+  const [first, second] = [
+    await answering('shop-0000000a', 7),
+    await answering('shop-0000000b', 70),
+  ];
+  const found = await findCluster(configOf([first, await closedPort()]), null, null, ANSWER_MS_MAX);
+  expect(found).toEqual({ clusterId: 'shop-0000000a', voters: [1, 2, 5] });
+  expect(await findCluster(configOf([first, second]), null, OTHER, ANSWER_MS_MAX)).toBeNull();
 });
 
 test('a cluster of another name is refused, and the message names both', async () => {
   const config = configOf([await answering('bank-0000000a', 7)]);
-  await expect(findCluster(config, null, noLog, ANSWER_MS_MAX)).rejects.toThrow(
+  await expect(findCluster(config, null, null, ANSWER_MS_MAX)).rejects.toThrow(
     /CLUSTER_NAME is shop, and the nodes in NODES \(.*\) belong to cluster bank; correct one/,
   );
 });
 
-test('with CLUSTER_STATE=existing, a node waits until another one answers, and says so once', async () => {
-  const port = await closedPort();
-  const lines: string[] = [];
-  const found = findCluster(configOf([port], 'existing'), null, (level, message) => {
-    lines.push(`${level} ${message}`);
-    // Now the other node starts.
-    void answering('shop-0000000a', 7, port);
-  });
-  expect(await found).toEqual({ clusterId: 'shop-0000000a', voters: [1, 2, 5] });
-  expect(lines).toEqual(['warn looks-for-its-cluster']);
-});
-
-test('a node does not form a second cluster because the first one answers slowly', async () => {
+test('a node finds a cluster that answers slowly', async () => {
   const relay = await Relay.open(`127.0.0.1:${await answering('shop-0000000a', 7)}`);
   relay.silenceMs = 300;
   const config = configOf([Number(relay.address.split(':')[1])]);
-  const found = await findCluster(config, null, noLog, 250).finally(() => relay.close());
-  expect(found.clusterId).toBe('shop-0000000a');
+  const found = await findCluster(config, null, null, 250).finally(() => relay.close());
+  expect(found?.clusterId).toBe('shop-0000000a');
 });

@@ -1,6 +1,6 @@
 /**
- * Finds out at the start which cluster a node belongs to. A node with an empty data directory first asks the nodes in
- * the setting NODES, so that it joins their cluster instead of forming a second one.
+ * Finds out which cluster a node without data belongs to. It asks the nodes in the setting NODES at its start, and again
+ * each second until it has data. `core/cluster-choice.ts` decides.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
@@ -13,75 +13,74 @@ import { StartRefused } from '../../../../runtime/lifecycle/index.js';
 import { clusterNameOf } from '../../../../core/session/cluster-id.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { Log } from '../../../../runtime/telemetry/index.js';
-import { chooseCluster, isLaterRestore, type FoundCluster } from '../../core/cluster-choice.js';
+import {
+  chooseCluster,
+  clusterToEnter,
+  type ClusterChoice,
+  type FoundCluster,
+} from '../../core/cluster-choice.js';
 import type { Replica } from '../../core/replica.js';
 
 /** The first `ConnectTimeout`. It is short, because the other hosts of a new cluster may not exist yet. */
 const QUERY_TIMEOUT_MS = 1_000;
-/** These take 31 s together. A frozen node must not prevent the start of the others. */
-const SLOW_ATTEMPTS_MAX = 5;
+/** These take 7 s together. A frozen node must not prevent the start of the others. */
+const SLOW_ATTEMPTS_MAX = 3;
 const RETRY_MS = 1_000;
 
 /**
- * Asks the other nodes in NODES, with this TLS identity. If none has data, the cluster forms now from the nodes in
- * NODES. With CLUSTER_STATE=existing, it retries until one answers. Throws `StartRefused` if the cluster has
- * another name.
+ * Asks the other nodes, with this TLS identity. Returns the cluster for which the data directory must be initialised, or
+ * null if it stays in `own`, which is null for a blank directory. Throws `StartRefused` if the cluster has another name.
  */
 export async function findCluster(
   config: NodeConfig,
   tlsIdentity: TlsIdentity | null,
-  log: Log,
+  own: FoundCluster | null,
   timeoutMs = QUERY_TIMEOUT_MS,
-): Promise<FoundCluster> {
-  for (let attempt = 0; ; attempt += 1) {
-    const found = await askNodes(config, tlsIdentity, timeoutMs);
-    if (found !== null) {
-      checkClusterName(config, found.clusterId);
-      return found;
-    }
-    if (config.clusterIsNew) {
-      return { clusterId: config.clusterId, voters: config.nodes.map(({ id }) => nodeId(id)) };
-    }
-    const message = `CLUSTER_STATE is existing, and no node in NODES has answered: ${config.nodeList}`;
-    if (attempt === 0)
-      log('warn', 'looks-for-its-cluster', { message: `looks for its cluster: ${message}` });
-    await sleep(RETRY_MS);
-  }
+): Promise<FoundCluster | null> {
+  const choice = await askNodes(config, tlsIdentity, new ConnectTimeout(timeoutMs));
+  const cluster = clusterToEnter(own, configuredCluster(config), choice);
+  if (cluster !== null) checkClusterName(config, cluster.clusterId);
+  return cluster;
 }
 
 /**
- * Returns whether the others in NODES have formed a cluster without this node, which happens if it first started with a
- * different NODES, or before a restore. A node without data may then join them, because its votes never counted there.
- * Throws `StartRefused` if their cluster has another name.
+ * Keeps asking the other nodes while this one runs without data, and logs for whom it waits. Resolves to true when it
+ * belongs to another cluster, and to false when it has data, or the signal is aborted.
  */
-export async function haveOthersFormedCluster(
+export async function waitForOtherCluster(
   config: NodeConfig,
   tlsIdentity: TlsIdentity | null,
-  own: FoundCluster,
-): Promise<boolean> {
-  const found = await askNodes(config, tlsIdentity, QUERY_TIMEOUT_MS);
-  if (found === null || found.clusterId === own.clusterId || isLaterRestore(own, found))
-    return false;
-  checkClusterName(config, found.clusterId);
-  return true;
-}
-
-/**
- * Keeps asking the other nodes while this one runs without data. Resolves to true when one of them has a later restore,
- * and to false when this node has data, or the signal is aborted.
- */
-export async function waitForRestore(
-  config: NodeConfig,
-  tlsIdentity: TlsIdentity | null,
-  { raft, identity }: Replica,
+  replica: Replica,
+  log: Log,
   signal: AbortSignal,
 ): Promise<boolean> {
+  const isOver = (): boolean => signal.aborted || replica.raft.lastIndex > 0;
+  // The rounds share one timeout, so that it can grow further on a slow network.
+  const timeout = new ConnectTimeout(QUERY_TIMEOUT_MS);
+  let logged: string | null = null;
   while (true) {
     await sleep(RETRY_MS, undefined, { ref: false });
-    if (signal.aborted || raft.lastIndex > 0) return false;
-    const found = await askNodes(config, tlsIdentity, QUERY_TIMEOUT_MS);
-    if (found !== null && isLaterRestore(found, identity)) return true;
+    if (isOver()) return false;
+    const choice = await askNodes(config, tlsIdentity, timeout);
+    if (isOver()) return false;
+    if (clusterToEnter(replica.identity, configuredCluster(config), choice) !== null) return true;
+    const message =
+      choice.kind === 'several' ? describeSeveral(choice.clusterIds) : replica.founding.wait;
+    if (message !== null && message !== logged)
+      log(choice.kind === 'several' ? 'warn' : 'info', 'waits-for-its-cluster', { message });
+    logged = message;
   }
+}
+
+function describeSeveral(clusterIds: readonly string[]): string {
+  return (
+    `has no data, and waits: the nodes of NODES have the data of different clusters, ${clusterIds.join(' and ')}. ` +
+    '`relevo doctor` compares them, and says how to end one'
+  );
+}
+
+function configuredCluster({ clusterId, nodes }: NodeConfig): FoundCluster {
+  return { clusterId, voters: nodes.map(({ id }) => nodeId(id)) };
 }
 
 /**
@@ -98,7 +97,7 @@ export function refuseSingleNodeData(
     identity.voters.every((node) => node === config.nodeId) &&
     store.highestMember === 0 &&
     entries.every(({ body }) => body.kind !== 'membership');
-  if (!wasAlwaysAlone || raft.lastIndex === 0 || config.nodes.length === 1 || !config.clusterIsNew)
+  if (!wasAlwaysAlone || raft.lastIndex === 0 || config.nodes.length === 1 || config.mustJoin)
     return;
   throw new StartRefused(
     `DATA_DIR ${config.dataDirectory} has the data of a cluster of one node, but NODES lists ${config.nodes.length}. To keep the data, ` +
@@ -106,33 +105,32 @@ export function refuseSingleNodeData(
   );
 }
 
-/** Returns null if no node has data. It asks slow nodes again, because their silence does not show that. */
+/** It asks slow nodes again, with a longer timeout, because they may have data. */
 async function askNodes(
-  { nodeId: self, nodes }: NodeConfig,
+  config: NodeConfig,
   tlsIdentity: TlsIdentity | null,
-  firstTimeoutMs: number,
-): Promise<FoundCluster | null> {
-  const others = nodes.filter(({ id }) => id !== self);
-  const timeout = new ConnectTimeout(firstTimeoutMs);
-  for (let attempt = 0; attempt < SLOW_ATTEMPTS_MAX; attempt += 1) {
+  timeout: ConnectTimeout,
+): Promise<ClusterChoice> {
+  const addresses = config.nodes
+    .filter(({ id }) => id !== config.nodeId)
+    .map(({ host, port }) => endpointText(host, port));
+  for (let attempt = 1; ; attempt += 1) {
     const timedOut: string[] = [];
     const answers = await Promise.all(
-      others.map(({ host, port }) => {
-        const address = endpointText(host, port);
-        return listMembers(address, tlsIdentity, timeout.ms).catch((error: unknown) => {
+      addresses.map((address) =>
+        listMembers(address, tlsIdentity, timeout.ms).catch((error: unknown) => {
           if ((error as { code?: status }).code === status.DEADLINE_EXCEEDED)
             timedOut.push(address);
           return null;
-        });
-      }),
+        }),
+      ),
     );
-    const found = chooseCluster(answers.filter((answer) => answer !== null));
-    if (found !== null) return found;
     const areOpen = await Promise.all(timedOut.map((address) => isPortOpen(address)));
-    if (!areOpen.includes(true)) break;
-    timeout.record(timeout.ms);
+    const isAnySlow = areOpen.includes(true);
+    if (isAnySlow) timeout.record(timeout.ms);
+    if (!isAnySlow || attempt === SLOW_ATTEMPTS_MAX)
+      return chooseCluster(configuredCluster(config), answers);
   }
-  return null;
 }
 
 function checkClusterName({ clusterName, nodeList }: NodeConfig, clusterId: string): void {

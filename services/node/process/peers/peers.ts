@@ -50,7 +50,7 @@ import { startPolling } from '../../../../runtime/lifecycle/polling.js';
 
 export interface PeersConfig extends Pick<
   NodeConfig,
-  'nodeId' | 'name' | 'clusterId' | 'nodeList' | 'nodes' | 'memory'
+  'nodeId' | 'name' | 'clusterId' | 'nodeList' | 'nodes' | 'memory' | 'mustJoin'
 > {
   readonly capacity: number;
   readonly incarnation: string;
@@ -325,8 +325,8 @@ export class Peers {
       name,
       ...this.#replica.directory,
       incarnation,
-      // If the log has entries, a peer with an empty directory lost its data, or joined late.
       hasHistory: this.#replica.raft.lastIndex > 0,
+      mustJoin: this.#config.mustJoin,
       toNodeId,
       nodeList,
       address: this.#ownAddress,

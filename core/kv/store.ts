@@ -140,10 +140,10 @@ export class Store {
     return this.#state.keyspace.compacted;
   }
 
-  /** The time of the newest revision in milliseconds since 1970, or null if it has none. */
+  /** The time of the newest write in the history, in ms since 1970, or null. The revision of a restore is no write. */
   get lastWriteMs(): number | null {
-    const { timeline, revision } = this.#state.keyspace;
-    return timeline.timeOf(revision) || null;
+    const { timeline, revision, compacted } = this.#state.keyspace;
+    return revision > compacted ? timeline.timeOf(revision) || null : null;
   }
 
   /** The time of `compactedRevision` in milliseconds since 1970, or null if it has none. */

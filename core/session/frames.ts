@@ -165,7 +165,7 @@ export interface NodeState {
   historyBytes?: number | undefined;
   /** The time of the oldest readable revision, since 1970. Absent if it has none, or nothing is compacted. */
   historyStartMs?: number | undefined;
-  /** The number of keys, and the time of the newest revision since 1970. The time is absent if it is unknown. */
+  /** The number of keys, and the time of the newest write in the history, if any, since 1970. */
   keys?: number | undefined;
   lastWriteMs?: number | undefined;
   /** How long an election may take. */

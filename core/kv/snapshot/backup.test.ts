@@ -165,6 +165,11 @@ describe('the epoch of a restored cluster', () => {
     expect(numbersOf(copy)).toEqual([77_000_004, 77_000_005, NOW_US + 1]);
   });
 
+  test('is no write, so that a backup does not look newer than the cluster that it came from', () => {
+    const store = life(backupLines(6, PAIRS), NOW_US);
+    expect([store.compactedTimeMs, store.lastWriteMs]).toEqual([NOW_US / 1_000, null]);
+  });
+
   test.each([0, 5, Number.MAX_SAFE_INTEGER])('does not trust a clock that shows %i', (clockUs) => {
     expect(life(backupLines(6, PAIRS), clockUs).revision).toBe(1_000_000_006);
   });

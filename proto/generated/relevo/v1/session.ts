@@ -331,7 +331,7 @@ export interface NodeState {
   historyStartMs?: number | undefined;
   /** The number of keys. With the next field, it helps an operator to compare two clusters. */
   keys?: number | undefined;
-  /** The time of the newest revision, in milliseconds since 1970. Absent if it has none. */
+  /** The time of the newest write in the history, in milliseconds since 1970. Absent if there is none. */
   lastWriteMs?: number | undefined;
 }
 

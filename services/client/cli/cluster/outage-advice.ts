@@ -29,8 +29,11 @@ function describeData(cluster: SeenCluster): string {
   const [newest] = [...cluster.nodes].sort((a, b) => b.appliedIndex - a.appliedIndex);
   if (newest === undefined) return 'the proxy has served it, and waits for its nodes';
   const { keys = 0, lastWriteMs } = newest;
-  const lastWrite = lastWriteMs === undefined ? 'unknown' : formatTime(lastWriteMs);
-  return `${keys} keys, last write ${lastWrite}, ${hasLeader(cluster) ? 'has a' : 'no'} leader`;
+  const lastWrite =
+    lastWriteMs === undefined
+      ? 'no write since its restore or last compaction'
+      : `last write ${formatTime(lastWriteMs)}`;
+  return `${keys} keys, ${lastWrite}, ${hasLeader(cluster) ? 'has a' : 'no'} leader`;
 }
 
 /** The data directory shows how the node was started. systemd and Docker would start a killed process again. */

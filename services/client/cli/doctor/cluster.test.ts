@@ -98,7 +98,7 @@ test('the doctor compares a stray node with the one that has the data, and advis
   expect(findings[0]?.seen.split('\n').slice(1, -1)).toEqual([
     '  cluster old (n1): 200 keys, last write 1970-01-01T00:00:01.000Z, no leader',
     '    to end it, stop n1: on host1, run: sudo systemctl disable --now relevo-node',
-    '  cluster backup (n3): 100 keys, last write unknown, no leader',
+    '  cluster backup (n3): 100 keys, no write since its restore or last compaction, no leader',
     '    to end it, stop n3: on host3, run: kill 41',
   ]);
 });

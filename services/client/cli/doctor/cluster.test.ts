@@ -32,7 +32,7 @@ test.each([
   [30, 40, 'warn'],
   [2_000, 40, 'ok'],
   [30, 1, 'ok'],
-  [1, 1, 'warn'],
+  [1, 1, 'ok'],
 ])(
   'a history of %d minutes that takes %d of 100 bytes is graded %s',
   (minutes, historyBytes, grade) => {

@@ -4,8 +4,6 @@ import { okFinding, warnFinding, type Finding } from './finding.js';
 
 /** A history that its size has limited should cover this time, because people often notice a mistake only on the next day. */
 const FULL_HISTORY_MINUTES_MIN = 24 * 60;
-/** Any history should cover this time. Even Kubernetes, which compacts on purpose, keeps this much. */
-const MINUTES_MIN = 5;
 /** A history counts as full at half of a limit: of the default HISTORY_BYTES, or of half the room that the data leaves. */
 const FULL_BYTES = 128 * 1024 * 1024;
 const FULL_SHARE_OF_ROOM = 1 / 4;
@@ -25,10 +23,7 @@ export function checkHistory({ nodes, clockMs }: ClusterView): Finding[] {
   // `dataBytes` includes the history. A limit of 0 means no quota.
   const roomBytes = (dataLimitBytes || Infinity) - dataBytes + historyBytes;
   const isFull = historyBytes >= Math.min(roomBytes * FULL_SHARE_OF_ROOM, FULL_BYTES);
-  if (minutes >= (isFull ? FULL_HISTORY_MINUTES_MIN : MINUTES_MIN))
-    return [okFinding('history', seen)];
-  const cause = isFull
-    ? 'heavy writers'
-    : 'a restore, heavy writers, HISTORY_REVISIONS or a compaction by a client';
-  return [warnFinding('history', `${seen}; it was shortened by ${cause}`, REMEDY)];
+  // A restore, HISTORY_REVISIONS and a compaction by a client shorten it too, but on purpose.
+  if (!isFull || minutes >= FULL_HISTORY_MINUTES_MIN) return [okFinding('history', seen)];
+  return [warnFinding('history', `${seen}; it was shortened by heavy writers`, REMEDY)];
 }

@@ -27,7 +27,7 @@ async function delayLogins(member: string, logins: string[]): Promise<string> {
       });
     } else stream.pipe(call);
     let trailers = {};
-    call.on('trailers', (received) => (trailers = received));
+    call.on('trailers', (received: object) => (trailers = received));
     call.on('response', (response) => {
       if (stream.destroyed) return;
       const endStream = 'grpc-status' in response;

@@ -9,6 +9,7 @@ const IDENTITY = { nodeId: nodeId(1), askedToLead: false } as Identity;
 const RAFT = {
   ...FOLLOWS,
   commitIndex: logIndex(5),
+  isMuted: false,
   membership: { voters: [1, 2, 3].map(nodeId), learners: [] },
 };
 
@@ -23,6 +24,11 @@ test('without a leader, the node asks to lead once, when it reaches a majority',
   const poll = (...peers: number[]) =>
     leadership.poll({ ...RAFT, leader: null }, 0, new Set(peers.map(nodeId)));
   expect([poll(), poll(2), poll(2)]).toEqual([null, { ...IDENTITY, askedToLead: true }, null]);
+});
+
+test('the node keeps its request until its cluster is founded', () => {
+  const waiting = { ...RAFT, leader: null, isMuted: true };
+  expect(new FirstLeadership(IDENTITY).poll(waiting, 0, new Set([nodeId(2)]))).toBeNull();
 });
 
 test('with a leader, the node asks when it has caught up, and does not retry before that', () => {

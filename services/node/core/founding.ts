@@ -29,14 +29,14 @@ function otherNodes({ nodeId, nodes }: FoundingConfig, voters: readonly NodeId[]
 export class Founding {
   readonly #config: FoundingConfig;
   readonly #raft: Pick<Raft, 'isMuted' | 'leader' | 'membership'>;
-  readonly #nameOf: (node: NodeId) => string;
+  readonly #nameOf: (node: NodeId) => string | undefined;
   /** Only connected peers count, because a node may get data while it is away. */
   readonly #peers = new Map<NodeId, DataStatement>();
 
   constructor(
     config: FoundingConfig,
     raft: Pick<Raft, 'isMuted' | 'leader' | 'membership'>,
-    nameOf: (node: NodeId) => string,
+    nameOf: (node: NodeId) => string | undefined,
   ) {
     this.#config = config;
     this.#raft = raft;
@@ -65,9 +65,10 @@ export class Founding {
     if ([...this.#peers.values()].some(({ hasHistory }) => hasHistory)) return null;
     if (this.#config.mustJoin)
       return 'has no data, and waits for a node of NODES that has some. With CLUSTER_STATE=existing, it never founds a cluster.';
-    const names = this.#awaited.map(
-      (node) => this.#nameOf(node) + (this.#peers.has(node) ? ' (CLUSTER_STATE=existing)' : ''),
-    );
+    const names = this.#awaited.map((node) => {
+      const name = this.#nameOf(node) ?? `the node at ${this.#config.nodes.get(node) ?? node}`;
+      return this.#peers.has(node) ? `${name} (CLUSTER_STATE=existing)` : name;
+    });
     return `has no data, and waits for ${names.join(' and ')}. A new cluster is founded when all nodes of NODES run and are empty.`;
   }
 

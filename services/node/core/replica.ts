@@ -155,9 +155,7 @@ export class Replica {
     const applier = new Applier({ ...base, writes, snapshots }, store, membership);
     const completeness = new Completeness(config.nodeId, identity.storeId, raft, applier);
     completeness.onAppended(entries);
-    const describe = (node: NodeId) =>
-      this.nameOf(node) ?? this.addressesOf(node)[0] ?? `node ${node}`;
-    const founding = new Founding(config, raft, describe);
+    const founding = new Founding(config, raft, (node) => this.nameOf(node));
     const health = new NodeHealth(config, raft, completeness, founding);
     const members = new Members(config, identity.storeId);
     members.onAppended(entries, store.appliedIndex);

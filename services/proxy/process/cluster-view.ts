@@ -7,6 +7,7 @@ import {
   unknownNodeState,
   type ClusterView,
 } from '../../../runtime/rpc/admin/admin.js';
+import type { NodeState } from '../../../core/session/frames.js';
 import type { NodeReport } from '../../../core/session/seen-clusters.js';
 import type { BackendStatus } from '../backends/backend.js';
 import { failoverStatus } from '../core/metrics/failover-meter.js';
@@ -48,7 +49,7 @@ export function clusterView(
 }
 
 /** Leaves out the role and the indexes, which mean nothing in the served cluster. An empty node says why it waits. */
-function unusedState({ clusterId, state }: NodeReport) {
+function unusedState({ clusterId, state }: NodeReport): NodeState {
   const problemText = `it belongs to cluster ${clusterId}, which the proxy does not serve now`;
   const own = { problem: state.problem, problemText: state.problemText };
   const isWaiting = state.lastIndex === 0 && state.problem !== '';

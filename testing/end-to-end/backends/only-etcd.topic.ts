@@ -11,7 +11,7 @@ import {
   spawnProxy,
   type EtcdOptions,
 } from '../etcd-fixture.js';
-import { relevo as command, spawnRelevo, until } from '../fixture.js';
+import { relevo as command, until } from '../fixture.js';
 import { withServiceManager } from '../releases/service-manager.js';
 import { takeChanges } from './changes.js';
 

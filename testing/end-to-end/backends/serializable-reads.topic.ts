@@ -6,7 +6,7 @@ import { afterTest, sharedCluster } from '../fixture.js';
 /** A follower is behind in about one of three rounds. */
 const ROUNDS = 30;
 
-async function readOwnWrites({ endpoint, connect }: Backend | Nodes): Promise<void> {
+async function expectOwnWrites({ endpoint, connect }: Backend | Nodes): Promise<void> {
   const connection = await Connection.open(endpoint);
   afterTest(() => connection.close());
   const library = await connect();
@@ -38,8 +38,8 @@ type Nodes = Awaited<ReturnType<typeof sharedCluster>>;
 
 describe('a serializable read sees the put before it', () => {
   needsEtcd('in front of etcd', () => {
-    test('with three members', async () => readOwnWrites(await proxyBefore(await sharedEtcd())));
+    test('with three members', async () => expectOwnWrites(await proxyBefore(await sharedEtcd())));
   });
 
-  test("on three of Relevo's nodes", async () => readOwnWrites(await sharedCluster()));
+  test("on three of Relevo's nodes", async () => expectOwnWrites(await sharedCluster()));
 });

@@ -208,7 +208,7 @@ describe('identities', () => {
       output: expect.stringContaining('Run relevo restore again') as string,
     });
     await until('cy says for whom it waits', () =>
-      logOf(cluster.node('cy')).includes(`has no data, and waits for ${ada.address}`),
+      logOf(cluster.node('cy')).includes(`has no data, and waits for the node at ${ada.address}`),
     );
 
     await run(...restoreWords(cluster, ada, file));

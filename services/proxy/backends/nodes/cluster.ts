@@ -24,7 +24,7 @@ import {
   LongMessage,
   type EncodedMessage,
 } from '../../../../runtime/rpc/transport/encoded-message.js';
-import { RelevoError, type Done, type EncodedRequest } from '../../../client/index.js';
+import { RelevoError, type Done } from '../../../client/index.js';
 import { AdjustedError, apiError } from '../../api/errors.js';
 import type { ApiCall, Cluster } from '../../api/handler.js';
 import { extractPairs } from '../../api/range-stream.js';

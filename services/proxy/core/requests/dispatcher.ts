@@ -15,12 +15,11 @@ import {
   type Request,
 } from '../../../../core/session/frames.js';
 import { CREDIT_MAX } from '../../../../core/session/outgoing-calls.js';
-import type { ElectionQueue, SendResult } from '../election-queue.js';
-import type { Health, TrackedNode } from '../health.js';
-import type { ReadBalancing } from '../read-balancing.js';
+import type { Duties } from '../duties.js';
+import type { SendResult } from '../election-queue.js';
+import type { TrackedNode } from '../health.js';
 import type { RouterRules } from '../rules.js';
 import type { Report, RetryReason, RouterConfig, RouterWork } from '../types.js';
-import type { WriteRouting } from '../write-routing.js';
 import type { ClientCalls } from './client-calls.js';
 import * as replies from './error-replies.js';
 import { exceedsLossLimit, mustWaitForMajority } from './lost-attempts.js';
@@ -34,13 +33,6 @@ const SWEEP_INTERVAL_MS_MIN = 10;
 const SWEPT_REQUESTS_PER_MS_MAX = 200;
 /** A read request is copied if its receive buffer is larger than this, the size of one chunk from a socket. */
 const PINNED_BYTES_MAX = 64 * 1024;
-
-export interface Duties {
-  readonly writes: WriteRouting;
-  readonly reads: ReadBalancing;
-  readonly health: Health;
-  readonly queue: ElectionQueue;
-}
 
 export class Dispatcher {
   /** The counts since the start, for the metrics. */

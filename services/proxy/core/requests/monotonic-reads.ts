@@ -23,8 +23,8 @@ import {
   RangeRequest,
   TxnRequest,
 } from '../../../../proto/generated/messages.js';
+import type { Duties } from '../duties.js';
 import type { RouterRules } from '../rules.js';
-import type { Duties } from './dispatcher.js';
 import type { PendingRequest } from './pending-request.js';
 
 /** Other stale reads, such as those of health checks, must not depend on the leader. */

@@ -6,7 +6,8 @@ import { METHODS } from '../../../../core/api/methods.js';
 import type { TrackedNode } from '../health.js';
 import type { RouterRules } from '../rules.js';
 import type { RetryReason } from '../types.js';
-import type { Dispatcher, Duties } from './dispatcher.js';
+import type { Duties } from '../duties.js';
+import type { Dispatcher } from './dispatcher.js';
 import { hasCredit, type PendingRequest } from './pending-request.js';
 
 /** The limits of the exponential backoff in `hasBackoffElapsed` and in `isOverdue`. */

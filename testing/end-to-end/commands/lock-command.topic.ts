@@ -11,9 +11,9 @@ import { sharedCluster, temporaryDirectory, until, type Fixture } from '../fixtu
 import { NODE_COMPILE_CACHE } from '../compile-cache.js';
 import { RELEVO } from '../command.js';
 
-/** These end no program of Node, are second names, or can't be caught. */
+/** These do not end the command, are second names, or can't be caught. */
 const OTHER_SIGNALS =
-  /^SIG(CHLD|CONT|URG|WINCH|PIPE|XFSZ|TSTP|TTIN|TTOU|IOT|POLL|KILL|STOP|SEGV|BUS|FPE|ILL)$/;
+  /^SIG(HUP|CHLD|CONT|URG|WINCH|PIPE|XFSZ|TSTP|TTIN|TTOU|IOT|POLL|KILL|STOP|SEGV|BUS|FPE|ILL)$/;
 const SIGNALS = Object.keys(constants.signals).filter((name) => !OTHER_SIGNALS.test(name));
 
 /** It works until the file `work` is gone, and cleans up slowly. With an argument, it ignores SIGTERM. */
@@ -82,6 +82,16 @@ needs('Linux with the program script', canRun)('a job under relevo lock', () => 
     expect(await Promise.all(results)).toEqual(
       SIGNALS.map((signal) => ({ signal, ...CLEANED, exit: 143 })),
     );
+  });
+
+  test('goes on after the end of a terminal to which it does not write', async () => {
+    const job = await start('sh worker; true');
+    job.child.kill('SIGHUP');
+    // The note about the second signal shows that the first one was handled.
+    job.child.kill('SIGTSTP');
+    await job.prints('is not suspended');
+    job.finish();
+    expect([await job.atNextOwner(), await job.exit]).toEqual([{ runs: false, cleaned: false }, 0]);
   });
 
   test.each(['setsid', 'env -i PATH="$PATH"'])(

@@ -29,7 +29,7 @@ export const lock: Command<[string, string[]], { ttl?: number; try?: true }> = {
         `
 Put -- before a program with options: relevo lock backup -- tar -cf /tmp/a.tar data
 The lock is held until the program and all processes that it starts have ended.
-They get SIGTERM if this command gets a signal, and SIGKILL at a second Ctrl+C.
+They get SIGTERM if a signal ends this command, and SIGKILL at a second Ctrl+C.
 If the lock is lost, they get SIGTERM, and SIGKILL about a second later.
 The exit code is that of the program, or 4 if the lock was lost meanwhile.
 

@@ -12,8 +12,8 @@ import { UsageError } from '../exit-code.js';
 import { hasVariable, listProcesses, type ProcessRow } from './process-table.js';
 import { sleepUnlessAborted } from '../signals.js';
 
-/** The fatal signals that Node can catch safely. SIGINT arrives through `JobOptions.interrupted` instead. */
-const FATAL_SIGNALS = 'HUP QUIT TERM USR1 USR2 ALRM VTALRM PROF XCPU IO PWR STKFLT SYS TRAP ABRT';
+/** The fatal signals that Node can catch safely. SIGINT arrives through `JobOptions.interrupted`, and SIGHUP through `handleHangup`. */
+const FATAL_SIGNALS = 'QUIT TERM USR1 USR2 ALRM VTALRM PROF XCPU IO PWR STKFLT SYS TRAP ABRT';
 /** These signals are caught: a suspended process would lose the lock, and its job would later run without it. */
 const SUSPENDING_SIGNALS = 'TSTP TTIN TTOU';
 /** A shell script that reads lists of pids from this process. If this process dies, the script kills the last list. */

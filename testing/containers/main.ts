@@ -73,7 +73,7 @@ await runExample('relevo backup');
 await runExample('relevo restore');
 await checkData(record);
 console.log(
-  `${record.writesAcknowledged} writes, none failed, lost or doubled; longest pause ${Math.round(record.longestGap().lengthMs)} ms; ` +
+  `${record.writesAcknowledged} writes, none failed, lost or doubled; longest pause ${Math.round(record.longestGapMs)} ms; ` +
     `equal data${arm ? ' on x86 and Arm' : ''} after ${FAULTS.length} failovers, a restart and a restore`,
 );
 

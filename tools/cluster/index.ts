@@ -4,7 +4,6 @@ export { waitForEqualFiles } from './smoke/data-equality.js';
 export { ControlSocket } from './control-socket.js';
 export { ClusterError } from './error.js';
 export { Load, type LoadOptions } from './smoke/load.js';
-export { type Failure, type Gap } from './smoke/load-record.js';
 export { LogReader, type LogLine } from './log-reader.js';
 export type { PortRange } from './ports.js';
 export { ClusterProcess, type Placement, type ProcessExit } from './process.js';

@@ -76,7 +76,7 @@ await cluster.stopAll();
 rmSync(scratch, { recursive: true });
 console.log(
   `${rounds} x ${older.release} to ${newer.release} and back: ${record.writesAcknowledged} writes and ${record.reads} reads, ` +
-    `none failed, lost or doubled; equal snapshots; longest pause ${Math.round(record.longestGap().lengthMs)} ms`,
+    `none failed, lost or doubled; equal snapshots; longest pause ${Math.round(record.longestGapMs)} ms`,
 );
 
 /** Takes effect at the next start of the process. */

@@ -2,18 +2,10 @@
 
 export type PutOutcome = 'acknowledged' | 'not-done' | 'refused' | 'unknown';
 
-export interface Failure {
+interface Failure {
   readonly code: string;
   readonly outcome: 'not-done' | 'refused' | 'unknown';
   readonly message: string;
-  readonly atMs: number;
-  readonly isRead: boolean;
-}
-
-export interface Gap {
-  /** When the gap began, on the clock of `performance.now()`. */
-  readonly fromMs: number;
-  readonly lengthMs: number;
 }
 
 export class LoadRecord {
@@ -30,8 +22,6 @@ export class LoadRecord {
   /** Linearizable reads that missed an acknowledged write. */
   readonly staleReads: string[] = [];
   reads = 0;
-  /** The time and the latency of each answered read. */
-  readonly #readsMs: { readonly atMs: number; readonly tookMs: number }[] = [];
   /** When each write was acknowledged, in order. */
   readonly #acknowledgedMs: number[] = [];
   readonly #now: () => number;
@@ -57,33 +47,20 @@ export class LoadRecord {
     if (end === 'acknowledged') this.acknowledged();
   }
 
-  readEnded(key: string, showedTheWrite: boolean, tookMs: number): void {
+  readEnded(key: string, showedTheWrite: boolean): void {
     this.reads += 1;
-    this.#readsMs.push({ atMs: this.#now(), tookMs });
     if (!showedTheWrite) this.staleReads.push(key);
   }
 
-  failed(code: string, outcome: Failure['outcome'], message: string, isRead = false): void {
-    this.failures.push({ code, outcome, message, atMs: this.#now(), isRead });
-  }
-
-  /** The highest latency of the reads that were answered after `afterMs`. */
-  slowestReadMs(afterMs = this.startedMs): number {
-    const times = this.#readsMs.filter(({ atMs }) => atMs >= afterMs).map(({ tookMs }) => tookMs);
-    return times.reduce((slowest, ms) => Math.max(slowest, ms), 0);
-  }
-
-  /** The longest period without an acknowledged write that ended after `afterMs`. */
-  longestGap(afterMs = this.startedMs): Gap {
-    let gap: Gap = { fromMs: afterMs, lengthMs: 0 };
+  /** The longest period between the start and the last acknowledged write that had no such write. */
+  get longestGapMs(): number {
+    let longest = 0;
     let previous = this.startedMs;
     for (const at of this.#acknowledgedMs) {
-      if (at >= afterMs && at - previous > gap.lengthMs) {
-        gap = { fromMs: previous, lengthMs: at - previous };
-      }
+      longest = Math.max(longest, at - previous);
       previous = at;
     }
-    return gap;
+    return longest;
   }
 
   /** Acknowledged writes per second in [fromMs, toMs). */

@@ -110,20 +110,20 @@ export class Load {
 
   /** A linearizable read that begins after the acknowledgement must return the write. */
   async #readBack(client: RelevoClient, key: string): Promise<void> {
-    const startedMs = performance.now();
     try {
       const pair = await client.get(key, this.#callOptions());
       const showedTheWrite = pair?.text === key && pair.version === 1;
-      this.record.readEnded(key, showedTheWrite, performance.now() - startedMs);
+      this.record.readEnded(key, showedTheWrite);
     } catch (error) {
-      this.#failed(error, true);
+      this.#failed(error);
       await pause(BACKOFF_MS);
     }
   }
 
-  #failed(error: unknown, isRead = false): RelevoError {
+  #failed(error: unknown): RelevoError {
     if (!(error instanceof RelevoError)) throw error;
-    this.record.failed(error.code, error.outcome, error.message, isRead);
+    const { code, outcome, message } = error;
+    this.record.failures.push({ code, outcome, message });
     return error;
   }
 

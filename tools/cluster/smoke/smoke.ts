@@ -63,7 +63,7 @@ async function exercise(cluster: Cluster, options: SmokeOptions, log: Log): Prom
   log('waiting for equal snapshots');
   const keys = [...record.puts].filter(([, put]) => put === 'acknowledged').map(([key]) => key);
   const comparison = await waitForEqualFiles(cluster.nodes, keys, EQUAL_FILES_MS_MAX);
-  const outageMs = record.longestGap().lengthMs;
+  const outageMs = record.longestGapMs;
   const files = comparison.equal;
   const reasons = listFailures(
     record,

@@ -79,8 +79,7 @@ describe('the record of a load', () => {
       load.acknowledged();
     }
 
-    expect(load.longestGap()).toEqual({ fromMs: 20, lengthMs: 100 });
-    expect(load.longestGap(125)).toEqual({ fromMs: 120, lengthMs: 10 });
+    expect(load.longestGapMs).toBe(100);
     expect(load.rate(0, 100)).toBe(20);
   });
 

@@ -56,7 +56,8 @@ const TRANSPORT_HEADERS = new Set([
 ]);
 const METADATA_NAME = /^[-_.0-9a-z]+$/;
 const METADATA_VALUE = /^[ -~]*$/;
-const MS_PER_UNIT: Readonly<Record<string, number>> = {
+/** The units of the header `grpc-timeout`. */
+export const MS_PER_TIMEOUT_UNIT: Readonly<Record<string, number>> = {
   H: 3_600_000,
   M: 60_000,
   S: 1_000,
@@ -153,7 +154,7 @@ function addMetadata(metadata: Metadata, name: string, value: string): void {
 
 function parseTimeoutMs(timeout: string): number {
   const [, count, unit = ''] = /^(\d{1,9}) *([HMSmun])$/.exec(timeout) ?? [];
-  return Math.floor(Number(count) * (MS_PER_UNIT[unit] ?? NaN));
+  return Math.floor(Number(count) * (MS_PER_TIMEOUT_UNIT[unit] ?? NaN));
 }
 
 const CONTENT_TYPE: Field = ['content-type', 'application/grpc'];

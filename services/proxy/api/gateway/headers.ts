@@ -3,6 +3,7 @@
  * timeout. It also decides which web pages may call the API (CORS).
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { MS_PER_TIMEOUT_UNIT } from '../../../../runtime/rpc/http2/headers.js';
 import { apiError } from '../errors.js';
 
 /** The gateway passes a header with this prefix on as gRPC metadata. */
@@ -13,15 +14,6 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 /** An error message repeats at most this many characters of each header. */
 const QUOTED_TIMEOUT_LENGTH_MAX = 80;
 const QUOTED_ORIGIN_LENGTH_MAX = 200;
-
-const MS_PER_TIMEOUT_UNIT: Readonly<Record<string, number>> = {
-  H: 3_600_000,
-  M: 60_000,
-  S: 1_000,
-  m: 1,
-  u: 1e-3,
-  n: 1e-6,
-};
 
 /** Returns the values of the gRPC metadata with this name. The header may have the prefix or not. */
 export function readMetadata(

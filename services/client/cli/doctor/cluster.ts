@@ -5,6 +5,7 @@
 import { matchesCluster } from '../../../../core/session/cluster-id.js';
 import { groupByCluster, hasData } from '../../../../core/session/seen-clusters.js';
 import {
+  endpointText,
   listsConflict,
   parseNodeList,
   formatNodeList,
@@ -89,7 +90,7 @@ export function combineNodeViews(
     const selfReport = answers[index]?.view?.nodes.find(({ state }) => state?.nodeId === id);
     if (selfReport !== undefined) return selfReport;
     const state = unknownNodeState(id, findName(answers, id) ?? '');
-    const address = `${host}:${port}`;
+    const address = endpointText(host, port);
     return { state, address, connected: false, silentMs: 0, reads: 0, writes: 0 };
   });
   const selfReports = views.flatMap(({ clusterId, nodes: known }) =>

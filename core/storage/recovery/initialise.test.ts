@@ -23,6 +23,14 @@ test.each([
   expect(found).toMatchObject({ code, message: expect.stringContaining(words) as unknown });
 });
 
+test('a directory without a term or an entry is blank for another node', () => {
+  const bench = new StorageHarness(11);
+  bench.start();
+  bench.kill();
+  const other = { ...BENCH_EXPECTATION, nodeId: nodeId(2) };
+  expect(bench.disk.runStart(Storage.recover(other))).toMatchObject({ code: 'blank' });
+});
+
 test('a half-made directory is blank, and is made again', () => {
   const bench = new StorageHarness(11);
   bench.start();

@@ -61,6 +61,8 @@ import type {
 const OPENING_BRACE = 0x7b;
 const QUOTE = 0x22;
 
+const BLANK: Blank = { code: 'blank', message: 'the directory has no data of a node yet' };
+
 /**
  * Recovers the directory, or returns why it cannot be used. `reader` receives the lines of the snapshot. With `disk`,
  * older lines of the log are read again when they are needed, instead of staying in memory. A dry run keeps no
@@ -104,8 +106,19 @@ function* recoverOrThrow(
   };
   const remarks: string[] = [];
   const identityBytes = yield* readFile(IDENTITY);
-  if (identityBytes === null) return yield* checkBlank(names.log, names.data);
-  const identity = checkIdentity(identityBytes, expected, remarks);
+  const identity = identityBytes && decodeIdentity(identityBytes);
+  const mismatch = identity && checkIdentity(identity, expected);
+  if (identity === null || mismatch !== null) {
+    // A directory that has never had a term or an entry binds nothing, so other settings may take it over.
+    const fileWithData = yield* findFileWithData(names.log, names.data);
+    if (fileWithData === null) return BLANK;
+    throw mismatch ?? damageError(`${IDENTITY} is missing beside ${fileWithData}`);
+  }
+  if (identity.name !== expected.name) {
+    remarks.push(
+      `the node is called ${expected.name} now; its directory was made for ${identity.name}`,
+    );
+  }
   const vote = yield* recoverVote(identity, names.log, names.data);
   const snapshots = yield* findSnapshot(names.data, reader);
   const snapshot = snapshots.newest;
@@ -151,8 +164,8 @@ function* recoverOrThrow(
   };
 }
 
-/** Without identity.json the directory counts as blank, unless it has files that only a complete directory can have. */
-function* checkBlank(log: readonly string[], data: readonly string[]): Steps<Blank> {
+/** Returns a file with a snapshot, an entry or a term, or null if there is none. */
+function* findFileWithData(log: readonly string[], data: readonly string[]): Steps<string | null> {
   const snapshotName = data.find((name) => numberInName(name) !== null);
   const segments = log.filter((name) => numberInName(name) !== null);
   let fileWithData = snapshotName === undefined ? null : `${DATA}/${snapshotName}`;
@@ -163,8 +176,7 @@ function* checkBlank(log: readonly string[], data: readonly string[]): Steps<Bla
   }
   const vote = yield* readFile(VOTE);
   if (vote !== null && readVote(vote)?.vote.term !== 0) fileWithData ??= VOTE;
-  if (fileWithData !== null) throw damageError(`${IDENTITY} is missing beside ${fileWithData}`);
-  return { code: 'blank', message: 'the directory has no data of a node yet' };
+  return fileWithData;
 }
 
 /**
@@ -178,30 +190,30 @@ function holdsMoreThanHeader(bytes: Uint8Array): boolean {
   return false;
 }
 
-function checkIdentity(bytes: Uint8Array, expected: ExpectedIdentity, remarks: string[]): Identity {
+function decodeIdentity(bytes: Uint8Array): Identity {
   checkFormat(IDENTITY, bytes);
   const identity = readIdentity(bytes);
   if (identity === null) {
     throw damageError(`${IDENTITY}, line 1: it is not an identity with a correct checksum`);
   }
+  return identity;
+}
+
+/** Returns a refusal if the directory belongs to another cluster or node, and otherwise null. */
+function checkIdentity(identity: Identity, expected: ExpectedIdentity): Refused | null {
   if (!matchesCluster(identity.clusterId, expected.clusterId)) {
-    throw new Refused({
+    return new Refused({
       code: 'other-cluster',
       message: `${IDENTITY}: the directory belongs to cluster ${printableId(identity.clusterId)}, and this node is configured for cluster ${expected.clusterId}. Correct CLUSTER_NAME, or point the node at its own directory.`,
     });
   }
   if (identity.nodeId !== expected.nodeId) {
-    throw new Refused({
+    return new Refused({
       code: 'other-node',
       message: `${IDENTITY}: the directory belongs to node ${identity.nodeId} (${identity.name}), and this is node ${expected.nodeId} (${expected.name}). Point each node at its own directory.`,
     });
   }
-  if (identity.name !== expected.name) {
-    remarks.push(
-      `the node is called ${expected.name} now; its directory was made for ${identity.name}`,
-    );
-  }
-  return identity;
+  return null;
 }
 
 function* recoverVote(

@@ -51,7 +51,7 @@ export async function createCluster<Result>(
     try {
       return await work((lines) => writeState(node, lines));
     } catch (error) {
-      removeFiles(dataDirectory);
+      if (existsSync(join(dataDirectory, RESTORING))) removeFiles(dataDirectory);
       throw error instanceof LineTooLong ? new UsageError(error.message) : error;
     }
   });

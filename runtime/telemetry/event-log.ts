@@ -17,6 +17,8 @@ const LEVEL_OF_CODE: Partial<Record<Code, LogLevel>> = {
   // The lines of the leader's no-op say the same, in the order of the acknowledgements.
   'first-commit': 'debug',
   'snapshot-damaged': 'warn',
+  // It comes again at each election timeout, and the node's health has the same reason.
+  'no-campaign': 'debug',
   'was-paused': 'warn',
   'entries-lost': 'warn',
   'write-unknown': 'warn',

@@ -265,11 +265,12 @@ export class Health {
 
   /** Returns a sentence for each reachable node that can't lead, such as `ada cannot lead: its disk is full`. */
   listObstacles(): string[] {
-    return this.#nodes.flatMap(({ isAlive, state }) =>
-      isAlive && state !== null && state.problem !== 'stopping' && UNFIT_TO_LEAD.has(state.problem)
-        ? `${state.name} cannot lead: ${state.problemText}`
-        : [],
-    );
+    return this.#nodes.flatMap(({ isAlive, state }) => {
+      if (!isAlive || state === null || ['', 'stopping'].includes(state.problem)) return [];
+      // An empty node says for whom it waits.
+      const isObstacle = UNFIT_TO_LEAD.has(state.problem) || state.lastIndex === 0;
+      return isObstacle ? `${state.name} cannot lead: ${state.problemText}` : [];
+    });
   }
 
   /** Returns how long the node may answer no read before its reads count as stalled. */

@@ -188,7 +188,7 @@ describe('failover', () => {
     const full = { leader: 0, problem: 'disk-full', problemText: 'its disk is full' };
     bench.state(1, { ...full, name: 'ada' });
     bench.state(2, { ...full, name: 'bob' });
-    bench.state(3, { leader: 0, problem: 'no-leader' });
+    bench.state(3, { leader: 0, problem: 'no-leader', lastIndex: 1 });
     bench.request(CLIENT, write(1, 1, { timeoutMs: 50 }));
     bench.pass(60);
     expect(bench.takeAnswers(CLIENT)).toMatchObject([
@@ -199,6 +199,21 @@ describe('failover', () => {
           'ada cannot lead: its disk is full; bob cannot lead: its disk is full; nothing happened: solve that first',
       },
     ]);
+  });
+
+  test('a write that times out in a new cluster says for whom the nodes wait', () => {
+    const bench = threeNodes();
+    const waiting = {
+      leader: 0,
+      lastIndex: 0,
+      problem: 'no-leader',
+      problemText: 'it waits for cy',
+    };
+    for (const node of [1, 2]) bench.state(node, waiting);
+    bench.handle({ type: 'node-lost', node: 3 });
+    bench.request(CLIENT, write(1, 1, { timeoutMs: 50 }));
+    bench.pass(60);
+    expect(bench.takeAnswers(CLIENT)[0]?.message).toContain('cannot lead: it waits for cy');
   });
 
   test('an error reaches the client if a retry at another node cannot help', () => {

@@ -36,6 +36,11 @@ export function groupByCluster(reports: readonly NodeReport[]): SeenCluster[] {
   return clusters;
 }
 
+/** Groups the nodes that have data. An empty node belongs to none of two clusters, whatever its id. */
+export function clustersWithData(reports: readonly NodeReport[]): SeenCluster[] {
+  return groupByCluster(reports.filter(({ state }) => state.lastIndex > 0));
+}
+
 /** Empty nodes have the id that their settings give, but they are no cluster yet. */
 export function hasData({ nodes }: SeenCluster): boolean {
   return nodes.some(({ lastIndex }) => lastIndex > 0);

@@ -21,7 +21,8 @@ export function describeConflict({ clusters, servedId }: ClusterConflict): strin
       `  cluster ${nameCluster(cluster)}: ${describeData(cluster)}`,
       ...cluster.nodes.map((node) => `    to end it, stop ${node.name}: ${stopCommand(node)}`),
     ]),
-    `  Restart each proxy that has served the ended cluster. Delete no data; see ${RUNBOOK}#two-clusters`,
+    '  Then rename the data directories of the ended cluster, and keep them. Its nodes may start again, empty.',
+    `  Restart each proxy that has served it. See ${RUNBOOK}#two-clusters`,
   ];
 }
 

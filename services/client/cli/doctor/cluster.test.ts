@@ -95,7 +95,7 @@ test('the doctor compares a stray node with the one that has the data, and advis
     { clusterId: 'backup', lastIndex: 2, keys: 100, processId: 41 },
   );
   expect(findings).toMatchObject([{ grade: 'bad', remedy: '' }]);
-  expect(findings[0]?.seen.split('\n').slice(1, -1)).toEqual([
+  expect(findings[0]?.seen.split('\n').slice(1, -2)).toEqual([
     '  cluster old (n1): 200 keys, last write 1970-01-01T00:00:01.000Z, no leader',
     '    to end it, stop n1: on host1, run: sudo systemctl disable --now relevo-node',
     '  cluster backup (n3): 100 keys, no write since its restore or last compaction, no leader',

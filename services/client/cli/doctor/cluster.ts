@@ -3,7 +3,7 @@
  * another cluster, unhealthy nodes, a full quota and mixed releases.
  */
 import { matchesCluster } from '../../../../core/session/cluster-id.js';
-import { groupByCluster, hasData } from '../../../../core/session/seen-clusters.js';
+import { clustersWithData } from '../../../../core/session/seen-clusters.js';
 import {
   endpointText,
   listsConflict,
@@ -96,7 +96,7 @@ export function combineNodeViews(
   const selfReports = views.flatMap(({ clusterId, nodes: known }) =>
     known.flatMap(({ state }) => (state?.incarnation ? { clusterId, state } : [])),
   );
-  const clusters = groupByCluster(selfReports).filter(hasData);
+  const clusters = clustersWithData(selfReports);
   const conflict = clusters.length > 1 ? { clusters } : undefined;
   return { ...first, ...evaluateHealth(reports), conflict };
 }

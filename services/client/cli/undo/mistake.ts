@@ -64,7 +64,7 @@ export async function planUndo(
     if (!hasCode(error, 'revision-compacted')) throw error;
     const moment = typeof before === 'number' ? `revision ${before}` : before.toISOString();
     throw new PreconditionFailed(
-      `the history no longer has ${moment}; add --archive LOCATION, or import a backup. To see what it has: ${formatUndo(invocation, [], scope)}`,
+      `the history no longer has ${moment}. For an older change, add --archive LOCATION, or import a backup. To choose a recent one: ${formatUndo(invocation, [], scope)}`,
     );
   }
 }

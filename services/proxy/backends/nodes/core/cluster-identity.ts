@@ -12,6 +12,7 @@
 import type { NodeState, Welcome } from '../../../../../core/session/frames.js';
 import {
   canLead,
+  clustersWithData,
   groupByCluster,
   hasData,
   hasLeader,
@@ -111,7 +112,7 @@ export class ClusterIdentity {
 
   /** All clusters with data if there are several, or else none. The proxy's own counts until it is replaced. */
   get conflict(): SeenCluster[] {
-    const clusters = groupByCluster(this.#listReports()).filter(hasData);
+    const clusters = clustersWithData(this.#listReports());
     const own = this.#own;
     if (own !== null && !clusters.some((cluster) => this.#mayServe(cluster)))
       clusters.push({ id: own.id, origin: own.origin, nodes: [] });

@@ -76,11 +76,14 @@ function endSignal(): AbortSignal {
 }
 
 function listing(): string {
-  return [
-    'Programs (npm run proof -- NAME [its options]):',
+  const programs = [
+    '\nPrograms, of which a stage may run one (npm run proof -- NAME [its options]):',
     ...PROGRAMS.map(({ name, checks }) => `  ${name.padEnd(22)}${checks}`),
-    `\nStages (npm run proof -- ${ci ? '--ci ' : ''}--only NAME):`,
+  ];
+  return [
+    `Stages (npm run proof -- ${ci ? '--ci ' : ''}--only NAME):`,
     ...stages.map(({ name, command }) => `  ${name.padEnd(22)}${command}`),
+    ...(ci ? [] : programs),
   ].join('\n');
 }
 

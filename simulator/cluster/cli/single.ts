@@ -29,6 +29,7 @@ export function runSingle(options: Options): number {
   tally.add(result);
   console.log(`trace ${result.hash}`);
   console.log(tally.line(0));
+  if (result.failure === null) console.log(`seed ${String(plan.seed)} passes`);
   return result.failure === null ? 0 : 1;
 }
 

@@ -41,7 +41,8 @@ function smallestMajority(size: number): Check {
       {
         story: `These nodes are down: ${spare.join(', ')}. Ada campaigns. A client writes and reads.`,
         expected: 'Ada must become the leader and stay it, and the requests must succeed.',
-        run: `${each(spare, (node) => `kill ${node}`)}; until leader is ada; set x 1 via ada; ${work}`,
+        // The nodes must have met, or they do not found their cluster.
+        run: `wait 300ms; ${each(spare, (node) => `kill ${node}`)}; until leader is ada; set x 1 via ada; ${work}`,
       },
       ...spare.map((node) => ({
         story: `${capitalize(node)} starts, and the client reads again.`,

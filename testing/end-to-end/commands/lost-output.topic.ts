@@ -120,7 +120,9 @@ needs('prlimit', spawnSync('prlimit', ['--version']).status === 0)('a lost outpu
       '',
       expect.stringMatching(/^relevo: cannot write .*EFBIG.*\n$/),
     ]);
-    expect(filesIn(folder)).toEqual(filesBefore);
+    // A failed restore leaves its mark, so that the node does not start empty.
+    const { 'empty/unfinished-restore.txt': mark, ...files } = filesIn(folder);
+    expect([files, mark !== undefined]).toEqual([filesBefore, line.startsWith('restore')]);
     expect(await run(line)).toMatchObject({ status: 0 });
   });
 

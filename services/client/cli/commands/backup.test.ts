@@ -93,7 +93,7 @@ test.each([
   world.environment = { MAX_DATA_BYTES: '1MiB' };
   const { exit, err } = await restore();
   expect([exit, err]).toEqual([code, expect.stringMatching(message)]);
-  expect(existsSync(at('node'))).toBe(code === ExitCode.ok);
+  expect(existsSync(at('node/identity.json'))).toBe(code === ExitCode.ok);
 });
 
 test('a restore counts the memory as the node will', async () => {
@@ -125,5 +125,5 @@ posixTest('a restore fails if the next backup replaces its file after the check'
   };
   const { exit, err } = await restore();
   expect([exit, err]).toEqual([ExitCode.usage, expect.stringContaining('was replaced')]);
-  expect(readdirSync(world.userDirectory)).toEqual(['backup']);
+  expect(readdirSync(at('node'))).toEqual(['lock.json', 'unfinished-restore.txt']);
 });

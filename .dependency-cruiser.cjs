@@ -3,7 +3,7 @@
 
 const { isPure, isNotPure } = require('./scripts/pure-files.cjs');
 
-const TEST = '\\.(test|topic)\\.ts$|^testing/|/testing/';
+const TEST = '\\.(test|topic)\\.ts$|^testing/|/testing/|^deploy/aws/(lab|test)/';
 const MAIN = '(^|/)main\\.ts$';
 /** Messages of the protocol. Pure code uses only `messages.ts`, `shapes.ts`, and the types of the others. */
 const MESSAGES = 'proto/generated';
@@ -149,6 +149,7 @@ const ALLOWED = [
     ['core', 'runtime', 'services/client', 'services/client/cli', 'simulator', MESSAGES],
     'Tools start processes and talk to them as a client does.',
   ],
+  ['deploy', ['runtime'], 'A deployment installs the package, and does not load the services.'],
 ];
 
 const folders = ALLOWED.map(([folder]) => folder);
@@ -277,7 +278,10 @@ module.exports = {
       name: 'no-development-package-in-production',
       comment: '`npm start` installs only the `dependencies` of package.json.',
       severity: 'error',
-      from: { path: '^(core|runtime|services|tools|dashboard/(server|src))/', pathNot: TEST },
+      from: {
+        path: '^(core|runtime|services|tools|dashboard/(server|src)|deploy)/',
+        pathNot: TEST,
+      },
       to: {
         dependencyTypes: ['npm-dev'],
         dependencyTypesNot: ['type-only'],
@@ -286,7 +290,7 @@ module.exports = {
   ],
   options: {
     doNotFollow: { path: '(^|/)node_modules/' },
-    exclude: { path: '^(dist|data|results|deploy|examples|exercises)/' },
+    exclude: { path: '^(dist|data|results|examples|exercises)/' },
     // Types count: code that uses another module's types depends on it.
     tsPreCompilationDeps: true,
     tsConfig: { fileName: 'tsconfig.json' },

@@ -74,10 +74,8 @@ const OURS = {
 };
 
 export default defineConfig(
-  // deploy/aws is a separate package. It is checked with these rules when its dependencies are installed.
   {
     ignores: [
-      'deploy/',
       'dist/',
       'exercises/',
       'node_modules/',

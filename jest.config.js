@@ -2,13 +2,13 @@ import { availableParallelism } from 'node:os';
 import process from 'node:process';
 
 /** Tests that are slow, or need more than Node, run only if an argument names them, as in `npm test -- .long.test.ts`. */
-const isRequested = (pattern) => process.argv.slice(2).some((word) => pattern.test(word));
+const isRequested = process.argv.slice(2).some((word) => /\.long\b/.test(word));
 
 export default {
   roots: [
     'core',
     'dashboard',
-    'deploy/aws/test',
+    'deploy',
     'proto',
     'runtime',
     'services',
@@ -17,10 +17,7 @@ export default {
     'tools',
   ],
   testRegex: '\\.test\\.ts$',
-  testPathIgnorePatterns: [
-    ...(isRequested(/\.long\b/) ? [] : ['\\.long\\.test\\.ts$']),
-    ...(isRequested(/deploy.aws/) ? [] : ['/deploy/aws/test/']),
-  ],
+  testPathIgnorePatterns: isRequested ? [] : ['\\.long\\.test\\.ts$'],
   transform: {
     '\\.ts$': [
       '@swc/jest',

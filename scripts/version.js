@@ -5,7 +5,7 @@ const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
 const pages = readdirSync('docs', { recursive: true }).filter((name) => name.endsWith('.md'));
 
 replace('core/session/versions.ts', /(?<=^ {2}release: ')[^']+/m);
-for (const page of ['README.md', 'deploy/aws/README.md', ...pages.map((name) => `docs/${name}`)])
+for (const page of ['README.md', ...pages.map((name) => `docs/${name}`)])
   replace(page, /(?<=relevo-)\d[\w.-]*?(?=\.tgz)/g);
 
 function replace(file, pattern) {

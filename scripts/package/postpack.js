@@ -1,4 +1,4 @@
-// Runs after `npm pack`. It writes the package's SHA-256 beside it, for install.sh and relevo-aws. It also removes the built
+// Runs after `npm pack`. It writes the package's SHA-256 beside it, for install.sh. It also removes the built
 // files, so that a later `npm pack` without scripts cannot archive old code.
 import { createHash } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,9 +1,6 @@
 // Runs before each test file.
 import { expect } from '@jest/globals';
 
-// The CDK's validation takes seconds for each template, and only warns. deploy/aws/test/synthesis.test.ts runs it in its strict form.
-process.env.CDK_VALIDATION = 'false';
-
 // For `toEqual`, a pair that the store returns equals an ordinary object with the same key, value and numbers. It has getters for them
 // (core/kv/data/stored-pair.ts).
 const isStored = (value) => value?.constructor?.name === 'StoredPair';

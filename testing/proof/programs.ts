@@ -85,7 +85,7 @@ export const PROGRAMS: readonly Program[] = [
   },
   {
     name: 'lab',
-    file: 'deploy/aws/scripts/lab.js',
-    checks: 'the hosts of the AWS stacks, booted on one machine',
+    file: 'dist/deploy/aws/lab/main.js',
+    checks: 'the commands of docs/ec2.md, on five hosts with systemd',
   },
 ];

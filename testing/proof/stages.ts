@@ -37,7 +37,6 @@ const COMPUTING_TESTS = `'${COMPUTING}.*.long.test.ts' --maxWorkers=1 --testTime
 
 const PROGRAM = 'npm run -s proof --';
 const SIMULATE = 'npm run -s simulate --';
-const AWS = 'npm -s --prefix deploy/aws';
 const CONTAINERS = `bash testing/containers/with-engine.sh ${PROGRAM} containers`;
 const FROM_ZIP = `${ON_OLDEST_NODE} bash testing/proof/from-zip.sh`;
 
@@ -75,10 +74,7 @@ export const CI: Plan = {
     faults('each-fault'),
     faults('each-fault-over-etcd'),
     needing('zsh', stage('zip', FROM_ZIP)),
-    program('lab', '--page --ci'),
-    // The lab has installed the packages of deploy/aws.
-    jest('aws-tests', '', 'deploy/aws'),
-    stage('aws-verify', `${AWS} run typecheck`, `${AWS} run lint`),
+    program('lab', '--ci'),
   ],
   background: [
     stage('verify', 'npm run -s verify'),
@@ -169,7 +165,7 @@ const INSTALLATION = [
   stage('scenarios', 'npm run -s scenario -- --fast --brief --all'),
   program('backup-check', '--cluster 64 --file 640 --log 192'),
   program('upgrade', '--rounds 2 --rate 1000'),
-  program('lab', '--page'),
+  program('lab'),
   stage('containers', CONTAINERS),
   stage('arm', `${CONTAINERS} --arm`),
 ];

@@ -18,7 +18,7 @@ function isIgnored(repository: string, path: string): boolean {
   });
 }
 
-test.each(['certs', 'relevo-certificates', 'deploy/aws/relevo-certificates', 'data/tls'])(
+test.each(['certs', 'certificates', 'data/tls'])(
   'git ignores %s, where commands of the documents put keys',
   (folder) => {
     expect(isIgnored(ROOT, `${folder}/authorities/peer-ca.key`)).toBe(true);
@@ -44,7 +44,7 @@ test.each([
   'tools/.env',
   'data/ada/keys.txt',
   'mine/client.pem',
-  'deploy/aws/relevo-certificates/ca.pem',
+  'deploy/aws/certificates/ca.pem',
   'services/certs/client.key',
 ])('docker does not get %s', (path) => {
   expect(ignore().add(textOf('.dockerignore')).ignores(path)).toBe(true);

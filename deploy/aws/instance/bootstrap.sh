@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Sets up this host with the release that contains this script. install.sh starts it, with its own arguments.
-# They become /etc/relevo/instance.conf (lib/configuration.sh); with "configured", that file is already there.
-# A second run changes nothing. Exit status: 0 the service runs; 1 something failed; 2 wrong configuration;
-# 3 a damaged volume, 4 a foreign volume, 5 an emptied volume: refused; 6 the service does not become ready.
+# They become /etc/relevo/instance.conf (lib/configuration.sh). A second run changes nothing.
+# Exit status: 0 the service runs; 1 something failed; 2 wrong arguments; 5 the node had data, and it is missing;
+# 6 the service does not start.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
@@ -10,12 +10,10 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 . "$here/lib/say.sh"
 # shellcheck source=lib/configuration.sh
 . "$here/lib/configuration.sh"
-# shellcheck source=lib/cloud.sh
-. "$here/lib/cloud.sh"
 # shellcheck source=lib/software.sh
 . "$here/lib/software.sh"
-# shellcheck source=lib/volume.sh
-. "$here/lib/volume.sh"
+# shellcheck source=lib/data.sh
+. "$here/lib/data.sh"
 # shellcheck source=lib/settings.sh
 . "$here/lib/settings.sh"
 # shellcheck source=lib/arguments.sh
@@ -29,19 +27,14 @@ release=$(cd "$here/.." && pwd -P)
 CERTIFICATES='' NEW_ARCHIVE_ENV='' REPLACES_DATA='' RESTORE='' RESTORE_OPTIONS=()
 [[ $(id -u) == 0 ]] || fail 1 'this script needs root; run it with sudo'
 refuse_other_release "$release"
-if [[ ${1:-configured} != configured ]]; then configure "$@"; fi
+configure "$@"
 read_configuration
 
-use_cloud
 install_node
 make_user relevo
 use_release "$release"
-if is_node; then
-  learn_state
-  prepare_volume
-fi
-publish_name
-"$here/certificates.sh" "$CERTIFICATES"
+if is_node; then prepare_data_root; fi
+if [[ $TLS == on ]]; then copy_certificates "$CERTIFICATES"; fi
 write_settings
 write_archive_settings "$NEW_ARCHIVE_ENV"
 # This comes before the units, so that a reboot after a failed restore does not start an empty node.

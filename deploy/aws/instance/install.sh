@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs, upgrades or removes Relevo on this host; docs/ec2.md shows how to use it. This file works alone: it
 # fetches, checks and unpacks the artefact, and the scripts in the artefact do the rest.
-# Exit status: 0 done; 1 something failed; 2 wrong arguments; 3 to 6 as in bootstrap.sh.
+# Exit status: 0 done; 1 something failed; 2 wrong arguments; 5 and 6 as in bootstrap.sh.
 [ -n "${BASH_VERSION:-}" ] || { echo 'relevo: this script needs bash; run: sudo bash install.sh' "$@" >&2 && exit 2; }
 set -euo pipefail
 umask 022
@@ -12,7 +12,6 @@ readonly USAGE='Usage: sudo bash install.sh COMMAND [OPTIONS]
   follower NODES    install any other node
   proxy NODES       install a proxy
   client PROXIES    install only the command relevo
-  configured        install what /etc/relevo/instance.conf describes (the stacks use this)
   upgrade           change to another artefact; go back if it does not become ready
   roll-back         return to the artefact before the last upgrade
   remove            stop and remove Relevo, and keep the data
@@ -59,7 +58,7 @@ main() {
   done
   [[ $(id -u) == 0 ]] || fail 1 'this script needs root; run it with sudo'
   case ${words[0]:-} in
-    leader | follower | proxy | client | configured)
+    leader | follower | proxy | client)
       unpack "$artefact" "$sum"
       exec "$RELEASE/instance/bootstrap.sh" "${words[@]}"
       ;;
@@ -143,11 +142,11 @@ artefact_next_to_script() {
 }
 
 fetch() {
-  case $1 in
-    s3://*) aws s3 cp --only-show-errors "$1" "$2" ;;
-    *://*) curl -fsSL --connect-timeout 10 --retry 3 --retry-connrefused -o "$2" "$1" ;;
-    *) cp -- "$1" "$2" ;;
-  esac
+  if [[ $1 == *://* ]]; then
+    curl -fsSL --connect-timeout 10 --retry 3 --retry-connrefused -o "$2" "$1"
+  else
+    cp -- "$1" "$2"
+  fi
 }
 
 # In `curl URL | bash -s`, no command may read the rest of the script.

@@ -8,15 +8,15 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 . "$here/lib/say.sh"
 # shellcheck source=lib/software.sh
 . "$here/lib/software.sh"
-# shellcheck source=lib/volume.sh
-. "$here/lib/volume.sh"
+# shellcheck source=lib/data.sh
+. "$here/lib/data.sh"
 # shellcheck source=lib/settings.sh
 . "$here/lib/settings.sh"
 
 main() {
   local unit
   [[ $* == '' || $* == --delete-data ]] || fail 2 'usage: install.sh remove [--delete-data]'
-  for unit in "$UNITS"/relevo-*.{timer,service}; do
+  for unit in "$UNITS"/relevo-*.service; do
     [[ -e $unit ]] || continue
     systemctl disable -q --now "${unit##*/}"
     rm -rf "$unit" "$unit.d"

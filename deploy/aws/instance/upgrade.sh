@@ -9,8 +9,6 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
 . "$here/lib/say.sh"
 # shellcheck source=lib/configuration.sh
 . "$here/lib/configuration.sh"
-# shellcheck source=lib/cloud.sh
-. "$here/lib/cloud.sh"
 # shellcheck source=lib/software.sh
 . "$here/lib/software.sh"
 # shellcheck source=lib/settings.sh

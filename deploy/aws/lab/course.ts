@@ -1,65 +1,32 @@
 /** Runs the steps in order and times each. The first failure ends the run. */
-import { allReplaced } from './steps/all-replaced.js';
-import { authority } from './steps/authority.js';
-import { boot } from './steps/boot.js';
-import { certificates } from './steps/certificates.js';
-import { doors } from './steps/doors.js';
-import { frozen } from './steps/frozen.js';
-import { leaderKilled } from './steps/leader-killed.js';
-import { rerun } from './steps/rerun.js';
-import { restored } from './steps/restored.js';
-import { volumeGrown } from './steps/volume-grown.js';
-import { volumeLost } from './steps/volume-lost.js';
-import type { Step } from './steps/step.js';
-import { rollBack, upgrade } from './steps/upgrade.js';
-import { volumesRefused } from './steps/volumes-refused.js';
-import { writeRead } from './steps/write-read.js';
+import type { FiveHosts } from './five-hosts/five-hosts.js';
 
-export const STEPS: readonly Step[] = [
-  boot,
-  writeRead,
-  doors,
-  leaderKilled,
-  volumesRefused,
-  allReplaced,
-  rerun,
-  frozen,
-  upgrade,
-  rollBack,
-  certificates,
-  authority,
-  volumeGrown,
-  volumeLost,
-  restored,
-];
-
-export interface Done {
+/** A step does something to the hosts, and asserts the result. */
+export interface Step {
   readonly name: string;
-  readonly seconds: number;
-  /** The step's measurements, or why it failed. */
-  readonly said: string;
-  readonly isGood: boolean;
+  /** What holds afterwards, in one line. */
+  readonly shows: string;
+  /** The short form for CI skips this step. */
+  readonly isLong?: boolean;
+  /** Returns the measurements, in one line. Rejects if an assertion fails. */
+  run(world: FiveHosts): Promise<string>;
 }
 
-export async function runCourse<World>(
-  world: World,
-  steps: readonly Step<World>[],
+/** Returns whether all steps have passed. */
+export async function runCourse(
+  world: FiveHosts,
+  steps: readonly Step[],
   say: (line: string) => void,
-): Promise<readonly Done[]> {
-  const done: Done[] = [];
+): Promise<boolean> {
   for (const step of steps) {
     const begun = performance.now();
     const [isGood, said] = await step.run(world).then(
       (measurements) => [true, measurements] as const,
       (error: unknown) => [false, error instanceof Error ? error.message : String(error)] as const,
     );
-    const seconds = (performance.now() - begun) / 1000;
-    done.push({ name: step.name, seconds, said, isGood });
-    say(lineOf({ name: step.name, seconds, said, isGood }));
-    if (!isGood) break;
+    const seconds = ((performance.now() - begun) / 1000).toFixed(1).padStart(6);
+    say(`${isGood ? 'ok  ' : 'FAIL'} ${seconds} s  ${step.name.padEnd(16)} ${said}`);
+    if (!isGood) return false;
   }
-  return done;
+  return true;
 }
-
-export const lineOf = ({ name, seconds, said, isGood }: Done): string =>
-  `${isGood ? 'ok  ' : 'FAIL'} ${seconds.toFixed(1).padStart(6)} s  ${name.padEnd(16)} ${said}`;

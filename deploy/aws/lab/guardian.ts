@@ -16,7 +16,7 @@ import type { LabNames } from './machine/names.js';
 import { leftovers, tearDown } from './machine/teardown.js';
 import type { Order } from './inner.js';
 
-const MAIN = fileURLToPath(new URL('main.ts', import.meta.url));
+const MAIN = fileURLToPath(new URL('main.js', import.meta.url));
 
 /** Returns the exit status of the lab, or 1 if something was left behind. */
 export async function guard(
@@ -26,14 +26,14 @@ export async function guard(
   const names = namesOf(randomBytes(3).toString('hex'));
   mkdirSync(names.folder, { recursive: true });
   // The lab's network has no access to the internet.
-  if (order.world === 'page') await packNode(downloadsOf(names));
+  await packNode(downloadsOf(names));
   makeGroup(`${names.group}/course`);
   await must('ip', ['netns', 'add', names.group]);
   const begun = performance.now();
   const status = await course(names, { ...order, id: names.id });
   const ended = performance.now();
   await tearDown(names);
-  const left = await leftovers(names);
+  const left = leftovers(names);
   const seconds = ((performance.now() - ended) / 1000).toFixed(1).padStart(6);
   const verdict = left.length === 0 ? 'nothing is left behind' : `left behind: ${left.join(', ')}`;
   say(`${left.length === 0 ? 'ok  ' : 'FAIL'} ${seconds} s  ${'tear-down'.padEnd(16)} ${verdict}`);
@@ -45,7 +45,7 @@ export async function guard(
 function course(names: LabNames, order: Order): Promise<number> {
   return new Promise((resolve, reject) => {
     const line = `${enterGroup(`${names.group}/course`)} && exec nsenter --net=/run/netns/${names.group} "$@"`;
-    const words = [process.execPath, ...process.execArgv, MAIN, '--inside', JSON.stringify(order)];
+    const words = [process.execPath, MAIN, '--inside', JSON.stringify(order)];
     const child = spawn('sh', ['-c', line, 'sh', ...words], { stdio: 'inherit' });
     let interrupted = 0;
     for (const [signal, number] of [

@@ -1,6 +1,6 @@
 /**
  * A fake host for the scripts of instance/, in a temporary folder. The scripts' paths lead into that folder. Commands
- * that would change the machine or call the cloud are replaced by one script that records its calls.
+ * that would change the machine or use the network are replaced by one script that records its calls.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -18,22 +18,16 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
+import { REPOSITORY } from '../../../testing/fault-injection/repository.js';
 
-export const PACKAGE = fileURLToPath(new URL('..', import.meta.url));
-export const INSTANCE = join(PACKAGE, 'instance');
+export const INSTANCE = join(REPOSITORY, 'deploy/aws/instance');
 
 const REPLACED = [
-  'aws',
   'curl',
   'systemctl',
   'useradd',
   'chown',
-  'mount',
-  'umount',
   'mountpoint',
-  'resize2fs',
-  'findmnt',
   'dnf',
   'id',
   'ip',
@@ -57,7 +51,7 @@ export interface Reply {
   readonly isFirstError?: boolean;
 }
 
-/** The default answers, on AWS and for a manual installation: metadata, and a service that is ready. */
+/** The default answers: root on a fresh host, and a service that is ready. */
 const USUAL: readonly Reply[] = [
   { when: /^id -u$/, out: '0' },
   { when: /^id relevo(-archive)?$/, status: 1 },
@@ -66,17 +60,11 @@ const USUAL: readonly Reply[] = [
     out: '2: ens5    inet 172.31.0.12/20 metric 100 brd 172.31.15.255 scope global dynamic ens5',
   },
   { when: /^mountpoint /, status: 1 },
-  { when: /^curl .*api\/token/, out: 'token' },
-  { when: /^curl .*instance-id/, out: 'i-0abc' },
-  { when: /^curl .*local-ipv4/, out: '10.40.0.11' },
-  { when: /^curl .*placement\/region/, out: 'eu-south-1' },
 ];
 
 export class Host {
   readonly root = mkdtempSync(join(tmpdir(), 'relevo-host-'));
   readonly replies: Reply[] = [];
-  /** With 0, the scripts give up after one attempt. */
-  retryLimitSeconds = 0;
 
   constructor() {
     for (const folder of ['commands', 'opt/releases', 'units', 'etc']) {
@@ -84,7 +72,6 @@ export class Host {
     }
     for (const name of REPLACED) this.command(name, RECORDER);
     this.release('first');
-    writeFileSync(this.path('fstab'), '# none\n');
   }
 
   path(...parts: string[]): string {
@@ -138,11 +125,6 @@ export class Host {
     chmodSync(path, 0o755);
   }
 
-  configure(settings: Readonly<Record<string, string>>): void {
-    const lines = Object.entries(settings).map(([key, value]) => `${key}=${value}\n`);
-    writeFileSync(this.path('etc/instance.conf'), lines.join(''));
-  }
-
   /** Runs a script of the release that `current` names, or of the first one. */
   run(script: string, ...words: string[]): Outcome {
     const current = this.path('opt/current');
@@ -152,7 +134,7 @@ export class Host {
 
   /** Runs lines of bash that can use the scripts' functions. */
   functions(lines: string): Outcome {
-    const parts = ['say', 'configuration', 'cloud', 'software', 'volume', 'settings'];
+    const parts = ['say', 'configuration', 'software', 'data', 'settings'];
     const sources = parts.map((part) => `. "${join(INSTANCE, 'lib', part)}.sh"`);
     return this.bash('-c', ['set -euo pipefail', ...sources, lines].join('\n'));
   }
@@ -187,11 +169,9 @@ export class Host {
         RELEVO_CONFIGURATION: this.path('etc/instance.conf'),
         RELEVO_DATA_ROOT: this.path('data'),
         RELEVO_UNITS: this.path('units'),
-        RELEVO_FSTAB: this.path('fstab'),
         RELEVO_COMMAND: this.path('commands/relevo'),
         RELEVO_RETRY_SECONDS: '0',
         RELEVO_READY_SECONDS: '2',
-        RELEVO_RETRY_LIMIT_SECONDS: String(this.retryLimitSeconds),
       },
     });
     return { status: result.status, output: result.stdout + result.stderr };

@@ -10,7 +10,6 @@ const ROOT = join(import.meta.dirname, '../../..');
 const ALERTS = readFileSync(join(ROOT, 'deploy/monitoring/prometheus/alerts.yml'), 'utf8');
 const TESTS = readFileSync(join(ROOT, 'deploy/monitoring/prometheus/alerts_test.yml'), 'utf8');
 const DASHBOARD = readFileSync(join(ROOT, 'deploy/monitoring/grafana/relevo.json'), 'utf8');
-const AGENT = readFileSync(join(ROOT, 'deploy/aws/instance/amazon-cloudwatch-agent.json'), 'utf8');
 /** The default metrics of prom-client, which every process has. */
 const NAME = /\b(?:relevo|process)_[a-z_]+[a-z]\b/g;
 
@@ -69,10 +68,10 @@ describe("the metrics with etcd's names", () => {
 });
 
 describe('the alerts and the dashboard', () => {
-  test('a live cluster has every metric that an alert, a panel or the agent on AWS names', async () => {
+  test('a live cluster has every metric that an alert or a panel names', async () => {
     const { nodes, proxies } = await usedCluster();
     const live = await liveNames([...nodes, ...proxies]);
-    const named = new Set([...(ALERTS + DASHBOARD + AGENT).matchAll(NAME)].map(([name]) => name));
+    const named = new Set([...(ALERTS + DASHBOARD).matchAll(NAME)].map(([name]) => name));
     expect(named.size).toBeGreaterThan(20);
     const missing = [...named].filter((name) => !live.has(name));
     expect(missing).toEqual([]);

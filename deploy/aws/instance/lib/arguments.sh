@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Turns the arguments of a manual install.sh into the configuration of this host, for bootstrap.sh. The functions below
+# Turns the arguments of install.sh into the configuration of this host, for bootstrap.sh. The functions below
 # `configure` read and set its local variables, and add what is wrong to its list `problems`.
 
 readonly NODE_PORT=6787 PROXY_PORT=2379
@@ -201,19 +201,12 @@ check_certificates() {
   fi
 }
 
-# Reads a value from the configuration of an earlier run; prints nothing if there is none.
-installed() {
-  if [[ -r $CONFIGURATION ]]; then sed -n "s/^$1=//p" "$CONFIGURATION"; fi
-}
-
 # The data of a node belongs to its id, and a host has one role.
 compare_with_installed() {
-  local old_role old_id=''
+  local old_role old_id
   old_role=$(installed ROLE)
-  if [[ -r $MARKER ]]; then old_id=$(sed 's/.* node=\([0-9]*\) .*/\1/' "$MARKER"); fi
-  if [[ -n $(installed PARAMETERS) ]]; then
-    problems+=('this host belongs to a stack; change it with relevo-aws')
-  elif [[ -n $old_role && ${old_role/leader/follower} != "${role/leader/follower}" ]]; then
+  old_id=$(marked_id)
+  if [[ -n $old_role && ${old_role/leader/follower} != "${role/leader/follower}" ]]; then
     problems+=("this host is already a $old_role. To change that, first run: sudo bash install.sh remove")
   elif [[ -n $old_id && -n $node_id && $old_id != "$node_id" ]]; then
     problems+=("this host has the data of node $old_id, but this list makes it node $node_id. Correct the list: write $old_id=ADDRESS for this host")

@@ -44,9 +44,22 @@ write_file() {
   mv -T "$target.new" "$target"
 }
 
+# copy_certificates DIR: a running service loads new files by itself. If key and certificate do not match yet, it tries again.
+copy_certificates() {
+  local tls=$SETTINGS/tls file
+  mkdir -p "$tls"
+  chown root:relevo "$tls"
+  chmod 0750 "$tls"
+  for file in "$1"/*.pem "$1"/*.key; do
+    # A temporary file would change the time of the folder, and that restarts the archiver.
+    is_same "$file" "$tls/${file##*/}" || write_file "$tls/${file##*/}" <"$file"
+  done
+  say "certificates: $(find "$tls" -type f | wc -l) files in $tls"
+}
+
 # Prints the settings that are written only at the first installation. The user may change them later.
 first_settings() {
-  if [[ -n $LOG_GROUP ]]; then echo 'LOG_FORMAT=json'; else echo 'LOG_FORMAT=pretty'; fi
+  echo 'LOG_FORMAT=pretty'
   if is_node; then
     echo "AUDIT_LOG=$DATA_ROOT/audit.jsonl"
   else
@@ -70,7 +83,7 @@ service_settings() {
     echo "PROXY_NAME=$NAME"
     echo 'PROXY_HOST=0.0.0.0'
     # Clients of etcd use these addresses. The host's own name is not in its certificate.
-    if [[ -n $ENDPOINTS ]]; then echo "PROXY_ENDPOINTS=$ENDPOINTS"; fi
+    echo "PROXY_ENDPOINTS=$ENDPOINTS"
   fi
   encryption_settings
 }
@@ -88,21 +101,18 @@ encryption_settings() {
 # Every host also has a client certificate.
 client_settings() {
   # If a node knows no proxy, the command talks to the nodes.
-  echo "RELEVO_ENDPOINTS=${ENDPOINTS:-$(sed -E 's/(^|,)[0-9]+=/\1/g; s|/[0-9]+||g' <<<"$NODES")}"
+  echo "RELEVO_ENDPOINTS=${ENDPOINTS:-$(sed -E 's/(^|,)[0-9]+=/\1/g' <<<"$NODES")}"
   if is_node; then echo "DATA_DIR=$DATA_ROOT/data"; fi
   if [[ $TLS == on ]]; then echo "TLS_DIR=$SETTINGS/tls"; else echo 'PLAINTEXT=all'; fi
 }
 
 # A node's HTTP port is its own port + 20000.
 http_port() {
-  local own
-  if ! is_node; then
+  if is_node; then
+    echo $(($(tr , '\n' <<<"$NODES" | sed -n "s/^$NODE_ID=.*://p") + 20000))
+  else
     echo 8080
-    return
   fi
-  own=$(tr ',' '\n' <<<"$NODES" | sed -n "s|^$NODE_ID=.*:\\([0-9]*\\)\\(/[0-9]*\\)\\{0,1\\}\$|\\1|p")
-  [[ -n $own ]] || fail 2 "NODES=$NODES does not contain node $NODE_ID"
-  echo $((own + 20000))
 }
 
 start_service() {
@@ -134,7 +144,6 @@ log_of() { journalctl --no-pager --quiet --output=cat --unit="$1" --since="@$STA
 check_proxies() {
   local endpoint
   say 'ready; to see the cluster, run: relevo cluster'
-  if is_cloud; then return; fi
   for endpoint in ${ENDPOINTS//,/ }; do
     # shellcheck disable=SC2016 # the inner shell expands them
     timeout 2 bash -c ': <"/dev/tcp/$0/$1"' "${endpoint%:*}" "${endpoint##*:}" 2>/dev/null ||
@@ -142,13 +151,13 @@ check_proxies() {
   done
 }
 
-# A person installs one host after the other, so the first ones can't be ready. The hosts of a stack start together.
+# A person installs one host after the other, so the first ones can't be ready.
 wait_for_service() {
   local unit port end refusal waiting
   unit=$(basename "$(unit_of_role)" .service)
   [[ -n $unit ]] || { check_proxies; return; }
   port=$(http_port)
-  end=$((SECONDS + ${RELEVO_READY_SECONDS:-$(is_cloud && echo 300 || echo 30)}))
+  end=$((SECONDS + ${RELEVO_READY_SECONDS:-30}))
   until answers "$port" /livez; do
     if ((SECONDS >= end)) || is_restarting "$unit"; then
       log_of "$unit" | tail -n 20 >&2
@@ -156,10 +165,9 @@ wait_for_service() {
     fi
     sleep 0.3
   done
-  is_cloud || end=$((SECONDS + 3))
+  end=$((SECONDS + 3))
   until answers "$port" /readyz; do
     if ((SECONDS >= end)); then
-      is_cloud && fail 6 "$NAME is running, but not ready yet; see sudo journalctl -u $unit"
       refusal=$(log_of "$unit" | sed -n 's/^[^ ]* [^ ]* WARN is refused by //p' | tail -n 1)
       if [[ -n $refusal ]]; then
         say "WARNING: $NAME is refused by $refusal"

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Installs the software of a host for bootstrap.sh and upgrade.sh: Node.js, the link to the current release, the systemd
-# units, and the CloudWatch agent. Each step is safe to repeat after an interruption.
+# Installs the software of a host for bootstrap.sh and upgrade.sh: Node.js, the link to the current release, and the systemd
+# units. Each step is safe to repeat after an interruption.
 
 readonly NODE_MAJOR_MIN=20
 readonly NODE_RELEASES=https://nodejs.org/dist/latest-v24.x
@@ -22,7 +22,12 @@ install_node() {
 
 # At the first boot, an update of the SSM agent may hold the lock of rpm. dnf does not wait for that lock.
 install_package() {
-  dnf info -q "$1" >/dev/null && (retry "the package $1" dnf install -q -y "$1")
+  local end=$((SECONDS + 300)) error
+  dnf info -q "$1" >/dev/null || return
+  until error=$(dnf install -q -y "$1" 2>&1); do
+    ((SECONDS < end)) || { say "cannot install $1: $error" && return 1; }
+    sleep "${RELEVO_RETRY_SECONDS:-3}"
+  done
 }
 
 # Amazon Linux has current packages, but dnf needs more memory than the smallest instances have. Those of Ubuntu and
@@ -120,39 +125,10 @@ copy_units() {
 }
 
 install_units() {
-  local enabled=() unit
-  unit=$(unit_of_role)
   copy_units
   systemctl daemon-reload
-  if [[ -n $unit ]]; then enabled+=("$unit"); fi
-  if is_node; then enabled+=(relevo-formed.service); fi
-  if [[ -n $PARAMETERS && $TLS == on ]]; then enabled+=(relevo-certificates.timer); fi
-  if [[ -n $BACKUP_URL ]]; then enabled+=(relevo-backup.timer); fi
-  if [[ -n $LOG_GROUP ]]; then install_agent; fi
-  if ((${#enabled[@]} > 0)); then systemctl enable -q "${enabled[@]}"; fi
-  for unit in "${enabled[@]}"; do
-    if [[ $unit == *.timer ]]; then systemctl start "$unit"; fi
-  done
-}
-
-# The service matters more than logs and metrics, so it also runs without the agent.
-install_agent() {
-  local agent=/opt/aws/amazon-cloudwatch-agent
-  if ! [[ -x $agent/bin/amazon-cloudwatch-agent-ctl ]]; then
-    install_package amazon-cloudwatch-agent || { say 'cannot install the CloudWatch agent; logs are only in the journal'; return 0; }
-  fi
-  mkdir -p "$agent/etc" /var/log/relevo
-  fill_in amazon-cloudwatch-agent.json >"$agent/etc/relevo.json"
-  fill_in prometheus.yaml >"$agent/etc/relevo-prometheus.yaml"
-  install -D -m 0644 "$HOME_OF_RELEASES/current/instance/logrotate.conf" /etc/logrotate.d/relevo
-  systemctl enable -q --now relevo-logs.service
-  "$agent/bin/amazon-cloudwatch-agent-ctl" -a fetch-config -m ec2 -s -c "file:$agent/etc/relevo.json" >/dev/null ||
-    say 'cannot start the CloudWatch agent; logs are only in the journal'
-}
-
-fill_in() {
-  sed -e "s|@CLUSTER@|$CLUSTER|g" -e "s|@NAME@|$NAME|g" -e "s|@LOG_GROUP@|$LOG_GROUP|g" \
-    -e "s|@PORT@|$(http_port)|g" "$HOME_OF_RELEASES/current/instance/$1"
+  if [[ -n $(unit_of_role) ]]; then systemctl enable -q "$(unit_of_role)"; fi
+  if is_node; then systemctl enable -q relevo-formed.service; fi
 }
 
 print_versions() {

@@ -1,7 +1,7 @@
 /** The commands of docs/runbooks/backup-restore.md for the hosts of docs/ec2.md. */
 import assert from 'node:assert/strict';
+import type { Step } from '../course.js';
 import { until } from '../machine/until.js';
-import type { Step } from '../steps/step.js';
 import { FIVE, GATEWAY } from './five-hosts.js';
 import type { FiveHosts } from './five-hosts.js';
 import { startS3Server } from './s3-server.js';
@@ -98,7 +98,7 @@ async function restoreOnNewHosts(world: FiveHosts, lives: number): Promise<void>
   await waitUntilHealthy(world);
 }
 
-export const allLost: Step<FiveHosts> = {
+export const allLost: Step = {
   name: 'all-lost',
   shows:
     'under load, all hosts and disks are destroyed twice; new ones restore from S3, and lack only the last interval',
@@ -134,7 +134,7 @@ export const allLost: Step<FiveHosts> = {
   },
 };
 
-export const restoreInPlace: Step<FiveHosts> = {
+export const restoreInPlace: Step = {
   name: 'restore-in-place',
   shows:
     'with TLS and users, an archive is kept in a folder, and a compressed backup replaces the data of the nodes',

@@ -5,13 +5,13 @@ import { createReadStream, existsSync, mkdirSync, readFileSync, writeFileSync } 
 import { createServer } from 'node:https';
 import { join } from 'node:path';
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
+import { REPOSITORY } from '../../../../testing/fault-injection/repository.js';
 import { must, run } from '../machine/commands.js';
 
 export const BUCKET = 'https://bucket.example';
 export const SITES = ['nodejs.org', new URL(BUCKET).hostname];
 
-const ON_NODE = fileURLToPath(new URL('../../../../scripts/on-node.sh', import.meta.url));
+const ON_NODE = join(REPOSITORY, 'scripts/on-node.sh');
 
 /**
  * Packs Node.js into `folder`, with the same file names and list of checksums as the real site. Uses Node.js 24 if this

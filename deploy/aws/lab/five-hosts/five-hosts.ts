@@ -5,21 +5,19 @@
 import { mkdirSync, mkdtempSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
-import type { IngressFact } from '../../lib/facts.js';
-import { serveNames } from '../amazon/name-server.js';
+import { REPOSITORY } from '../../../../testing/fault-injection/repository.js';
 import { must } from '../machine/commands.js';
+import type { Rule } from '../machine/firewall.js';
 import { Instance } from '../machine/instance.js';
 import type { Image } from '../machine/instance.js';
 import type { LabNames } from '../machine/names.js';
-import { NAMES_ADDRESS, Network } from '../machine/network.js';
+import { Network } from '../machine/network.js';
 import { until } from '../machine/until.js';
-import { Runbooks } from '../template/runbooks.js';
 import { serveDownloads, SITES } from './downloads.js';
+import { Runbooks } from './runbooks.js';
 import { Terminal } from './terminal.js';
 
-const ROOT = fileURLToPath(new URL('../../../..', import.meta.url));
-export const PAGE = join(ROOT, 'docs/ec2.md');
+export const PAGE = join(REPOSITORY, 'docs/ec2.md');
 
 /** The last number of each host's private address, and of its public one. */
 const NUMBERS = { ada: 11, bob: 12, cy: 13, proxy: 14, client: 15, dee: 16 } as const;
@@ -33,13 +31,12 @@ export const GATEWAY = `${PRIVATE}.1`;
 const MEMORY_MIB = 420;
 
 /** The rules of the security group, from the table in the page. */
-export function ingressOfPage(text = readFileSync(PAGE, 'utf8')): readonly IngressFact[] {
-  return [...text.matchAll(/^ +\| [\w ]+ \| (\d+) \| (My IP|`relevo`) \| (.*) \|$/gm)].map(
-    ([, port, source, description = '']) => ({
+export function ingressOfPage(text = readFileSync(PAGE, 'utf8')): readonly Rule[] {
+  return [...text.matchAll(/^ +\| [\w ]+ \| (\d+) \| (My IP|`relevo`) \| .* \|$/gm)].map(
+    ([, port, source]) => ({
       from: source === 'My IP' ? 'laptop' : 'relevo',
       to: 'relevo',
       port: Number(port),
-      description,
     }),
   );
 }
@@ -59,7 +56,7 @@ export class FiveHosts {
   private constructor(names: LabNames, base: string) {
     this.#names = names;
     this.#base = base;
-    this.#network = new Network(names.group, '172.31.0.0/16', ingressOfPage());
+    this.#network = new Network(names.group, GATEWAY, ingressOfPage());
     this.downloads = downloadsOf(names);
   }
 
@@ -67,8 +64,6 @@ export class FiveHosts {
   static async open(names: LabNames, base: string): Promise<FiveHosts> {
     const world = new FiveHosts(names, base);
     await world.#network.open();
-    const record = { address: GATEWAY, ttlSeconds: 60 };
-    await serveNames(NAMES_ADDRESS, (name) => (SITES.includes(name) ? record : undefined));
     world.#authority = await serveDownloads(world.downloads, GATEWAY);
     await world.#openLaptop();
     return world;
@@ -101,6 +96,7 @@ export class FiveHosts {
     const image: Image = {
       files: {
         'etc/ssl/certs/ca-certificates.crt': this.#authority,
+        'etc/hosts': `127.0.0.1 localhost ${name}\n${GATEWAY} ${SITES.join(' ')}\n`,
         'etc/sudoers.d/ubuntu': 'ubuntu ALL=(ALL) NOPASSWD:ALL\n',
         'etc/skel/.ssh/authorized_keys': this.#publicKey,
       },
@@ -154,14 +150,10 @@ export class FiveHosts {
     userData: string | null,
   ): Promise<Instance> {
     const card = await this.#network.connectAt(address, host === 'laptop' ? host : 'relevo');
-    // Packets to other networks get lost, as they do behind a security group.
-    await must('ip', ['-n', card.space, 'route', 'add', 'default', 'via', GATEWAY]);
     const id = `i-${host}-${card.space.split('-').at(-1) ?? ''}`;
     const instance = new Instance({
       id,
       host,
-      zone: 'lab',
-      type: 'nano',
       card,
       userData,
       image,
@@ -178,7 +170,7 @@ export class FiveHosts {
   async #startWithClone(host: string, address: string): Promise<Instance> {
     const folder = mkdtempSync(join(this.#names.folder, 'clone-'));
     for (const part of ['upper', 'work', 'root']) mkdirSync(join(folder, part));
-    const layers = `lowerdir=${ROOT},upperdir=${folder}/upper,workdir=${folder}/work`;
+    const layers = `lowerdir=${REPOSITORY},upperdir=${folder}/upper,workdir=${folder}/work`;
     await must('mount', ['-t', 'overlay', 'overlay', '-o', layers, join(folder, 'root')]);
     const npm = dirname(dirname(await must('sh', ['-c', 'readlink -f "$(command -v npm)"'])));
     const mounts = [

@@ -2,19 +2,24 @@
 import assert from 'node:assert/strict';
 import { copyFileSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import type { Step } from '../course.js';
 import { until } from '../machine/until.js';
-import { INSTALLED_STATE } from '../steps/rerun.js';
-import type { Step } from '../steps/step.js';
 import { allLost, restoreInPlace } from './backup-steps.js';
 import { BUCKET } from './downloads.js';
 import { FIVE } from './five-hosts.js';
 import type { FiveHosts, HostName } from './five-hosts.js';
 import { Terminal } from './terminal.js';
 
-type PageStep = Step<FiveHosts>;
-
 const SURVIVORS = ['bob', 'cy', 'dee', 'proxy', 'client'] as const;
 const KEYS = '/var/lib/relevo/data/keys.txt';
+const INSTALLED = '/etc/relevo /opt/relevo /etc/systemd/system /usr/local/bin/relevo';
+/** Everything that install.sh writes, and which process runs. */
+const INSTALLED_STATE = [
+  `find ${INSTALLED} ! -type d -printf "%p %m %u %l\\n" | sort`,
+  `find ${INSTALLED} -type f -exec sha256sum {} + | sort`,
+  'cat /var/lib/relevo/VOLUME 2>/dev/null',
+  'systemctl show --property=Id,MainPID,ActiveState,NRestarts relevo-node relevo-proxy',
+].join('; ');
 
 const typed = (world: FiveHosts, lines: string): Promise<string> => world.type(lines).succeeded();
 
@@ -71,7 +76,7 @@ async function writesAndReads(world: FiveHosts): Promise<void> {
   assert.match(text, /leader/);
 }
 
-const install: PageStep = {
+const install: Step = {
   name: 'install',
   shows: 'a user with sudo installs five plain hosts over SSH, writes and reads',
   async run(world) {
@@ -81,13 +86,13 @@ const install: PageStep = {
     await typed(world, world.page.take('key'));
     await typed(world, world.page.take('copy'));
     const text = await typed(world, world.page.take('install'));
-    assert.match(text, /ada is running, and waits[^]*cy is healthy[^]*proxy is healthy/);
+    assert.match(text, /ada is running; .*waits[^]*cy is healthy[^]*proxy is healthy/);
     await writesAndReads(world);
     return /Node v.*/.exec(text)?.[0] ?? assert.fail(text);
   },
 };
 
-const dashboard: PageStep = {
+const dashboard: Step = {
   name: 'dashboard',
   shows: 'the laptop reaches the dashboard through the tunnel with the token, and in no other way',
   async run(world) {
@@ -107,7 +112,7 @@ const dashboard: PageStep = {
   },
 };
 
-const again: PageStep = {
+const again: Step = {
   name: 'again',
   shows:
     'the same commands again change no file and restart no process; a wrong list changes nothing either',
@@ -137,7 +142,7 @@ const again: PageStep = {
   },
 };
 
-const orderly: PageStep = {
+const orderly: Step = {
   name: 'terminate',
   shows:
     'the leader’s instance is terminated in order while the probe writes; the files of the others are equal',
@@ -160,7 +165,7 @@ const orderly: PageStep = {
   },
 };
 
-const inspect: PageStep = {
+const inspect: Step = {
   name: 'inspect',
   shows:
     'inspect explains a directory, compares the hosts, and follows the log; doctor and the logs work',
@@ -183,7 +188,7 @@ const inspect: PageStep = {
   },
 };
 
-const replace: PageStep = {
+const replace: Step = {
   name: 'replace',
   shows: 'an empty instance replaces the lost node, and gets the data',
   isLong: true,
@@ -197,7 +202,7 @@ const replace: PageStep = {
   },
 };
 
-const stopAndStart: PageStep = {
+const stopAndStart: Step = {
   name: 'stop-start',
   shows: 'all instances stop, some without a shutdown, and come back by themselves with the data',
   isLong: true,
@@ -219,7 +224,7 @@ const stopAndStart: PageStep = {
   },
 };
 
-const upgrade: PageStep = {
+const upgrade: Step = {
   name: 'new-artefact',
   shows:
     'a new artefact is installed on one host after the other; remove keeps the data for the next installation',
@@ -243,7 +248,7 @@ const upgrade: PageStep = {
   },
 };
 
-const silent: PageStep = {
+const silent: Step = {
   name: 'silent',
   shows: 'the leader’s host falls silent while the probe writes; the files of the others are equal',
   isLong: true,
@@ -258,7 +263,7 @@ const silent: PageStep = {
   },
 };
 
-const certificates: PageStep = {
+const certificates: Step = {
   name: 'with-tls',
   shows: 'five new hosts are installed with certificates; a client without one is refused',
   isLong: true,
@@ -277,7 +282,7 @@ const certificates: PageStep = {
   },
 };
 
-const userData: PageStep = {
+const userData: Step = {
   name: 'user-data',
   shows: 'five new hosts install themselves from URLs, with cloud-init',
   isLong: true,
@@ -305,7 +310,7 @@ const userData: PageStep = {
   },
 };
 
-const fromClone: PageStep = {
+const fromClone: Step = {
   name: 'from-a-clone',
   shows: 'five new hosts run the services from a clone, with the page’s three .env files',
   isLong: true,
@@ -341,7 +346,7 @@ const fromClone: PageStep = {
 };
 
 /** Each step needs those before it, except that the last five begin with new hosts. */
-export const PAGE_STEPS: readonly PageStep[] = [
+export const PAGE_STEPS: readonly Step[] = [
   install,
   dashboard,
   again,

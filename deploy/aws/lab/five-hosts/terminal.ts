@@ -2,16 +2,14 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { appendFileSync, mkdirSync } from 'node:fs';
-import { dirname } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
+import { REPOSITORY } from '../../../../testing/fault-injection/repository.js';
 import type { Instance } from '../machine/instance.js';
 import { until } from '../machine/until.js';
 
 /** Every command of a run, and what it printed. */
-export const TRANSCRIPT = fileURLToPath(
-  new URL('../../../../results/lab/ec2.txt', import.meta.url),
-);
+export const TRANSCRIPT = join(REPOSITORY, 'results/lab/ec2.txt');
 
 const WAIT_MS_MAX = 180_000;
 const CTRL_C = '\x03';

@@ -47,18 +47,6 @@ export function enterGroup(group: string): string {
     .join(' && ');
 }
 
-export function moveInto(group: string, pid: number): void {
-  for (const folder of folders(group)) writeFileSync(join(folder, 'cgroup.procs'), String(pid));
-}
-
-/** The groups whose names look like those of a lab. */
-export function groupsWith(prefix: string): readonly string[] {
-  const found = trees().flatMap((tree) =>
-    existsSync(tree) ? readdirSync(tree).filter((name) => name.startsWith(prefix)) : [],
-  );
-  return [...new Set(found)];
-}
-
 /** Every process in the group, and in the groups below it. */
 export function processesIn(group: string): readonly number[] {
   const found = folders(group).flatMap((folder) =>

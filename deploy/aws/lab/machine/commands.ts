@@ -1,4 +1,4 @@
-/** Runs commands of this machine asynchronously, so that the simulated AWS can answer meanwhile. */
+/** Runs commands of this machine asynchronously, so that the lab's servers can answer meanwhile. */
 import { spawn } from 'node:child_process';
 import process from 'node:process';
 

@@ -1,16 +1,22 @@
-/** Turns the template's security groups into packet filters: each instance accepts only what its group allows. */
-import type { IngressFact } from '../../lib/facts.js';
+/** Turns security groups into packet filters: each instance accepts only what its group allows. */
+
+/** An inbound rule: TCP, from one security group to another. */
+export interface Rule {
+  readonly from: string;
+  readonly to: string;
+  readonly port: number;
+}
 
 export interface Member {
   readonly address: string;
-  /** The logical id of its security group. */
+  /** The name of its security group. */
   readonly group: string;
 }
 
 /** The current ingress rules for an instance of `group`, as one transaction for `nft -f`. */
 export function rulesOf(
   group: string,
-  ingress: readonly IngressFact[],
+  ingress: readonly Rule[],
   members: readonly Member[],
 ): string {
   const open = ingress

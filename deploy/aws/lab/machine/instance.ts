@@ -19,10 +19,7 @@ import { enterGroup, limitMemory, makeGroup } from './cgroups.js';
 import { must, run } from './commands.js';
 import type { Outcome } from './commands.js';
 import type { Card } from './network.js';
-import { NAMES_ADDRESS } from './network.js';
 import { until } from './until.js';
-import { deviceNumbers } from './volumes.js';
-import type { Volume } from './volumes.js';
 
 /** What an instance has besides the root file system. */
 export interface Image {
@@ -38,8 +35,6 @@ export interface Image {
 export interface InstanceSettings {
   readonly id: string;
   readonly host: string;
-  readonly zone: string;
-  readonly type: string;
   readonly card: Card;
   /** Null: cloud-init does not run. */
   readonly userData: string | null;
@@ -125,22 +120,16 @@ export class Instance {
     });
     const { v1 } = JSON.parse(result) as { v1: { errors: readonly string[] } };
     if (v1.errors.length > 0) {
-      throw new Error(`${host}: ${v1.errors.join('; ')}:\n${this.bootLog()}`);
+      throw new Error(`${host}: ${v1.errors.join('; ')}:\n${this.#bootLog()}`);
     }
   }
 
-  /** The output of the user data and of bootstrap.sh. */
-  bootLog(): string {
+  /** The output of the user data. */
+  #bootLog(): string {
     const file = this.seen('/var/log/cloud-init-output.log');
     if (!existsSync(file)) return 'nothing yet';
     const lines = readFileSync(file, 'utf8').split('\n');
     return lines.filter((line) => !/^(?:ci-info|Cloud-init v|\d{4}-)/.test(line)).join('\n');
-  }
-
-  /** The exit status of the user data, as cloud-init recorded it; 0 if it recorded none. */
-  bootStatus(): number {
-    const log = readFileSync(this.seen('/var/log/cloud-init.log'), 'utf8');
-    return Number(/part-001'\]\nExit code: (\d+)/.exec(log)?.[1] ?? 0);
   }
 
   /** Runs a shell command as root in the instance. Status 137 means that the instance ended meanwhile. */
@@ -159,20 +148,6 @@ export class Instance {
     const { status, output, error } = await this.run(line, limitMs);
     if (status === 0) return output.trimEnd();
     throw new Error(`${this.settings.host}: ${line}: exit status ${status}: ${error}${output}`);
-  }
-
-  /** In zone c, the device has its name on Xen. Elsewhere it is as on Nitro: another number at each boot, and a link with its id. */
-  async attach({ id, device }: Volume): Promise<void> {
-    const isXen = this.settings.zone.endsWith('c');
-    const name = isXen ? 'xvdf' : `nvme${this.#boots + 1}n1`;
-    await must('mknod', [this.seen(`/dev/${name}`), 'b', ...deviceNumbers(device).map(String)]);
-    if (isXen) return;
-    const folder = this.seen('/dev/disk/by-id');
-    mkdirSync(folder, { recursive: true });
-    symlinkSync(
-      `../../${name}`,
-      join(folder, `nvme-Amazon_Elastic_Block_Store_${id.replace('-', '')}`),
-    );
   }
 
   /** Shuts the instance down cleanly. Its root file system stays. */
@@ -229,7 +204,8 @@ export class Instance {
     else write(`${seed}/user-data`, userData);
     write(`${seed}/meta-data`, `instance-id: ${id}\nlocal-hostname: ${host}\n`);
     write('etc/cloud/cloud.cfg.d/90-lab.cfg', CLOUD_INIT);
-    write('etc/resolv.conf', `nameserver ${NAMES_ADDRESS}\noptions timeout:1 attempts:3\n`);
+    // There is no name server, so a name that is not in etc/hosts fails at once.
+    write('etc/resolv.conf', 'nameserver 127.0.0.1\n');
     // Otherwise systemd treats this as the first boot of an image, and asks for a locale.
     write('etc/machine-id', `${createHash('md5').update(id).digest('hex')}\n`);
     write('etc/hostname', `${host}\n`);

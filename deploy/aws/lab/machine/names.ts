@@ -2,7 +2,7 @@
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-export const PREFIX = 'relevo-lab-';
+const PREFIX = 'relevo-lab-';
 
 /** `id` is six hexadecimal digits. */
 export interface LabNames {

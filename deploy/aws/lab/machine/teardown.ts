@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { processesIn, removeGroup, trees } from './cgroups.js';
-import { must, run } from './commands.js';
+import { run } from './commands.js';
 import type { LabNames } from './names.js';
 import { until } from './until.js';
 
@@ -12,7 +12,6 @@ const ENDED_MS_MAX = 20_000;
 export async function tearDown(names: LabNames): Promise<void> {
   await endProcesses(names);
   for (const point of mountsOf(names)) await run('umount', [point]);
-  for (const device of await loopsOf(names)) await run('losetup', ['--detach', device]);
   for (const space of networksOf(names)) await run('ip', ['netns', 'delete', space]);
   removeGroup(names.group);
   // Never delete files through a remaining mount.
@@ -20,11 +19,10 @@ export async function tearDown(names: LabNames): Promise<void> {
 }
 
 /** Returns one line for each leftover. If there is none, the machine is clean. */
-export async function leftovers(names: LabNames): Promise<readonly string[]> {
+export function leftovers(names: LabNames): readonly string[] {
   return [
     ...processesOf(names).map((pid) => `process ${pid}`),
     ...mountsOf(names).map((point) => `mount ${point}`),
-    ...(await loopsOf(names)).map((device) => `loop device ${device}`),
     ...networksOf(names).map((space) => `network namespace ${space}`),
     ...trees()
       .map((tree) => join(tree, names.group))
@@ -72,15 +70,6 @@ function mountsOf({ folder }: LabNames): readonly string[] {
     .map((line) => line.split(' ')[4] ?? '')
     .filter((point) => point.startsWith(`${folder}/`))
     .reverse();
-}
-
-async function loopsOf({ folder }: LabNames): Promise<readonly string[]> {
-  const list = await must('losetup', ['--list', '--noheadings', '--output', 'NAME,BACK-FILE']);
-  return list
-    .split('\n')
-    .map((line) => line.trim().split(/\s+/))
-    .filter(([, file = '']) => file.startsWith(`${folder}/`))
-    .map(([device = '']) => device);
 }
 
 function networksOf({ group }: LabNames): readonly string[] {

@@ -95,11 +95,6 @@ function addRaftMetrics(metrics: Metrics, { replica }: RunningNode): void {
   // A halted node, for example one with a full disk, may still have its last role and leader in Raft.
   const isActive = (): boolean => !isHalted(replica.state());
   metrics.gauge(
-    'relevo_node_healthy',
-    '1 if this node is healthy, 0 if it has a problem. `relevo cluster` shows which.',
-    () => (replica.state().problem === '' ? 1 : 0),
-  );
-  metrics.gauge(
     'relevo_state_differs',
     '1 while the data of this node differs from that of another one, and no majority agrees with this node.',
     () => (replica.stateCheck.difference === null ? 0 : 1),
@@ -112,9 +107,6 @@ function addRaftMetrics(metrics: Metrics, { replica }: RunningNode): void {
   metrics.gauge('relevo_raft_term', 'The current term.', () => raft.term);
   metrics.gauge('relevo_raft_is_leader', '1 while this node leads.', () =>
     raft.role === 'leader' && isActive() ? 1 : 0,
-  );
-  metrics.gauge('relevo_raft_has_leader', '1 while this node knows who leads.', () =>
-    raft.leader !== null && isActive() ? 1 : 0,
   );
   metrics.gauge('relevo_raft_last_index', 'Index of the last entry.', () => raft.lastIndex);
   metrics.gauge(

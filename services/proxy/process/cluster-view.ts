@@ -36,6 +36,7 @@ export function clusterView(
     };
   });
   const servedId = nodes.some(({ connected }) => connected) ? backend.clusterId : '';
+  const ofSeveralClusters = conflict.length > 0 && { conflict: { clusters: conflict, servedId } };
   return {
     ...evaluateHealth(nodeViews),
     clusterId: backend.clusterId,
@@ -43,7 +44,7 @@ export function clusterView(
     servedBy,
     clockMs: Date.now(),
     connectionProblems: backend.connectionProblems,
-    ...(conflict.length > 0 && { conflict: { clusters: conflict, servedId } }),
+    ...ofSeveralClusters,
     ...(lastFailover && { lastFailover: failoverStatus(lastFailover, now) }),
   };
 }

@@ -11,8 +11,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import process from 'node:process';
 import { BUNDLED_PROTOS, bundlePackage } from './bundle.js';
-import { bundleDeclarations } from './declarations.js';
 
 /** install.sh and the image unpack only this folder. */
 const CONTENTS = 'dist/package';
@@ -20,7 +20,7 @@ const CONTENTS = 'dist/package';
 const { version, bin } = JSON.parse(readFileSync('package.json', 'utf8'));
 const files = [
   ...(await bundlePackage()),
-  ...declarations(),
+  ...(process.argv.includes('--no-types') ? [] : await declarations()),
   file('scripts/package/relevo-node.js', 'lib/bin/relevo-node.mjs'),
   file('scripts/package/relevo-proxy.js', 'lib/bin/relevo-proxy.mjs'),
   file('scripts/package/launch.js', 'lib/bin/launch.js'),
@@ -52,7 +52,8 @@ function setMode(path) {
 }
 
 /** The types of each module as one file, for `import` and for `require`. */
-function declarations() {
+async function declarations() {
+  const { bundleDeclarations } = await import('./declarations.js');
   return bundleDeclarations().flatMap(({ name, text }) =>
     ['mts', 'cts'].map((ending) => ({
       name: `lib/api/${name}.d.${ending}`,

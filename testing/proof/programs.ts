@@ -84,6 +84,11 @@ export const PROGRAMS: readonly Program[] = [
     checks: 'the image and compose.yaml in Docker, also with a node on Arm',
   },
   {
+    name: 'moto',
+    file: 'dist/deploy/aws/test/moto/main.js',
+    checks: 'the template and each call of npm run aws, against a model of AWS',
+  },
+  {
     name: 'lab',
     file: 'dist/deploy/aws/lab/main.js',
     checks: 'the commands of docs/ec2.md, on five hosts with systemd',

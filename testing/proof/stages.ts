@@ -166,6 +166,7 @@ const INSTALLATION = [
   program('backup-check', '--cluster 64 --file 640 --log 192'),
   program('upgrade', '--rounds 2 --rate 1000'),
   program('lab'),
+  program('moto'),
   stage('containers', CONTAINERS),
   stage('arm', `${CONTAINERS} --arm`),
 ];

@@ -76,6 +76,11 @@ export class FiveHosts {
     return found;
   }
 
+  /** The address at which the laptop reaches a host. */
+  publicAddress(name: HostName): string {
+    return `${PUBLIC}.${NUMBERS[name]}`;
+  }
+
   /** Runs lines on the laptop, in the clone, in a terminal that has the page's variables. */
   type(lines: string): Terminal {
     return new Terminal(

@@ -5,6 +5,7 @@ import { basename, join } from 'node:path';
 import type { Step } from '../course.js';
 import { until } from '../machine/until.js';
 import { allLost, restoreInPlace } from './backup-steps.js';
+import { COMMAND_STEPS } from './command-steps.js';
 import { BUCKET } from './downloads.js';
 import { FIVE } from './five-hosts.js';
 import type { FiveHosts, HostName } from './five-hosts.js';
@@ -95,6 +96,7 @@ const install: Step = {
 const dashboard: Step = {
   name: 'dashboard',
   shows: 'the laptop reaches the dashboard through the tunnel with the token, and in no other way',
+  isLong: true,
   async run(world) {
     const tunnel = world.type(world.page.take('dashboard'));
     const [, address = '', token = ''] = await tunnel.shows(/(http:\S+)#token=(\S+)\n/);
@@ -146,6 +148,7 @@ const orderly: Step = {
   name: 'terminate',
   shows:
     'the leader’s instance is terminated in order while the probe writes; the files of the others are equal',
+  isLong: true,
   async run(world) {
     await typed(world, world.page.take('transfer'));
     const [lost, summary] = await terminateLeader(world, 'orderly');
@@ -345,7 +348,7 @@ const fromClone: Step = {
   },
 };
 
-/** Each step needs those before it, except that the last five begin with new hosts. */
+/** Each step needs those before it, unless it begins with new hosts. */
 export const PAGE_STEPS: readonly Step[] = [
   install,
   dashboard,
@@ -361,4 +364,5 @@ export const PAGE_STEPS: readonly Step[] = [
   allLost,
   restoreInPlace,
   fromClone,
+  ...COMMAND_STEPS,
 ];

@@ -67,6 +67,10 @@ export class Terminal {
     return this.text;
   }
 
+  answer(line: string): void {
+    this.#child.stdin.write(`${line}\n`);
+  }
+
   interrupt(): void {
     this.#child.stdin.write(CTRL_C);
   }

@@ -1,0 +1,75 @@
+/** How the commands talk to the user, run other programs, and wait. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import process from 'node:process';
+import { createInterface } from 'node:readline/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+/** The command as the user types it. */
+export const COMMAND = 'npm run aws --';
+
+/** A failure that the user can solve. Its message says how. */
+export class Failure extends Error {}
+
+export interface Output {
+  /** 1 if a signal has ended the program. */
+  readonly status: number;
+  readonly out: string;
+  readonly err: string;
+}
+
+/** Runs a program, and collects its output. Rejects only if the program is missing. */
+export async function run(program: string, words: readonly string[]): Promise<Output> {
+  const child = spawn(program, words, { stdio: ['ignore', 'pipe', 'pipe'] });
+  let [out, err] = ['', ''];
+  child.stdout.setEncoding('utf8').on('data', (text: string) => (out += text));
+  child.stderr.setEncoding('utf8').on('data', (text: string) => (err += text));
+  const [status] = (await once(child, 'close').catch(explainMissing(program))) as [number | null];
+  return { status: status ?? 1, out, err };
+}
+
+/** Like `run`, but returns the standard output, and rejects if the program fails. `what` describes it for the error. */
+export async function must(what: string, program: string, words: readonly string[]) {
+  const { status, out, err } = await run(program, words);
+  if (status !== 0) throw new Failure(`${what} has failed:\n${`${out}${err}`.trimEnd()}`);
+  return out;
+}
+
+/** Runs a program in the user's terminal, and returns its exit status. */
+export async function runInTerminal(program: string, words: readonly string[]): Promise<number> {
+  const child = spawn(program, words, { stdio: 'inherit' });
+  const [status] = (await once(child, 'close').catch(explainMissing(program))) as [number | null];
+  return status ?? 1;
+}
+
+const explainMissing = (program: string) => (): never => {
+  const source = program === 'aws' ? 'https://aws.amazon.com/cli' : "your system's package manager";
+  throw new Failure(`The program ${program} is missing. Install it from ${source}.`);
+};
+
+/** Throws a `Failure` unless the user agrees. */
+export async function confirm(question: string): Promise<void> {
+  if (!process.stdin.isTTY)
+    throw new Failure(`${question} To agree without a terminal, add --yes.`);
+  const lines = createInterface({ input: process.stdin, output: process.stdout });
+  const answer = await lines.question(`${question} [y/N] `).catch(() => 'no');
+  lines.close();
+  if (!/^y(?:es)?$/i.test(answer.trim())) throw new Failure('Nothing was changed.');
+}
+
+const POLL_MS = 2_000;
+
+/** Calls `look` until it returns neither null nor false. After this many minutes, it throws a `Failure` with `complaint`. */
+export async function until<Value>(
+  minutes: number,
+  complaint: string,
+  look: () => Promise<Value | null | false>,
+): Promise<Value> {
+  const deadline = performance.now() + minutes * 60_000;
+  while (true) {
+    const value = await look();
+    if (value !== null && value !== false) return value;
+    if (performance.now() > deadline) throw new Failure(complaint);
+    await sleep(POLL_MS);
+  }
+}

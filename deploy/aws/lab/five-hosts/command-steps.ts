@@ -106,7 +106,9 @@ const command: Step = {
     await world.terminateAll();
     hosts = new LabHosts(world);
     await serve(hosts);
-    const asking = aws(world, 'up');
+    const lines = world.page.take('command').replaceAll('npm run aws -- ', '').split('\n');
+    const [up = '', terminate = '', files = '', replace = '', down = ''] = lines;
+    const asking = aws(world, up);
     await asking.shows(/0\.08 USD an hour[^]*Launch them\?/);
     asking.answer('y');
     assert.match(await asking.succeeded(), /set greeting hello: OK[^]*terminate-leader/);
@@ -119,15 +121,16 @@ const command: Step = {
     tunnel.interrupt();
     await tunnel.ended();
 
-    const failover = await aws(world, 'terminate-leader').succeeded();
+    const failover = await aws(world, terminate).succeeded();
     assert.match(failover, /Terminating \w+ [^]*is the leader[^]*OK: no write failed, was lost/);
-    assert.match(
-      await aws(world, 'files').succeeded(),
-      /greeting = hello[^]*of \w+, \w+ are equal/,
-    );
-    await expectFailure(aws(world, 'terminate-leader'), /cannot lose a node now/);
-    assert.match(await aws(world, 'replace').succeeded(), /is a voter again/);
-    assert.match(await aws(world, 'files').succeeded(), /of ada, bob, cy are equal/);
+    assert.match(await aws(world, files).succeeded(), /greeting = hello[^]*of \w+, \w+ are equal/);
+    await expectFailure(aws(world, terminate), /cannot lose a node now/);
+    assert.match(await aws(world, replace).succeeded(), /is a voter again/);
+    assert.match(await aws(world, files).succeeded(), /of ada, bob, cy are equal/);
+    const removing = aws(world, down);
+    await removing.shows(/with its 5 instances and all their data\?/);
+    removing.answer('n');
+    await expectFailure(removing, /Nothing was changed/);
     return /longest pause.*/.exec(failover)?.[0].replaceAll(/ +/g, ' ') ?? assert.fail(failover);
   },
 };

@@ -61,6 +61,12 @@ export class Cluster {
     return this.#instances;
   }
 
+  /** Throws a `Failure` if `up` has never come to its end. */
+  requireFinished(): void {
+    if (this.plan.hasServed) return;
+    throw new Failure(`The cluster ${this.cloud.label} is not finished. Run: ${COMMAND} up`);
+  }
+
   /** Returns undefined if the instance is terminated, or was never launched. */
   instanceOf({ instanceId }: Host): Instance | undefined {
     return this.#instances.find(({ id }) => id === instanceId);
@@ -75,7 +81,9 @@ export class Cluster {
     if (instance?.state === 'running') return instance;
     const isGone = instance === undefined || instance.state === 'shutting-down';
     const remedy = isGone && this.plan.hasServed ? 'replace' : 'up';
-    throw new Failure(`${name} is ${isGone ? 'gone' : instance.state}. Run: ${COMMAND} ${remedy}`);
+    throw new Failure(
+      `${name} ${isGone ? 'has no instance' : `is ${instance.state}`}. Run: ${COMMAND} ${remedy}`,
+    );
   }
 
   /** Runs a line of the shell on a host. Throws a `Failure` if ssh does not reach it. */

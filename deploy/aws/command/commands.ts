@@ -34,6 +34,7 @@ export async function runCommand(
       'who may use ssh; default: only this machine',
       matching(/^(?:\d{1,3}\.){3}\d{1,3}\/\d\d?$/, 'a CIDR block, such as 203.0.113.0/24'),
     )
+    .showHelpAfterError(`An option needs "--" before the command, as in: ${COMMAND} up --nodes 5`)
     .configureHelp({ showGlobalOptions: true });
   const cloud = () => openCloud(program.opts<Ec2Options>());
   const withCluster =
@@ -81,7 +82,7 @@ function matching(pattern: RegExp, expected: string): (text: string) => string {
 
 async function status(cluster: Cluster): Promise<number> {
   const rows = cluster.plan.hosts.map((host) => {
-    const { id = '', state = 'gone', zone = '', publicAddress } = cluster.instanceOf(host) ?? {};
+    const { id = '', state = 'none', zone = '', publicAddress } = cluster.instanceOf(host) ?? {};
     return [host.name, state, zone, host.address ?? '', publicAddress ?? '', id];
   });
   for (const row of [['HOST', 'STATE', 'ZONE', 'PRIVATE', 'PUBLIC', 'INSTANCE'], ...rows])
@@ -117,6 +118,7 @@ async function dashboard(cluster: Cluster): Promise<number> {
 
 /** Returns 0 if the files of all running nodes are equal. */
 async function files(cluster: Cluster): Promise<number> {
+  cluster.requireFinished();
   const nodes = nodesOf(cluster.plan);
   const names = nodes.flatMap((node) =>
     cluster.instanceOf(node)?.state === 'running' ? node.name : [],
@@ -151,7 +153,7 @@ async function down(cloud: Cloud, isConfirmed: boolean): Promise<void> {
   }
   if (!isConfirmed)
     await confirm(
-      `Remove the cluster ${cloud.label}, with its ${length} instances and all their data?`,
+      `Remove the cluster ${cloud.label}, with all its instances (${length}) and their data?`,
     );
   console.log('Terminating the instances, and deleting the stack ...');
   await cloud.remove();

@@ -175,6 +175,6 @@ async function findOwnAddress(): Promise<string> {
     .catch(() => '');
   if (isIPv4(address)) return address;
   throw new Failure(
-    `${CHECK_IP} does not tell the public address of this machine. Give it yourself, as in: --from 203.0.113.7/32`,
+    `${CHECK_IP} does not tell the public address of this machine. The EC2 console shows it as "My IP". Give it yourself, as in: ${COMMAND} up --from 203.0.113.7/32`,
   );
 }

@@ -15,6 +15,7 @@ const HAS_SPARE_NODE = [0, 5];
 
 /** Returns the exit status of the probe: 0 if no write failed, was lost, or was applied twice. */
 export async function terminateLeader(cluster: Cluster): Promise<number> {
+  cluster.requireFinished();
   const { status } = await cluster.run('client', 'relevo cluster');
   const leader = HAS_SPARE_NODE.includes(status) ? await findLeader(cluster) : null;
   if (leader === null) {

@@ -42,7 +42,9 @@ export async function up(cloud: Cloud, options: UpOptions): Promise<void> {
 }
 
 export async function replace(cloud: Cloud): Promise<void> {
-  await bringUp(await Cluster.open(cloud), true);
+  const cluster = await Cluster.open(cloud);
+  cluster.requireFinished();
+  await bringUp(cluster, true);
 }
 
 async function bringUp(cluster: Cluster, launchesMissing: boolean): Promise<void> {
@@ -97,6 +99,9 @@ export async function openOrPlan(cloud: Cloud, options: UpOptions): Promise<Clus
     `${label}: ${nodeCount} nodes in three zones, a proxy and a client.\n${describePrice(plan)}`,
   );
   if (options.yes !== true) await confirm('Launch them?');
+  console.log(
+    `They cost money until \`${COMMAND} down\`, also after Ctrl+C. To continue then, run \`up\` again.`,
+  );
   // Without a stack there are no instances, so these files belong to a cluster that is gone.
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true, mode: 0o700 });

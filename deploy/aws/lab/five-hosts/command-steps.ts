@@ -128,7 +128,7 @@ const command: Step = {
     assert.match(await aws(world, replace).succeeded(), /is a voter again/);
     assert.match(await aws(world, files).succeeded(), /of ada, bob, cy are equal/);
     const removing = aws(world, down);
-    await removing.shows(/with its 5 instances and all their data\?/);
+    await removing.shows(/its instances \(5\) and their data\?/);
     removing.answer('n');
     await expectFailure(removing, /Nothing was changed/);
     return /longest pause.*/.exec(failover)?.[0].replaceAll(/ +/g, ' ') ?? assert.fail(failover);

@@ -67,6 +67,8 @@ async function checkLife(): Promise<void> {
   assert.equal(await countDisks(), 5);
   assert.match(await command('up --nodes 5', 1), /has 3 nodes .* first run: npm run aws -- down/);
 
+  assert.match(await command('replace', 1), /is not finished. Run: npm run aws -- up/);
+
   await ec2('stop-instances', { 'instance-ids': idsOf(first) });
   assert.match(await command('status', 1), /ada +stopped[^]*Run: npm run aws -- up/);
   assert.deepEqual(idsOf(await launch({}, '198.51.100.9/32')), idsOf(first));
@@ -79,7 +81,7 @@ async function checkLife(): Promise<void> {
   assert.notEqual(idsOf(replaced)[0], idsOf(first)[0]);
   assert.deepEqual(idsOf(replaced).slice(1), idsOf(first).slice(1));
   assert.equal(replaced.plan.hosts[0]?.address, first.plan.hosts[0]?.address);
-  assert.match(await command('down', 1), /its 5 instances .* add --yes/);
+  assert.match(await command('down', 1), /its instances \(5\) .* add --yes/);
   await checkDown();
 }
 

@@ -12,6 +12,7 @@ import { execa } from 'execa';
 import { callAws } from '../../command/aws.js';
 import type { Cluster } from '../../command/cluster.js';
 import { Ec2 } from '../../command/ec2.js';
+import { savePlan } from '../../command/plan.js';
 import { launchHosts, openOrPlan, type UpOptions } from '../../command/up.js';
 
 const TOOLS = resolve('results/moto');
@@ -77,10 +78,14 @@ async function checkLife(): Promise<void> {
   assert.match(JSON.stringify(stack), /198\.51\.100\.9\/32/);
 
   await cloud.terminate([first.running('ada').id]);
+  // moto fails to give the address of the terminated instance again, so the new one asks for another.
+  const [ada = assert.fail()] = first.plan.hosts;
+  ada.address = ada.address?.replace(/\d+$/, '200') ?? assert.fail();
+  savePlan(cloud.folder, first.plan);
   const replaced = await launch({}, '198.51.100.9/32');
   assert.notEqual(idsOf(replaced)[0], idsOf(first)[0]);
   assert.deepEqual(idsOf(replaced).slice(1), idsOf(first).slice(1));
-  assert.equal(replaced.plan.hosts[0]?.address, first.plan.hosts[0]?.address);
+  assert.equal(replaced.plan.hosts[0]?.address, ada.address);
   assert.match(await command('down', 1), /its instances \(5\) .* add --yes/);
   await checkDown();
 }

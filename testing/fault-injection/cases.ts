@@ -220,6 +220,7 @@ export const CASES = {
   deletion: {
     ...DEFAULTS,
     about: 'one call deletes very many keys, and other writes pause only briefly',
+    settings: { QUIET_SNAPSHOT: '2s' },
     faults: ['delete-many'],
     checks: [...UNNOTICED, 'short-pauses'],
   },

@@ -129,7 +129,7 @@ export const NODE_SETTINGS = {
     default: 'auto',
     description:
       'The cluster also takes a snapshot after this time without a write, if the data has ' +
-      'changed. The nodes then compare their data. With auto, the time is 2 s, and these snapshots ' +
+      'changed. The nodes then compare their data. With auto, the time is 5 minutes, and these snapshots ' +
       'write at most 4 KiB a second on average. A time has no such limit, and can wear the disk out.',
     parser: parsers.autoOr(parsers.duration(10, DAY_MS)),
   }),

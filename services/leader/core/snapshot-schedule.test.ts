@@ -53,24 +53,31 @@ describe('SnapshotSchedule', () => {
   });
 
   test.each([
-    [1_000, 345],
+    [1_000, 144],
     [5_000_000, 72],
     [100_000_000, 3],
   ])('with auto, a rare put into %d bytes causes %d snapshots a day', (snapshotBytes, expected) => {
     const schedule = new SnapshotSchedule({ ...LIMITS, quietMs: 'auto' }, 0);
     let count = 0;
-    for (let now = 0; now < 86_400_000; now += 30_000) {
+    for (let now = 0; now < 86_400_000; now += 600_000) {
       const afterPut = growth({ appliedIndex: now, commandsSinceMarker: 1, snapshotBytes });
-      for (const ms of [0, 29_000]) if (schedule.poll(afterPut, now + ms)) count++;
+      for (const ms of [0, 599_000]) if (schedule.poll(afterPut, now + ms)) count++;
     }
     expect(count).toBe(expected);
+  });
+
+  test('with auto, a snapshot is due after five minutes without a write', () => {
+    const schedule = new SnapshotSchedule({ ...LIMITS, quietMs: 'auto' }, 0);
+    const afterPut = growth({ commandsSinceMarker: 1 });
+    const due = [0, 299_999, 300_000].map((now) => schedule.poll(afterPut, now));
+    expect(due).toEqual([false, false, true]);
   });
 
   test('with auto, a state that has shrunk does not pay for its old size', () => {
     const schedule = new SnapshotSchedule({ ...LIMITS, quietMs: 'auto' }, 0);
     const large = growth({ commandsSinceMarker: 1, snapshotBytes: 150_000_000 });
-    expect([0, 32_000].map((now) => schedule.poll(large, now))).toEqual([false, false]);
-    expect(schedule.poll({ ...large, stateBytes: 1_000 }, 32_000)).toBe(true);
+    expect([0, 330_000].map((now) => schedule.poll(large, now))).toEqual([false, false]);
+    expect(schedule.poll({ ...large, stateBytes: 1_000 }, 330_000)).toBe(true);
   });
 
   test('a snapshot is due when writes pause, later for a large state than for a small one', () => {

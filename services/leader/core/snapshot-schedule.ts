@@ -44,11 +44,10 @@ const SCALED_ENTRIES_MAX = 2_000_000;
 const SNAPSHOT_BYTES_PER_QUIET_MS = 5_000;
 
 const MIB = 1024 * 1024;
-const AUTO_QUIET_MS = 2_000;
+/** A person who types writes pauses for less than this, so no markers appear between those writes in the log. */
+const AUTO_QUIET_MS = 5 * 60_000;
 /** With `auto`, quiet snapshots write 0.35 GB a day at most. They only let nodes and people compare the states sooner. */
 const QUIET_BUDGET = { bytesPerSecond: 4 * 1024, initialBytes: 8 * MIB, savedBytesMax: 8 * MIB };
-/** Even a tiny snapshot takes a log entry and several syncs on each node, so it counts as this many bytes. */
-const QUIET_COST_BYTES_MIN = MIB;
 
 export class SnapshotSchedule {
   readonly #limits: SnapshotLimits;
@@ -97,8 +96,7 @@ export class SnapshotSchedule {
     if (now - this.#quietSince < baseMs + snapshotBytes / SNAPSHOT_BYTES_PER_QUIET_MS) return false;
     if (quietMs !== 'auto') return true;
     // A state that has shrunk gets its snapshot soon, which frees the disk.
-    const expectedBytes = Math.min(snapshotBytes + bytesSinceMarker, 2 * stateBytes);
-    const bytes = Math.max(QUIET_COST_BYTES_MIN, expectedBytes);
+    const bytes = Math.min(snapshotBytes + bytesSinceMarker, 2 * stateBytes);
     if (now < this.#quietBudget.availableAt(bytes)) return false;
     this.#quietBudget.spend(bytes, now);
     return true;

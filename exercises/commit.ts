@@ -2,7 +2,7 @@
 //
 // The leader sees that a majority has stored an entry. Decide whether it may commit this entry now,
 // and with it all earlier ones. No later leader may ever replace a committed entry.
-// Every new leader appends an empty entry of its own term (section 8).
+// Every new leader appends a no-op entry of its own term (section 8).
 //
 // Check your rule: npm run exercise -- commit
 

@@ -48,7 +48,7 @@ describe.each([0, 4])('a follower whose log begins after entry %i', (base) => {
 
 test('a follower stops if another leader has used the same term', () => {
   const beginning = (text: string): Entry[] => [
-    { index: logIndex(1), term: term(1), body: { kind: 'empty' } },
+    { index: logIndex(1), term: term(1), body: { kind: 'no-op' } },
     { index: logIndex(2), term: term(1), body: { kind: 'command', text } },
   ];
   const start = { ...startWith(1, 1), entries: beginning('one'), commitIndex: logIndex(2) };

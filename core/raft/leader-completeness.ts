@@ -31,7 +31,7 @@ export function checkLeaderEntries(
   for (const [at, entry] of entries.entries()) {
     if (entry.index > raft.commitIndex) return;
     checkLeaderPosition(raft, entry);
-    if (entries[at - 1]?.body.kind === 'empty') checkFirstCommand(raft, entry);
+    if (entries[at - 1]?.body.kind === 'no-op') checkFirstCommand(raft, entry);
   }
 }
 

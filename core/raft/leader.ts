@@ -33,7 +33,7 @@ import type { LogIndex, Message, MessageOf, NodeId } from './types.js';
 import { formatNodes, phrase, type Phrase } from '../events/phrase.js';
 
 /**
- * Becomes leader of the current term. It appends an empty entry, because older entries can only be committed together
+ * Becomes leader of the current term. It appends a no-op entry, because older entries can only be committed together
  * with one of the current term (5.4.2).
  */
 export function becomeLeader(raft: RunningState): void {
@@ -53,7 +53,7 @@ export function becomeLeader(raft: RunningState): void {
   raft.leadership = leadership;
   raft.verifiedIndex = log.lastIndex;
   syncPeers(raft, leadership);
-  appendBodies(raft, leadership, [{ kind: 'empty' }]);
+  appendBodies(raft, leadership, [{ kind: 'no-op' }]);
 }
 
 /** When the first of the leader's timers expires. */

@@ -64,8 +64,8 @@ describe('paper, 5.1 and 5.2: terms and leader election', () => {
   test('it wins: every follower hears of it at once', () => {
     const node = new Solo().elect(2);
     expect(node.sent('append-request').map(({ entries }) => entries[0]?.body.kind)).toEqual([
-      'empty',
-      'empty',
+      'no-op',
+      'no-op',
     ]);
     expect(node.one('role-changed')).toEqual({
       type: 'role-changed',

@@ -36,7 +36,7 @@ describe('paper, figure 2: state', () => {
     const node = leader();
     node.propose('"a":1');
     expect(node.log).toEqual([
-      { index: 1, term: 1, body: { kind: 'empty' } },
+      { index: 1, term: 1, body: { kind: 'no-op' } },
       { index: 2, term: 1, body: command('"a":1') },
     ]);
   });

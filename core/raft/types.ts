@@ -25,9 +25,9 @@ export interface Membership {
   readonly learners: readonly NodeId[];
 }
 
-/** The content of an entry. A new leader appends an `empty` one. At a `snapshot` entry, every node takes a snapshot. */
+/** The content of an entry. A new leader appends a `no-op`. At a `snapshot` entry, every node takes a snapshot. */
 export type EntryBody =
-  | { readonly kind: 'empty' }
+  | { readonly kind: 'no-op' }
   | {
       readonly kind: 'command';
       /** JSON members without braces, which only the state machine understands. Each access may decode them again. */

@@ -16,7 +16,7 @@ export {
 export {
   CHANGED_FILES,
   COMMITTED,
-  DATA,
+  SNAPSHOTS,
   IDENTITY,
   isEssentialName,
   KEYS,

@@ -14,14 +14,14 @@ import { readNote } from './log/notes-and-headers.js';
 import {
   snapshotPath,
   CUT,
-  DATA,
+  SNAPSHOTS,
   IDENTITY,
   LOG,
   segmentPath,
   VOTE,
   parseFileNumbers,
 } from './paths.js';
-import { checkFormat, refuseFormat } from './other-format.js';
+import { checkFormat, checkLayout, refuseFormat } from './other-format.js';
 import { recover } from './recovery/recovery.js';
 import { RULES } from './rules.js';
 import {
@@ -43,7 +43,7 @@ export type EntryStatus = 'committed' | 'synced' | 'written';
 export interface InspectedEntry {
   readonly index: number;
   readonly term: number;
-  readonly kind: 'empty' | 'command' | 'snapshot' | 'membership';
+  readonly kind: 'no-op' | 'command' | 'snapshot' | 'membership';
   readonly status: EntryStatus;
   /** The checksum of the line, which also covers all earlier entries. */
   readonly chain: string;
@@ -115,13 +115,14 @@ export interface Inspection {
  * Throws `Refused` if a file has another format, or if `reader` reports a `formatProblem`.
  */
 export function* inspect(linesMax = Infinity, reader = NO_READER): Steps<Inspection> {
+  checkLayout(yield* listDirectory('.'));
   const identityBytes = yield* readFile(IDENTITY);
   const voteBytes = yield* readFile(VOTE);
   checkFormat(IDENTITY, identityBytes);
   checkFormat(VOTE, voteBytes);
   const identity = identityBytes === null ? null : readIdentity(identityBytes);
   const snapshots: InspectedSnapshot[] = [];
-  for (const index of parseFileNumbers(yield* listDirectory(DATA)).reverse()) {
+  for (const index of parseFileNumbers(yield* listDirectory(SNAPSHOTS)).reverse()) {
     snapshots.push(yield* inspectSnapshot(index, reader));
   }
   // The lines of a damaged snapshot must not count.

@@ -4,6 +4,7 @@
  */
 import { crc32 } from './crc32.js';
 import { Refused } from './disk/steps.js';
+import { IDENTITY, SNAPSHOTS } from './paths.js';
 import { checksumAt, FORMAT, LINE_FEED, TAIL_BYTES } from './sealed-line.js';
 
 /** No header of any format is larger than this. */
@@ -12,6 +13,10 @@ export const HEADER_BYTES_MAX = 64 * 1024;
 const HEADER = /^(\{"[a-z-]+":\{"format":)([1-9]\d{0,8})([,}].*\})$/s;
 /** The archives of development versions did not name their cluster. */
 const ARCHIVE_WITHOUT_SOURCE = /^\{"(?:backup|changes)":(?!.*"source":).*"previous":/;
+const DEVELOPMENT_VERSION =
+  'a development version before Relevo 1.0.0 wrote it, in a format that no release reads. Nothing was changed. ' +
+  'To keep the data, run a cluster of that version with it, and give the file of `etcdctl snapshot save` to `relevo restore`. ' +
+  'To start without the data, delete the directory of each node.';
 
 /** Returns a message with a remedy if `start`, the first bytes of a file, has another format. Otherwise it returns null. */
 export function describeOtherFormat(start: Uint8Array): string | null {
@@ -30,11 +35,13 @@ export function describeOtherFormat(start: Uint8Array): string | null {
   const isOld = isSealedWith(crc32, line)
     ? ARCHIVE_WITHOUT_SOURCE.test(text)
     : isSealedWith(crc32c, line);
-  if (!isOld) return null;
-  return (
-    'a development version before Relevo 1.0.0 wrote it, in a format that no release reads. Nothing was changed. ' +
-    'To keep the data, run a cluster of that version with it, and give the file of `etcdctl snapshot save` to `relevo restore`.'
-  );
+  return isOld ? DEVELOPMENT_VERSION : null;
+}
+
+/** Throws `Refused` if a data directory with these names is from a development version, which had its snapshots in data/. */
+export function checkLayout(names: readonly string[]): void {
+  if (names.includes(IDENTITY) && names.includes('data') && !names.includes(SNAPSHOTS))
+    refuseFormat('data/', DEVELOPMENT_VERSION);
 }
 
 /** Throws `Refused` if the file that begins with these bytes has another format. */

@@ -16,8 +16,8 @@ export const RESTORING = 'unfinished-restore.txt';
 export const LOG = 'log';
 /** This file exists while a segment is being truncated. */
 export const CUT = 'log/cut.json';
-/** The directory of the snapshots. */
-export const DATA = 'data';
+export const SNAPSHOTS = 'snapshots';
+/** This directory exists only after a file was set aside. */
 export const QUARANTINE = 'quarantine';
 /** The suffix of incomplete files. Recovery removes them. */
 export const UNFINISHED = '.tmp';
@@ -39,7 +39,7 @@ const numbered = (value: number): string => String(value).padStart(NAME_DIGITS, 
 /** Returns the segment whose first entry is, or will be, `first`. */
 export const segmentPath = (first: number): string => `${LOG}/${numbered(first)}`;
 
-export const snapshotPath = (index: number): string => `${DATA}/${numbered(index)}`;
+export const snapshotPath = (index: number): string => `${SNAPSHOTS}/${numbered(index)}`;
 
 /** Returns the number in the name of a segment or a snapshot, or null for any other name. */
 export function numberInName(name: string): number | null {

@@ -15,9 +15,9 @@ type Peer = Leadership['peers'][number];
 const ROLES = ['follower', 'pre-candidate', 'candidate', 'leader'] as const;
 const bit = (flag: boolean): number => (flag ? 1 : 0);
 
-/** Term and body of an entry in one number: 3 bits for the body, 0 for the empty one. */
+/** Term and body of an entry in one number: 3 bits for the body, 0 for a no-op. */
 export function entryCode({ term, body }: Entry, order: Permutation): number {
-  if (body.kind === 'empty') return 8 * term;
+  if (body.kind === 'no-op') return 8 * term;
   if (body.kind === 'command') return 8 * term + 1 + renamed(order, Number(body.text));
   throw new Error(`an entry with a ${body.kind} is not part of a small world`);
 }

@@ -80,7 +80,7 @@ function eventText(event: ModelEvent): string {
 
 const position = ({ index, term }: LogPosition): string => `${index}/${term}`;
 const entryText = ({ index, term, body }: Entry): string =>
-  `${index}/${term}${body.kind === 'empty' ? ' empty' : ''}`;
+  `${index}/${term}${body.kind === 'no-op' ? ' no-op' : ''}`;
 
 function effectText(effect: Effect): string | null {
   switch (effect.type) {

@@ -354,7 +354,7 @@ test('a follower that is too far behind gets a snapshot', () => {
   expect(texts(playground, node).join('\n')).toMatch(/snapshot of index \d+ installed/);
   expect(playground.keys(node)).toHaveLength(30);
   const states = (id: number): string[] =>
-    playground.files(id).flatMap(({ path }) => (path.startsWith('data/') ? [path] : []));
+    playground.files(id).flatMap(({ path }) => (path.startsWith('snapshots/') ? [path] : []));
   const [file] = states(node).filter((path) => states(leaderOf(playground)).includes(path));
   expect(file).toBeDefined();
   expect(playground.readFile(node, file ?? '')).toBe(

@@ -177,13 +177,13 @@ export function testCopies(): void {
     await watched.sees(killed, 'down');
     const leader = await watched.leader();
     // The first list of the leader's files names a snapshot that a newer one has replaced.
-    const files = [{ path: 'data/00000000000000000001.jsonl' }];
+    const files = [{ path: 'snapshots/00000000000000000001.jsonl' }];
     const about = await watched.page.request.get(`${site.origin}/api/about`);
     const { nodes } = (await about.json()) as { nodes: { id: number; name: string }[] };
     const list = `**/api/files/${String(nodes.find(({ name }) => name === leader)?.id)}`;
     await watched.page.route(list, (route) => route.fulfill({ json: { files } }), { times: 1 });
     await Promise.all([
-      watched.page.waitForResponse(`${list}/data/*01.jsonl`),
+      watched.page.waitForResponse(`${list}/snapshots/*01.jsonl`),
       watched.press('copy into playground'),
     ]);
     await watched.page.getByRole('heading', { name: 'playground' }).waitFor();

@@ -24,8 +24,8 @@ import { FIXTURES, hashFolder, replayLog, withoutComments } from './fixtures.js'
 const RELEASES = [
   {
     release: '1.0.0',
-    sha256: '2ebd4f0d9bc0055f18bb44338af2e872d18496706e1e1f8ff43d59a4f69128c9',
-    stateHash: '30a5e9f4ea1eb664',
+    sha256: 'c836b74f3fbd46affbe958e291796173d3640a7a81ec7fdee2e5417f7f30eca7',
+    stateHash: '0b0f9fe192c70fa6',
   },
 ];
 
@@ -73,7 +73,7 @@ test('the newest fixtures have every kind of command and of line', () => {
   const directory = join(FIXTURES, RELEASES.at(-1)?.release ?? '', 'node');
   const { entries, snapshots } = inspectDirectory(directory, Infinity);
   const starts = [
-    ...['empty', 'snapshot', 'membership'].map((name) => `"${name}":`),
+    ...['no-op', 'snapshot', 'membership'].map((name) => `"${name}":`),
     ...WRITES.filter(({ formatLevel }) => formatLevel <= PROGRAM.formatWritten).map(
       ({ kind }) => `"${kind}":`,
     ),

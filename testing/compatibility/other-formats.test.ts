@@ -5,6 +5,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
@@ -22,7 +23,7 @@ import { Replica } from '../../services/node/core/replica.js';
 import { FIXTURES, hashFolder } from './fixtures.js';
 
 const FIXTURE = join(FIXTURES, '1.0.0');
-const SNAPSHOT = `data/${readdirSync(join(FIXTURE, 'node/data')).sort().at(-1)}`;
+const SNAPSHOT = `snapshots/${readdirSync(join(FIXTURE, 'node/snapshots')).sort().at(-1)}`;
 const BASE = 'archive/life-relevo-0f1c5e7a-1234567890/00000001-00000000.jsonl';
 const CHANGES = 'archive/life-relevo-0f1c5e7a-1234567890/00000001-00000001.jsonl';
 
@@ -155,6 +156,12 @@ describe.each(FORMATS)('%s', (_name, message, file) => {
       [],
     );
   });
+});
+
+test('a directory of a development version, with its snapshots in data/', async () => {
+  renameSync(at('node/snapshots'), at('node/data'));
+  const readers = [...readersOf('node'), ['inspect', '--follow', at('node')]];
+  expect(await findWrongAnswers('node', 'a development version', readers)).toEqual([]);
 });
 
 test('an archive of a development version with our checksum', async () => {

@@ -37,7 +37,11 @@ if (obstacle !== null) {
   process.exit(77);
 }
 
-const composeFiles = ['compose.yaml', ...(arm ? ['testing/containers/arm.yaml'] : [])];
+const composeFiles = [
+  'compose.yaml',
+  'testing/containers/snapshots.yaml',
+  ...(arm ? ['testing/containers/arm.yaml'] : []),
+];
 const shell = {
   cwd: mkdtempSync(join(tmpdir(), 'relevo-containers-')),
   timeout: COMMAND_MS_MAX,
@@ -187,7 +191,7 @@ async function checkData(record: LoadRecord): Promise<void> {
 /** Each node writes a snapshot when the cluster is idle. These files must have the same bytes. */
 async function checkSnapshots(): Promise<void> {
   await relevo('proxy', 'set last-key 1');
-  const script = `cd $DATA_DIR/data; until file=$(grep -ls last-key *.jsonl); do sleep 1; done; sha256sum $file | head -1`;
+  const script = `cd $DATA_DIR/snapshots; until file=$(grep -ls last-key *.jsonl); do sleep 1; done; sha256sum $file | head -1`;
   const checksums = await Promise.all(
     NODES.map((node) => run(`docker compose exec -T ${node} timeout 300 sh -c '${script}'`)),
   );

@@ -115,7 +115,7 @@ describe('peers', () => {
         type: 'append-request',
         term: term(of),
         previous: { index: logIndex(index - 1), term: term(previousTerm) },
-        entries: [{ index: logIndex(index), term: term(of), body: { kind: 'empty' } }],
+        entries: [{ index: logIndex(index), term: term(of), body: { kind: 'no-op' } }],
         commitIndex: logIndex(0),
       };
       return { from, bytes: wireOf({ type: 'raft', message }) };

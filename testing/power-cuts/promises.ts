@@ -15,7 +15,7 @@ export class Promises {
   #vote = 0;
   #asked = { submitted: false, durable: false };
   #snapshot = 0;
-  /** The states that data/ may contain, by index. */
+  /** The states that snapshots/ may contain, by index. */
   readonly #states = new Map<number, string>();
   /** A received snapshot that may be on disk before its event arrives. */
   #incoming = 0;

@@ -238,7 +238,7 @@ export class StorageUser {
   #chainAhead(index: number): number {
     const chain = this.#storage.chainAt(logIndex(this.#last));
     const missing = Array.from({ length: index - this.#last }, (_, at) =>
-      this.#entry(this.#last + 1 + at, { kind: 'empty' }),
+      this.#entry(this.#last + 1 + at, { kind: 'no-op' }),
     );
     const { bytes } = encodeEntries(chain, missing);
     return fromHex(new TextDecoder().decode(bytes.subarray(-11, -3)));

@@ -30,7 +30,7 @@ export function describeCommand(command: Command): string {
       return `member ${command.node} is${name}${command.address === '' ? '' : ` at ${command.address}`}`;
     }
     case 'begin-epoch':
-      return `begin epoch ${command.id}`;
+      return `${command.leader ?? 'a node'} leads, and begins epoch ${command.id}`;
     case 'raise-format':
       return `raise the format level to ${command.level}`;
   }

@@ -44,6 +44,7 @@ export const BOOKKEEPING_CODECS = {
   member: defineCodec('member', { node: positive('node'), ...MEMBER_FIELDS }),
   'raise-format': defineCodec('raise-format', { level: requiredCount('level') }, 'format'),
   'begin-epoch': defineCodec('begin-epoch', {
+    leader: optional('leader', requiredString),
     id: requiredCount('id'),
     clockUs: requiredCount('clock'),
   }),

@@ -41,8 +41,13 @@ export type Command =
   | { readonly kind: 'expire-login'; readonly login: number }
   /** Records what is known of a member, so that an empty disk under a known id is noticed, and others find the node. */
   | ({ readonly kind: 'member'; readonly node: number } & Member)
-  /** Each leader proposes this first (`epoch.ts`). `clockUs` is its time, in microseconds since 1970. */
-  | { readonly kind: 'begin-epoch'; readonly id: number; readonly clockUs: number }
+  /** Each leader proposes this first (`epoch.ts`). `clockUs` is its time, in microseconds since 1970. Its name is only for people. */
+  | {
+      readonly kind: 'begin-epoch';
+      readonly leader?: string | undefined;
+      readonly id: number;
+      readonly clockUs: number;
+    }
   /** After this entry, the log and the state may use the forms of this format level. The level never decreases. */
   | { readonly kind: 'raise-format'; readonly level: number };
 

@@ -232,6 +232,6 @@ export const startWith = (...terms: number[]): Partial<RaftStart> => ({
   entries: entriesOf(terms),
 });
 
-/** A leader of three nodes, elected by node 2. No follower has acknowledged its empty entry yet. */
+/** A leader of three nodes, elected by node 2. No follower has acknowledged its no-op yet. */
 export const leaderOfThree = (...args: ConstructorParameters<typeof Solo>): Solo =>
   new Solo(...args).elect(2);

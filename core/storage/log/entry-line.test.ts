@@ -9,7 +9,7 @@ const NO_CHAIN = '00000000';
 const decoder = new TextDecoder();
 
 const body: fc.Arbitrary<EntryBody> = fc.oneof(
-  fc.constant<EntryBody>({ kind: 'empty' }),
+  fc.constant<EntryBody>({ kind: 'no-op' }),
   fc.constant<EntryBody>({ kind: 'snapshot' }),
   fc.uniqueArray(fc.integer({ min: 1, max: 2 ** 40 }), { maxLength: 5 }).map((ids): EntryBody => {
     const voters = ids.slice(0, 3).map(nodeId);
@@ -33,7 +33,7 @@ const entries = (maxLength: number): fc.Arbitrary<Entry[]> =>
 
 test('the lines of every kind of entry (golden)', () => {
   const bodies: EntryBody[] = [
-    { kind: 'empty' },
+    { kind: 'no-op' },
     { kind: 'command', text: '"put":{"key":"k","value":"é\\n"}' },
     { kind: 'membership', membership: { voters: [nodeId(1), nodeId(2)], learners: [nodeId(3)] } },
     { kind: 'snapshot' },
@@ -44,10 +44,10 @@ test('the lines of every kind of entry (golden)', () => {
   );
 
   expect(decoder.decode(bytes)).toMatchInlineSnapshot(`
-   "{"index":1,"term":2,"empty":{},"crc":"89de2db3"}
-   {"index":2,"term":2,"put":{"key":"k","value":"é\\n"},"crc":"94ff2f45"}
-   {"index":3,"term":2,"membership":{"voters":[1,2],"learners":[3]},"crc":"e5dd1a95"}
-   {"index":4,"term":2,"snapshot":{},"crc":"df061cce"}
+   "{"index":1,"term":2,"no-op":{},"crc":"6fadac4d"}
+   {"index":2,"term":2,"put":{"key":"k","value":"é\\n"},"crc":"6c797c57"}
+   {"index":3,"term":2,"membership":{"voters":[1,2],"learners":[3]},"crc":"461b4f96"}
+   {"index":4,"term":2,"snapshot":{},"crc":"e11c4381"}
    "
   `);
 });
@@ -107,7 +107,7 @@ function batches(list: readonly Entry[], sizes: readonly number[]): Entry[][] {
 describe('what is no line is refused', () => {
   const good = decoder.decode(
     encodeEntries(NO_CHAIN, [
-      { index: logIndex(1), term: term(1), body: { kind: 'empty' } },
+      { index: logIndex(1), term: term(1), body: { kind: 'no-op' } },
       { index: logIndex(2), term: term(1), body: { kind: 'command', text: '"put":{"key":"k"}' } },
       { index: logIndex(3), term: term(1), body: { kind: 'snapshot' } },
     ]).bytes,
@@ -166,10 +166,10 @@ describe('what is no line is refused', () => {
   });
 
   test.each([
-    ['an index with a leading zero', '{"index":01,"term":1,"empty":{}', /whole number/],
-    ['an index of 0', '{"index":0,"term":1,"empty":{}', /whole number/],
-    ['an index beyond 2^53', '{"index":9007199254740993,"term":1,"empty":{}', /whole number/],
-    ['no term', '{"index":1,"empty":{}', /no term/],
+    ['an index with a leading zero', '{"index":01,"term":1,"no-op":{}', /whole number/],
+    ['an index of 0', '{"index":0,"term":1,"no-op":{}', /whole number/],
+    ['an index beyond 2^53', '{"index":9007199254740993,"term":1,"no-op":{}', /whole number/],
+    ['no term', '{"index":1,"no-op":{}', /no term/],
     ['nothing to do', '{"index":1,"term":1', /has no content/],
     [
       'a membership in other words',
@@ -203,7 +203,7 @@ test('a command that looks like an entry of another kind is a mistake of the cal
   const wrong: Entry = {
     index: logIndex(1),
     term: term(1),
-    body: { kind: 'command', text: '"empty":{}' },
+    body: { kind: 'command', text: '"no-op":{}' },
   };
   expect(() => encodeEntries(NO_CHAIN, [wrong])).toThrow('another kind');
   const feed: Entry = { ...wrong, body: { kind: 'command', text: '"put":"a\nb"' } };
@@ -212,7 +212,7 @@ test('a command that looks like an entry of another kind is a mistake of the cal
 
 test('an entry that knows its line looks like any other', () => {
   const { bytes } = encodeEntries(NO_CHAIN, [
-    { index: logIndex(1), term: term(1), body: { kind: 'empty' } },
+    { index: logIndex(1), term: term(1), body: { kind: 'no-op' } },
   ]);
   const [entry] = decodeLines(NO_CHAIN, bytes);
 

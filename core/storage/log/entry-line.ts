@@ -43,26 +43,26 @@ export class LinesMalformed extends Error {
 
 const encoder = new TextEncoder();
 
-const EMPTY = '"empty":{}';
+const NO_OP = '"no-op":{}';
 const SNAPSHOT = '"snapshot":{}';
 const MEMBERSHIP = '"membership":';
 /** The tail of a line is its checksum field and the closing brace. `TAIL_BYTES` does not count the line feed. */
 const BLANK_TAIL = ',"crc":"00000000"}\n';
-const [LETTER_E, LETTER_M, LETTER_S] = encoder.encode('ems');
+const [LETTER_N, LETTER_M, LETTER_S] = encoder.encode('nms');
 const DIGIT_ZERO = '0'.charCodeAt(0);
 const DIGIT_NINE = '9'.charCodeAt(0);
 const SAFE_DIGITS_MAX = String(Number.MAX_SAFE_INTEGER).length;
 const INDEX_KEY = '{"index":';
 const TERM_KEY = ',"term":';
 
-const emptyBody: EntryBody = Object.freeze({ kind: 'empty' });
+const noOpBody: EntryBody = Object.freeze({ kind: 'no-op' });
 const snapshotBody: EntryBody = Object.freeze({ kind: 'snapshot' });
 
 /** Returns the JSON fields between the term and the checksum. Throws if the text of a command is reserved. */
 function encodeBody(body: EntryBody): string {
   switch (body.kind) {
-    case 'empty':
-      return EMPTY;
+    case 'no-op':
+      return NO_OP;
     case 'snapshot':
       return SNAPSHOT;
     case 'membership':
@@ -80,10 +80,10 @@ function encodeBody(body: EntryBody): string {
 /** Returns true if no command may have this text, because it is empty or begins like one of Raft's own entries. */
 function isReserved(text: string): boolean {
   const firstLetter = text.charCodeAt(1);
-  // A fast path: "empty", "membership" and "snapshot" begin with e, m and s after the quote, and few commands do.
-  if (firstLetter !== LETTER_E && firstLetter !== LETTER_M && firstLetter !== LETTER_S)
+  // A fast path: "no-op", "membership" and "snapshot" begin with n, m and s after the quote, and few commands do.
+  if (firstLetter !== LETTER_N && firstLetter !== LETTER_M && firstLetter !== LETTER_S)
     return text.length === 0;
-  return text.startsWith(EMPTY) || text.startsWith(SNAPSHOT) || text.startsWith(MEMBERSHIP);
+  return text.startsWith(NO_OP) || text.startsWith(SNAPSHOT) || text.startsWith(MEMBERSHIP);
 }
 
 export const membershipText = (membership: Membership): string =>
@@ -98,7 +98,7 @@ export function extractContent(line: string): string {
 /** Reverses `encodeBody`. Returns null for an invalid text. */
 export function parseBody(text: string): EntryBody | null {
   if (!isReserved(text)) return { kind: 'command', text };
-  if (text === EMPTY) return emptyBody;
+  if (text === NO_OP) return noOpBody;
   if (text === SNAPSHOT) return snapshotBody;
   const [, head = text, command] = /^([^}]*\}),(.+)$/s.exec(text) ?? [];
   const membership = parseMembership(head);

@@ -4,7 +4,7 @@
  */
 import { LOG, segmentPath, parseFileNumbers } from '../paths.js';
 import { extractContent } from './entry-line.js';
-import { checkFormat } from '../other-format.js';
+import { checkFormat, checkLayout } from '../other-format.js';
 import { LINE_FEED } from '../sealed-line.js';
 import { listDirectory, perform, type Steps } from '../disk/steps.js';
 
@@ -48,6 +48,7 @@ export class LogTail {
 
   /** Reports what has changed since the last call. The first call begins with the two newest segments. */
   *read(onEvent: (event: LogEvent) => void): Steps<void> {
+    if (this.#position === null) checkLayout(yield* listDirectory('.'));
     // The directory is listed before the files are read, because a segment is complete only when the next one exists.
     const segments = parseFileNumbers(yield* listDirectory(LOG));
     const [oldest] = segments;

@@ -5,7 +5,7 @@
 import { term, type Vote } from '../../raft/index.js';
 import { encodeIdentity, encodeVote } from '../metadata-files.js';
 import { BEGINNING } from '../log/notes-and-headers.js';
-import { DATA, IDENTITY, LOG, QUARANTINE, README, segmentPath, VOTE } from '../paths.js';
+import { IDENTITY, LOG, README, segmentPath, SNAPSHOTS, VOTE } from '../paths.js';
 import { RULES } from '../rules.js';
 import { newSegment } from '../log/segments.js';
 import { performAll, type Steps } from '../disk/steps.js';
@@ -16,24 +16,31 @@ import { newFile, replaceFile } from '../disk/file-operations.js';
 /** The content of README.txt, for people who look into the directory. */
 const README_TEXT = `This is the data directory of one Relevo node. Everything in it is text.
 
-  cat keys.txt       the current keys and values
-  relevo inspect     the log in words; --follow shows new entries, --cluster compares the nodes
+  cat keys.txt                          the current keys and values
+  grep -hE '"(put|delete)":' log/*      the writes of clients, also those in transactions
+  grep -h '"leader":' log/*             the leader of each term
+  relevo inspect                        the log in words; --follow shows new entries, --cluster compares the nodes
 
-keys.txt        "# revision N", then "key = value" for each key. When writes have stopped, it is equal on
-                all nodes. It is only for you: the node never reads it.
+When all nodes are up to date, the first three print the same on each. Only a long log loses its oldest files to
+a snapshot, on each node at its own time. An entry is a request: a write may have been refused, and one that
+was sent again (same "session" and "seq") took effect once. npm start tests a failover by deleting the key
+"\\u0000relevo\\u0000probe".
+
+keys.txt        "# revision N", then "key = value" for each key. It is only for you: the node never reads it.
 log/            the Raft log. The name of a file is the index of its first entry. The entries are equal on
                 all nodes; the files are not, because of their first line and their notes.
   {"log":         the first line of a file
   {"note":        how far this node had synced its log, and which entries it knew to be committed
   {"index":       an entry. Its kind follows the term:
                     keys       "put": "delete": "txn": "range": "compact":
+                    leaders    "no-op": "begin-epoch":   the first two entries of a new leader
                     leases     "grant": "revoke": "expire-lease":
-                    sessions   "open-session": "close-session": "expire-session":
+                    sessions   "open-session": "close-session": "expire-session":   they make retries safe
                     users      "auth": "login": "expire-login":
-                    cluster    "empty": "snapshot": "membership": "member": "format": "begin-epoch":
+                    cluster    "snapshot": "membership": "member": "change-member": "format": "alarm":
   {"cut":         in cut.json, while entries are being removed
-data/           a snapshot: the whole state after the entry that its name gives. Snapshots with the same
-                name are equal on all nodes. Under steady writes, it can be minutes or hours old.
+snapshots/      the whole state after the entry that the name gives. Equal names have equal contents on all
+                nodes. It is empty until the log has grown long, or writes have paused for five minutes.
   {"snapshot": {"state": {"end":   its first two lines, and its last
   {"key": {"key64":                a current key
   {"old":                          an earlier value of a key, or a deletion
@@ -41,11 +48,11 @@ data/           a snapshot: the whole state after the entry that its name gives.
   {"session": {"lease": {"member": a session of a client, a lease, a node
   {"auth": {"user": {"role": {"login":   users and their rights
 identity.json   {"identity": the ids of the cluster, of the node and of this directory
-vote.json       {"vote": the current term, and the vote in it
+vote.json       {"vote": the current term, and the id of the node that this one voted for in it
 committed.json  {"committed": an entry that the log must reach
 lock.json       {"lock": the process that uses this directory, or used it last; it answers on lock-*.sock
 addresses.json  the last IP addresses of other nodes, if they have host names
-quarantine/     files that recovery removed or another program changed, each with the reason
+quarantine/     only if needed: files that recovery removed or another program changed, each with the reason
 
 docs/files.md in Relevo's source explains each line.
 
@@ -63,14 +70,13 @@ export function* initialise(
   yield* performAll([
     { op: 'make-directory', path: '.' },
     { op: 'make-directory', path: LOG },
-    { op: 'make-directory', path: DATA },
-    { op: 'make-directory', path: QUARANTINE },
+    { op: 'make-directory', path: SNAPSHOTS },
     ...newFile(README, readme),
   ]);
   yield* writeContents();
   yield* performAll([
     { op: 'sync-directory', path: LOG },
-    { op: 'sync-directory', path: DATA },
+    { op: 'sync-directory', path: SNAPSHOTS },
     ...replaceFile(VOTE, encodeVote({ owner: identity, vote }), '.', RULES),
     ...replaceFile(IDENTITY, encodeIdentity(identity), '.', RULES),
   ]);

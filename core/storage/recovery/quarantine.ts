@@ -37,9 +37,12 @@ export function* moveToQuarantine(
   ]);
 }
 
-/** Removes old items, writes the reason, and returns the path for the new item. */
+/** Creates quarantine/ if necessary, removes old items, writes the reason, and returns the path for the new item. */
 export function* prepareQuarantine(path: string, reason: string): Steps<string> {
-  yield* performAll([{ op: 'make-directory', path: QUARANTINE }]);
+  yield* performAll([
+    { op: 'make-directory', path: QUARANTINE },
+    { op: 'sync-directory', path: '.' },
+  ]);
   const names = (yield* listDirectory(QUARANTINE)).filter((name) => /^[0-9]{4,}-/.test(name));
   const numbers = [...new Set(names.map((name) => Number.parseInt(name, 10)))];
   numbers.sort((a, b) => a - b);

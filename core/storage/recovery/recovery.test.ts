@@ -46,7 +46,7 @@ test.each([
   [LOG, written],
   [LOG, withSnapshot],
   [segmentPath(11), withSnapshot],
-  ['data/00000000000000000010.jsonl', withSnapshot],
+  ['snapshots/00000000000000000010.jsonl', withSnapshot],
 ])('R38, rule 41: any byte of a confirmed %s flipped is refused or harmless', (path, make) => {
   const bench = make();
   const whole = undamaged(bench);
@@ -184,14 +184,14 @@ test.each([LOG, 'identity.json'])('a missing %s in a used directory refuses to s
   expect(withFile(written(), path, null).found).toMatchObject({ code: 'damaged' });
 });
 
-test.each([segmentPath(1), segmentPath(11), 'data/00000000000000000010.jsonl'])(
+test.each([segmentPath(1), segmentPath(11), 'snapshots/00000000000000000010.jsonl'])(
   'of a log with a snapshot, a missing %s',
   (path) => {
     const { found } = withFile(withSnapshot(), path, null);
     // Segment 1 holds nothing that the snapshot does not; segment 11 was the newest.
     if (path === segmentPath(1)) expect(found).toMatchObject({ base: { index: 10 } });
     if (path === segmentPath(11)) expect(found).toMatchObject({ commitIndex: 10 });
-    if (path.startsWith('data')) expect(found).toMatchObject({ commitIndex: 12 });
+    if (path.startsWith('snapshots')) expect(found).toMatchObject({ commitIndex: 12 });
   },
 );
 
@@ -205,7 +205,7 @@ test('a torn tail of the log that a snapshot has replaced is no damage', () => {
   expect(found).toMatchObject({ base: { index: 10 }, commitIndex: 12 });
   expect(JSON.stringify(found)).toContain('the snapshot replaces it');
   // Without its snapshot, the same is a hole.
-  bench.disk.plant('data/00000000000000000010.jsonl', null);
+  bench.disk.plant('snapshots/00000000000000000010.jsonl', null);
   expect(withFile(bench, segmentPath(1), torn).found).toMatchObject({ code: 'damaged' });
 });
 

@@ -17,7 +17,7 @@ import {
   snapshotPath,
   COMMITTED,
   CUT,
-  DATA,
+  SNAPSHOTS,
   IDENTITY,
   LOG,
   numberInName,
@@ -29,7 +29,7 @@ import {
   VOTE,
   parseFileNumbers,
 } from '../paths.js';
-import { checkFormat, refuseFormat } from '../other-format.js';
+import { checkFormat, checkLayout, refuseFormat } from '../other-format.js';
 import { moveToQuarantine } from './quarantine.js';
 import { RULES, type StorageRules } from '../rules.js';
 import { PieceReader, type LineReader } from '../log/evicted-lines.js';
@@ -91,6 +91,7 @@ function* recoverOrThrow(
   isDryRun: boolean,
 ): Steps<Recovered | Blank> {
   const root = yield* listDirectory('.');
+  checkLayout(root);
   if (root.includes(RESTORING)) {
     throw new Refused({
       code: 'unfinished-restore',
@@ -102,7 +103,7 @@ function* recoverOrThrow(
   const names = {
     root,
     log: yield* listDirectory(LOG),
-    data: yield* listDirectory(DATA),
+    snapshots: yield* listDirectory(SNAPSHOTS),
   };
   const remarks: string[] = [];
   const identityBytes = yield* readFile(IDENTITY);
@@ -110,7 +111,7 @@ function* recoverOrThrow(
   const mismatch = identity && checkIdentity(identity, expected);
   if (identity === null || mismatch !== null) {
     // A directory that has never had a term or an entry binds nothing, so other settings may take it over.
-    const fileWithData = yield* findFileWithData(names.log, names.data);
+    const fileWithData = yield* findFileWithData(names.log, names.snapshots);
     if (fileWithData === null) return BLANK;
     throw mismatch ?? damageError(`${IDENTITY} is missing beside ${fileWithData}`);
   }
@@ -119,8 +120,8 @@ function* recoverOrThrow(
       `the node is called ${expected.name} now; its directory was made for ${identity.name}`,
     );
   }
-  const vote = yield* recoverVote(identity, names.log, names.data);
-  const snapshots = yield* findSnapshot(names.data, reader);
+  const vote = yield* recoverVote(identity, names.log, names.snapshots);
+  const snapshots = yield* findSnapshot(names.snapshots, reader);
   const snapshot = snapshots.newest;
   const snapshotPosition = snapshot?.header.at ?? null;
   // This file exists only if a crash has interrupted a truncation of the log.
@@ -165,10 +166,13 @@ function* recoverOrThrow(
 }
 
 /** Returns a file with a snapshot, an entry or a term, or null if there is none. */
-function* findFileWithData(log: readonly string[], data: readonly string[]): Steps<string | null> {
-  const snapshotName = data.find((name) => numberInName(name) !== null);
+function* findFileWithData(
+  log: readonly string[],
+  snapshots: readonly string[],
+): Steps<string | null> {
+  const snapshotName = snapshots.find((name) => numberInName(name) !== null);
   const segments = log.filter((name) => numberInName(name) !== null);
-  let fileWithData = snapshotName === undefined ? null : `${DATA}/${snapshotName}`;
+  let fileWithData = snapshotName === undefined ? null : `${SNAPSHOTS}/${snapshotName}`;
   for (const name of segments) {
     const bytes = yield* readFile(`${LOG}/${name}`);
     checkFormat(`${LOG}/${name}`, bytes);
@@ -219,11 +223,11 @@ function checkIdentity(identity: Identity, expected: ExpectedIdentity): Refused 
 function* recoverVote(
   identity: Identity,
   log: readonly string[],
-  data: readonly string[],
+  snapshots: readonly string[],
 ): Steps<Recovered['vote']> {
   const bytes = yield* readFile(VOTE);
   if (bytes === null) {
-    const withoutLog = data.length > 0 ? DATA : IDENTITY;
+    const withoutLog = snapshots.length > 0 ? SNAPSHOTS : IDENTITY;
     const beside = log.length > 0 ? LOG : withoutLog;
     throw new Refused({
       code: 'vote-missing',
@@ -303,11 +307,13 @@ function checkSnapshotFitsLog({ newest, damaged }: FoundSnapshots, scan: Scan): 
   }
 }
 
-function* removeTempFiles(names: Record<'root' | 'log' | 'data', readonly string[]>): Steps<void> {
+function* removeTempFiles(
+  names: Record<'root' | 'log' | 'snapshots', readonly string[]>,
+): Steps<void> {
   const paths = [
     ...names.root,
     ...names.log.map((name) => `${LOG}/${name}`),
-    ...names.data.map((name) => `${DATA}/${name}`),
+    ...names.snapshots.map((name) => `${SNAPSHOTS}/${name}`),
   ];
   for (const path of paths) {
     if (path.endsWith(UNFINISHED) || path.endsWith(PARTIAL)) yield* perform({ op: 'remove', path });
@@ -323,7 +329,7 @@ function* removeUnusedSnapshots(
   if (damaged !== null) {
     const path = snapshotPath(damaged.index);
     const reason = `${path}: ${damaged.why}. An older snapshot and the whole log after it exist, so it was not needed.`;
-    yield* moveToQuarantine(path, DATA, reason, rules);
+    yield* moveToQuarantine(path, SNAPSHOTS, reason, rules);
     remarks.push(`set ${path} aside in ${QUARANTINE}/: ${damaged.why}`);
   }
   for (const index of older) yield* perform({ op: 'remove', path: snapshotPath(index) });
@@ -338,5 +344,5 @@ function* syncAll(
   const paths = [...otherPaths, ...segments.map(({ first }) => segmentPath(first))];
   if (snapshot !== null) paths.push(snapshotPath(snapshot.index));
   for (const path of paths) yield* perform({ op: 'sync', path });
-  for (const path of [LOG, DATA, '.']) yield* perform({ op: 'sync-directory', path });
+  for (const path of [LOG, SNAPSHOTS, '.']) yield* perform({ op: 'sync-directory', path });
 }

@@ -60,7 +60,7 @@ test('what goes in comes out, and every line of it is text', () => {
   expect(lines).toHaveLength(LINES.length + 2);
 });
 
-test("a node's own data file is a backup too", () => {
+test("a node's own snapshot is a backup too", () => {
   const at = { index: 9, term: 2, chain: 77 };
   const header = encodeSnapshotHeader({
     clusterId: 'c0ffee',

@@ -7,7 +7,7 @@ import { logIndex, nodeId, term, type Vote } from '../../raft/index.js';
 import { encodeSnapshotHeader, readSnapshotHeader } from './snapshot-file.js';
 import { emptyLog, initialise } from '../recovery/initialise.js';
 import { lineFile, LineFileReader, LineFileWriter, type HeaderParser } from './line-file.js';
-import { snapshotPath, DATA, RESTORING, UNFINISHED } from '../paths.js';
+import { snapshotPath, SNAPSHOTS, RESTORING, UNFINISHED } from '../paths.js';
 import { RULES } from '../rules.js';
 import { seal, unseal, FORMAT, asObject } from '../sealed-line.js';
 import { performAll, type Steps } from '../disk/steps.js';
@@ -90,5 +90,5 @@ function* writeSnapshot(path: string, parts: Iterable<Uint8Array>): Generator<Di
     yield writePart(temporaryPath, size, data);
     size += data.length;
   }
-  yield* finishFile(temporaryPath, path, DATA, RULES);
+  yield* finishFile(temporaryPath, path, SNAPSHOTS, RULES);
 }

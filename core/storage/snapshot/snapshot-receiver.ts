@@ -8,7 +8,7 @@
  */
 import { logIndex, type SnapshotMeta } from '../../raft/index.js';
 import { NO_READER, SnapshotReader, type SnapshotContents } from './snapshot-file.js';
-import { snapshotPath, DATA, PARTIAL } from '../paths.js';
+import { snapshotPath, SNAPSHOTS, PARTIAL } from '../paths.js';
 import { membershipText } from '../log/entry-line.js';
 import type { DiskRequests } from '../disk/requests.js';
 import type { StorageRules } from '../rules.js';
@@ -148,7 +148,12 @@ export class SnapshotReceiver {
     const { fault = null } = this.#stateReader;
     if (fault !== null) return this.reject(meta, fault);
     incoming.phase = 'renaming';
-    const operations = finishFile(partialPath(meta), snapshotPath(meta.index), DATA, this.#rules);
+    const operations = finishFile(
+      partialPath(meta),
+      snapshotPath(meta.index),
+      SNAPSHOTS,
+      this.#rules,
+    );
     this.#requests.submitAll('snapshot', operations, {
       for: 'incoming-rename',
       index: meta.index,

@@ -231,7 +231,7 @@ test('any byte of a received snapshot changed: it is rejected, and starts over',
       { type: 'snapshot-stored', index: 10, offset: 0 },
     ]);
   }
-  expect(target.disk.files().some(([name]) => name.startsWith('data/'))).toBe(false);
+  expect(target.disk.files().some(([name]) => name.startsWith('snapshots/'))).toBe(false);
   expect(transfer(source, target, 64).at(-1)).toMatchObject({ type: 'snapshot-installed' });
 });
 
@@ -312,7 +312,7 @@ test('a newer snapshot removes the older one, but not while it is being read', (
   bench.storage.noteCommit(logIndex(13));
   bench.storage.readSnapshot(logIndex(10), 0, 10, 1);
   const names = (): string[] =>
-    bench.disk.files().flatMap(([name]) => (name.startsWith('data/') ? [name] : []));
+    bench.disk.files().flatMap(([name]) => (name.startsWith('snapshots/') ? [name] : []));
   bench.events = [];
 
   bench.storage.beginSnapshot(marker, { next: () => null, close: () => undefined });
@@ -338,7 +338,7 @@ test('R40 a replaced snapshot stays for as long as it is being sent, and no long
   bench.settle();
   bench.storage.noteCommit(logIndex(13));
   const names = (): string[] =>
-    bench.disk.files().flatMap(([name]) => (name.startsWith('data/') ? [name] : []));
+    bench.disk.files().flatMap(([name]) => (name.startsWith('snapshots/') ? [name] : []));
   bench.storage.keepSnapshots([logIndex(10)]);
   bench.storage.beginSnapshot(marker, { next: () => null, close: () => undefined });
   bench.settle();
@@ -366,7 +366,7 @@ test('a damaged newest snapshot with an older one and the whole log is set aside
 
   expect(recovered.snapshot?.index).toBe(10);
   expect(recovered.entries.at(-1)?.index).toBe(13);
-  expect(bench.text('quarantine/0001-data-00000000000000000013.jsonl')).toBe('{"snapshot":');
+  expect(bench.text('quarantine/0001-snapshots-00000000000000000013.jsonl')).toBe('{"snapshot":');
 });
 
 test('a log that begins behind a missing snapshot is refused (R40)', () => {

@@ -7,7 +7,7 @@ import type { SnapshotMeta, LogIndex } from '../../raft/index.js';
 import { encodeSnapshotHeader, type SnapshotContents } from './snapshot-file.js';
 import { LineFileWriter } from './line-file.js';
 import type { ChainPosition } from '../log/log-state.js';
-import { snapshotPath, DATA, UNFINISHED } from '../paths.js';
+import { snapshotPath, SNAPSHOTS, UNFINISHED } from '../paths.js';
 import type { DiskRequests } from '../disk/requests.js';
 import type { StorageRules } from '../rules.js';
 import type { DiskOperation, Owner, SnapshotHash } from '../types.js';
@@ -142,7 +142,7 @@ export class Snapshots {
     snapshot.submittedBytes += pendingBytes;
     snapshot.isDiskBusy = true;
     if (isSourceDone) {
-      const operations = [write, ...finishFile(temporaryPath, path, DATA, this.#rules)];
+      const operations = [write, ...finishFile(temporaryPath, path, SNAPSHOTS, this.#rules)];
       this.#requests.submitAll('snapshot', operations, { for: 'snapshot-rename', index });
       return;
     }
@@ -220,7 +220,7 @@ export class Snapshots {
     }
     if (operations.length === 0) return false;
     this.#updateDeadline();
-    operations.push(...syncDirectory(DATA, this.#rules));
+    operations.push(...syncDirectory(SNAPSHOTS, this.#rules));
     this.#requests.submitAll('snapshot', operations, { for: 'snapshot-clean' });
     return true;
   }

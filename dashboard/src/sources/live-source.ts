@@ -144,5 +144,5 @@ export class LiveSource implements Source {
 }
 
 function isNeededForRecovery({ path }: DataFile): boolean {
-  return /^(identity\.json|vote\.json|log\/[^/]+|data\/\d+\.jsonl)$/.test(path);
+  return /^(identity\.json|vote\.json|log\/[^/]+|snapshots\/\d+\.jsonl)$/.test(path);
 }

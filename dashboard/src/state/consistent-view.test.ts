@@ -146,7 +146,7 @@ test('a replaced leader keeps its own entry until it has acknowledged that of th
   const logOf = (term: number) => ({
     lastIndex: 1,
     lastTerm: term,
-    log: [{ index: 1, term, kind: 'empty', text: '' }],
+    log: [{ index: 1, term, kind: 'no-op', text: '' }],
   });
   const drawOld = (matchIndex: number, old: Partial<NodeStatus>) => {
     const peers = [{ node: 2, matchIndex, nextIndex: 2, state: 'probe', silentMs: 0 }];

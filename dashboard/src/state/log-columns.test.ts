@@ -6,7 +6,7 @@ const memberWith = (commitIndex: number, ...texts: readonly string[]) => {
     return {
       index: at + 1,
       term: 1,
-      kind: text === '' ? 'empty' : 'command',
+      kind: text === '' ? 'no-op' : 'command',
       operation: text.split(' ')[0],
       text,
     };

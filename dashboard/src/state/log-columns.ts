@@ -24,7 +24,7 @@ const HOUSEKEEPING = new Set([
 ]);
 
 export const isHousekeeping = ({ kind, operation = '' }: LogCell): boolean =>
-  kind === 'empty' || kind === 'snapshot' || HOUSEKEEPING.has(operation);
+  kind === 'no-op' || kind === 'snapshot' || HOUSEKEEPING.has(operation);
 
 /** Returns the newest columns in ascending order: at most `shown` normal ones, and `folded` folded ones. */
 export function selectColumns(

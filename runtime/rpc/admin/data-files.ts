@@ -11,11 +11,11 @@ import type { DataFile, ReadFileResponse } from '../../../proto/generated/relevo
 /** The maximum size of a piece, which is the part of a file that one ReadFile call returns. */
 const PIECE_BYTES_MAX = 256 * 1024;
 const FILES_MAX = 1_000;
-const SUBDIRECTORIES = ['', 'log', 'data', 'quarantine'] as const;
+const SUBDIRECTORIES = ['', 'log', 'snapshots', 'quarantine'] as const;
 /** Allows one subdirectory and no leading dot. So hidden files and paths outside the directory never match. */
 const ALLOWED_PATH =
-  /^(?:(?:log|data|quarantine)\/)?[A-Za-z0-9][A-Za-z0-9_.-]{0,80}\.(?:jsonl|json|txt)$/;
-const SNAPSHOT_PATH = /^data\/(\d{20})\.jsonl$/;
+  /^(?:(?:log|snapshots|quarantine)\/)?[A-Za-z0-9][A-Za-z0-9_.-]{0,80}\.(?:jsonl|json|txt)$/;
+const SNAPSHOT_PATH = /^snapshots\/(\d{20})\.jsonl$/;
 
 /** Makes `open` fail for a symbolic link. Windows does not have this flag. */
 const O_NOFOLLOW_IF_SUPPORTED = (constants as { readonly O_NOFOLLOW?: number }).O_NOFOLLOW ?? 0;

@@ -4,7 +4,7 @@ export type { ClusterResponse } from '../../../proto/generated/relevo/v1/admin.j
 export type { NodeState } from '../../../proto/generated/relevo/v1/session.js';
 export { Invocation } from './invocation.js';
 export { StatusClient, findLeader } from './cluster/status-client.js';
-export { newestStateFile } from './files/data-files.js';
+export { newestSnapshot } from './files/data-files.js';
 export { ExitCode, exitCodeForError, PreconditionFailed } from './exit-code.js';
 export { terminalEnvironment } from './terminal.js';
 export { Prompt } from './prompt/prompt.js';

@@ -133,13 +133,13 @@ export class Leadership {
   /** Queues `begin-epoch` at position 0, unless it is queued or in the log already. Call it before each batch. */
   proposeEpochFirst(): void {
     if (!this.#needsEpoch) return;
-    const { writes, ports } = this.#dependencies;
+    const { config, writes, ports } = this.#dependencies;
     const { proposals } = writes;
     const [first] = proposals.queued;
     if (first?.kind === 'command' && first.text.startsWith('"begin-epoch"')) return;
     const id = epochIdFrom(ports.secret?.() ?? 0);
     const clockUs = Math.max(0, ports.wallClockMs?.() ?? 0) * 1_000;
-    const text = encodeCommand({ kind: 'begin-epoch', id, clockUs });
+    const text = encodeCommand({ kind: 'begin-epoch', leader: config.name, id, clockUs });
     proposals.addOwn({ kind: 'command', text }, /* position */ 0);
   }
 

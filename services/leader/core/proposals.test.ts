@@ -17,9 +17,9 @@ test("each client is found at the index of its entry, also between the leader's 
   open(1);
   proposals.addOwn({ kind: 'snapshot' });
   open(2);
-  proposals.addOwn({ kind: 'empty' }, 0);
+  proposals.addOwn({ kind: 'no-op' }, 0);
   const kinds = proposals.queued.map(({ kind }) => kind);
-  expect(kinds).toEqual(['empty', 'command', 'snapshot', 'command']);
+  expect(kinds).toEqual(['no-op', 'command', 'snapshot', 'command']);
   proposals.onAppended(10);
   const ids = [10, 11, 12, 13].map((index) => proposals.get(index)?.id);
   expect(ids).toEqual([undefined, 1, undefined, 2]);

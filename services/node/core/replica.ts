@@ -527,7 +527,7 @@ export class Replica {
     // The leader hands over only if another disk is faster. To find that out, all nodes need an entry to write.
     if (this.#health.disk.isSlowest) this.#step({ type: 'disk-stalled' });
     else if (this.raft.durableIndex === this.raft.lastIndex)
-      this.#requests.writes.proposals.addOwn({ kind: 'empty' });
+      this.#requests.writes.proposals.addOwn({ kind: 'no-op' });
   }
 
   #askToLead(): void {

@@ -50,7 +50,8 @@ function damageableBytes(
   path: string,
   files: readonly (readonly [string, Uint8Array])[],
 ): number | null {
-  if (path.startsWith('data/') || path === 'vote.json' || path === 'identity.json') return null;
+  if (path.startsWith('snapshots/') || path === 'vote.json' || path === 'identity.json')
+    return null;
   if (!isSegment(path)) return 0;
   const newest = lastNote(files);
   if (newest === null || path > newest.path) return 0;

@@ -42,7 +42,7 @@ describe('R67 the report of a run', () => {
   });
 
   test("has the checksums of every node's data file, all the same", () => {
-    const sums = [...markdown.matchAll(/^- (\w+): `(data\/\d+\.jsonl)` `([0-9a-f]{64})`$/gm)];
+    const sums = [...markdown.matchAll(/^- (\w+): `(snapshots\/\d+\.jsonl)` `([0-9a-f]{64})`$/gm)];
     expect(sums.map((sum) => sum[1])).toEqual(['ada', 'bob', 'cy']);
     expect(new Set(sums.map((sum) => sum[3])).size).toBe(1);
   });

@@ -24,14 +24,14 @@ import type {
   StageAction,
   StageRequest,
   StageResult,
-  StateFile,
+  SnapshotFile,
   View,
   WorldSpec,
 } from './stage.js';
 
 /** This is more entries than the log of any scenario has. */
 const LOG_CELLS = 1_000;
-const STATE_FILE = /^data\/\d+\.jsonl$/;
+const SNAPSHOT_FILE = /^snapshots\/\d+\.jsonl$/;
 
 export interface PlaygroundStageOptions {
   /** Finds mutants (deliberately wrong rules) by name. */
@@ -119,14 +119,14 @@ export class PlaygroundStage {
     return { ...this.#cache.view, atMs };
   }
 
-  #readSnapshots(): readonly StateFile[] {
+  #readSnapshots(): readonly SnapshotFile[] {
     const { playground } = this;
     const running = playground.status(0).members.filter(({ state }) => state === 'up');
     return running.map(({ node }) => {
       const paths = playground.files(node).map(({ path }) => path);
       const path =
         paths
-          .filter((each) => STATE_FILE.test(each))
+          .filter((each) => SNAPSHOT_FILE.test(each))
           .sort()
           .at(-1) ?? '';
       const sha256 = path === '' ? '' : this.options.sha256(playground.readFile(node, path));

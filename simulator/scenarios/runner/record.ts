@@ -2,7 +2,7 @@
  * The record that a run of a scenario returns. Reports, the dashboard's lessons and the tests read it. It is plain
  * data, and its times are in ms since the start of the run.
  */
-import type { ProcessState, StateFile } from './stage.js';
+import type { ProcessState, SnapshotFile } from './stage.js';
 
 /**
  * A statement is `skipped` if its guard (`off:` or `on:`) excludes this run, and `unreached` after an earlier failure.
@@ -70,5 +70,5 @@ export interface ScenarioRunRecord {
   readonly spans: readonly Span[];
   readonly moments: readonly Moment[];
   /** The newest snapshots at the end of the run. */
-  readonly files: readonly (StateFile & { readonly name: string })[];
+  readonly files: readonly (SnapshotFile & { readonly name: string })[];
 }

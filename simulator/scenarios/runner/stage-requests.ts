@@ -12,7 +12,7 @@ import type {
   StageAction,
   StageRequest,
   StageResult,
-  StateFile,
+  SnapshotFile,
   View,
   WorldSpec,
 } from './stage.js';
@@ -64,7 +64,7 @@ export function* readVersion(node: number, key: string): StageTask<number | null
   return (yield* send({ type: 'version', node, key })).version;
 }
 
-export function* readSnapshots(): StageTask<readonly StateFile[]> {
+export function* readSnapshots(): StageTask<readonly SnapshotFile[]> {
   return (yield* send({ type: 'files' })).files;
 }
 

@@ -105,7 +105,7 @@ export type CallView =
     };
 
 /** The newest snapshot of a running node. `path` is empty if it has none. */
-export interface StateFile {
+export interface SnapshotFile {
   readonly node: number;
   readonly path: string;
   readonly sha256: string;
@@ -148,7 +148,7 @@ export type Answer =
   | { readonly type: 'log'; readonly log: LogView }
   /** The version is 0 if the key does not exist at this node, and null if the node does not answer. */
   | { readonly type: 'version'; readonly version: number | null }
-  | { readonly type: 'files'; readonly files: readonly StateFile[] }
+  | { readonly type: 'files'; readonly files: readonly SnapshotFile[] }
   /** The events of the run, without the first `from`. */
   | { readonly type: 'events'; readonly nodeEvents: readonly NodeEvent[] };
 

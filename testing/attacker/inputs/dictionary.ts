@@ -26,7 +26,7 @@ export const WORDS: Readonly<Record<string, readonly string[]>> = {
   password: ['', 'root', 'password'],
   address: ['127.0.0.1', '127.0.0.1:1', 'http://127.0.0.1:1', '[::1]:1'],
   service: ['', 'relevo.v1.Extensions', 'etcdserverpb.KV', 'grpc.health.v1.Health'],
-  path: ['log', 'data', 'vote.json', '../tls/proxies/proxy/server.key', 'etcd/rpc.proto'],
+  path: ['log', 'snapshots', 'vote.json', '../tls/proxies/proxy/server.key', 'etcd/rpc.proto'],
   purpose: ['status', 'hash', 'dashboard', 'hash keys'],
 };
 

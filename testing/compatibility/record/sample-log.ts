@@ -37,8 +37,13 @@ export class SampleLog {
   readonly #startMs = Date.now() - 60_000;
 
   constructor() {
-    this.#append('"empty":{}');
-    this.#add({ kind: 'begin-epoch', id: 1_234_567_890, clockUs: this.#startMs * 1_000 });
+    this.#append('"no-op":{}');
+    this.#add({
+      kind: 'begin-epoch',
+      leader: 'ada',
+      id: 1_234_567_890,
+      clockUs: this.#startMs * 1_000,
+    });
     this.#add({ kind: 'raise-format', level: PROGRAM.formatWritten });
     this.#addMembers();
     this.#addRandomCommands();

@@ -75,8 +75,8 @@ export class ArchiveBench {
     const directory = mkdtempSync(join(this.#directory, 'node-'));
     const flags = at === undefined ? [] : [`--at=${at}`];
     await outputOf(this.run('restore --node-id 6787', location, directory, ...flags));
-    const [snapshot = ''] = readdirSync(join(directory, 'data'));
-    const lines = readFileSync(join(directory, 'data', snapshot), 'utf8').split('\n');
+    const [snapshot = ''] = readdirSync(join(directory, 'snapshots'));
+    const lines = readFileSync(join(directory, 'snapshots', snapshot), 'utf8').split('\n');
     return lines.slice(1, -2).map(parseStateLine);
   }
 

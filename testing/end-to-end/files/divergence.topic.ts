@@ -10,7 +10,7 @@ import { logOf, pageOf, wipe } from '../processes.js';
 
 const PATIENT = { electionTimeout: '1500-3000ms', environment: { QUIET_SNAPSHOT: '300ms' } };
 
-function newestFile({ dataDirectory }: ClusterNode, folder: 'data' | 'log'): string {
+function newestFile({ dataDirectory }: ClusterNode, folder: 'snapshots' | 'log'): string {
   const names = readdirSync(join(dataDirectory, folder)).filter((name) =>
     /^\d+\.jsonl$/.test(name),
   );
@@ -18,7 +18,7 @@ function newestFile({ dataDirectory }: ClusterNode, folder: 'data' | 'log'): str
 }
 
 function changeSnapshot(node: ClusterNode, from: string, to: string): void {
-  const path = newestFile(node, 'data');
+  const path = newestFile(node, 'snapshots');
   const [header, ...lines] = readFileSync(path, 'utf8').replace(from, to).split('\n').slice(0, -2);
   writeFileSync(path, Buffer.concat([...lineFile(Buffer.from(`${header}\n`), lines)]));
 }

@@ -57,7 +57,7 @@ describe('edited files', () => {
       // The directory as it was before the first entry.
       const log = at(segmentPath(1));
       writeFileSync(log, textOf(log).replace(/\n.*/s, '\n'));
-      SPARING.moved(at('data'));
+      SPARING.moved(at('snapshots'));
       const { status, out } = await relevo('inspect', dataDirectory);
       expect(out).toContain('log/ ends at entry 0, but committed.json shows');
       expect(status).toBe(1);

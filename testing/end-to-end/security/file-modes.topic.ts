@@ -38,7 +38,7 @@ describe('file modes', () => {
       ports: portsOfCluster(),
       nodes: 1,
       clusterName: 'old',
-      environment: { AUDIT_LOG: at('audit.jsonl') },
+      environment: { AUDIT_LOG: at('audit.jsonl'), QUIET_SNAPSHOT: '200ms' },
     });
     const client = await cluster.connect();
     await client.put('secret', 'value');
@@ -57,7 +57,7 @@ describe('file modes', () => {
 
   test('a running cluster: data, snapshots, locks, sockets, logs and the audit log', async () => {
     await until('there is a snapshot', () =>
-      treeOf(join(NODE_DIRECTORY, 'data')).some((path) => path.endsWith('.jsonl')),
+      treeOf(join(NODE_DIRECTORY, 'snapshots')).some((path) => path.endsWith('.jsonl')),
     );
     expect(treeOf(at('cluster')).join('\n')).toMatch(/\.sock$/m);
     expect([at('cluster'), at('audit.jsonl')].flatMap(wrongModesIn)).toEqual([]);

@@ -90,10 +90,10 @@ function continues(chain: string, line: Line): boolean {
 
 /** Only commands matter here. Other entries become empty ones. */
 function entryOf({ index, term: of, body }: Line): Entry {
-  const isCommand = !/^"(?:empty|snapshot|membership)":/.test(body);
+  const isCommand = !/^"(?:no-op|snapshot|membership)":/.test(body);
   return {
     index: logIndex(index),
     term: term(of),
-    body: isCommand ? { kind: 'command', text: body } : { kind: 'empty' },
+    body: isCommand ? { kind: 'command', text: body } : { kind: 'no-op' },
   };
 }

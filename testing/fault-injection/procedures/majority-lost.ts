@@ -81,7 +81,7 @@ async function carryOut(cluster: Cluster, { name, dataDirectory }: ClusterNode, 
 
 /** Reads the files as text, because the code that recovers them is under test. */
 function keysInFiles(directory: string): ReadonlySet<string> {
-  const files = ['data', 'log'].flatMap((folder) =>
+  const files = ['snapshots', 'log'].flatMap((folder) =>
     readdirSync(join(directory, folder)).map((name) => join(directory, folder, name)),
   );
   const puts = /once-\d+\.\d+/g;

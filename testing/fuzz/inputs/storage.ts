@@ -42,7 +42,7 @@ const IDS = [1, 2, 3, 4].map(nodeId);
 
 export const bodies = weighted<EntryBody>(
   [5, commandTexts.map((text) => ({ kind: 'command', text }))],
-  [2, fc.constantFrom({ kind: 'empty' }, { kind: 'snapshot' })],
+  [2, fc.constantFrom({ kind: 'no-op' }, { kind: 'snapshot' })],
   [
     1,
     fc.integer({ min: 1, max: 4 }).map((voters) => ({

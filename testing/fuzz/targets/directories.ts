@@ -43,7 +43,7 @@ const STRANGE_NAMES = [
   '00000000000000000004.jsonl',
   '__proto__',
 ];
-const STRANGE_PATHS = ['log/', 'data/', ''].flatMap((folder) =>
+const STRANGE_PATHS = ['log/', 'snapshots/', ''].flatMap((folder) =>
   STRANGE_NAMES.map((name) => folder + name),
 );
 
@@ -103,7 +103,7 @@ const directories = changed(fc.constantFrom(...DIRECTORIES), several(fileChanges
 );
 
 function filesOf(directory: Directory): Files {
-  const texts = Object.entries({ 'log/': '', 'data/': '', ...directory });
+  const texts = Object.entries({ 'log/': '', 'snapshots/': '', ...directory });
   return new Map(texts.map(([path, text]) => [path, new Uint8Array(Buffer.from(text, 'latin1'))]));
 }
 

@@ -16,8 +16,8 @@ afterEach(() => {
 });
 
 function write(node: string, name: string, content: string): void {
-  mkdirSync(join(folder, node, 'data'), { recursive: true });
-  writeFileSync(join(folder, node, 'data', name), content);
+  mkdirSync(join(folder, node, 'snapshots'), { recursive: true });
+  writeFileSync(join(folder, node, 'snapshots', name), content);
 }
 
 describe('the data files of all nodes', () => {
@@ -27,7 +27,7 @@ describe('the data files of all nodes', () => {
 
     const { equal } = await compareFiles(nodes);
 
-    expect(equal).toMatchObject({ path: 'data/0002.jsonl', size: 12 });
+    expect(equal).toMatchObject({ path: 'snapshots/0002.jsonl', size: 12 });
     expect(equal?.sha256).toMatch(/^[0-9a-f]{64}$/);
   });
 
@@ -50,7 +50,7 @@ describe('the data files of all nodes', () => {
     expect((await waitForEqualFiles(nodes, ['a'], 0)).equal).not.toBeNull();
     expect(await waitForEqualFiles(nodes, ['a', 'b'], 0)).toEqual({
       equal: null,
-      found: 'data/0002.jsonl, which is equal on all nodes, lacks the key b',
+      found: 'snapshots/0002.jsonl, which is equal on all nodes, lacks the key b',
     });
   });
 });

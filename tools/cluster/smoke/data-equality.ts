@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { newestStateFile } from '../../../services/client/cli/index.js';
+import { newestSnapshot } from '../../../services/client/cli/index.js';
 
 const POLL_MS = 100;
 
@@ -52,7 +52,7 @@ export async function waitForEqualFiles(
 }
 
 export async function compareFiles(nodes: readonly NodeDirectory[]): Promise<Comparison> {
-  const files = await Promise.all(nodes.map((node) => newestStateFile(node.dataDirectory)));
+  const files = await Promise.all(nodes.map((node) => newestSnapshot(node.dataDirectory)));
   const [first] = files;
   const same = files.every((file) => file?.path === first?.path && file?.sha256 === first?.sha256);
   if (first !== undefined && first !== null && same) {

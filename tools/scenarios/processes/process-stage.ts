@@ -6,14 +6,14 @@ import { rmSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { newestStateFile } from '../../../services/client/cli/index.js';
+import { newestSnapshot } from '../../../services/client/cli/index.js';
 import { Relevo } from '../../../services/client/index.js';
 import type {
   Answer,
   StageAction,
   StageRequest,
   StageResult,
-  StateFile,
+  SnapshotFile,
   View,
   WorldSpec,
 } from '../../../simulator/scenarios/index.js';
@@ -211,13 +211,13 @@ export class ProcessStage {
     }
   }
 
-  async #readSnapshots(): Promise<readonly StateFile[]> {
+  async #readSnapshots(): Promise<readonly SnapshotFile[]> {
     const running = this.#current.cluster.nodes.filter(
       ({ process }) => process.state === 'running',
     );
     return Promise.all(
       running.map(async ({ id, dataDirectory }) => {
-        const file = await newestStateFile(dataDirectory);
+        const file = await newestSnapshot(dataDirectory);
         return { node: id, path: file?.path ?? '', sha256: file?.sha256 ?? '' };
       }),
     );

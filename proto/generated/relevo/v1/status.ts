@@ -91,7 +91,7 @@ export interface TimerStatus {
 export interface LogCell {
   index: number;
   term: number;
-  /** empty, command, snapshot or membership. */
+  /** no-op, command, snapshot or membership. */
   kind: string;
   /** A short description, such as `put x = 1`. */
   text: string;

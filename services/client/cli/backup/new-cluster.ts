@@ -18,7 +18,7 @@ import { makeDirectory } from '../files/disk-operations.js';
 import { whileLocked } from '../files/locked-directory.js';
 
 /** Only these are removed, because the operator may have put other files there, such as the backup. */
-const RESTORED_FILES = /^(?:log|data|quarantine|README\.txt|(?:vote|identity)\.json(?:\.tmp)?)$/;
+const RESTORED_FILES = /^(?:log|snapshots|README\.txt|(?:vote|identity)\.json(?:\.tmp)?)$/;
 
 /** The settings of the first node. `nodes` are all voters of the new cluster, including this one. */
 export interface FirstNode {

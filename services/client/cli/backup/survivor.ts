@@ -60,7 +60,7 @@ export function readSurvivor(directory: string, progress: Progress): Survivor {
   const snapshotIndex = snapshot?.index ?? 0;
   if (snapshotIndex < base) {
     throw new UsageError(
-      `${directory}: its log begins after entry ${base}, and no undamaged data file contains the earlier entries`,
+      `${directory}: its log begins after entry ${base}, and no undamaged snapshot contains the earlier entries`,
     );
   }
   let highestMemberInLog = 0;

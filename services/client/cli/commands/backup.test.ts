@@ -107,7 +107,7 @@ test('a restore counts the memory as the node will', async () => {
   const linesOf = (name: string) => readFileSync(at(name), 'utf8').split('\n').slice(1, -2);
   const check = new BackupCheck();
   for (const line of linesOf('backup')) check.add(line);
-  const store = storeFrom(linesOf('node/data/00000000000000000001.jsonl'), 1);
+  const store = storeFrom(linesOf('node/snapshots/00000000000000000001.jsonl'), 1);
   expect(check.toPlan().memory).toBe(store.memory);
 });
 

@@ -2,7 +2,7 @@
 import { createReadStream, existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { DATA, KEYS, LOG } from '../../../../core/storage/index.js';
+import { SNAPSHOTS, KEYS, LOG } from '../../../../core/storage/index.js';
 import type { Command } from '../command.js';
 import { ExitCode, PreconditionFailed } from '../exit-code.js';
 import { findDirectories } from '../files/node-directories.js';
@@ -33,12 +33,12 @@ async function findPaths(
   const inNodes = async (words: readonly string[], file: string): Promise<readonly string[]> =>
     (await findDirectories(invocation, words)).map((directory) => join(directory, file));
   if (second !== undefined) return inNodes([first], second);
-  if ([KEYS, LOG, DATA].includes(first)) return inNodes([], first);
+  if ([KEYS, LOG, SNAPSHOTS].includes(first)) return inNodes([], first);
   const startsLikePath = /^[./\\]/.test(first);
   const hasDotOrSlash = /[./\\]/.test(first);
   if (startsLikePath || (hasDotOrSlash && existsSync(first))) return [first];
   const [head = '', ...rest] = first.split(/[/\\]/);
-  const isInEachNode = head === LOG || head === DATA || /\.(?:json|txt)$/.test(head);
+  const isInEachNode = head === LOG || head === SNAPSHOTS || /\.(?:json|txt)$/.test(head);
   return isInEachNode ? inNodes([], first) : inNodes([head], rest.join('/') || KEYS);
 }
 

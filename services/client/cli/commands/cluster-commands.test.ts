@@ -499,8 +499,8 @@ describe('files', () => {
 
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'relevo-files-'));
-    mkdirSync(join(folder, 'data'));
-    writeFileSync(join(folder, 'data', '0004.jsonl'), '{"first":1}\n{"second":2}\n');
+    mkdirSync(join(folder, 'snapshots'));
+    writeFileSync(join(folder, 'snapshots', '0004.jsonl'), '{"first":1}\n{"second":2}\n');
     writeFileSync(join(folder, 'vote.json'), '');
   });
 
@@ -516,7 +516,7 @@ describe('files', () => {
     expect(raw.out).toContain(`${empty}  vote.json\n`);
     const [first = ''] = json.out.split('\n');
     expect(JSON.parse(first)).toMatchObject({
-      path: 'data/0004.jsonl',
+      path: 'snapshots/0004.jsonl',
       size: 25,
       firstLine: '{"first":1}',
     });

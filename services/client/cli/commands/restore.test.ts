@@ -47,7 +47,7 @@ function restoreFrom(file: string, node: number, ...options: string[]) {
 
 const linesOf = (node: number): string[] =>
   readFileSync(
-    join(world.userDirectory, `node-${node}/data/00000000000000000001.jsonl`),
+    join(world.userDirectory, `node-${node}/snapshots/00000000000000000001.jsonl`),
     'utf8',
   ).split('\n');
 /** Leaves out the header and the footer, which depend on the id of the cluster. */
@@ -172,7 +172,7 @@ test('no backup replaces a file of a node, even with --force, wherever links put
   }
 });
 
-test.each(['log/cut.json', 'keys.txt', 'README.txt', 'nightly.tmp', 'data/nightly.part'])(
+test.each(['log/cut.json', 'keys.txt', 'README.txt', 'nightly.tmp', 'snapshots/nightly.part'])(
   'no backup is written to %s of a node, which the node would read, overwrite or remove',
   async (name) => {
     await restore(SNAPSHOT, 1);

@@ -38,7 +38,7 @@ export const restore: Command<[string, string?], RestoreOptions> = {
   name: 'restore',
   usage: '<file> [directory]',
   summary:
-    'create the first node of a new cluster from a backup, an archive, a data file of a node, or a snapshot of etcd; the other nodes join it empty',
+    'create the first node of a new cluster from a backup, an archive, or a snapshot of a node or of etcd; the other nodes join it empty',
   options(parser) {
     parser
       .option(

@@ -39,7 +39,7 @@ export function checkDisk(dataDirectory: string): Finding[] {
 /** Finds files with another owner than the directory. A node that once ran as root leaves such unreadable files. */
 function checkOwners(directory: string): Finding[] {
   const { uid } = statSync(directory);
-  const files = ['', 'log', 'data'].flatMap((subdirectory) =>
+  const files = ['', 'log', 'snapshots'].flatMap((subdirectory) =>
     listOwners(join(directory, subdirectory)),
   );
   const foreign = files.find(({ owner }) => owner !== uid);

@@ -8,7 +8,7 @@ import process from 'node:process';
 import { FormatLevelCheck } from '../../../../core/kv/index.js';
 import { PROGRAM } from '../../../../core/session/versions.js';
 import {
-  DATA,
+  SNAPSHOTS,
   IDENTITY,
   inspect as inspectSteps,
   KEYS,
@@ -127,7 +127,7 @@ function isIntact({ verdict, snapshots }: Inspection): boolean {
 }
 
 function joinFileNames(directory: string): string {
-  const paths = [LOG, DATA].map((name) => join(directory, name));
+  const paths = [LOG, SNAPSHOTS].map((name) => join(directory, name));
   return paths.flatMap((path) => (existsSync(path) ? readdirSync(path) : [])).join();
 }
 

@@ -27,15 +27,15 @@ export async function listDataFiles(directory: string): Promise<readonly DataFil
   return files;
 }
 
-/** Returns the newest snapshot (`data/<index>.jsonl`), or null if there is none yet. */
-export async function newestStateFile(directory: string): Promise<DataFile | null> {
-  const names = await readdir(join(directory, 'data')).catch((): string[] => []);
+/** Returns the newest snapshot (`snapshots/<index>.jsonl`), or null if there is none yet. */
+export async function newestSnapshot(directory: string): Promise<DataFile | null> {
+  const names = await readdir(join(directory, 'snapshots')).catch((): string[] => []);
   // The indexes are padded with zeros, so the alphabetical order is the numerical order.
   const newest = names
     .filter((name) => /^\d+\.jsonl$/.test(name))
     .sort()
     .at(-1);
-  return newest === undefined ? null : describeFile(directory, join('data', newest));
+  return newest === undefined ? null : describeFile(directory, join('snapshots', newest));
 }
 
 /** Returns null if `name` is not a regular file, or no longer exists. */

@@ -4,7 +4,7 @@ const auth = (members: string): string => `"auth":{${members}}`;
 const PERMISSION = '"permission":{"key":"app/","end":"app0","access":"read"}';
 
 test.each([
-  ['"empty":{}', 'no-op: a new leader begins its term'],
+  ['"no-op":{}', 'no-op: a new leader begins its term'],
   ['"snapshot":{}', 'every node writes a snapshot'],
   ['"membership":{"voters":[1,2],"learners":[3]}', 'the voters are ada, bob; the learners are cy'],
   ['"put":{"key":"x","value":"1"},"session":5,"seq":1,"low":1,"sum":7', 'put x = 1'],
@@ -33,7 +33,7 @@ test.each([
   ['"login":{"user":"ada","digest":"secret","checked":2}', 'log in ada'],
   ['"expire-login":{"login":8}', 'expire the login of entry 8'],
   ['"member":{"node":1,"store":"ab","name":"ada","address":"a:1"}', 'member 1 is ada at a:1'],
-  ['"begin-epoch":{"id":7,"clock":5}', 'begin epoch 7'],
+  ['"begin-epoch":{"leader":"bob","id":7,"clock":5}', 'bob leads, and begins epoch 7'],
   ['"format":{"level":2}', 'raise the format level to 2'],
   [auth('"change":"enable"'), 'enable authentication'],
   [auth('"change":"set-password","user":"ada","verifier":"secret"'), 'set the password of ada'],
@@ -51,7 +51,7 @@ test.each([
   ['a put', '"put":{"key":"x","value":"1"}', true],
   ['a delete', '"delete":{"key":"x"}', true],
   ['an unreadable entry', '"of-a-later-release":{}', true],
-  ['a no-op', '"empty":{}', false],
+  ['a no-op', '"no-op":{}', false],
   ['a new session', '"open-session":{"session":77,"owner":"proxy"}', false],
   ['the delete that measures a failover', '"delete":{"key":"\\u0000relevo\\u0000probe"}', false],
 ])("%s (%s) is a user's write: %s", (_, content, isWrite) => {

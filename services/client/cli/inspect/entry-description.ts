@@ -31,7 +31,7 @@ export function describeEntry(content: string, nameOf: (id: number) => string): 
   const body = parseBody(content);
   if (body === null) return UNREADABLE;
   switch (body.kind) {
-    case 'empty':
+    case 'no-op':
       return 'no-op: a new leader begins its term';
     case 'snapshot':
       return 'every node writes a snapshot';

@@ -176,7 +176,7 @@ export class Applier {
         this.#sinceMarker = createGrowthCounters(index);
         snapshots.take({ index, term: entry.term, membership: this.#membership }, this.#store);
         return null;
-      case 'empty':
+      case 'no-op':
         this.#store.skip(index);
         return null;
     }

@@ -166,9 +166,9 @@ export class EntryEvents {
   }
 }
 
-/** Returns the word with which the entry begins in the log file, such as `put`. An empty entry has the paper's name. */
+/** Returns the word with which the entry begins in the log file, such as `put`. */
 function operationOf({ body }: Entry): string {
-  if (body.kind !== 'command') return body.kind === 'empty' ? 'no-op' : body.kind;
+  if (body.kind !== 'command') return body.kind;
   return /^"([a-z-]{1,30})"/.exec(body.opening ?? body.text)?.[1] ?? body.kind;
 }
 

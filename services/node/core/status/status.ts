@@ -202,8 +202,8 @@ function describeLog(raft: Raft, entriesMax: number): LogCell[] {
 
 function describeEntry({ index, term, body }: Entry): LogCell {
   switch (body.kind) {
-    case 'empty':
-      return { index, term, kind: body.kind, text: "a new leader's first" };
+    case 'no-op':
+      return { index, term, kind: body.kind, text: 'no-op' };
     case 'snapshot':
       return { index, term, kind: body.kind, text: 'snapshot' };
     case 'membership': {

@@ -54,7 +54,7 @@ test('the data directory of etcd is refused, so that nobody takes an empty store
   await expect(makeDataDirectory(root)).rejects.toThrow(/has the data of etcd.*relevo restore/);
 });
 
-test.each(['keys.txt', 'README.txt', 'lock.json', 'notes.tmp', 'data/x.tmp', 'log/app.log'])(
+test.each(['keys.txt', 'README.txt', 'lock.json', 'notes.tmp', 'snapshots/x.tmp', 'log/app.log'])(
   'a folder with the file %s of somebody else is refused, unless a node has used it',
   async (name) => {
     await mkdir(path.join(root, path.dirname(name)), { recursive: true });

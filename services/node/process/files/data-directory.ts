@@ -55,7 +55,7 @@ function findForeignFile(directory: string): string | null {
   if (names.some((name) => name === 'identity.json' || isLockFile(directory, name))) return null;
   // An empty folder may be the mount point of another disk.
   const isUsedFolder = (name: string): boolean =>
-    /^(?:log|data)$/i.test(name) &&
+    /^(?:log|snapshots)$/i.test(name) &&
     listIfReadable(join(directory, name)).some((each) => each !== 'lost+found');
   return names.find((name) => CHANGED_FILES.test(name) || isUsedFolder(name)) ?? null;
 }
@@ -82,7 +82,7 @@ export function rootUserWarning(directory: string): string | null {
 
 /** Only these names are checked. Other files, such as lost+found or those of an editor, do not disturb the node. */
 const NODE_FILE_NAMES =
-  /^(?:log|data|quarantine|(?:identity|vote|lock|committed)\.json|cut\.json|\d{20}\.jsonl)$/;
+  /^(?:log|snapshots|quarantine|(?:identity|vote|lock|committed)\.json|cut\.json|\d{20}\.jsonl)$/;
 
 /** Returns a message if files of the node belong to another user, as after a start as root, and otherwise null. */
 export function checkOwners(directory: string, root = directory): string | null {

@@ -45,7 +45,7 @@ let disk: InstanceType<typeof FileDisk>;
 
 beforeEach(async () => {
   directory = await fs.mkdtemp(join(tmpdir(), 'relevo-disk-'));
-  for (const name of ['log', 'data']) await fs.mkdir(join(directory, name));
+  for (const name of ['log', 'snapshots']) await fs.mkdir(join(directory, name));
   [refusal, journal] = [null, []];
   disk = new FileDisk(
     directory,

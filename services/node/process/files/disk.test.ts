@@ -101,7 +101,7 @@ test('R32: vote, log and snapshot are there after a restart', async () => {
   await node.until(({ type }) => type === 'snapshot-saved');
   await node.until(({ type }) => type === 'vote-durable');
   node.storage.truncate(logIndex(11));
-  node.storage.append([{ index: logIndex(11), term: term(3), body: { kind: 'empty' } }]);
+  node.storage.append([{ index: logIndex(11), term: term(3), body: { kind: 'no-op' } }]);
   await node.until((event) => event.type === 'log-durable' && event.last.term === 3);
   await node.disk.close();
 
@@ -114,7 +114,7 @@ test('R32: vote, log and snapshot are there after a restart', async () => {
   expect(found.snapshot?.index).toBe(7);
   expect(found.stateLines).toEqual(['{"a":1}', '{"b":"é"}']);
   expect((await readdir(directory)).sort()).toEqual(
-    ['README.txt', 'data', 'identity.json', 'log', 'quarantine', 'vote.json'].sort(),
+    ['README.txt', 'snapshots', 'identity.json', 'log', 'vote.json'].sort(),
   );
   again.storage.releaseLog(logIndex(7));
   await again.disk.close();

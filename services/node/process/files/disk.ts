@@ -20,7 +20,7 @@ import {
   type DirectoryLease,
 } from '../../../../runtime/lifecycle/index.js';
 import {
-  DATA,
+  SNAPSHOTS,
   LOG,
   numberInName,
   prepareQuarantine,
@@ -46,7 +46,7 @@ type Failure = DiskResult & { readonly ok: false };
 /** Receives warnings for the log of the process. `next` says what happens now, or what to do. */
 export type DiskWarning = (event: string, data: { message: string; next: string }) => void;
 
-const SUBDIRECTORIES = [LOG, DATA];
+const SUBDIRECTORIES = [LOG, SNAPSHOTS];
 
 class Lane {
   readonly queue: DiskRequest[] = [];

@@ -15,10 +15,10 @@ afterEach(async () => {
 
 test('interrupted snapshots count as room, because the next start removes them', async () => {
   expect(await unfinishedBytes(directory)).toBe(0);
-  await mkdir(join(directory, 'data'));
-  await writeFile(join(directory, 'data', '00000000000000000006.jsonl'), 'complete');
+  await mkdir(join(directory, 'snapshots'));
+  await writeFile(join(directory, 'snapshots', '00000000000000000006.jsonl'), 'complete');
   expect(await unfinishedBytes(directory)).toBe(0);
-  await writeFile(join(directory, 'data', '00000000000000000007.jsonl.tmp'), 'written');
-  await writeFile(join(directory, 'data', '00000000000000000008.jsonl.part'), 'received');
+  await writeFile(join(directory, 'snapshots', '00000000000000000007.jsonl.tmp'), 'written');
+  await writeFile(join(directory, 'snapshots', '00000000000000000008.jsonl.part'), 'received');
   expect(await unfinishedBytes(directory)).toBe(15);
 });

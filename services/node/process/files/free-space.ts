@@ -5,7 +5,7 @@
 import { statfsSync, type StatsFs } from 'node:fs';
 import { readdir, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import { DATA, PARTIAL, UNFINISHED } from '../../../../core/storage/index.js';
+import { SNAPSHOTS, PARTIAL, UNFINISHED } from '../../../../core/storage/index.js';
 
 const GIB = 1024 ** 3;
 /** A disk has room if this fraction of it is free, or a GiB if that is less. */
@@ -36,7 +36,7 @@ function spareBytesOf({ bavail, blocks, bsize }: StatsFs): number {
 
 /** The size of interrupted snapshots. The next start removes them, and often they have filled the disk. */
 export async function unfinishedBytes(dataDirectory: string): Promise<number> {
-  const directory = join(dataDirectory, DATA);
+  const directory = join(dataDirectory, SNAPSHOTS);
   const names = await readdir(directory).catch((): string[] => []);
   const unfinished = names.filter((name) => name.endsWith(UNFINISHED) || name.endsWith(PARTIAL));
   const files = await Promise.all(unfinished.map((name) => stat(join(directory, name))));

@@ -12,9 +12,8 @@ import {
 } from '../../../../core/storage/index.js';
 import {
   COMMITTED,
-  DATA,
+  SNAPSHOTS,
   LOG,
-  QUARANTINE,
   README,
   segmentPath,
   snapshotPath,
@@ -200,7 +199,7 @@ afterEach(async () => {
     ['moved', SPARING.moved],
     ['removed', (path: string) => fs.rmSync(path, { recursive: true })],
   ])('their folders are %s: restored', async (_, edit) => {
-    for (const folder of [LOG, DATA, QUARANTINE]) edit(at(folder));
+    for (const folder of [LOG, SNAPSHOTS]) edit(at(folder));
     await disk.check(false);
     expect(changed()).toEqual([]);
   });

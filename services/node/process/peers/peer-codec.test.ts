@@ -13,7 +13,7 @@ type WithoutTerm<Each> = Each extends unknown ? Omit<Each, 'term'> : never;
 const timing = { intervalMs: 25, sentAtUs: 2 ** 45, roundTripUs: 400 };
 const index = logIndex(2 ** 53 - 1);
 const position = { index, term: term(300) };
-const entries = [{ index: logIndex(5), term: term(2), body: { kind: 'empty' } }] as const;
+const entries = [{ index: logIndex(5), term: term(2), body: { kind: 'no-op' } }] as const;
 const lines = encodeEntries('0a1b2c3d', entries).bytes;
 const LOG = { chainAt: () => '0a1b2c3d', linesBetween: () => lines };
 const data = Uint8Array.of(1, 2, 3);

@@ -47,7 +47,7 @@ mkdirSync(OUTPUT, { recursive: true });
 for (const ending of ['', '.sha256']) copyFileSync(first + ending, join(OUTPUT, name + ending));
 writeFileSync(
   join(OUTPUT, 'LICENCES.txt'),
-  execFileSync('tar', ['-xzOf', first, 'package/dist/package/LICENCES.txt']),
+  execFileSync('tar', ['-xzOf', first, 'package/LICENCES.txt']),
 );
 rmSync(scratch, { recursive: true });
 console.log(
@@ -68,15 +68,11 @@ function pack({ folder, umask, time, env }) {
     utimesSync(copy, time, time);
   }
   symlinkSync(resolve('node_modules'), join(cwd, 'node_modules'), 'junction');
-  execFileSync(
-    'npm',
-    ['pack', '--no-ignore-scripts', '--loglevel=error', '--pack-destination', cwd],
-    {
-      cwd,
-      env: { ...process.env, ...env, RELEVO_COMMIT: commitId },
-      stdio: ['ignore', 'ignore', 'inherit'],
-    },
-  );
+  execFileSync('npm', ['run', 'package'], {
+    cwd,
+    env: { ...process.env, ...env, RELEVO_COMMIT: commitId },
+    stdio: ['ignore', 'ignore', 'inherit'],
+  });
   process.umask(umaskBefore);
   return join(cwd, name);
 }

@@ -81,8 +81,6 @@ function install() {
   const words = [
     'install',
     withDev ? '--include=dev' : '--omit=dev',
-    // `npm pack --dry-run` passes its flag on.
-    '--no-dry-run',
     '--no-save',
     '--ignore-scripts',
     '--no-engine-strict',

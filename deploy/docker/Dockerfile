@@ -7,8 +7,8 @@ ARG BASE=node:24-trixie-slim
 FROM --platform=$BUILDPLATFORM node:24-trixie-slim AS build
 WORKDIR /source
 COPY . .
-RUN npm pack
-RUN mkdir -p /opt/relevo/bin && tar -xzf relevo-*.tgz -C /opt/relevo --strip-components=3 package/dist/package
+RUN npm run package -- --no-types
+RUN mkdir -p /opt/relevo/bin && tar -xzf relevo-*.tgz -C /opt/relevo --strip-components=1
 RUN cd /opt/relevo/bin && ln -s ../lib/bin/command.mjs relevo && for name in relevo-node relevo-proxy; do ln -s ../lib/bin/$name.mjs $name; done
 
 # The programs are bundles, so the image has no other packages.

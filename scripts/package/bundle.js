@@ -73,11 +73,8 @@ export const BUNDLED_PROTOS = [
   ['node_modules/@grpc/reflection/build/proto/grpc', 'proto/grpc'],
 ];
 
-/**
- * The library imports these, so that its users' tools see and update them. Its third package, leven, is bundled: Node 20.12 cannot
- * `require` an ES module.
- */
-const LIBRARY_IMPORTS = ['@grpc/grpc-js', '@bufbuild/protobuf'];
+/** The dependencies of the package. The library shares grpc-js with its application. It has copies of the few other files that it needs. */
+export const LIBRARY_IMPORTS = ['@grpc/grpc-js'];
 
 /** Returns all bundles of the package, and the licences of the packages in them, each as { name, data }. */
 export async function bundlePackage() {

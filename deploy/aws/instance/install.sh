@@ -88,7 +88,7 @@ unpack() {
   local artefact=$1 sum=${2,,} found
   [[ -n $artefact ]] || artefact=$(artefact_next_to_script)
   if [[ -z $sum ]]; then
-    [[ $artefact != *://* ]] || fail 2 'an artefact from a URL needs --sha256 SUM; npm pack writes the sum into a file beside the artefact'
+    [[ $artefact != *://* ]] || fail 2 'an artefact from a URL needs --sha256 SUM; npm run package writes the sum into a file beside the artefact'
     [[ -f $artefact ]] || fail 2 "$artefact: there is no such file"
     must_be_trusted "$(dirname -- "$artefact")/." "$artefact" "$(readlink -f -- "$artefact")" "$artefact.sha256"
     sum=$(if [[ -f $artefact.sha256 ]]; then cat "$artefact.sha256"; else sha256sum <"$artefact"; fi)
@@ -107,9 +107,9 @@ unpack() {
   [[ ${found:0:64} == "$sum" ]] ||
     fail 1 "${artefact%%\?*} has the wrong SHA-256 checksum: ${found:0:64} instead of $sum; copy it again"
   mkdir "$WORK/release"
-  if ! tar -xzf "$WORK/relevo.tgz" -C "$WORK/release" --strip-components=3 --no-same-owner package/dist/package ||
+  if ! tar -xzf "$WORK/relevo.tgz" -C "$WORK/release" --strip-components=1 --no-same-owner ||
     [[ ! -f $WORK/release/instance/bootstrap.sh ]]; then
-    fail 1 "cannot unpack ${artefact%%\?*}; it must be the file that npm pack makes"
+    fail 1 "cannot unpack ${artefact%%\?*}; it must be the file that npm run package makes"
   fi
   # A package that was made on Windows has no executable files.
   chmod u+x "$WORK"/release/instance/*.sh
@@ -138,7 +138,7 @@ artefact_next_to_script() {
   local directory
   directory=$(dirname "$0")
   compgen -G "$directory/relevo-[0-9]*.tgz" | sort -V | tail -n 1 | grep . ||
-    fail 2 "there is no relevo-*.tgz in $(cd "$directory" && pwd); copy the file that npm pack makes, or use --artefact"
+    fail 2 "there is no relevo-*.tgz in $(cd "$directory" && pwd); copy the file that npm run package makes, or use --artefact"
 }
 
 fetch() {

@@ -87,19 +87,12 @@ export class Host {
     return folder;
   }
 
-  /** Makes what `npm pack` makes, without the programs, in the user's home folder. */
+  /** Makes what `npm run package` makes, without the programs, in the user's home folder. */
   artefact(version: string): { readonly file: string; readonly sum: string } {
     const folder = this.release(`relevo-${version}`);
     const file = this.path(`relevo-${version}.tgz`);
     writeFileSync(join(folder, 'package.json'), JSON.stringify({ version }));
-    execFileSync('tar', [
-      '-czf',
-      file,
-      '-C',
-      folder,
-      '--transform=s,^.,package/dist/package,',
-      '.',
-    ]);
+    execFileSync('tar', ['-czf', file, '-C', folder, '--transform=s,^.,package,', '.']);
     rmSync(folder, { recursive: true });
     const sum = createHash('sha256').update(readFileSync(file)).digest('hex');
     writeFileSync(`${file}.sha256`, `${sum}  relevo-${version}.tgz\n`);

@@ -1,5 +1,5 @@
 /**
- * The public API of the npm package `relevo`, which `npm pack` builds. Programs start with
+ * The public API of the npm package `relevo`, which `npm run package` builds. Programs start with
  * `await Relevo.connect('127.0.0.1:2379')`.
  */
 export * from '../library/relevo.js';

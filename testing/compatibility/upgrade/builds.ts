@@ -16,7 +16,7 @@ export function unpack(packageFile: string, parent: string): Build {
   const { version } = JSON.parse(readFileSync(join(folder, 'package/package.json'), 'utf8')) as {
     version: string;
   };
-  return { release: version, programs: join(folder, 'package/dist/package/lib/bin') };
+  return { release: version, programs: join(folder, 'package/lib/bin') };
 }
 
 /** A bundle may break its line between any two tokens. */

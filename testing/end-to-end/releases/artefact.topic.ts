@@ -66,7 +66,7 @@ describe('R4 the artefact, unpacked in an empty directory', () => {
   beforeAll(async () => {
     root = mkdtempSync(join(tmpdir(), 'relevo-unpacked-'));
     await execa`tar -xzf ${packageFile()} -C ${root}`;
-    release = join(root, 'package/dist/package');
+    release = join(root, 'package');
     [node, otherNode, proxy] = (await chooseNodePorts(3, portsOfCluster())) as [
       NodePorts,
       NodePorts,

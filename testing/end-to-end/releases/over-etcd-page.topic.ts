@@ -123,7 +123,10 @@ describe('docs/over-etcd.md', () =>
       async () => {
         const [pack, install = '', ...commands] = commandsOf('Install it on a host');
         // The shared project has installed the same file. Only the proof takes the time for a second installation.
-        expect([pack, install]).toEqual(['npm pack', `npm install --global ./${PACKAGE_NAME}`]);
+        expect([pack, install]).toEqual([
+          'npm run package',
+          `npm install --global ./${PACKAGE_NAME}`,
+        ]);
         if (IS_FULL_SIZE) await run(install.replace(`./${PACKAGE_NAME}`, `"${packageFile()}"`));
         await carryOut(commands);
         const etcdctl = 'etcdctl --endpoints 127.0.0.1:2379';

@@ -1,5 +1,4 @@
-/** Makes the package with `npm pack`. */
-import { ok } from 'node:assert/strict';
+/** Makes the package with `npm run package`. */
 import { createHash } from 'node:crypto';
 import {
   cpSync,
@@ -53,11 +52,7 @@ export function packageFile(): string {
   try {
     mkdirSync(dirname(file), { recursive: true });
     const own = mkdtempSync(`${file}-`);
-    npm(copy, 'pack', '--no-ignore-scripts', '--pack-destination', own);
-    ok(
-      !existsSync(join(copy, 'dist/package')),
-      'npm pack left files that a later run without scripts would pack',
-    );
+    npm(copy, 'run', 'package', '--', '--out', own);
     for (const ending of ['.sha256', ''])
       renameSync(join(own, PACKAGE_NAME + ending), file + ending);
     return file;

@@ -1,5 +1,6 @@
 /** The package in an empty project: its types, its two module formats, bundlers, and its command. */
-import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
 import { basename, join } from 'node:path';
 import { build } from 'esbuild';
 import ts from 'typescript';
@@ -8,7 +9,7 @@ import { IS_FULL_SIZE } from '../../jest/size.js';
 import { ROOT, runNode } from '../../repository/tree.js';
 import { ONE_NODE, sharedCluster, spawnRelevo, temporaryDirectory, until } from '../fixture.js';
 import { portsOfCluster } from '../temporary.js';
-import { packageFile } from './package.js';
+import { npm, packageFile } from './package.js';
 import { INSTALL_MS_MAX, sharedProject } from './project.js';
 
 const RELEVO = 'node_modules/.bin/relevo';
@@ -60,7 +61,7 @@ function runAlone(bundle: string): string {
 
 const tool = (path: string): string => join(ROOT, 'node_modules', path);
 const installed = (path: string): string =>
-  readFileSync(join(project, 'node_modules/relevo/dist/package', path), 'utf8');
+  readFileSync(join(project, 'node_modules/relevo', path), 'utf8');
 
 describe('the package', () => {
   beforeAll(() => void (project = sharedProject()), INSTALL_MS_MAX);
@@ -69,6 +70,22 @@ describe('the package', () => {
     endpoint = (await sharedCluster(ONE_NODE)).cluster.node('ada').address;
     write('app.mjs', APP);
     write('app.cjs', APP.replace(/import (.*) from (.*);/, 'const $1 = require($2);'));
+  });
+
+  test('its dependencies are what the library and its types import', () => {
+    const imported = readdirSync(join(project, 'node_modules/relevo/lib/api'))
+      .flatMap((name) => ts.preProcessFile(installed(`lib/api/${name}`), true, true).importedFiles)
+      .map(({ fileName }) => fileName)
+      .filter((name) => !isBuiltin(name));
+    const { dependencies } = JSON.parse(installed('package.json')) as { dependencies: object };
+    expect(new Set(Object.keys(dependencies))).toEqual(new Set(imported));
+    expect(Object.keys(dependencies)).toEqual(['@grpc/grpc-js']);
+  });
+
+  test.each(['pack', 'publish'])('npm %s in a clone names the right command', (command) => {
+    expect(() => npm(ROOT, command, '--dry-run', '--no-ignore-scripts')).toThrow(
+      /^Use this command instead: npm run package$/m,
+    );
   });
 
   test.each(['index.mjs', 'index.cjs'])('%s imports grpc-js, and has no copy of it', (name) => {

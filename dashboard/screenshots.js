@@ -54,14 +54,14 @@ async function withDashboard(body) {
 async function filmFailover(relevo, open) {
   const watched = await open();
   const { page } = watched;
-  await watched.row(await watched.leader()).click();
+  await page.getByText('3 of 3 healthy').waitFor();
   const requests = [];
   const load = setInterval(() => {
     const count = requests.length;
     requests.push(count % 8 === 0 ? relevo.put('x', String(count / 8)) : relevo.get('x'));
   }, 12);
   await page.waitForTimeout(3_000);
-  await watched.press('kill');
+  await watched.press('Kill the leader');
   await page.waitForTimeout(5_000);
   clearInterval(load);
   // A failed request ends this script.
@@ -76,9 +76,9 @@ async function filmFailover(relevo, open) {
       (_, step) => failedAt + from + step * stepMs,
     );
   });
-  await page.keyboard.press('Escape');
-  // At this width, the picture is as wide as a README on GitHub.
-  await page.setViewportSize({ width: 1_698, height: 700 });
+  // A step into the past brings up the time slider. This is the smallest window in which the picture has its full size.
+  await page.keyboard.press('ArrowLeft');
+  await page.setViewportSize({ width: 1_140, height: 650 });
   for (const colorScheme of ['light', 'dark']) {
     await page.emulateMedia({ colorScheme });
     const frames = [];
@@ -93,7 +93,7 @@ async function takeFrame(page, ms) {
     slider.value = value;
     slider.dispatchEvent(new Event('input'));
   }, ms);
-  const stage = page.locator('.stage');
+  const stage = page.locator('main');
   // The animations of the style sheet are off. This moves the dots on the routes with the time of the frame.
   await stage.evaluate((element, value) => {
     for (const flow of element.querySelectorAll('.flow')) flow.style.strokeDashoffset = -value / 16;

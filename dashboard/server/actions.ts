@@ -7,7 +7,7 @@ import * as z from 'zod';
 import { phrase, type Phrase } from '../../core/events/phrase.js';
 import { escapeControl } from '../../core/text/safe-text.js';
 import type { InflictRequest } from '../../proto/generated/relevo/v1/observe.js';
-import { RelevoError, type Compare, type Relevo } from '../../services/client/index.js';
+import { RelevoError, type Relevo } from '../../services/client/index.js';
 import type { ClusterClient, Via } from './cluster-client.js';
 import type { ClusterWatch } from './status/cluster-watch.js';
 import { PROCESS_ACTIONS, type ProcessAction } from './supervisor.js';
@@ -29,7 +29,6 @@ const ACTION = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('set'), key, value, via, once }),
   z.strictObject({ type: z.literal('get'), key, via, stale: z.boolean().default(false) }),
   z.strictObject({ type: z.literal('delete'), key, via, once }),
-  z.strictObject({ type: z.literal('cas'), key, expected: value.nullable(), value, via }),
   z.strictObject({ type: z.enum(PROCESS_ACTIONS), node }),
   z.strictObject({ type: z.literal('add-node') }),
   z.strictObject({ type: z.literal('expire'), node, timer: z.literal('election').optional() }),
@@ -54,7 +53,7 @@ export interface ActionAnswer {
   readonly servedBy?: string;
   /** The value that a get has found. It is null if the key does not exist, or if the value is not text. */
   readonly value?: string | null;
-  /** Whether a delete has found the key, or whether a compare-and-swap (`cas`) has written it. */
+  /** Whether a delete has found the key. */
   readonly succeeded?: boolean;
 }
 
@@ -107,7 +106,6 @@ function dispatch(
     case 'set':
     case 'get':
     case 'delete':
-    case 'cas':
       return client.withClient(action.via, (relevo) =>
         sendKeyRequest(action, relevo, client.access.nameOf),
       );
@@ -156,19 +154,6 @@ async function sendKeyRequest(
     case 'delete': {
       const { revision, servedBy, deleted } = await relevo.delete(key, { once: action.once });
       return { ok: true, revision, servedBy: nameOf(servedBy), succeeded: deleted > 0 };
-    }
-    case 'cas': {
-      const { expected, value } = action;
-      // Null expects that the key does not exist. A missing key has version 0.
-      const compare: Compare =
-        expected === null
-          ? { key, result: 'equal', target: 'version', number: 0 }
-          : { key, result: 'equal', target: 'value', value: expected };
-      const { succeeded, revision, servedBy } = await relevo.txn({
-        compares: [compare],
-        success: [{ kind: 'put', key, value }],
-      });
-      return { ok: true, revision, servedBy: nameOf(servedBy), succeeded };
     }
   }
 }

@@ -24,7 +24,6 @@ import {
   view,
 } from './state/store.js';
 import { t } from './texts/translations.js';
-import { confirmAndApply } from './views/cluster/actions.js';
 import { isDroppable } from './views/labels.js';
 
 export function listenToKeys(): void {
@@ -88,16 +87,16 @@ function handleNodeKey(key: string, node: number, isDown: boolean): boolean {
   switch (key) {
     case 's':
     case 'r':
-      void confirmAndApply({ type: isDown ? 'start' : 'stop', node });
+      void applyAction({ type: isDown ? 'start' : 'stop', node });
       return true;
     case 'k':
-      void confirmAndApply({ type: 'kill', node });
+      void applyAction({ type: 'kill', node });
       return true;
     case 't':
       void applyAction({ type: 'expire', node, timer: 'election' });
       return true;
     case 'x':
-      void confirmAndApply({ type: 'isolate', node });
+      void applyAction({ type: 'isolate', node });
       return true;
     default:
       return false;

@@ -5,8 +5,8 @@
 import { render } from 'preact';
 import { listenToKeys } from './keyboard.js';
 import { startClock } from './state/clock.js';
-import { watchDemo } from './state/demo.js';
 import { openFromUrl } from './state/startup.js';
+import { watchTraffic } from './state/traffic.js';
 import { detectLanguage } from './texts/translations.js';
 import { App } from './views/app.js';
 import { guardDraft } from './views/data/editor.js';
@@ -18,7 +18,7 @@ const root = document.getElementById('dashboard');
 if (root !== null) render(<App />, root);
 startClock();
 listenToKeys();
-watchDemo();
+watchTraffic();
 watchPresentation();
 acceptFiles();
 guardDraft();

@@ -1,5 +1,5 @@
 /**
- * The lessons in the order of a course, as the dashboard lists them and its demo plays them. Each name is a `.scenario`
+ * The lessons in the order of a course, as the dashboard lists them. Each name is a `.scenario`
  * file in this directory. A lesson uses only what the earlier ones have shown.
  */
 export const COURSE = [

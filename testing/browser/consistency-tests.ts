@@ -41,7 +41,7 @@ const RECORD = `{
     });
     if (JSON.stringify(picture) !== JSON.stringify(pictures.at(-1))) pictures.push(picture);
     document.body.dataset.pictures = pictures.length;
-  }).observe(document.querySelector('.tables'), { subtree: true, childList: true, characterData: true, attributes: true });
+  }).observe(document.querySelector('.cluster'), { subtree: true, childList: true, characterData: true, attributes: true });
 }`;
 
 async function failOver(watched: WatchedPage, round: number): Promise<void> {
@@ -88,7 +88,6 @@ export function testConsistency(): void {
       const site = await sharedSite();
       const watched = await live(site);
       const { page } = watched;
-      page.on('dialog', (dialog) => void dialog.accept());
       await watched.leader();
       const pictures = await recordUnderLoad(await site.connect(), watched);
       const judged = pictures.map((picture) => ({ problems: findImpossible(picture), picture }));

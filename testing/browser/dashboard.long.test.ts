@@ -4,6 +4,7 @@ import { CHROMIUM } from './browser.js';
 import { testConsistency } from './consistency-tests.js';
 import { testDataBrowser } from './data-tests.js';
 import { testEtcd } from './etcd-tests.js';
+import { testFirstView } from './first-view-tests.js';
 import { testLayout } from './layout-tests.js';
 import { testLecture, testOwnLessons } from './lecture-tests.js';
 import { testLessons } from './lesson-tests.js';
@@ -12,6 +13,7 @@ import { testPicture } from './picture-tests.js';
 import { testPlayground } from './playground-tests.js';
 
 needs('chromium-headless-shell, or CHROMIUM_PATH', CHROMIUM !== undefined)('the dashboard', () => {
+  describe('first view', testFirstView);
   describe('controls', testControls);
   describe('without its proxy', testLostProxy);
   describe('copies', testCopies);

@@ -45,6 +45,7 @@ async function seesOnlyWhatIsKnown(watched: WatchedPage): Promise<void> {
   const { page } = watched;
   const texts = (selector: string): Promise<string[]> => page.locator(selector).allTextContents();
   await page.getByText('3 of 3 healthy').waitFor();
+  await watched.showDetails();
   for (const name of ['m0', 'm1', 'm2']) await watched.sees(name, /leader|follower/);
   expect(await texts('.states thead th')).toEqual(['node', 'role', 'term', 'committed', 'applied']);
   await watched.row('m0').click();
@@ -80,7 +81,7 @@ async function seesFailures(
   const second = await watched.leader();
   await event(`${first} does not answer the proxy`);
   await event(`${second} is leader in term`);
-  await page.getByText(`${first} closed its connection, ${second} won term`).waitFor();
+  await page.getByText(`${first} → ${second}`).waitFor();
   await page.getByText('one more failure stops writes').waitFor();
 
   await etcd.member(placeOf(second)).kill();

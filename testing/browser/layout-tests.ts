@@ -56,9 +56,11 @@ export function testLayout(): void {
       await watched.press('kill');
       await watched.sees(first, 'down');
       await watched.leader();
-      await watched.page.getByText('won term').waitFor();
+      await watched.page.getByText('Last failover').waitFor();
       for (let at = 0; at < 12; at += 1) await relevo.put(...data.pairAt(at % data.count));
       await look('cluster');
+      await watched.press('Details');
+      await look('first');
       await watched.press('Metrics');
       await look('metrics');
       await watched.press('Data');

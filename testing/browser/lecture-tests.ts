@@ -11,7 +11,7 @@ const READABLE_PX = 22;
 
 export function testLecture(): void {
   fullSizeTest(
-    'in a presentation at 1920 x 1080 the last row can read the nodes, their logs and the last event',
+    'in a presentation at 1920 x 1080 the last row can read the nodes, their logs and the story',
     async () => {
       const viewport = { width: 1_920, height: 1_080 };
       const watched = await live(await sharedSite(), { viewport });
@@ -19,12 +19,7 @@ export function testLecture(): void {
       await watched.press('set');
       await watched.page.getByText(/revision \d+ by/).waitFor();
       await watched.page.keyboard.press('p');
-      for (const text of [
-        '.ring .name',
-        '.logs td.entry span',
-        '.newest-events p',
-        '.key-form input',
-      ]) {
+      for (const text of ['.ring .name', '.logs td.entry span', '.story li', '.key-form input']) {
         const { height = 0 } = (await watched.page.locator(text).first().boundingBox()) ?? {};
         expect(height).toBeGreaterThanOrEqual(READABLE_PX);
       }
@@ -46,7 +41,7 @@ export function testLecture(): void {
       await watched.press('kill');
       await watched.sees(killed, 'down');
       await watched.leader();
-      await page.getByText(`${killed} closed its connection`).waitFor();
+      await page.getByText(`${killed} → `).waitFor();
       const candidate = page.locator('.ring .node.candidate');
       for (let steps = 0; (await candidate.count()) === 0; steps += 1) {
         expect(steps).toBeLessThan(100);
@@ -87,6 +82,7 @@ export function testLecture(): void {
     const leader = await watched.leader();
     await watched.row(leader).click();
     await page.getByLabel('value').fill('no');
+    await page.getByLabel(`send directly to ${leader}`).check();
     await watched.press('isolate');
     await watched.press('set');
     const own = page.locator('.logs tbody tr').filter({ hasText: leader });
@@ -136,15 +132,16 @@ export function testOwnLessons(): void {
   );
 
   fullSizeTest(
-    'one file: opened from the disk, it plays the demo, and opens its own links',
+    'one file: opened from the disk, it shows a failover, and opens its own links',
     async () => {
       const folder = temporaryDirectory();
       execFileSync(process.execPath, ['dashboard/standalone.js', '--out', folder], { cwd: ROOT });
       const watched = await open(`file://${folder}/index.html`);
-      await watched.page.getByText('1/5').waitFor();
+      await watched.page.getByText('all properties hold').waitFor();
       await watched.hurry();
-      await watched.page.getByText('2/5').waitFor();
-      await watched.press('end demo');
+      await watched.press('Kill the leader');
+      await watched.page.getByText('a majority had elected').waitFor();
+      await watched.page.keyboard.press('Space');
       await watched.press('link');
       await watched.page.getByText(/link copied/).waitFor();
       const other = await open(watched.page.url());

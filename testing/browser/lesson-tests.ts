@@ -1,11 +1,20 @@
 /** Lessons in the dashboard. */
-import { fullSizeTest, live, playground } from './site.js';
+import { fullSizeTest, live } from './site.js';
+
+/** Runs in the browser. Collects the red labels that the proxy's card shows at any time. */
+const COLLECT_RED_LABELS = `{
+  globalThis.redLabels = new Set();
+  new MutationObserver(() => {
+    for (const label of document.querySelectorAll('.health.bad')) redLabels.add(label.textContent);
+  }).observe(document.body, { subtree: true, childList: true, attributes: true });
+}`;
 
 export function testLessons(): void {
   fullSizeTest(
     'a wrong rule fails step by step, and holds with its rule on; in three languages',
     async () => {
       const watched = await live();
+      await watched.showDetails();
       await watched.press('Lessons');
       await watched.page.locator('.lesson-list b').first().waitFor();
       const titles = await watched.page.locator('.lesson-list b').allInnerTexts();
@@ -35,16 +44,17 @@ export function testLessons(): void {
     },
   );
 
-  fullSizeTest('a step ends before the next one begins', async () => {
+  fullSizeTest('a step ends before the next one begins, and no running node is red', async () => {
     const watched = await live();
     await watched.press('Lessons');
+    await watched.page.evaluate(COLLECT_RED_LABELS);
     await watched.press(/^The leader fails/);
-    const states = watched.page.locator('.states tbody');
     for (const down of [0, 1]) {
       await watched.page.getByText(`${String(down + 1)}/5`).waitFor();
       await watched.hurry();
       await watched.page.getByRole('button', { name: 'play', exact: true }).waitFor();
-      expect(await states.locator('tr.down').count()).toBe(down);
+      expect(await watched.page.locator('.node.down').count()).toBe(down);
+      if (down === 0) expect(await watched.page.evaluate('[...redLabels]')).toEqual([]);
       await watched.press('next step');
     }
     await watched.end();
@@ -61,6 +71,7 @@ export function testLessons(): void {
     for (let step = 2; step <= 5; step += 1) await watched.press('next step');
     const conclusion = page.getByText('A committed entry is lost.');
     await conclusion.waitFor();
+    await watched.showDetails();
     await watched.sees('cy', 'leader');
     expect(await watched.violations()).toEqual([]);
     await page.keyboard.press('ArrowLeft');
@@ -69,18 +80,6 @@ export function testLessons(): void {
     await page.getByText('4/5').waitFor();
     await watched.press('set');
     await page.locator('.lesson').waitFor({ state: 'detached' });
-    await watched.end();
-  });
-
-  fullSizeTest('the demo ends when the user chooses a lesson or a step', async () => {
-    const watched = await playground();
-    for (const buttons of [['Lessons', /^A split vote/], ['next step']]) {
-      await watched.press('demo');
-      const endDemo = watched.page.getByRole('button', { name: 'end demo' });
-      await endDemo.waitFor();
-      for (const button of buttons) await watched.press(button);
-      await endDemo.waitFor({ state: 'detached' });
-    }
     await watched.end();
   });
 

@@ -15,18 +15,15 @@ async function untilHistoryHasGrown(watched: WatchedPage, byMs: number): Promise
 }
 
 export function testControls(): void {
-  test('written, the leader killed, another leads, and the old one returns', async () => {
+  test('a write goes through the proxy, also while the selected node is dead', async () => {
     const watched = await live();
     const first = await watched.leader();
     expect(new URL(watched.page.url()).hash).toBe('');
-    await watched.page.getByLabel('value').fill('seven');
-    await watched.press('set');
-    await watched.page.getByText(/revision \d+ by/).waitFor();
     await watched.row(first).click();
     await watched.press('kill');
     await watched.sees(first, 'down');
-    const second = await watched.leader();
-    expect(second).not.toBe(first);
+    await watched.press('set');
+    await watched.page.getByText(/revision \d+ by/).waitFor();
     await watched.page.getByText('nodes checked: 2 of 3').waitFor();
     await watched.press('start');
     await watched.sees(first, 'follower');
@@ -39,7 +36,7 @@ export function testControls(): void {
     await watched.leader();
     await watched.page.keyboard.press('2');
     await watched.page
-      .getByRole('button', { name: /: (connected|in use) \(click: cut it\)$/ })
+      .getByRole('button', { name: /: connected \(click: cut it\)$/ })
       .first()
       .click();
     await watched.page.getByText('faults are active').waitFor();
@@ -75,9 +72,9 @@ export function testControls(): void {
     const watched = await open(origin);
     await watched.leader();
     await watched.page.getByText('the token is missing').waitFor();
-    expect(await watched.page.getByRole('button', { name: 'set', exact: true }).isDisabled()).toBe(
-      true,
-    );
+    await watched.page.keyboard.press('1');
+    const controls = watched.page.locator('.actions, .link-reach, .matrix button:enabled');
+    expect(await controls.count()).toBe(0);
     const body = { type: 'set', key: 'x', value: '1' };
     const status = await watched.page.evaluate(async (act) => {
       const headers = { 'content-type': 'application/json' };
@@ -155,6 +152,7 @@ export function testCopies(): void {
     await watched.press('save');
     const file = await (await saving).path();
     const other = await open(site.origin);
+    await other.showDetails();
     await other.page.locator('input[type=file]').setInputFiles(file);
     await other.page.getByRole('heading', { name: 'recording' }).waitFor();
     await other.leader();

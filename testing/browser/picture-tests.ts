@@ -53,8 +53,7 @@ function seesReads({ page }: WatchedPage, nodes: number, reads: number): Promise
 /** Three nodes lose their majority, so the queue stays full however slow this machine is. */
 async function showDuties(watched: WatchedPage): Promise<void> {
   const { page } = watched;
-  page.on('dialog', (dialog) => void dialog.accept());
-  await page.locator('.states tr.leader').waitFor();
+  await watched.leader();
   await seesReads(watched, 2, 0);
   // After a stall of this machine the proxy may skip a follower, so the counts need not be equal.
   const unread = page.locator('.count.reads.used').getByText('0', { exact: true });
@@ -81,7 +80,7 @@ async function showDuties(watched: WatchedPage): Promise<void> {
   await page.locator(LEADER_WITH_WRITES).waitFor();
   await expectReadable(watched);
   // The check finds labels that are too small.
-  await page.evaluate("document.querySelector('.ring').style.width = '90%'");
+  await page.evaluate("document.querySelector('.ring').style.width = '80%'");
   expect(String(await page.evaluate(UNREADABLE))).toMatch(/ px/);
   await watched.end();
 }
@@ -108,6 +107,7 @@ export function testPicture(): void {
       await relevo.close();
       const idle = await live(site);
       await seesReads(idle, Math.max(1, nodes - 1), 0);
+      await idle.showDetails();
       await idle.page.getByText('adapts to the network').waitFor();
       await idle.end();
       const used = await live({ ...site, origin: `http://127.0.0.1:${second?.httpPort ?? 0}` });

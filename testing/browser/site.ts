@@ -78,6 +78,7 @@ export async function live(site?: Site, options?: BrowserContextOptions): Promis
 
 export async function playground(): Promise<WatchedPage> {
   const watched = await live();
+  await watched.showDetails();
   await watched.press('playground');
   await watched.page.getByRole('heading', { name: 'playground' }).waitFor();
   await watched.page.getByText('all properties hold').waitFor();

@@ -82,6 +82,12 @@ export class WatchedPage {
       .click();
   }
 
+  /** Opens the details of the Cluster view, unless they are open. */
+  async showDetails(): Promise<void> {
+    const button = this.page.locator('.headline button');
+    if ((await button.getAttribute('aria-pressed')) === 'false') await button.click();
+  }
+
   /** A row of the table, by the node's name. */
   row(node: string): Locator {
     const name = this.page.locator('th').getByText(node, { exact: true });
@@ -99,8 +105,9 @@ export class WatchedPage {
     await row.filter({ hasText: words }).waitFor();
   }
 
-  /** The node that leads, by the table. */
+  /** The node that leads, by the table. This opens the details. */
   async leader(): Promise<string> {
+    await this.showDetails();
     const row = this.page.locator('.states tr.leader');
     await row.first().waitFor();
     return (await row.first().locator('th b').innerText()).trim();

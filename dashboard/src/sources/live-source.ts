@@ -23,6 +23,8 @@ interface About {
   readonly seesCluster: boolean;
   readonly cluster?: string;
   readonly proxy?: string;
+  /** Whether the proxy can start and stop the nodes. */
+  readonly processes?: boolean;
   readonly overEtcd?: true;
 }
 
@@ -105,7 +107,7 @@ export class LiveSource implements Source {
     return file.text;
   }
 
-  /** Reads the data files of all nodes for a fork: a simulated cluster that continues from the real one's state. */
+  /** Reads the files of all nodes for a fork: a simulated cluster that continues from the real one's state. */
   async readNodesForFork(status: ClusterStatus): Promise<readonly ForkedNode[]> {
     return Promise.all(
       status.members.map(async ({ node, name, status: nodeStatus, state }): Promise<ForkedNode> => {

@@ -21,11 +21,10 @@ import {
   cursor,
   frame,
   hasLive,
-  hasStepEnded,
-  isDemo,
   isDisconnected,
   isOverEtcd,
   isPlaying,
+  isTrafficOn,
   sourceKind,
   lesson,
   PLAYGROUND_SPEED,
@@ -82,15 +81,8 @@ const events: SourceEvents = {
   },
   stepEnded() {
     isPlaying.value = false;
-    hasStepEnded.value = true;
   },
 };
-
-/** Plays the step that the user has chosen, which ends the demo. */
-export function showStep(stepIndex: number): void {
-  isDemo.value = false;
-  playStep(stepIndex);
-}
 
 /** Plays one step of the lesson from its beginning. */
 export function playStep(stepIndex: number): void {
@@ -98,7 +90,6 @@ export function playStep(stepIndex: number): void {
   const step = current?.steps[stepIndex];
   if (current === null || step === undefined) return;
   lesson.value = { ...current, stepIndex };
-  hasStepEnded.value = false;
   cursor.value = null;
   currentPlayground()?.playTo(step.began, step.ended);
   isPlaying.value = true;
@@ -111,15 +102,13 @@ export function startLesson({ name, text, rule }: LessonSource, ruleOff = rule !
     openPlayground({ lesson: { name, text, ruleOff } });
     // No step is current (-1) until the worker has run the lesson and reported its steps.
     lesson.value = { name, ruleOff, steps: [], stepIndex: -1 };
-    hasStepEnded.value = false;
     selectedNode.value = NO_NODE;
     view.value = 'cluster';
   });
 }
 
-/** Ends the lesson and the demo. Call it whenever the picture leaves the lesson's story, because the texts would be wrong. */
+/** Ends the lesson. Call it whenever the picture leaves the lesson's story, because the texts would be wrong. */
 export function leaveLesson(): void {
-  isDemo.value = false;
   if (lesson.value !== null) currentPlayground()?.leaveLesson();
   lesson.value = null;
 }
@@ -130,6 +119,7 @@ function switchSource(next: Source): void {
     if (next.kind !== sourceKind.value)
       speed.value = next.kind === 'playground' ? PLAYGROUND_SPEED : 1;
     source.value = next;
+    isTrafficOn.value = false;
     cursor.value = null;
     sourceError.value = null;
     silentMs.value = null;
@@ -186,7 +176,7 @@ export async function forkLive(): Promise<void> {
   const live = source.value;
   const current = frame.value;
   if (!(live instanceof LiveSource) || current === null || isOverEtcd.value) return;
-  showToast(t('reading the data files of every node …'));
+  showToast(t('reading the files of every node …'));
   const files = await live.readNodesForFork(current.status).catch((error: unknown) => {
     showToast(`cannot read the files: ${errorMessage(error)}`);
     return null;

@@ -1,5 +1,5 @@
 /**
- * Keeps the list of lessons for the Lessons view and the demo. A lesson is a scenario (simulator/scenarios) with its
+ * Keeps the list of lessons for the Lessons view. A lesson is a scenario (simulator/scenarios) with its
  * texts. The build collects the built-in ones into one file, and the user can add others.
  */
 import { signal } from '@preact/signals';

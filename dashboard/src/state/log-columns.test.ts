@@ -17,19 +17,19 @@ const memberWith = (commitIndex: number, ...texts: readonly string[]) => {
 test('one write of a client is one entry: its session and the new leader are folded', () => {
   const ada = memberWith(4, '', 'open-session {}', 'put x = 1', 'close-session {}', 'put x = 2');
   const bob = memberWith(3, '', 'open-session {}', 'put x = 1');
-  expect(selectColumns([ada, bob], 9, 9)).toEqual([
+  expect(selectColumns([ada, bob], 9, true)).toEqual([
     { index: 1, isFolded: true },
     { index: 2, isFolded: true },
     { index: 3, isFolded: false },
     { index: 4, isFolded: true },
     { index: 5, isFolded: false },
   ]);
-  expect(selectColumns([ada], 1, 9).map(({ index }) => index)).toEqual([4, 5]);
+  expect(selectColumns([ada], 2, false).map(({ index }) => index)).toEqual([3, 5]);
   expect([3, 5].map((index) => findCell(ada, index).state)).toEqual(['committed', 'open']);
   expect(findCell(bob, 5).state).toBe('missing');
 });
 
 test('an index is shown if any node has an entry of a user there', () => {
   const [old, newest] = [memberWith(0, 'put x = lost'), memberWith(1, '')];
-  expect(selectColumns([old, newest], 9, 9)).toEqual([{ index: 1, isFolded: false }]);
+  expect(selectColumns([old, newest], 9, true)).toEqual([{ index: 1, isFolded: false }]);
 });

@@ -1,6 +1,6 @@
 /**
  * Chooses which log entries the Cluster view shows. Each column is one index on all nodes. Entries that no user wrote
- * ("housekeeping") are folded into thin columns, so that they do not hide what happened to the data.
+ * ("housekeeping") are folded into thin columns or left out, so that they do not hide what happened to the data.
  */
 import type { LogCell, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
 
@@ -26,11 +26,11 @@ const HOUSEKEEPING = new Set([
 export const isHousekeeping = ({ kind, operation = '' }: LogCell): boolean =>
   kind === 'no-op' || kind === 'snapshot' || HOUSEKEEPING.has(operation);
 
-/** Returns the newest columns in ascending order: at most `shown` normal ones, and `folded` folded ones. */
+/** Returns the newest columns in ascending order: at most `countMax`, and the folded ones only if asked. */
 export function selectColumns(
   members: readonly MemberStatus[],
-  shown: number,
-  folded: number,
+  countMax: number,
+  withFolded: boolean,
 ): readonly Column[] {
   const isFoldedByIndex = new Map<number, boolean>();
   for (const { status } of members) {
@@ -41,17 +41,11 @@ export function selectColumns(
       );
     }
   }
-  const newestFirst = [...isFoldedByIndex.keys()].sort((a, b) => b - a);
-  const columns: Column[] = [];
-  const remaining = { shown, folded };
-  for (const index of newestFirst) {
-    const isFolded = isFoldedByIndex.get(index) === true;
-    const kind = isFolded ? 'folded' : 'shown';
-    if (remaining[kind] === 0) break;
-    remaining[kind] -= 1;
-    columns.push({ index, isFolded });
-  }
-  return columns.reverse();
+  return [...isFoldedByIndex]
+    .map(([index, isFolded]) => ({ index, isFolded }))
+    .filter(({ isFolded }) => withFolded || !isFolded)
+    .sort((a, b) => a.index - b.index)
+    .slice(-countMax);
 }
 
 export const cellsIn = (

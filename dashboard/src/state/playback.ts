@@ -22,6 +22,12 @@ import {
 /** Besides elections, `shiftEvent` stops at these kinds of events. */
 const STOP_KINDS = new Set(['action', 'call', 'process']);
 
+/** A replay takes about this long, and shows this share of its period before and after it. */
+const REPLAY = { ms: 5_000, margin: 0.3 };
+
+/** Where the running replay ends, and the speed from before it. */
+let replaying: { readonly endMs: number; readonly speed: number } | null = null;
+
 export function currentPlayground(): Playable | null {
   const current = source.value;
   return current?.kind === 'playground' ? (current as Playable) : null;
@@ -64,8 +70,23 @@ function shortestTravelMs(): number {
 export function advanceCursor(ms: number): void {
   if (cursor.value === null || !isPlaying.value) return;
   const next = cursor.value + ms * speed.value * slowMotionFactor(speed.value, shortestTravelMs());
-  if (next < (timeline.frames.at(-1)?.status.atMs ?? 0)) cursor.value = next;
+  if (next < (replaying?.endMs ?? timeline.frames.at(-1)?.status.atMs ?? 0)) cursor.value = next;
   else goLive();
+}
+
+/** Plays a period of the past in slow motion, and then returns to the present. */
+export function replay(fromMs: number, toMs: number): void {
+  const marginMs = REPLAY.margin * (toMs - fromMs);
+  seek(fromMs - marginMs);
+  replaying = { endMs: toMs + marginMs, speed: speed.value };
+  isPlaying.value = true;
+  setSpeed((toMs - fromMs) / REPLAY.ms);
+}
+
+function endReplay(): void {
+  const before = replaying;
+  replaying = null;
+  if (before !== null) setSpeed(before.speed);
 }
 
 export function setSpeed(next: number): void {
@@ -81,6 +102,7 @@ export function shiftSpeed(by: number): void {
 /** Leaves the past, and follows the newest frame again. */
 export function goLive(): void {
   cursor.value = null;
+  endReplay();
   if (sourceKind.value !== 'playground') isPlaying.value = sourceKind.value === 'live';
   syncSpeed();
 }
@@ -112,5 +134,6 @@ export function shiftEvent(by: -1 | 1): void {
 export function seek(atMs: number): void {
   isPlaying.value = false;
   cursor.value = atMs;
+  endReplay();
   syncSpeed();
 }

@@ -4,7 +4,6 @@
  */
 import { isStandalone } from './assets.js';
 import { detectLiveCluster, openLive, openPlayground } from './commands.js';
-import { startDemo } from './demo.js';
 import { openLessonLink } from './lesson-sharing.js';
 import { decompressLink } from './link.js';
 import { syncSpeed } from './playback.js';
@@ -12,15 +11,14 @@ import { isPlaying, STANDARD_START, TOKEN_KEY } from './store.js';
 
 /**
  * `#s=` opens a playground at a certain moment, and `#lesson=` a lesson. Otherwise this opens the running cluster, or
- * the playground if there is none. The single-file dashboard begins with the demo.
+ * the playground if there is none.
  */
 export async function openFromUrl(): Promise<void> {
   const parameters = new URLSearchParams(location.hash.slice(1));
   const [script, lesson] = [parameters.get('s'), parameters.get('lesson')];
   takeToken(parameters.get('token'));
   if (script === null && lesson === null) {
-    if (isStandalone) await startDemo();
-    else if (!(await openLive())) openPlayground({ start: STANDARD_START });
+    if (isStandalone || !(await openLive())) openPlayground({ start: STANDARD_START });
     return;
   }
   detectLiveCluster();

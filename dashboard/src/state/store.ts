@@ -42,6 +42,10 @@ export const calls = signal<readonly CallStatus[]>([]);
 export const isHelpOpen = signal(false);
 /** Presentation mode: shows fewer and larger elements, for a lecture hall. */
 export const isPresenting = signal(false);
+/** Whether the user has asked for the details of the Cluster view. A presentation has no room for them. */
+export const showsDetails = signal(false);
+export const isDetailed = computed(() => showsDetails.value && !isPresenting.value);
+export const isTrafficOn = signal(false);
 /** Whether a running cluster is available, even if another source is open. */
 export const hasLive = signal(false);
 
@@ -56,9 +60,6 @@ export interface OpenLesson {
 }
 
 export const lesson = signal<OpenLesson | null>(null);
-export const hasStepEnded = signal(false);
-/** The lessons play one after another, until the user does something. */
-export const isDemo = signal(false);
 
 /** The `sessionStorage` key of the token that allows the dashboard to change a running cluster. */
 export const TOKEN_KEY = 'relevo-token';
@@ -126,6 +127,13 @@ export function drawnCell(member: MemberStatus, index: number): CellState {
 export const isOverEtcd = computed(() => {
   const current = source.value;
   return (current instanceof LiveSource ? current.about : frame.value?.status)?.overEtcd === true;
+});
+
+/** Whether the user may stop nodes and inject faults: in the playground, and in a cluster of `npm start`. */
+export const controlsNodes = computed(() => {
+  const current = source.value;
+  if (current?.readOnlyReason !== null) return false;
+  return !(current instanceof LiveSource) || current.about.processes === true;
 });
 
 /** This is false if the cluster has users and the viewer is not root. */

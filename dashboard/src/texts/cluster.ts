@@ -15,7 +15,6 @@ export const CLUSTER_TEXTS = {
   ],
   'one node may fail': ['puede fallar un nodo', 'un nœud peut tomber'],
   '{count} nodes may fail': ['pueden fallar {count} nodos', '{count} nœuds peuvent tomber'],
-  Leader: ['Líder', 'Leader'],
   none: ['ninguno', 'aucun'],
   'term {term}': ['mandato {term}', 'mandat {term}'],
   Size: ['Tamaño', 'Taille'],
@@ -23,21 +22,76 @@ export const CLUSTER_TEXTS = {
   '{percent} % of {quota}': ['{percent} % de {quota}', '{percent} % de {quota}'],
   'used part of the quota': ['parte usada de la cuota', 'part utilisée du quota'],
   'Last failover': ['Último relevo', 'Dernier basculement'],
-  '{old} fell silent, {next} won term {term}': [
-    '{old} dejó de responder, {next} ganó el mandato {term}',
-    '{old} s’est tu, {next} a gagné le mandat {term}',
+  'is the leader': ['es el líder', 'est le leader'],
+  'There is no leader': ['No hay líder', 'Il n’y a pas de leader'],
+  'No leader is known': ['No se conoce ningún líder', 'Aucun leader n’est connu'],
+  Details: ['Detalles', 'Détails'],
+  'timers, votes, indexes, links, members and recordings': [
+    'plazos, votos, índices, enlaces, miembros y grabaciones',
+    'délais, votes, index, liens, membres et enregistrements',
   ],
-  '{old} closed its connection, {next} won term {term}': [
-    '{old} cerró su conexión, {next} ganó el mandato {term}',
-    '{old} a fermé sa connexion, {next} a gagné le mandat {term}',
+  'Kill the leader': ['Matar al líder', 'Tuer le leader'],
+  'Start {name} again': ['Arrancar {name} de nuevo', 'Redémarrer {name}'],
+  'Steady traffic': ['Tráfico continuo', 'Trafic continu'],
+  'writes and reads the keys demo/0 to demo/9': [
+    'escribe y lee las claves demo/0 a demo/9',
+    'écrit et lit les clés demo/0 à demo/9',
   ],
-  '{old} handed over, {next} won term {term}': [
-    '{old} cedió el puesto, {next} ganó el mandato {term}',
-    '{old} a passé la main, {next} a gagné le mandat {term}',
+  '{answered} answered, {failed} failed': [
+    'respuestas: {answered}, fallos: {failed}',
+    'réponses : {answered}, échecs : {failed}',
   ],
-  '{old} reported a problem, {next} won term {term}': [
-    '{old} informó de un problema, {next} ganó el mandato {term}',
-    '{old} a signalé un problème, {next} a gagné le mandat {term}',
+  'The proxy sends writes to the leader, and reads to the followers.': [
+    'El proxy envía las escrituras al líder, y las lecturas a los seguidores.',
+    'Le proxy envoie les écritures au leader, et les lectures aux suiveurs.',
+  ],
+  'A write is safe when {majority} of {all} nodes have it in their logs.': [
+    'Una escritura está a salvo cuando {majority} de {all} nodos la tienen en su registro.',
+    'Une écriture est sûre quand {majority} nœuds sur {all} l’ont dans leur journal.',
+  ],
+  'The leader {name} stopped answering.': [
+    'El líder {name} dejó de responder.',
+    'Le leader {name} a cessé de répondre.',
+  ],
+  'The leader {name} was lost: its connections closed.': [
+    'Se perdió el líder {name}: sus conexiones se cerraron.',
+    'Le leader {name} a disparu : ses connexions se sont fermées.',
+  ],
+  'The leader {name} handed over.': [
+    'El líder {name} cedió el puesto.',
+    'Le leader {name} a passé la main.',
+  ],
+  'The leader {name} had a problem.': [
+    'El líder {name} tuvo un problema.',
+    'Le leader {name} a eu un problème.',
+  ],
+  '{time} later, a majority had elected {name} for term {term}.': [
+    '{time} después, una mayoría había elegido a {name} para el mandato {term}.',
+    '{time} plus tard, une majorité avait élu {name} pour le mandat {term}.',
+  ],
+  'Meanwhile, the proxy held {requests} for the new leader.': [
+    'Mientras tanto, el proxy retuvo {requests} para el nuevo líder.',
+    'Entre-temps, le proxy a gardé {requests} pour le nouveau leader.',
+  ],
+  'Switch on the traffic, and kill the leader. What will the others do?': [
+    'Active el tráfico y mate al líder. ¿Qué harán los demás?',
+    'Activez le trafic, et tuez le leader. Que feront les autres ?',
+  ],
+  'A leader needs {majority} of {all} nodes.': [
+    'Un líder necesita {majority} de {all} nodos.',
+    'Un leader a besoin de {majority} nœuds sur {all}.',
+  ],
+  'The first node with {majority} of {all} votes will lead.': [
+    'Liderará el primer nodo con {majority} de {all} votos.',
+    'Le premier nœud avec {majority} votes sur {all} dirigera.',
+  ],
+  'The proxy holds requests for a while: {count} waiting.': [
+    'El proxy retiene las peticiones un tiempo: {count} en espera.',
+    'Le proxy garde les requêtes un moment : {count} en attente.',
+  ],
+  'Replay the election in slow motion': [
+    'Repetir la elección a cámara lenta',
+    'Revoir l’élection au ralenti',
   ],
   'detection {detection}, election {election}': [
     'detección {detection}, elección {election}',
@@ -128,6 +182,7 @@ export const CLUSTER_TEXTS = {
   '(click: drop it)': ['(clic: perderlo)', '(clic : le perdre)'],
   '{count} waiting': ['{count} en espera', '{count} en attente'],
   healthy: ['sano', 'sain'],
+  connecting: ['conectando', 'connexion'],
   unreachable: ['inaccesible', 'injoignable'],
   suspected: ['sospechoso', 'suspect'],
   stalled: ['atascado', 'bloqué'],
@@ -158,9 +213,12 @@ export const CLUSTER_TEXTS = {
   'from \\ to': ['de \\ a', 'de \\ vers'],
   'from {from} to {to}: {state}': ['de {from} a {to}: {state}', 'de {from} vers {to} : {state}'],
   cut: ['cortado', 'coupé'],
-  'in use': ['en uso', 'utilisé'],
   connected: ['conectado', 'connecté'],
   'not connected': ['sin conexión', 'non connecté'],
+  'The newest writes in each log': [
+    'Las últimas escrituras de cada registro',
+    'Les dernières écritures de chaque journal',
+  ],
   Logs: ['Registros', 'Journaux'],
   'Logs, at the last report of {name}': [
     'Registros, en el último informe de {name}',
@@ -204,8 +262,10 @@ export const CLUSTER_TEXTS = {
   '{name} after {time}': ['{name} tras {time}', '{name} après {time}'],
   unhealthy: ['con problemas', 'en difficulté'],
   actions: ['acciones', 'actions'],
-  'Requests through the proxy': ['Peticiones a través del proxy', 'Requêtes par le proxy'],
-  'Requests to {name}': ['Peticiones a {name}', 'Requêtes à {name}'],
+  'send directly to {name}, without the proxy': [
+    'enviar directamente a {name}, sin el proxy',
+    'envoyer directement à {name}, sans le proxy',
+  ],
   'To stop, pause or isolate a node, select it: click it, or press 1 to 7.': [
     'Para detener, pausar o aislar un nodo, selecciónelo: con un clic, o con las teclas 1 a 7.',
     'Pour arrêter, suspendre ou isoler un nœud, choisissez-le : d’un clic, ou avec les touches 1 à 7.',
@@ -220,11 +280,6 @@ export const CLUSTER_TEXTS = {
     'non écrit : la clé a une autre valeur',
   ],
   'disk:': ['disco:', 'disque :'],
-  'Without {name} there is no majority, so writes stop. Continue?': [
-    'Sin {name} no hay mayoría, y las escrituras se detienen. ¿Continuar?',
-    'Sans {name}, il n’y a plus de majorité, et les écritures s’arrêtent. Continuer ?',
-  ],
-  cancelled: ['cancelado', 'annulé'],
   start: ['arrancar', 'démarrer'],
   s: ['s', 's'],
   stop: ['detener', 'arrêter'],

@@ -16,8 +16,6 @@ export const LESSON_TEXTS = {
   'end presentation': ['terminar la presentación', 'terminer la présentation'],
   help: ['ayuda', 'aide'],
   source: ['origen', 'source'],
-  demo: ['demostración', 'démonstration'],
-  'end demo': ['terminar la demostración', 'terminer la démonstration'],
   'live cluster': ['clúster real', 'cluster réel'],
   'copy into playground': ['copiar al simulador', 'copier dans le simulateur'],
   'f: copy the current data of all nodes into the playground, and continue there': [
@@ -95,9 +93,9 @@ export const LESSON_TEXTS = {
     '✓ y ✗ son respuestas a un candidato. Un borde con trazos indica un voto previo, que no compromete.',
     '✓ et ✗ sont des réponses à un candidat. Un bord en tirets indique un pré-vote, qui n’engage à rien.',
   ],
-  'Links: ● in use, ○ connected, – not connected, ✂ cut.': [
-    'Enlaces: ● en uso, ○ conectado, – sin conexión, ✂ cortado.',
-    'Liens : ● utilisé, ○ connecté, – non connecté, ✂ coupé.',
+  'Links: ● connected, – not connected, ✂ cut.': [
+    'Enlaces: ● conectado, – sin conexión, ✂ cortado.',
+    'Liens : ● connecté, – non connecté, ✂ coupé.',
   ],
   close: ['cerrar', 'fermer'],
   space: ['espacio', 'espace'],
@@ -130,9 +128,9 @@ export const LESSON_TEXTS = {
     'igualar los plazos de elección, para dividir el voto',
     'aligner les délais d’élection, pour diviser le vote',
   ],
-  'presentation mode: a simpler and larger view, for a lecture hall': [
-    'presentación: una vista más sencilla y grande, para un aula',
-    'présentation : une vue plus simple et plus grande, pour un amphithéâtre',
+  'presentation mode: a larger view, for a lecture hall': [
+    'presentación: una vista más grande, para un aula',
+    'présentation : une vue plus grande, pour un amphithéâtre',
   ],
   'write a key': ['escribir una clave', 'écrire une clé'],
   'resume the playground from the selected time, or copy the live cluster into it': [
@@ -160,9 +158,9 @@ export const LESSON_TEXTS = {
   play: ['reproducir', 'lancer'],
   speed: ['velocidad', 'vitesse'],
   '{speed} × real time': ['{speed} × tiempo real', '{speed} × temps réel'],
-  'reading the data files of every node …': [
-    'leyendo los archivos de datos de cada nodo …',
-    'lecture des fichiers de données de chaque nœud …',
+  'reading the files of every node …': [
+    'leyendo los archivos de cada nodo …',
+    'lecture des fichiers de chaque nœud …',
   ],
   'this is now the playground; your actions do not affect the real cluster': [
     'ahora está en el simulador; sus acciones no afectan al clúster real',

@@ -1,55 +1,67 @@
 /**
- * The panel of the Cluster view in which the user sends requests, stops nodes, injects faults and changes the members.
- * Actions that real processes cannot do appear only in the playground (the simulated cluster).
+ * The controls of the Cluster view, with which the user sends requests, stops nodes, injects faults and changes the
+ * members. A control appears only where it works: some need a cluster of `npm start`, and some the playground.
  */
-import type { MemberStatus } from '../../../../proto/generated/relevo/v1/status.js';
+import type { ClusterStatus, MemberStatus } from '../../../../proto/generated/relevo/v1/status.js';
 import type { Action } from '../../../../simulator/playground/index.js';
 import { applyAction } from '../../state/commands.js';
+import { findLeader } from '../../state/consistent-view.js';
 import {
-  frame,
-  isPresenting,
+  controlsNodes,
+  lesson,
+  isDetailed,
   sourceKind,
   nodeName,
   selectedNode,
-  showToast,
   source,
 } from '../../state/store.js';
 import { t, type Text } from '../../texts/translations.js';
 import { displayRole } from '../labels.js';
 import { Conditions } from './conditions.js';
-import { Calls, KeyForm } from './requests.js';
+import { KeyForm, TrafficSwitch } from './requests.js';
 
-export function Actions() {
+export function Actions({ status }: { status: ClusterStatus }) {
   const readOnlyReason = source.value?.readOnlyReason ?? null;
-  const member = frame.value?.status.members.find(({ node }) => node === selectedNode.value);
+  if (readOnlyReason !== null) return <p class="note">{readOnlyReason}</p>;
+  const member = status.members.find(({ node }) => node === selectedNode.value);
+  // Each action ends a lesson, so a lesson does not invite one.
+  if (lesson.value !== null && !isDetailed.value && member === undefined) return null;
   return (
     <section class="actions" aria-label={t('actions')}>
-      <h2>
-        {member === undefined
-          ? t('Requests through the proxy')
-          : t('Requests to {name}', { name: member.name })}
-      </h2>
-      {readOnlyReason !== null && <p class="note">{readOnlyReason}</p>}
-      <fieldset disabled={readOnlyReason !== null}>
-        <KeyForm via={member?.node ?? 'proxy'} />
-        {member === undefined ? (
-          readOnlyReason === null && <Hint />
-        ) : (
-          <NodeActions member={member} />
-        )}
-        <ClusterActions member={member} />
-        {!isPresenting.value && <Conditions />}
-      </fieldset>
-      <Calls />
+      {controlsNodes.value && <LeaderButtons status={status} />}
+      <div class="card">
+        <KeyForm member={member} />
+        <TrafficSwitch />
+      </div>
+      {member && <NodeActions member={member} />}
     </section>
   );
 }
 
-function Hint() {
+function LeaderButtons({ status }: { status: ClusterStatus }) {
+  const leader = findLeader(status);
   return (
-    <p class="note">
-      {t('To stop, pause or isolate a node, select it: click it, or press 1 to 7.')}
-    </p>
+    <div class="main-buttons">
+      <button
+        type="button"
+        class="danger"
+        disabled={leader === undefined}
+        onClick={() => leader && void applyAction({ type: 'kill', node: leader.node })}
+      >
+        {t('Kill the leader')}
+      </button>
+      {status.members
+        .filter(({ state }) => state === 'down')
+        .map(({ node, name }) => (
+          <button
+            key={node}
+            type="button"
+            onClick={() => void applyAction({ type: 'start', node })}
+          >
+            {t('Start {name} again', { name })}
+          </button>
+        ))}
+    </div>
   );
 }
 
@@ -62,6 +74,11 @@ function NodeActions({ member }: { member: MemberStatus }) {
   const role = displayRole(member);
   const isDown = role === 'down';
   const isPaused = role === 'paused';
+  const transfer: ButtonSpec = [
+    'make leader',
+    { type: 'transfer', to: node },
+    'transfer the leadership to this node',
+  ];
   const buttons: readonly ButtonSpec[] = isDown
     ? [
         ['start', { type: 'start', node }, 's'],
@@ -81,14 +98,21 @@ function NodeActions({ member }: { member: MemberStatus }) {
           { type: 'expire', node, timer: 'election' },
           't: let its election timer expire now',
         ],
-        ['make leader', { type: 'transfer', to: node }, 'transfer the leadership to this node'],
+        transfer,
         ['isolate', { type: 'isolate', node }, 'x: cut all links between this node and the others'],
       ];
   return (
-    <>
-      <Buttons buttons={buttons} />
-      {!isDown && <DiskActions node={node} />}
-    </>
+    <div class="card">
+      <h3>{member.name}</h3>
+      <Buttons
+        buttons={
+          controlsNodes.value
+            ? [...buttons, ['remove {name}', { type: 'remove-node', node }]]
+            : [transfer]
+        }
+      />
+      {controlsNodes.value && !isDown && <DiskActions node={node} />}
+    </div>
   );
 }
 
@@ -108,22 +132,26 @@ function DiskActions({ node }: { node: number }) {
   );
 }
 
-function ClusterActions({ member }: { member: MemberStatus | undefined }) {
+export function ClusterActions() {
+  if (!controlsNodes.value) return null;
   const align = [
     'align timers',
     { type: 'align-timers' },
     'a: let all election timers expire at the same time, which can cause a split vote',
   ] as const;
   return (
-    <Buttons
-      buttons={[
-        ['add node', { type: 'add-node' }],
-        ...(member === undefined
-          ? []
-          : ([['remove {name}', { type: 'remove-node', node: member.node }]] as const)),
-        ...(sourceKind.value === 'playground' ? [align] : []),
-      ]}
-    />
+    <div class="actions">
+      <p class="note">
+        {t('To stop, pause or isolate a node, select it: click it, or press 1 to 7.')}
+      </p>
+      <Buttons
+        buttons={[
+          ['add node', { type: 'add-node' }],
+          ...(sourceKind.value === 'playground' ? [align] : []),
+        ]}
+      />
+      <Conditions />
+    </div>
   );
 }
 
@@ -135,49 +163,11 @@ function Buttons({ buttons }: { buttons: readonly ButtonSpec[] }) {
           key={label}
           type="button"
           title={title && t(title)}
-          onClick={() => void confirmAndApply(action)}
+          onClick={() => void applyAction(action)}
         >
           {t(label, { name: nodeName(selectedNode.value) })}
         </button>
       ))}
     </span>
   );
-}
-
-const NODE_DISABLING_ACTIONS: ReadonlySet<Action['type']> = new Set([
-  'kill',
-  'stop',
-  'lose-power',
-  'pause',
-  'isolate',
-  'wipe',
-]);
-
-/** Asks the user first if the action makes a running cluster lose its quorum. */
-export async function confirmAndApply(action: Action): Promise<void> {
-  const affectsRealCluster = sourceKind.value === 'live' && source.value?.readOnlyReason === null;
-  if (
-    affectsRealCluster &&
-    NODE_DISABLING_ACTIONS.has(action.type) &&
-    'node' in action &&
-    losesQuorumWithout(action.node)
-  ) {
-    const question = t('Without {name} there is no majority, so writes stop. Continue?', {
-      name: nodeName(action.node),
-    });
-    if (!window.confirm(question)) {
-      showToast(t('cancelled'));
-      return;
-    }
-  }
-  await applyAction(action);
-}
-
-function losesQuorumWithout(node: number): boolean {
-  const members = frame.value?.status.members ?? [];
-  const voters = members.find(({ status }) => status !== undefined)?.status?.voters ?? [];
-  const remaining = members.filter(
-    (each) => each.state === 'up' && each.node !== node && voters.includes(each.node),
-  );
-  return remaining.length <= voters.length / 2;
 }

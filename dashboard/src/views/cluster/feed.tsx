@@ -3,7 +3,6 @@
  * click on an event shows the cluster at that moment.
  */
 import { computed, signal } from '@preact/signals';
-import { useEffect, useRef, useState } from 'preact/hooks';
 import { isTraffic } from '../../../../core/events/phrase.js';
 import type { FeedLine } from '../../../../proto/generated/relevo/v1/status.js';
 import { named } from '../../../../simulator/playground/index.js';
@@ -15,7 +14,6 @@ import { t } from '../../texts/translations.js';
 import { formatEvent, formatTime } from '../formats.js';
 
 const LINES_MAX = 80;
-const ANNOUNCE_INTERVAL_MS = 2_000;
 
 const isOneOf =
   (...kinds: readonly string[]) =>
@@ -68,7 +66,6 @@ export function Feed() {
           </li>
         ))}
       </ol>
-      <Announcer />
     </section>
   );
 }
@@ -83,9 +80,9 @@ function EventText({ line }: { line: FeedLine }) {
   );
 }
 
-const LINES_PRESENTED = 3;
+const LINES_PRESENTED = 4;
 
-/** The short feed of presentation mode. The newest event is shown large. */
+/** The short feed of a lesson or a replay. The newest event is shown large. */
 export function NewestEvents() {
   // The proxy's changes of routes follow each election, and would replace its winner at once.
   const isShown = (line: FeedLine) => FILTERS.important(line) && line.kind !== 'routing';
@@ -98,30 +95,5 @@ export function NewestEvents() {
         </p>
       ))}
     </section>
-  );
-}
-
-/** Announces the newest role change, fault or safety violation (`broken`) to screen readers. */
-function Announcer() {
-  const [text, setText] = useState('');
-  const announcedAt = useRef(0);
-  const newest = visibleLines.value.findLast(
-    ({ kind }) => kind === 'role' || kind === 'fault' || kind === 'broken',
-  );
-  useEffect(() => {
-    if (newest === undefined) return;
-    const waitMs = Math.max(0, announcedAt.current + ANNOUNCE_INTERVAL_MS - performance.now());
-    const timer = setTimeout(() => {
-      announcedAt.current = performance.now();
-      setText(
-        `${newest.node === NO_NODE ? '' : nodeName(newest.node)} ${named(formatEvent(newest), names.value)}`,
-      );
-    }, waitMs);
-    return () => clearTimeout(timer);
-  }, [newest]);
-  return (
-    <p class="unseen" aria-live="polite">
-      {text}
-    </p>
   );
 }

@@ -1,7 +1,6 @@
 /** The legend of the cluster's picture. An etcd backend reports no timers, messages or entries, so they are omitted. */
 import { isOverEtcd } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
-import { roleIcon } from '../labels.js';
 
 export function Legend() {
   const renderItem = (className: string, text: string) => (
@@ -13,11 +12,6 @@ export function Legend() {
     <ul class="legend" aria-label={t('legend')}>
       {renderItem('stroke writes', t('writes'))}
       {renderItem('stroke reads', t('reads, in turn'))}
-      {(['leader', 'follower', 'candidate', 'down'] as const).map((role) => (
-        <li key={role}>
-          <b>{roleIcon(role)}</b> {t(role)}
-        </li>
-      ))}
       {renderItem('terms', t('t2: term 2'))}
       {!isOverEtcd.value && (
         <>

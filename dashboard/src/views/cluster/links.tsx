@@ -2,37 +2,20 @@
  * The table of links in the Cluster view, from the row's node to the column's node. A click on a cell cuts or restores
  * one direction, so the user can make partitions that are not symmetric.
  */
-import { computed } from '@preact/signals';
 import type { LinkStatus, MemberStatus } from '../../../../proto/generated/relevo/v1/status.js';
 import { applyAction } from '../../state/commands.js';
-import { frame, frames, source } from '../../state/store.js';
+import { controlsNodes, frame } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
-
-/** A link is in use if it had traffic in the last few frames (statuses). A single frame may miss the heartbeats. */
-const RECENT_FRAMES = 15;
 
 const STATES = {
   cut: ['✂', 'cut'],
-  used: ['●', 'in use'],
-  open: ['○', 'connected'],
+  open: ['●', 'connected'],
   closed: ['–', 'not connected'],
   unknown: ['?', 'unknown'],
 } as const;
 
 const linkKey = ({ from, to }: { readonly from: number; readonly to: number }): string =>
   `${from}-${to}`;
-
-/** Running clusters report how many messages were sent; the playground reports the messages in flight. */
-const linksInUse = computed<ReadonlySet<string>>(() => {
-  const frameMs = frame.value?.status.atMs ?? 0;
-  const end = frames.value.findLastIndex(({ status }) => status.atMs <= frameMs) + 1;
-  const recent = frames.value.slice(Math.max(0, end - RECENT_FRAMES), end);
-  return new Set(
-    recent.flatMap(({ status: { links, flights } }) =>
-      [...links.filter(({ sent }) => sent.length > 0), ...flights].map(linkKey),
-    ),
-  );
-});
 
 export function Links() {
   const { members = [], links = [] } = frame.value?.status ?? {};
@@ -83,7 +66,7 @@ function LinkButton({
   if (link === undefined) return null;
   const state = linkState(link, from);
   const [symbol, description] = STATES[state];
-  const isReadOnly = source.value?.readOnlyReason !== null;
+  const isReadOnly = !controlsNodes.value;
   const actionType = link.cut ? 'mend' : 'cut';
   const hint = link.cut ? t('(click: restore it)') : t('(click: cut it)');
   const label =
@@ -114,6 +97,5 @@ function linkState(link: LinkStatus, from: MemberStatus): keyof typeof STATES {
   if (link.cut) return 'cut';
   // Only the sender reports a link.
   if (from.status === undefined && from.state !== 'down') return 'unknown';
-  if (!isLinkOpen(link)) return 'closed';
-  return linksInUse.value.has(linkKey(link)) ? 'used' : 'open';
+  return isLinkOpen(link) ? 'open' : 'closed';
 }

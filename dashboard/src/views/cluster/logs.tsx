@@ -1,36 +1,46 @@
 /**
  * The table of logs has a row for each node and a column for each index, so that the user sees where logs differ. A
  * committed entry is filled, an uncommitted one outlined, and a missing one dashed. Each shows its term.
- * Internal entries show nothing else (folded).
+ * Internal entries are folded away. Lessons and the details show them as narrow cells, and the leader's indexes too.
  */
 import type { LogCell, MemberStatus } from '../../../../proto/generated/relevo/v1/status.js';
 import { findLeader } from '../../state/consistent-view.js';
 import { cellsIn, selectColumns, type Column } from '../../state/log-columns.js';
 import { createLabeller } from '../../state/log-labels.js';
-import { drawnCell, frame, isPresenting, viewpoint } from '../../state/store.js';
+import {
+  drawnCell,
+  frame,
+  isDetailed,
+  isPresenting,
+  lesson,
+  viewpoint,
+} from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { displayRole, shortName, termClass, termLabel } from '../labels.js';
 import { useWidth } from '../widgets/hooks.js';
 
-const COLUMNS_MAX = 24;
-/** The labels get shorter until this many columns fit. */
-const COLUMNS_WANTED = 6;
-const LABEL_LENGTHS = { long: 10, medium: 6, short: 4 } as const;
+const COLUMNS_MAX = 48;
+/** In characters. Internal entries need some of the room. */
+const LABEL_LENGTHS = { long: 12, short: 8 } as const;
 /** Widths in px, as in the style sheet: a character, and the space around the text of a folded and a normal cell. */
 const SIZES = { character: 7.3, folded: 7, cell: 13 } as const;
 /** Presentation mode uses a larger font. */
 const PRESENTATION_SIZES = { ...SIZES, character: 9.7 } as const;
 const NAME_PX_MAX = 80;
 
-function fitColumns(members: readonly MemberStatus[], width: number, labelLength: number) {
+const showsInternals = (): boolean => isDetailed.value || lesson.value !== null;
+
+function fitColumns(members: readonly MemberStatus[], width: number) {
+  const labelLength = showsInternals() ? LABEL_LENGTHS.short : LABEL_LENGTHS.long;
   const sizes = isPresenting.value ? PRESENTATION_SIZES : SIZES;
   const widthOf = (texts: readonly string[]): number =>
     sizes.character * Math.max(0, ...texts.map(({ length }) => length));
-  const candidates = selectColumns(members, COLUMNS_MAX, COLUMNS_MAX);
+  const candidates = selectColumns(members, COLUMNS_MAX, showsInternals());
   const toLabel = createLabeller(cellsIn(members, candidates), labelLength);
   const nameWidth = Math.min(NAME_PX_MAX, 1.3 * widthOf(members.map(({ name }) => name)));
   const peerWidth = widthOf([t('next'), String((candidates.at(-1)?.index ?? 0) + 1)]);
-  let freeWidth = width - nameWidth - 2 * peerWidth - 3 * sizes.cell;
+  let freeWidth =
+    width - nameWidth - sizes.cell - (showsInternals() ? 2 * (peerWidth + sizes.cell) : 0);
   const columns: Column[] = [];
   for (const column of candidates.toReversed()) {
     const cells = cellsIn(members, [column]);
@@ -41,23 +51,12 @@ function fitColumns(members: readonly MemberStatus[], width: number, labelLength
     if (freeWidth < 0) break;
     columns.unshift(column);
   }
-  return {
-    columns,
-    toLabel,
-    isEnough: columns.length >= Math.min(COLUMNS_WANTED, candidates.length),
-  };
-}
-
-function chooseColumns(members: readonly MemberStatus[], width: number) {
-  for (const labelLength of [LABEL_LENGTHS.long, LABEL_LENGTHS.medium]) {
-    const fitted = fitColumns(members, width, labelLength);
-    if (fitted.isEnough) return fitted;
-  }
-  return fitColumns(members, width, LABEL_LENGTHS.short);
+  return { columns, toLabel };
 }
 
 function describeLogs(divergesAt: number | null): string {
   if (divergesAt !== null) return t('Logs: different from entry {index}', { index: divergesAt });
+  if (!showsInternals()) return t('The newest writes in each log');
   const name = viewpoint.value?.name;
   return name === undefined
     ? t('Logs')
@@ -67,7 +66,7 @@ function describeLogs(divergesAt: number | null): string {
 export function Logs() {
   const [container, width] = useWidth<HTMLDivElement>();
   const members = frame.value?.status.members ?? [];
-  const { columns, toLabel } = chooseColumns(members, width);
+  const { columns, toLabel } = fitColumns(members, width);
   const divergesAt = findDivergence(members, columns);
   const leader = frame.value && findLeader(frame.value.status);
   return (
@@ -84,12 +83,19 @@ export function Logs() {
                 {isFolded ? <span class="unseen">{index}</span> : index}
               </th>
             ))}
-            <th scope="col" title={t('the highest entry that the leader knows to be on this node')}>
-              {t('match')}
-            </th>
-            <th scope="col" title={t('the entry that the leader sends to this node next')}>
-              {t('next')}
-            </th>
+            {showsInternals() && (
+              <>
+                <th
+                  scope="col"
+                  title={t('the highest entry that the leader knows to be on this node')}
+                >
+                  {t('match')}
+                </th>
+                <th scope="col" title={t('the entry that the leader sends to this node next')}>
+                  {t('next')}
+                </th>
+              </>
+            )}
           </tr>
         </thead>
         <tbody>
@@ -107,8 +113,13 @@ export function Logs() {
                     toLabel={toLabel}
                   />
                 ))}
-                <td class="peer">{peer?.matchIndex ?? '–'}</td>
-                <td class="peer">{peer?.nextIndex ?? '–'}</td>
+                {columns.length === 0 && <td class="missing">{t('none')}</td>}
+                {showsInternals() && (
+                  <>
+                    <td class="peer">{peer?.matchIndex ?? '–'}</td>
+                    <td class="peer">{peer?.nextIndex ?? '–'}</td>
+                  </>
+                )}
               </tr>
             );
           })}

@@ -24,7 +24,7 @@ import { hidesCountdown, leftMs } from './timers.js';
 
 interface Column {
   readonly name: Text;
-  /** The CSS class. A narrow table leaves out `drawn` columns, which the picture shows, then `minor`, then `detail`. */
+  /** The CSS class. A narrow table leaves out `minor` columns, then `drawn`, which the picture shows, then `detail`. */
   readonly class?: string;
   /** Set if the column is also shown when the backend is etcd, which reports fewer values. */
   readonly inEtcd?: true;
@@ -47,7 +47,7 @@ const COLUMNS: readonly Column[] = [
   { name: 'durable', class: 'minor', render: ({ durableIndex }) => durableIndex },
   { name: 'committed', inEtcd: true, render: ({ commitIndex }) => commitIndex },
   { name: 'applied', class: 'detail', inEtcd: true, render: ({ appliedIndex }) => appliedIndex },
-  { name: 'snapshot', class: 'detail', render: ({ snapshot }) => snapshot?.index ?? '–' },
+  { name: 'snapshot', class: 'minor', render: ({ snapshot }) => snapshot?.index ?? '–' },
   {
     name: 'timers',
     class: 'timers-cell drawn',
@@ -107,8 +107,8 @@ function Row({ member, atMs }: { member: MemberStatus; atMs: number }) {
       class={`${role} ${isSelected ? 'selected' : ''}`}
       onClick={() => (selectedNode.value = isSelected ? NO_NODE : node)}
     >
-      <th scope="row">
-        <b>{name}</b> <small>{member.address}</small>
+      <th scope="row" title={member.address}>
+        <b>{name}</b>
       </th>
       <td class="role-cell">
         <span aria-hidden="true">{roleIcon(role)}</span> {t(role)}

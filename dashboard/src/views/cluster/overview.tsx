@@ -1,6 +1,6 @@
 /**
- * The row of tiles at the top of the Cluster view. It answers an operator's first questions: the health, the leader,
- * the size, the last failover, and the timeout that decides how long the next one takes.
+ * The tiles among the details of the Cluster view: the size, the last failover, and the timeout that decides how long
+ * the next one takes.
  */
 import type { ComponentChildren } from 'preact';
 import type {
@@ -10,17 +10,10 @@ import type {
 } from '../../../../proto/generated/relevo/v1/status.js';
 import { findLeader } from '../../state/consistent-view.js';
 import { frame, nodeName } from '../../state/store.js';
-import { t, type Text } from '../../texts/translations.js';
+import { t } from '../../texts/translations.js';
 import { formatBytes, formatKeyCount, formatMs, formatTime } from '../formats.js';
-import { displayRole } from '../labels.js';
 
 const QUOTA_WARNING_FRACTION = 0.8;
-
-const CAUSES: Readonly<Record<string, Text>> = {
-  silence: '{old} fell silent, {next} won term {term}',
-  'connection-closed': '{old} closed its connection, {next} won term {term}',
-  handover: '{old} handed over, {next} won term {term}',
-};
 
 export type Severity = '' | 'good' | 'warning' | 'bad';
 
@@ -30,39 +23,27 @@ export const hasAdaptiveTimeouts = (): boolean =>
   frame.value?.status.members.some(({ status }) => status?.timeout?.fixedMsMin === ADAPTIVE) ??
   false;
 
-export function Overview() {
-  const status = frame.value?.status;
-  if (status === undefined) return null;
-  const { severity, summary, detail } = summariseHealth(status);
+export function Overview({ status }: { status: ClusterStatus }) {
+  const failover = status.proxies[0]?.lastFailover;
   return (
     <dl class="overview">
-      <Tile title={t('Health')} severity={severity} value={summary}>
-        {detail}
-      </Tile>
-      <LeaderTile status={status} />
       <SizeTile status={status} />
-      <FailoverTiles status={status} />
+      {failover && <LastFailover failover={failover} atMs={status.atMs} />}
+      <TimeoutTile members={status.members} />
     </dl>
   );
-}
-
-/** Only the tiles about failover, for a lesson about timeouts. */
-export function FailoverOverview() {
-  const status = frame.value?.status;
-  return <dl class="overview">{status && <FailoverTiles status={status} />}</dl>;
 }
 
 interface TileProps {
   readonly title: string;
   readonly value: string;
   readonly severity?: Severity;
-  readonly isWide?: true;
   readonly children?: ComponentChildren;
 }
 
-function Tile({ title, value, severity = '', isWide, children }: TileProps) {
+function Tile({ title, value, severity = '', children }: TileProps) {
   return (
-    <div class={`card tile ${severity} ${isWide ? 'wide' : ''}`}>
+    <div class={`card tile ${severity}`}>
       <dt>{title}</dt>
       <dd class="figure">{value}</dd>
       <dd class="note">{children}</dd>
@@ -98,21 +79,6 @@ export function summariseHealth(status: ClusterStatus): {
   };
 }
 
-function LeaderTile({ status }: { status: ClusterStatus }) {
-  const leader = findLeader(status);
-  if (leader === undefined) {
-    const mayLead = status.members.some((each) =>
-      ['silent', 'unknown'].includes(displayRole(each)),
-    );
-    return <Tile title={t('Leader')} severity="warning" value={t(mayLead ? 'unknown' : 'none')} />;
-  }
-  return (
-    <Tile title={t('Leader')} value={leader.name}>
-      {t('term {term}', { term: leader.status?.term ?? 0 })}
-    </Tile>
-  );
-}
-
 function SizeTile({ status }: { status: ClusterStatus }) {
   const member = findLeader(status) ?? status.members.find(({ state }) => state === 'up');
   const { dataBytes, quotaBytes = 0 } = member ?? {};
@@ -138,22 +104,8 @@ function SizeTile({ status }: { status: ClusterStatus }) {
   );
 }
 
-function FailoverTiles({ status }: { status: ClusterStatus }) {
-  const failover = status.proxies[0]?.lastFailover;
-  return (
-    <>
-      {failover === undefined ? (
-        <Tile title={t('Last failover')} value={t('none')} isWide />
-      ) : (
-        <LastFailover failover={failover} atMs={status.atMs} />
-      )}
-      <TimeoutTile members={status.members} />
-    </>
-  );
-}
-
 function LastFailover({ failover, atMs }: { failover: Failover; atMs: number }) {
-  const { from, to, term, cause, detectionMs, electionMs, resumptionMs, agoMs } = failover;
+  const { from, to, detectionMs, electionMs, resumptionMs, agoMs } = failover;
   const phases = {
     detection: formatMs(detectionMs),
     election: formatMs(electionMs),
@@ -163,14 +115,8 @@ function LastFailover({ failover, atMs }: { failover: Failover; atMs: number }) 
     <Tile
       title={t('Last failover')}
       value={formatMs(detectionMs + electionMs + (resumptionMs ?? 0))}
-      isWide
     >
-      {formatTime(atMs - agoMs, 0)}:{' '}
-      {t(CAUSES[cause] ?? '{old} reported a problem, {next} won term {term}', {
-        old: nodeName(from),
-        next: nodeName(to),
-        term,
-      })}
+      {`${formatTime(atMs - agoMs, 0)}: ${nodeName(from)} → ${nodeName(to)}`}
       <br />
       {resumptionMs === undefined
         ? t('detection {detection}, election {election}', phases)
@@ -197,7 +143,6 @@ function TimeoutTile({ members }: { members: readonly MemberStatus[] }) {
       <Tile
         title={t('Timeout')}
         value={shortestMs === ms ? formatMs(ms) : `${formatMs(shortestMs)} – ${formatMs(ms)}`}
-        isWide
       >
         {t('fixed by ELECTION_TIMEOUT')}
       </Tile>
@@ -211,7 +156,7 @@ function TimeoutTile({ members }: { members: readonly MemberStatus[] }) {
     delay: formatMs(longestDelayMs),
   };
   return (
-    <Tile title={t('Timeout')} value={formatMs(ms)} isWide>
+    <Tile title={t('Timeout')} value={formatMs(ms)}>
       {t('at {name}, adapts to the network; wrong suspicions: {wrong}', { name, wrong })}
       <br />
       {t('heartbeat {heartbeat}, round trip {trip}, longest delay {delay}', measurements)}

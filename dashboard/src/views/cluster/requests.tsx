@@ -1,24 +1,31 @@
 /**
- * The form in which the user sets, gets and deletes a key, and the list of the playground's latest requests. A request
- * goes to the selected node, so that the user can see what a follower or an isolated leader does with it.
+ * The form in which the user sets, gets and deletes a key, and the switch for steady traffic. Requests go through the
+ * proxy. The user can send them to the selected node instead, to see what a follower or an isolated leader does.
  */
 import { useRef, useState } from 'preact/hooks';
+import type { MemberStatus } from '../../../../proto/generated/relevo/v1/status.js';
 import {
   describeFailure,
   type Action,
   type CallStatus,
 } from '../../../../simulator/playground/index.js';
-import type { ActionAnswer } from '../../sources/source.js';
-import { applyAction } from '../../state/commands.js';
-import { calls, sourceKind, nodeName } from '../../state/store.js';
+import { NO_NODE, type ActionAnswer } from '../../sources/source.js';
+import { applyAction, leaveLesson } from '../../state/commands.js';
+import { calls, isDetailed, isTrafficOn, sourceKind, nodeName } from '../../state/store.js';
+import { TRAFFIC_PREFIX, trafficCounts } from '../../state/traffic.js';
 import { t, translate } from '../../texts/translations.js';
 
-const CALLS_LISTED = 6;
-
-export function KeyForm({ via }: { via: 'proxy' | number }) {
+/** `member` is the selected node. */
+export function KeyForm({ member }: { member: MemberStatus | undefined }) {
   const [key, setKey] = useState('x');
   const [value, setValue] = useState('1');
   const [answer, setAnswer] = useState('');
+  const [directNode, setDirectNode] = useState(NO_NODE);
+  const via = member?.node === directNode ? directNode : 'proxy';
+  // The playground answers later, in its list of calls.
+  const call = calls.value.findLast(
+    ({ action }) => !action.key.startsWith(TRAFFIC_PREFIX) || action.key === key,
+  );
   const lastRequestNumber = useRef(0);
   // `once` skips the client session, whose opening needs a log entry that an isolated leader could not commit.
   const once = via !== 'proxy';
@@ -38,27 +45,17 @@ export function KeyForm({ via }: { via: 'proxy' | number }) {
       }}
     >
       <label>
-        <span class="unseen">{t('key')}</span>
-        <input
-          value={key}
-          onInput={(event) => setKey(event.currentTarget.value)}
-          placeholder={t('key')}
-          id="key"
-        />
+        <span>{t('key')}</span>
+        <input value={key} onInput={(event) => setKey(event.currentTarget.value)} id="key" />
       </label>
       <label>
-        <span class="unseen">{t('value')}</span>
-        <input
-          value={value}
-          onInput={(event) => setValue(event.currentTarget.value)}
-          placeholder={t('value')}
-          id="value"
-        />
+        <span>{t('value')}</span>
+        <input value={value} onInput={(event) => setValue(event.currentTarget.value)} id="value" />
       </label>
       <button type="submit" class="accent" disabled={key === ''}>
         {t('set')}
       </button>
-      {(['get', 'delete'] as const).map((type) => (
+      {(isDetailed.value ? (['get', 'delete'] as const) : (['get'] as const)).map((type) => (
         <button
           key={type}
           type="button"
@@ -68,14 +65,24 @@ export function KeyForm({ via }: { via: 'proxy' | number }) {
           {t(type)}
         </button>
       ))}
-      <output>{answer}</output>
+      {member && (
+        <label class="direct">
+          <input
+            type="checkbox"
+            checked={once}
+            onChange={() => setDirectNode(once ? NO_NODE : member.node)}
+          />
+          {t('send directly to {name}, without the proxy', { name: member.name })}
+        </label>
+      )}
+      <output>{answer || (call && describeOutcome(call))}</output>
     </form>
   );
 }
 
 type Result = Pick<CallStatus, 'value' | 'revision' | 'succeeded'>;
 
-/** In the playground, the answer has no revision: the result appears in the list of requests. */
+/** In the playground, the answer has no revision: the result comes later, with its call. */
 function describeAnswer(
   { type }: Action,
   { ok, reason = 'not done', revision, servedBy = '', ...rest }: ActionAnswer,
@@ -94,26 +101,6 @@ function describeResult(type: Action['type'], { value, revision, succeeded }: Re
   return type === 'delete' ? t('no such key') : t('not written: the key has another value');
 }
 
-export function Calls() {
-  const latest = calls.value.slice(-CALLS_LISTED).reverse();
-  if (sourceKind.value !== 'playground' || latest.length === 0) return null;
-  return (
-    <ul class="calls" aria-label={t('requests')}>
-      {latest.map((call) => (
-        <li key={call.call} class={call.outcome}>
-          <code>{describeRequest(call)}</code>
-          <span>{describeOutcome(call)}</span>
-        </li>
-      ))}
-    </ul>
-  );
-}
-
-function describeRequest({ action }: CallStatus): string {
-  if ('value' in action) return `${t('set')} ${action.key} ${action.value}`;
-  return `${t(action.type)} ${action.key}`;
-}
-
 function describeOutcome(call: CallStatus): string {
   if (call.outcome === 'pending') return t('waiting …');
   const failure = describeFailure(call);
@@ -122,4 +109,25 @@ function describeOutcome(call: CallStatus): string {
     result: describeResult(call.action.type, call),
     node: nodeName(call.servedBy),
   });
+}
+
+export function TrafficSwitch() {
+  const toggle = (): void => {
+    leaveLesson();
+    isTrafficOn.value = !isTrafficOn.value;
+  };
+  const counts = trafficCounts.value;
+  return (
+    <div class="traffic">
+      <label title={t('writes and reads the keys demo/0 to demo/9')}>
+        <input type="checkbox" role="switch" checked={isTrafficOn.value} onChange={toggle} />
+        {t('Steady traffic')}
+      </label>
+      {isTrafficOn.value && sourceKind.value === 'live' && (
+        <span class={counts.failed === 0 ? 'good' : 'bad'}>
+          {t('{answered} answered, {failed} failed', counts)}
+        </span>
+      )}
+    </div>
+  );
 }

@@ -6,7 +6,7 @@ import { useEffect } from 'preact/hooks';
 import { isRecording } from '../../../../simulator/exercises/recording.js';
 import { conclusionOf } from '../../../../simulator/scenarios/index.js';
 import type { LessonStep } from '../../sources/messages.js';
-import { leaveLesson, showStep, startLesson } from '../../state/commands.js';
+import { leaveLesson, playStep, startLesson } from '../../state/commands.js';
 import { findShownStep, isReached, showsConclusion } from '../../state/lesson-progress.js';
 import { lessonUrl } from '../../state/lesson-sharing.js';
 import { lessons, loadLessons, type LessonSource } from '../../state/lessons.js';
@@ -104,17 +104,17 @@ export function LessonStrip() {
             </button>
           </span>
         )}
-        <button type="button" disabled={stepIndex <= 0} onClick={() => showStep(stepIndex - 1)}>
+        <button type="button" disabled={stepIndex <= 0} onClick={() => playStep(stepIndex - 1)}>
           {t('previous')}
         </button>
-        <button type="button" onClick={() => showStep(stepIndex)}>
+        <button type="button" onClick={() => playStep(stepIndex)}>
           {t('again')}
         </button>
         <button
           type="button"
           class="accent"
           disabled={stepIndex + 1 >= active.steps.length}
-          onClick={() => showStep(stepIndex + 1)}
+          onClick={() => playStep(stepIndex + 1)}
         >
           {t('next step')}
         </button>

@@ -8,15 +8,14 @@ import { describeCuts, named } from '../../../../simulator/playground/index.js';
 import { applyAction } from '../../state/commands.js';
 import { isSimulated } from '../../state/consistent-view.js';
 import {
+  controlsNodes,
   cursor,
   frame,
   isDisconnected,
-  isPresenting,
   lesson,
   sourceKind,
   names,
   silentMs,
-  source,
   sourceError,
   toast,
   view,
@@ -46,7 +45,7 @@ export function Banner() {
         <p class="banner warning" role="status">
           <b>{t('faults are active')}</b>
           <span>{faults.map((fault) => named(translate(fault), names.value)).join(' · ')}</span>
-          {source.value?.readOnlyReason === null && (
+          {controlsNodes.value && (
             <button type="button" onClick={() => void applyAction({ type: 'heal' })}>
               {t('remove all faults')}
             </button>
@@ -94,12 +93,12 @@ export function DisconnectedWarning() {
   );
 }
 
-/** Warns of an unhealthy running cluster, unless the overview of the Cluster view already shows its health. */
+/** Warns of an unhealthy running cluster, unless the headline of the Cluster view already shows its health. */
 function HealthWarning() {
   const status = frame.value?.status;
   if (sourceKind.value !== 'live' || status === undefined || isDisconnected.value) return null;
   const { severity, summary, detail } = summariseHealth(status);
-  if (severity === 'good' || (view.value === 'cluster' && !isPresenting.value)) return null;
+  if (severity === 'good' || view.value === 'cluster') return null;
   return (
     <p class={`banner ${severity}`} role="status">
       {`${summary}: ${detail}`}

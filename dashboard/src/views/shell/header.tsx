@@ -4,15 +4,14 @@
  */
 import { LiveSource } from '../../sources/live-source.js';
 import { forkLive, openLive, openPlayground, shareLink } from '../../state/commands.js';
-import { startDemo } from '../../state/demo.js';
 import {
   hasLive,
-  isDemo,
   isHelpOpen,
   isOverEtcd,
   isPresenting,
   sourceKind,
   seesCluster,
+  showsDetails,
   showToast,
   source,
   STANDARD_START,
@@ -63,7 +62,9 @@ export function Header() {
         ))}
       </nav>
       {!isOverEtcd.value && <SafetyLight />}
-      {!isPresenting.value && <SourceButtons />}
+      {!isPresenting.value && (sourceKind.value !== 'live' || showsDetails.value) && (
+        <SourceButtons />
+      )}
       {!isPresenting.value && <LogOut />}
       <button
         type="button"
@@ -90,18 +91,6 @@ function SourceButtons() {
   const openKind = sourceKind.value;
   return (
     <div class="sources" role="group" aria-label={t('source')}>
-      {openKind !== 'live' && (
-        <button
-          type="button"
-          aria-pressed={isDemo.value}
-          onClick={() => {
-            if (isDemo.value) isDemo.value = false;
-            else void startDemo();
-          }}
-        >
-          {isDemo.value ? t('end demo') : t('demo')}
-        </button>
-      )}
       {hasLive.value && openKind !== 'live' && (
         <button
           type="button"

@@ -1,5 +1,5 @@
 /** The help dialog, which the key `?` opens. It lists the shortcuts of keyboard.ts, and explains the symbols. */
-import { isHelpOpen, isOverEtcd } from '../../state/store.js';
+import { controlsNodes, isHelpOpen } from '../../state/store.js';
 import { t, type Text } from '../../texts/translations.js';
 import { Dialog } from '../widgets/dialog.js';
 
@@ -18,15 +18,15 @@ const SHORTCUTS: readonly (readonly [keys: string, description: Text])[] = [
   ['x', 'isolate the selected node from the other nodes'],
   ['d', 'drop the next Raft message (if a node is selected, the next one to that node)'],
   ['a', 'align all election timers, to cause a split vote'],
-  ['p', 'presentation mode: a simpler and larger view, for a lecture hall'],
+  ['p', 'presentation mode: a larger view, for a lecture hall'],
   ['w', 'write a key'],
   ['f', 'resume the playground from the selected time, or copy the live cluster into it'],
   ['l', 'jump to the end of the timeline'],
   ['esc', 'close this help, or clear the selection'],
 ];
 
-/** These shortcuts change or copy the cluster. They are hidden if the proxy's backend is etcd (`isOverEtcd`). */
-const ACTION_KEYS: ReadonlySet<string> = new Set(['s', 'k', 't', 'x', 'd', 'a', 'w', 'f']);
+/** These shortcuts are hidden where the user may not control the nodes. */
+const ACTION_KEYS: ReadonlySet<string> = new Set(['s', 'k', 't', 'x', 'd', 'a']);
 
 export function Help() {
   if (!isHelpOpen.value) return null;
@@ -34,7 +34,7 @@ export function Help() {
   return (
     <Dialog title={t('Keyboard')} onClose={close}>
       <dl class="shortcuts">
-        {SHORTCUTS.filter(([key]) => !(isOverEtcd.value && ACTION_KEYS.has(key))).map(
+        {SHORTCUTS.filter(([key]) => controlsNodes.value || !ACTION_KEYS.has(key)).map(
           ([key, description]) => (
             <div key={key}>
               <dt>
@@ -48,7 +48,7 @@ export function Help() {
       <h2>{t('Symbols')}</h2>
       <p>{t('Logs: a dashed cell is a missing entry. A narrow cell or ∗ is an internal entry.')}</p>
       <p>{t('Votes: ✓ granted, ✗ rejected. A dashed outline marks a pre-vote (a trial vote).')}</p>
-      <p>{t('Links: ● in use, ○ connected, – not connected, ✂ cut.')}</p>
+      <p>{t('Links: ● connected, – not connected, ✂ cut.')}</p>
       <p class="buttons">
         <button type="button" class="accent" onClick={close}>
           {t('close')}

@@ -10,7 +10,7 @@ import {
   frames,
   isDisconnected,
   isPlaying,
-  isPresenting,
+  isDetailed,
   sourceKind,
   marks,
   nodeName,
@@ -112,7 +112,7 @@ export function TimeSlider() {
           {t('continue here')}
         </button>
       )}
-      {!isPresenting.value && <FileButtons />}
+      {isDetailed.value && <FileButtons />}
     </footer>
   );
 }

@@ -31,7 +31,7 @@ function describeFlight({ kind, text }: FlightStatus, canBeDropped: boolean): st
 /** Returns the start, the control point and the end of the Bézier curve on which a message travels. */
 function findPath(
   flight: FlightStatus,
-  { positions, proxy, clients }: Layout,
+  { positions, proxy, clients = proxy }: Layout,
 ): readonly [Point, Point, Point] {
   const [sender, receiver] = [positions.get(flight.from), positions.get(flight.to)];
   const locate = (name: string): Point => (name.startsWith('proxy') ? proxy : clients);

@@ -9,8 +9,6 @@ import type { MemberStatus } from '../../../../../proto/generated/relevo/v1/stat
 export const LANE_OFFSET = 4;
 export const NODE_RADIUS = 24;
 export const TIMER_RADIUS = 30;
-/** With more nodes there is no room for their entries. */
-export const NODES_WITH_ENTRIES_MAX = 5;
 /** The width of the proxy's card, and the heights of its parts. It has one row for each node. */
 export const CARD = { width: 236, head: 50, row: 33, queue: 80 } as const;
 
@@ -32,8 +30,8 @@ export type Positions = ReadonlyMap<number, Position>;
 export interface Layout {
   readonly viewBox: string;
   readonly positions: Positions;
-  /** The centre of the clients, and the middle of the upper edge of the proxy's card. */
-  readonly clients: Point;
+  /** The centre of the clients, if there is room for them, and the middle of the upper edge of the proxy's card. */
+  readonly clients?: Point;
   readonly proxy: Point;
 }
 
@@ -59,12 +57,11 @@ function placeNodes(
 /** The proxy is on the left, and each route starts at the row of its node. The origin is the centre of the ring. */
 export function wideLayout(members: readonly MemberStatus[], hasProxy: boolean): Layout {
   const rowsHeight = members.length * CARD.row;
-  const hasEntries = members.length <= NODES_WITH_ENTRIES_MAX;
-  const height = Math.max(400, rowsHeight + (hasEntries ? 275 : 219));
+  const height = Math.max(340, rowsHeight + 219);
   const proxy = { x: -298, y: -rowsHeight / 2 - CARD.head };
   const radius = {
     x: members.length === 1 ? 40 : 149,
-    y: height / 2 - (hasEntries ? 86 : 62),
+    y: height / 2 - 62,
   };
   return {
     viewBox: `${hasProxy ? -428 : -304} ${-height / 2} 660 ${height}`,
@@ -81,19 +78,18 @@ export function wideLayout(members: readonly MemberStatus[], hasProxy: boolean):
 /** For a phone: the proxy is above the ring. The origin is the middle of the lower edge of its card. */
 export function tallLayout(members: readonly MemberStatus[], hasProxy: boolean): Layout {
   const proxy = { x: 0, y: -cardHeight(members.length) };
-  const top = hasProxy ? proxy.y - 66 : 0;
-  const radius = (members.length - 1) * 48;
-  const sideMax = members.length > NODES_WITH_ENTRIES_MAX ? 116 : 96;
+  const top = hasProxy ? proxy.y - 12 : 0;
+  const radius = (members.length - 1) * (members.length > 3 ? 48 : 36);
+  const sideMax = members.length > 5 ? 116 : 96;
   const positions = placeNodes(members, (angle, rank) => {
     const x = Math.max(-sideMax, Math.min(sideMax, 126 * Math.sin(angle)));
-    const y = 92 + radius * (Math.cos(angle) - Math.cos(halfArc(members.length)));
+    const y = 72 + radius * (Math.cos(angle) - Math.cos(halfArc(members.length)));
     const port = { x: rank * 6, y: 0 };
     return { x, y, port, bend: { x: port.x, y: y - 10 }, isLabelAbove: Math.cos(angle) < 0 };
   });
-  const bottom = Math.max(0, ...[...positions.values()].map(({ y }) => y)) + 98;
+  const bottom = Math.max(0, ...[...positions.values()].map(({ y }) => y)) + 62;
   return {
     viewBox: `-178 ${top} 356 ${bottom - top}`,
-    clients: { x: 0, y: top + 28 },
     proxy,
     positions,
   };

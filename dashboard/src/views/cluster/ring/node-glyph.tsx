@@ -1,20 +1,17 @@
 /**
- * Draws one node of the ring (ring.tsx): a disc with its role and term, an arc for its timer, its newest log entries,
- * and during an election its votes. A click selects the node.
+ * Draws one node of the ring (ring.tsx): a disc with its role and term, an arc for its timer, and during an election its
+ * votes. A click selects the node.
  */
 import type { MemberStatus } from '../../../../../proto/generated/relevo/v1/status.js';
 import { NO_NODE } from '../../../sources/source.js';
-import { cellsIn, selectColumns } from '../../../state/log-columns.js';
-import { createLabeller } from '../../../state/log-labels.js';
-import { drawnCell, frame, selectedNode } from '../../../state/store.js';
+import { selectedNode } from '../../../state/store.js';
 import { t } from '../../../texts/translations.js';
 import { displayRole, roleIcon, shortName, termClass, termLabel } from '../../labels.js';
 import { hidesCountdown, leftMs } from '../timers.js';
-import { NODE_RADIUS, NODES_WITH_ENTRIES_MAX, TIMER_RADIUS, type Position } from './geometry.js';
+import { NODE_RADIUS, TIMER_RADIUS, type Position } from './geometry.js';
 
-/** The vertical distances of a node's name and entries from its centre. */
-const LABEL_ABOVE = { name: -39, entries: -86 };
-const LABEL_BELOW = { name: 48, entries: 56 };
+/** The vertical distance of a node's name from its centre. */
+const NAME_OFFSET = { above: -39, below: 48 };
 const VOTE_DOT = { radius: 4, spacing: 11, distance: TIMER_RADIUS + 10 };
 /** A longer label omits the role, which the icon also shows. */
 const LABEL_CHARACTERS_MAX = 19;
@@ -26,7 +23,6 @@ export function NodeGlyph({ member, centre, atMs }: Props) {
   const { status, node, name } = member;
   const isSelected = selectedNode.value === node;
   const isRunning = member.state === 'up' && status !== undefined;
-  const offsets = centre.isLabelAbove ? LABEL_ABOVE : LABEL_BELOW;
   const isCampaigning = status?.election !== undefined;
   return (
     <g
@@ -45,13 +41,12 @@ export function NodeGlyph({ member, centre, atMs }: Props) {
       <text class="term" dy="13">
         {status === undefined ? '–' : termLabel(status.term)}
       </text>
-      <text class="name" dy={offsets.name}>
+      <text class="name" dy={centre.isLabelAbove ? NAME_OFFSET.above : NAME_OFFSET.below}>
         {shortName(name, LABEL_CHARACTERS_MAX)}
         {name.length + t(role).length < LABEL_CHARACTERS_MAX && (
           <tspan class="role"> {t(role)}</tspan>
         )}
       </text>
-      <Entries member={member} top={offsets.entries} />
       {isRunning && isCampaigning && (
         <Votes
           granted={status.election?.granted.length ?? 0}
@@ -59,49 +54,6 @@ export function NodeGlyph({ member, centre, atMs }: Props) {
           isBelow={centre.isLabelAbove}
         />
       )}
-    </g>
-  );
-}
-
-const ENTRY = { width: 48, height: 31, gap: 3, shown: 3, characters: 6 } as const;
-
-/** The newest entries that users wrote, at the same indexes on all nodes. */
-function Entries({ member, top }: { member: MemberStatus; top: number }) {
-  const members = frame.value?.status.members ?? [];
-  if (members.length > NODES_WITH_ENTRIES_MAX) return null;
-  const columns = selectColumns(members, ENTRY.shown, Infinity).filter(({ isFolded }) => !isFolded);
-  const toLabel = createLabeller(cellsIn(members, columns), ENTRY.characters);
-  const step = ENTRY.width + ENTRY.gap;
-  const left = -(columns.length * step - ENTRY.gap) / 2;
-  return (
-    <g class="entries" transform={`translate(0 ${top})`} aria-hidden="true">
-      {columns.map(({ index }, slot) => {
-        const { cell, state } = drawnCell(member, index);
-        return (
-          <g
-            key={index}
-            class={`${state} ${cell === undefined ? '' : termClass(cell.term)}`}
-            style={{ transform: `translateX(${left + slot * step}px)` }}
-          >
-            <rect width={ENTRY.width} height={ENTRY.height} rx={3} />
-            {state === 'unknown' && (
-              <text x={ENTRY.width / 2} y={20}>
-                ?
-              </text>
-            )}
-            {cell && (
-              <>
-                <text class="entry-term" x={ENTRY.width / 2} y={13}>
-                  {termLabel(cell.term)}
-                </text>
-                <text x={ENTRY.width / 2} y={26}>
-                  {toLabel(cell)}
-                </text>
-              </>
-            )}
-          </g>
-        );
-      })}
     </g>
   );
 }

@@ -5,7 +5,7 @@
  * All of this is the router's own view, which may be behind the real state of the nodes.
  */
 import type { ProxyStatus, RouteStatus } from '../../../../../proto/generated/relevo/v1/status.js';
-import { nodeName, timeline } from '../../../state/store.js';
+import { frame, nodeName, timeline } from '../../../state/store.js';
 import { counted, formatNumber, t, type Text } from '../../../texts/translations.js';
 import { formatMs } from '../../formats.js';
 import { shortName } from '../../labels.js';
@@ -37,6 +37,9 @@ const HEALTH_LABELS: Readonly<Record<string, HealthLabel>> = {
 
 function labelHealth(route: RouteStatus | undefined): HealthLabel {
   if (route === undefined) return ['unknown', ''];
+  // A proxy needs a moment to connect to a node that has just started.
+  const member = frame.value?.status.members.find(({ node }) => node === route.node);
+  if (route.health === 'disconnected' && member?.state === 'up') return ['connecting', ''];
   return HEALTH_LABELS[route.health] ?? ['unhealthy', 'warning'];
 }
 
@@ -120,6 +123,7 @@ export function ProxyCard({
 }
 
 function Clients({ layout: { clients, proxy } }: { layout: Layout }) {
+  if (clients === undefined) return null;
   return (
     <g transform={`translate(${clients.x} ${clients.y})`}>
       <path class="box" d={`M0 0V${proxy.y - clients.y}`} />

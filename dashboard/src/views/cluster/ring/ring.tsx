@@ -11,7 +11,15 @@ import type {
 import { named } from '../../../../../simulator/playground/index.js';
 import { applyAction } from '../../../state/commands.js';
 import { voteRepliesAt } from '../../../state/elections.js';
-import { cursor, frame, sourceKind, names, nodeName, visibleLines } from '../../../state/store.js';
+import {
+  controlsNodes,
+  cursor,
+  frame,
+  sourceKind,
+  names,
+  nodeName,
+  visibleLines,
+} from '../../../state/store.js';
 import { t } from '../../../texts/translations.js';
 import { formatEvent } from '../../formats.js';
 import { displayRole, flightClass, TERM_COLOURS, termClass } from '../../labels.js';
@@ -43,16 +51,11 @@ const MESSAGE_CLASSES = [
   'flight-heartbeat',
 ];
 
-export function Ring() {
+export function Ring({ status }: { status: ClusterStatus }) {
   const [stage, width] = useWidth<HTMLDivElement>();
-  const status = frame.value?.status;
   return (
     <div class="stage" ref={stage}>
-      {status === undefined ? (
-        <div class="ring empty">{t('loading …')}</div>
-      ) : (
-        <Drawing status={status} isTall={(width || innerWidth) < WIDE_PX_MIN} />
-      )}
+      <Drawing status={status} isTall={(width || innerWidth) < WIDE_PX_MIN} />
     </div>
   );
 }
@@ -76,7 +79,7 @@ function Drawing({ status, isTall }: { status: ClusterStatus; isTall: boolean })
           <Link key={`${link.from}-${link.to}`} link={link} positions={positions} />
         ))}
         {links
-          .filter(({ from, to }) => from < to)
+          .filter(({ from, to }) => from < to && controlsNodes.value)
           .map(({ from, to }) => (
             <LinkClickArea key={`${from}-${to}`} ends={[from, to]} positions={positions} />
           ))}

@@ -1,0 +1,51 @@
+/**
+ * The Cluster view. At first it tells one story: the picture, the user's writes, the button that kills the leader, and
+ * what has happened. The button Details adds the rest. If the backend is etcd, what etcd does not report is left out.
+ */
+import { findLeader } from '../../state/consistent-view.js';
+import { cursor, frame, isDetailed, isOverEtcd, isPresenting, lesson } from '../../state/store.js';
+import { t } from '../../texts/translations.js';
+import { Actions, ClusterActions } from './actions.js';
+import { Feed, NewestEvents } from './feed.js';
+import { Legend } from './legend.js';
+import { Links } from './links.js';
+import { Logs } from './logs.js';
+import { NodeTable } from './node-table.js';
+import { hasAdaptiveTimeouts, Overview } from './overview.js';
+import { Ring } from './ring/ring.js';
+import { Headline, Story } from './story.js';
+
+export function ClusterView() {
+  const status = frame.value?.status;
+  if (status === undefined) return <p class="empty">{t('loading …')}</p>;
+  const isLesson = lesson.value !== null;
+  // A lesson, a lecture and the replay of an election go vote by vote, so they show the events with their reasons.
+  const isStepwise =
+    isLesson || (cursor.value !== null && (isPresenting.value || findLeader(status) === undefined));
+  // The texts of a lesson take the room below the picture.
+  const areLogsBeside = isLesson && !isDetailed.value;
+  return (
+    <div class={`cluster ${isDetailed.value ? 'detailed' : ''}`}>
+      <section class="picture" aria-label={t('the cluster')}>
+        <Ring status={status} />
+        {(isDetailed.value || isLesson) && <Legend />}
+        {!isOverEtcd.value && !areLogsBeside && <Logs />}
+        {isDetailed.value && !isOverEtcd.value && (
+          <div class="beside">
+            <Links />
+            <ClusterActions />
+          </div>
+        )}
+        {isDetailed.value && <Overview status={status} />}
+      </section>
+      <section class="panel" aria-label={t('state')}>
+        <Headline status={status} />
+        {!isOverEtcd.value && <Actions status={status} />}
+        {areLogsBeside && (hasAdaptiveTimeouts() ? <Overview status={status} /> : <Logs />)}
+        {!isDetailed.value && (isStepwise ? <NewestEvents /> : <Story status={status} />)}
+        {isDetailed.value && <NodeTable />}
+        {isDetailed.value && <Feed />}
+      </section>
+    </div>
+  );
+}

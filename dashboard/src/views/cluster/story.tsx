@@ -1,0 +1,77 @@
+/** The words beside the picture: who leads, how healthy the cluster is, and what has just happened. */
+import type { ClusterStatus } from '../../../../proto/generated/relevo/v1/status.js';
+import { findLeader } from '../../state/consistent-view.js';
+import { replay } from '../../state/playback.js';
+import {
+  controlsNodes,
+  isDisconnected,
+  isOverEtcd,
+  isPresenting,
+  nodeName,
+  showsDetails,
+} from '../../state/store.js';
+import { t } from '../../texts/translations.js';
+import { displayRole, termClass } from '../labels.js';
+import { Icon } from '../widgets/icon.js';
+import { summariseHealth } from './overview.js';
+import { failoverSpan, tellStory } from './sentences.js';
+
+export function Headline({ status }: { status: ClusterStatus }) {
+  const leader = findLeader(status);
+  const mayLead = status.members.some((each) => ['silent', 'unknown'].includes(displayRole(each)));
+  const { severity, summary, detail } = summariseHealth(status);
+  return (
+    <div class="headline" aria-live="polite">
+      {leader === undefined ? (
+        <h2>{t(mayLead ? 'No leader is known' : 'There is no leader')}</h2>
+      ) : (
+        <h2 class={termClass(leader.status?.term ?? 0)}>
+          <b>{leader.name}</b> {t('is the leader')}
+        </h2>
+      )}
+      {!isPresenting.value && (
+        <button
+          type="button"
+          title={t('timers, votes, indexes, links, members and recordings')}
+          aria-pressed={showsDetails.value}
+          onClick={() => (showsDetails.value = !showsDetails.value)}
+        >
+          {t('Details')}
+        </button>
+      )}
+      <p class={severity}>
+        <b>{summary}</b> {detail}
+      </p>
+    </div>
+  );
+}
+
+export function Story({ status }: { status: ClusterStatus }) {
+  if (isDisconnected.value) return null;
+  const failover = status.proxies[0]?.lastFailover;
+  return (
+    <section class="story" aria-label={t('What happens')}>
+      <ol>
+        {tellStory(status, nodeName).map(({ text, tone }, index) => (
+          <li key={index} class={tone}>
+            {text}
+          </li>
+        ))}
+        {failover === undefined && controlsNodes.value && (
+          <li class="invitation">
+            {t('Switch on the traffic, and kill the leader. What will the others do?')}
+          </li>
+        )}
+      </ol>
+      {failover !== undefined && !isOverEtcd.value && (
+        <button
+          type="button"
+          class="text"
+          onClick={() => replay(...failoverSpan(failover, status.atMs))}
+        >
+          <Icon name="play" /> {t('Replay the election in slow motion')}
+        </button>
+      )}
+    </section>
+  );
+}

@@ -1,0 +1,69 @@
+/** What a new user sees and does: one calm view, which leads through a failover. */
+import { until } from '../end-to-end/fixture.js';
+import { fullSizeTest, live, ownSite } from './site.js';
+
+const CONTROLS_MAX = 25;
+/** Everything that reacts to a click, also the nodes and links of the picture. */
+const CONTROLS = ':is(a, button, input, select, summary, .node, .link-reach):visible';
+/** What browsers leave of the screens. */
+const SCREENS = [
+  { name: 'a laptop', width: 1_366, height: 683 },
+  { name: 'a phone', width: 390, height: 664 },
+];
+
+export function testFirstView(): void {
+  test.each(SCREENS)('on $name: kill the leader, write, and start it again', async (screen) => {
+    const { width, height } = screen;
+    const watched = await live(undefined, { viewport: { width, height } });
+    const { page } = watched;
+    await page.getByText('3 of 3 healthy').waitFor();
+    const leader = await page.locator('.headline h2 b').innerText();
+    for (const part of [
+      page.locator('.ring'),
+      page.getByRole('button', { name: 'Kill the leader' }),
+    ]) {
+      const box = await part.boundingBox();
+      expect(box && box.y + box.height).toBeLessThanOrEqual(height);
+    }
+    await watched.press('Kill the leader');
+    await page.getByText(`The leader ${leader} was lost`).waitFor();
+    await page.getByLabel('value').fill(String(width));
+    await watched.press('set');
+    await page.getByText(/revision \d+ by/).waitFor();
+    await page
+      .locator('.logs .committed', { hasText: `x=${width}` })
+      .nth(1)
+      .waitFor();
+    expect(await page.locator('.logs .folded').count()).toBe(0);
+    await page.getByText(/a majority had elected/).waitFor();
+    expect(await page.locator(CONTROLS).count()).toBeLessThanOrEqual(CONTROLS_MAX);
+    expect(await watched.overflows()).toEqual([]);
+    await watched.press(`Start ${leader} again`);
+    await page
+      .locator('.logs .committed', { hasText: `x=${width}` })
+      .nth(2)
+      .waitFor();
+    await watched.end();
+  });
+
+  fullSizeTest('steady traffic survives a failover, which can be replayed', async () => {
+    const watched = await live(await ownSite({ timers: 'shipped' }));
+    const { page } = watched;
+    const answered = async (): Promise<number> =>
+      Number.parseInt(await page.getByText(/\d+ answered/).innerText(), 10);
+    await page.getByText('3 of 3 healthy').waitFor();
+    await page.getByLabel('Steady traffic').check();
+    await page.locator('.logs .committed', { hasText: 'demo/' }).first().waitFor();
+    await watched.press('Kill the leader');
+    await page.getByText(/was lost/).waitFor();
+    const before = await answered();
+    await until('more requests are answered', async () => (await answered()) > before + 10);
+    expect(await page.getByText(/\d+ answered/).innerText()).toMatch(/, 0 failed$/);
+    await page.getByLabel('Steady traffic').uncheck();
+    await watched.press('Replay the election in slow motion');
+    await page.locator('.newest-events').getByText(/votes/).first().waitFor();
+    // It returns to the present by itself.
+    await page.getByText(/was lost/).waitFor();
+    await watched.end();
+  });
+}

@@ -11,7 +11,7 @@ console.log(Object.fromEntries(config));
 // The watch begins right after the read, so no change falls between them.
 for await (const { changes } of keys.watch({ all: true }, { from: revision + 1 })) {
   for (const change of changes) {
-    if (change.kind === 'put') config.set(change.keyText, change.pair.text);
+    if (change.kind === 'put') config.set(change.keyText, change.text);
     else config.delete(change.keyText);
   }
   if (changes.length > 0) console.log(Object.fromEntries(config));

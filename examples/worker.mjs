@@ -9,32 +9,22 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => (closing 
 
 while (closing === null) {
   try {
-    await work();
+    console.log('waiting');
+    await relevo.lock('job-lock', work, { ttl: 5 });
   } catch (error) {
     if (error.code === 'closed') break;
-    // After a long outage of the cluster, wait for the lock again.
-    if (!(error instanceof RelevoError) || error.outcome === 'refused') throw error;
+    // If the lock is lost, or after a long outage of the cluster, wait for the lock again.
+    if (!(error instanceof RelevoError)) throw error;
+    if (error.outcome === 'refused' && error.code !== 'not-owner') throw error;
     console.log(error.message);
     await sleep(500);
   }
 }
 
-async function work() {
-  console.log('waiting');
-  const lock = await relevo.lock('job-lock', { ttl: 5 });
-  try {
-    while (!lock.signal.aborted) {
-      const step = ((await relevo.getJson('job-step')) ?? 0) + 1;
-      // A paused worker may have lost the lock without knowing it. The compare then prevents its write.
-      const { succeeded } = await relevo.txn({
-        compares: [lock.isOwner],
-        success: [{ kind: 'put', key: 'job-step', value: String(step) }],
-      });
-      if (succeeded) console.log(`step ${step}`);
-      await sleep(500);
-    }
-    console.log(lock.signal.reason.message);
-  } finally {
-    await lock.release();
+async function work(lock) {
+  while (!lock.signal.aborted) {
+    // A paused worker may have lost the lock without knowing it. The option then prevents its write.
+    console.log(`step ${await relevo.increment('job-step', 1, { lock })}`);
+    await sleep(500);
   }
 }

@@ -45,10 +45,10 @@ export interface TestCluster extends AsyncDisposable {
   stop(): Promise<void>;
 }
 
-const checkOptions = object<{ nodes?: number; settings?: object }>({
+const checkOptions = object<TestClusterOptions>({
   nodes: optional(numeric('1, 3 or 5', (count) => [1, 3, 5].includes(count))),
   settings: optional(
-    is<object>(
+    is(
       'an object whose values are all text',
       (value) => isObject(value) && Object.values(value).every((each) => typeof each === 'string'),
     ),

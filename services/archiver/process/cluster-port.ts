@@ -156,7 +156,7 @@ export class ClusterPort implements Async<ClusterCalls> {
     assert(this.#watch !== null);
     if (this.#watch.hasCaughtUp) return true;
     const options = { ...this.#invocation.callOptions(), limit: 1, keysOnly: true };
-    const newestPut = { ...options, revision, sortBy: 'mod', descending: true } as const;
+    const newestPut = { ...options, revision, sortBy: 'modRevision', descending: true } as const;
     const { count, pairs } = await this.#client.range({ all: true }, newestPut);
     const old = await this.#client.range({ all: true }, { ...options, revision: before });
     this.#watch.hasCaughtUp = count === old.count && (pairs[0]?.modRevision ?? 0) <= before;

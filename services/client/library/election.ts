@@ -14,7 +14,7 @@ import {
   type Ownership,
 } from './ownership.js';
 import { copyData } from './requests.js';
-import { ELECTION_SIGNATURES, LEADERSHIP_SIGNATURES } from './signatures.js';
+import { ELECTION_SIGNATURES } from './signatures.js';
 import type { CallOptions, Data, Keys, Pair } from './types.js';
 
 export interface Leadership extends Ownership {
@@ -22,7 +22,7 @@ export interface Leadership extends Ownership {
   proclaim(value: Data, options?: CallOptions): Promise<void>;
 }
 
-const OLDEST = { sortBy: 'create', limit: 1 } as const;
+const OLDEST = { sortBy: 'createRevision', limit: 1 } as const;
 
 /** Candidates win in the order in which they campaigned. Clients of etcd can take part in the same election. */
 export class Election {
@@ -61,7 +61,7 @@ export class Election {
       if ((await this.#keys.txn(txn, callOptions)).succeeded) return;
       throw new RelevoError('not-owner', 'refused', `this client no longer leads ${name}`);
     };
-    return Object.assign(ownership, checkArguments({ proclaim }, LEADERSHIP_SIGNATURES));
+    return Object.assign(ownership, { proclaim });
   }
 
   /** Reads the leader's pair, or null if there is none. Its `createRevision` is the leader's fencing token. */

@@ -80,9 +80,17 @@ test('JSON values come back as they were', async () => {
   );
 });
 
+test('a number is written as text, and a change has the text of its put', async () => {
+  const { revision } = await relevo.put('a', 3, { ttl: 60 });
+  expect((await firstChange(relevo, revision))?.text).toBe('3');
+});
+
 test('a range can be sorted', async () => {
   for (const key of ['b', 'c', 'a']) await relevo.put(key, '');
-  const { pairs } = await relevo.range({ all: true }, { sortBy: 'create', descending: true });
+  const { pairs } = await relevo.range(
+    { all: true },
+    { sortBy: 'createRevision', descending: true },
+  );
   expect(keysOf(pairs)).toEqual(['a', 'c', 'b']);
 });
 

@@ -123,7 +123,7 @@ test.each([
   await expect(call).rejects.toThrow(fault);
 });
 
-test('R54 R57 a pair always has bytes, and has text if they are UTF-8', async () => {
+test('R54 R57 a pair has its exact bytes, and their text', async () => {
   const client = await Relevo.over(new MemoryNode(), ['memory']);
   const stored = async (value: Uint8Array) => {
     await client.put('ключ', value);
@@ -132,7 +132,8 @@ test('R54 R57 a pair always has bytes, and has text if they are UTF-8', async ()
   expect((await stored(bytes('naïve 🙂')))?.text).toBe('naïve 🙂');
   expect((await stored(bytes('x')))?.keyText).toBe('ключ');
   expect((await stored(new Uint8Array(0)))?.text).toBe('');
-  expect((await stored(Uint8Array.of(0xff, 0xfe)))?.text).toBeNull();
+  const binary = await stored(Uint8Array.of(0xff, 0xfe));
+  expect([binary?.value.toString('hex'), binary?.text]).toEqual(['fffe', '\uFFFD\uFFFD']);
   expect(await client.get('missing')).toBeNull();
   await client.close();
 });
@@ -159,11 +160,11 @@ test('a transaction is a read if nothing in it, at any depth, changes anything',
 
 test.each([
   ['version', 0, 'version'],
-  ['create', 1, 'createRevision'],
-  ['mod', 2, 'modRevision'],
+  ['createRevision', 1, 'createRevision'],
+  ['modRevision', 2, 'modRevision'],
   ['lease', 4, 'lease'],
 ] as const)('a compare of %s has the target %i, and its number in %s', (name, target, field) => {
-  const compares: Compare[] = [{ key: 'k', target: name, result: 'less', number: 5 }];
+  const compares: Compare[] = [{ key: 'k', target: name, result: 'less', value: 5 }];
   const { compare } = decode(TxnRequest, encodeRequest('Txn', txnRequest({ compares })).payload);
   expect(compare).toMatchObject([{ key: 'k', result: 2, target, [field]: 5 }]);
 });

@@ -67,7 +67,8 @@ describe.each(LIBRARY_METHODS)('$name', (method) => {
 
   test('passes its timeout on, and if it is one write, its request id', async () => {
     for (const args of await argumentsFor(method)) {
-      const isOneWrite = writesOf(await attempt(method, args)).length === 1;
+      const plain = await attempt(method, args);
+      const isOneWrite = plain.sent.length === 1 && writesOf(plain).length === 1;
       const options = { timeoutMs: 20_000, ...(isOneWrite && { requestId: '7:9' }) };
       const attempts = await attemptsWith(method, args, method.name === 'watch' ? {} : options);
       const seen = attempts

@@ -8,7 +8,7 @@ import { Keyspace } from './keyspace.js';
 import type { Leases } from './leases.js';
 import { toWireBytes, endOfPrefix, toKeyRange, toSelector } from './requests.js';
 import { toDeleteChange, toPutChange, withJsonLease, withKey } from './results.js';
-import { NAMESPACE_SIGNATURES } from './signatures.js';
+import { KEYS_SIGNATURES } from './signatures.js';
 import type {
   Change,
   Changes,
@@ -32,9 +32,11 @@ import type {
   TxnOperationResult,
   TxnOptions,
   TxnResult,
+  Value,
   Watcher,
   WatchOptions,
 } from './types.js';
+import type { Updates } from './updates.js';
 
 /**
  * A namespace has the same methods on keys as `Relevo`. Leases belong to the whole cluster, so `lease` returns keys
@@ -42,10 +44,12 @@ import type {
  */
 export class Namespace extends Keyspace implements Keys {
   static {
-    checkArguments<Omit<Namespace, keyof Keyspace>>(this.prototype, NAMESPACE_SIGNATURES);
+    checkArguments(this.prototype, KEYS_SIGNATURES);
   }
 
   readonly lease: Leases;
+  /** @internal */
+  readonly updates: Updates;
   readonly #parent: Keys;
   readonly #prefix: Uint8Array;
 
@@ -53,6 +57,7 @@ export class Namespace extends Keyspace implements Keys {
   constructor(parent: Keys & Keyspace, prefix: Data) {
     super();
     this.lease = parent.lease;
+    this.updates = parent.updates;
     this.#parent = parent;
     this.#prefix = Buffer.from(asBytes(toWireBytes(prefix)));
     fullPrefixes.set(this, toFullKey(parent, this.#prefix));
@@ -62,7 +67,7 @@ export class Namespace extends Keyspace implements Keys {
     return new Namespace(this, prefix);
   }
 
-  async put(key: Data, value: Data, options?: PutOptions): Promise<PutResult> {
+  async put(key: Data, value: Value, options?: PutOptions): Promise<PutResult> {
     const result = await this.#parent.put(this.#prefixKey(key), value, options);
     return result.previous
       ? withJsonLease({ ...result, previous: this.#stripPair(result.previous) })

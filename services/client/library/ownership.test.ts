@@ -27,6 +27,34 @@ async function reasonOf({ signal }: Ownership): Promise<unknown> {
   return signal.reason;
 }
 
+describe('a lock with a function', () => {
+  test('is held while the function runs, and settles like it', async () => {
+    expect(await relevo.lock('job', candidates)).toBe(1);
+    const failing = relevo.lock('job', () => Promise.reject(new Error('no paper')));
+    await expect(failing).rejects.toThrow('no paper');
+    expect([await candidates(), await relevo.lease.list()]).toEqual([0, []]);
+  });
+
+  test('does not run it if the wait ends', async () => {
+    let runs = 0;
+    const call = relevo.lock('job', () => ++runs, { signal: AbortSignal.abort() });
+    await expect(call).rejects.toMatchObject({ outcome: 'not-done' });
+    expect(runs).toBe(0);
+  });
+
+  test.each([true, false])(
+    'reports a loss; the function waits for the signal: %s',
+    async (waits) => {
+      const call = relevo.lock('job', async ({ key, signal }) => {
+        const told = once(signal, 'abort');
+        await relevo.delete(key);
+        if (waits) await told;
+      });
+      await expect(call).rejects.toMatchObject({ code: 'not-owner', outcome: 'unknown' });
+    },
+  );
+});
+
 describe('a lock', () => {
   test('goes to one caller at a time, in their order, with growing revisions', async () => {
     const first = await relevo.lock('job');

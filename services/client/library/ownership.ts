@@ -5,11 +5,9 @@
  */
 import { inspect } from 'node:util';
 import { KEY_IN_USE } from '../../../core/api/errors.js';
-import { checkArguments } from './argument-checks.js';
 import { asNotDone, hasCode, RelevoError } from './error.js';
 import { fullKeys, toFullKey } from './full-keys.js';
 import type { Leases } from './leases.js';
-import { OWNERSHIP_SIGNATURES } from './signatures.js';
 import type { CallOptions, Compare, Data, KeptAlive, Keys, KeySelector, LeaseId } from './types.js';
 
 export interface LockOptions {
@@ -45,6 +43,9 @@ export interface Ownership extends AsyncDisposable {
    */
   release(options?: CallOptions): Promise<void>;
 }
+
+/** The lock as its function gets it. `lock` releases it when the function has ended. */
+export type HeldLock = Omit<Ownership, 'release' | keyof AsyncDisposable>;
 
 /** The client to use, the name of the lock or election, and the value of the candidate's key. */
 export interface Candidacy {
@@ -97,6 +98,29 @@ export async function tryAcquire(
   return (await candidate.waitForTurn(/* shouldWait */ false)) ? candidate : null;
 }
 
+/** Runs `work` between `acquire` and the release. It resolves only if the lock was held all the time. */
+export async function runAsOwner(
+  candidacy: Candidacy,
+  work: (lock: HeldLock) => unknown,
+  options: LockOptions,
+): Promise<unknown> {
+  const lock = await acquire(candidacy, options);
+  try {
+    const result = await work(lock);
+    // The signal is not enough: if `work` has blocked the event loop, it is not aborted yet.
+    const check = await candidacy.keys
+      .txn({ compares: [lock.isOwner] }, { signal: lock.signal })
+      .catch(() => null);
+    if (check?.succeeded === true) return result;
+    const text = `the lock ${candidacy.name} may have been lost while its function ran; check what the function did`;
+    throw new RelevoError('not-owner', 'unknown', text);
+  } finally {
+    // A failure must not hide the result of `work`. The lock then ends with its lease.
+    const limit = lock.signal.aborted ? { timeoutMs: WITHDRAW_TIMEOUT_MS } : {};
+    await lock.release(limit).catch(() => undefined);
+  }
+}
+
 /** Selects the keys of all candidates. Throws a `TypeError` for an invalid name. */
 export function selectCandidates(name: string): { readonly prefix: string } {
   const given: unknown = name;
@@ -121,10 +145,6 @@ export async function waitForChange(
 }
 
 class Candidate implements Ownership {
-  static {
-    checkArguments<Ownership>(this.prototype, OWNERSHIP_SIGNATURES);
-  }
-
   readonly key: string;
   readonly lease: LeaseId;
   readonly #candidacy: Candidacy;
@@ -168,7 +188,7 @@ class Candidate implements Ownership {
       const { succeeded, revision } = await keys.txn(
         {
           // A create revision of 0 means that the key does not exist.
-          compares: [{ key, target: 'create', result: 'equal', number: 0 }],
+          compares: [{ key, target: 'createRevision', result: 'equal', value: 0 }],
           success: [{ kind: 'put', key, value, lease }],
         },
         limits.options(),
@@ -189,7 +209,7 @@ class Candidate implements Ownership {
 
   get isOwner(): Compare {
     const { key, revision } = this;
-    const compare: Compare = { key, target: 'create', result: 'equal', number: revision };
+    const compare: Compare = { key, target: 'createRevision', result: 'equal', value: revision };
     fullKeys.set(compare, toFullKey(this.#candidacy.keys, Buffer.from(key)));
     return compare;
   }
@@ -241,7 +261,12 @@ class Candidate implements Ownership {
    */
   async #becomeOldest(shouldWait: boolean): Promise<boolean> {
     const { keys, name } = this.#candidacy;
-    const newestTwo = { sortBy: 'create', descending: true, limit: 2, keysOnly: true } as const;
+    const newestTwo = {
+      sortBy: 'createRevision',
+      descending: true,
+      limit: 2,
+      keysOnly: true,
+    } as const;
     for (;;) {
       const options = this.#limits.options(this.signal);
       const { pairs, revision } = await keys.range(selectCandidates(name), {

@@ -39,7 +39,7 @@ import {
 } from './results.js';
 import { readStamps } from './revisions.js';
 import { chooseIdentity } from './tls.js';
-import { CLIENT_SIGNATURES, CONNECT_SIGNATURES } from './signatures.js';
+import { CONNECT_SIGNATURES, KEYS_SIGNATURES } from './signatures.js';
 import { networkTransport, type Transport } from './transport.js';
 import type {
   CallOptions,
@@ -64,9 +64,11 @@ import type {
   Txn,
   TxnOptions,
   TxnResult,
+  Value,
   Watcher,
   WatchOptions,
 } from './types.js';
+import { Updates } from './updates.js';
 import { Watch } from './watch.js';
 
 const CLOSE_TIMEOUT_MS = 5_000;
@@ -80,26 +82,25 @@ export type RelevoClient = Pick<Relevo, keyof Relevo>;
  */
 export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   static {
-    checkArguments<Omit<typeof Relevo, 'over'>>(this, CONNECT_SIGNATURES);
-    checkArguments<Omit<Relevo, keyof Keyspace>>(this.prototype, CLIENT_SIGNATURES);
+    checkArguments(this, CONNECT_SIGNATURES);
+    checkArguments(this.prototype, KEYS_SIGNATURES);
   }
 
   readonly lease: Leases;
   readonly auth: Auth;
   /** @internal */
   readonly cluster: ClusterCalls;
+  /** @internal */
+  readonly updates: Updates;
   readonly #calls: Calls;
 
-  private constructor(calls: Calls) {
+  private constructor(calls: Calls, timeoutMs: number) {
     super();
-    // JavaScript callers can call a private constructor.
-    if (!(calls instanceof Calls)) {
-      throw new TypeError('instead of new Relevo(), write await Relevo.connect(endpoints)');
-    }
     this.#calls = calls;
     this.lease = new LeaseCalls(calls);
     this.auth = new AuthCalls(calls);
     this.cluster = new ClusterCalls(calls);
+    this.updates = new Updates(timeoutMs);
   }
 
   /**
@@ -151,7 +152,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
       }
       calls.login = login;
     }
-    return new Relevo(calls);
+    return new Relevo(calls, timeoutMs);
   }
 
   /** The proxy or node that this client is connected to, or null while there is no connection. */
@@ -165,7 +166,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   }
 
   /** Writes one key. */
-  put(key: Data, value: Data, options: PutOptions = {}): Promise<PutResult> {
+  put(key: Data, value: Value, options: PutOptions = {}): Promise<PutResult> {
     try {
       if (options.ttl !== undefined) {
         const put = this.put.bind(this, copyData(key), copyData(value));

@@ -24,6 +24,7 @@ import type {
   RangeOptions,
   Txn,
   TxnOperation,
+  Value,
 } from './types.js';
 
 /** As the end of a range, this means no upper bound. As a key, it is the smallest possible one. */
@@ -37,7 +38,8 @@ export function toWireBytes(data: Data): Uint8Array | string {
 }
 
 /** For a call that sends its argument later. The caller may change its buffer as soon as the call has returned. */
-export const copyData = (data: Data): Data => (typeof data === 'string' ? data : Buffer.from(data));
+export const copyData = (data: Value): Data =>
+  typeof data === 'object' ? Buffer.from(data) : String(data);
 
 /** Converts a bigint to a number if that is exact, so that each id has one representation. */
 export const normalizeLeaseId = (lease: LeaseId): LeaseId =>
@@ -77,11 +79,11 @@ export function endOfPrefix(prefix: Uint8Array): Uint8Array {
   return ZERO_BYTE;
 }
 
-export function putRequest(key: Data, value: Data, options: PutOptions): NewRequest<'Put'> {
+export function putRequest(key: Data, value: Value, options: PutOptions): NewRequest<'Put'> {
   const { lease, returnPrevious, keepLease } = options;
   return {
     key: toWireBytes(key),
-    value: toWireBytes(value),
+    value: typeof value === 'number' ? String(value) : toWireBytes(value),
     lease: lease === undefined ? 0 : normalizeLeaseId(lease),
     prevKv: returnPrevious,
     ignoreLease: keepLease,
@@ -106,8 +108,8 @@ export function rangeRequest(selector: KeySelector, options: RangeOptions): NewR
 const SORT_TARGETS = {
   key: SortTarget.KEY,
   version: SortTarget.VERSION,
-  create: SortTarget.CREATE,
-  mod: SortTarget.MOD,
+  createRevision: SortTarget.CREATE,
+  modRevision: SortTarget.MOD,
   value: SortTarget.VALUE,
 };
 
@@ -153,13 +155,13 @@ function toWireCompare(compare: Compare): Encodable<WireCompare<Uint8Array>> {
   const common = { ...range, result: COMPARE_RESULTS[compare.result] };
   switch (compare.target) {
     case 'version':
-      return { ...common, target: CompareTarget.VERSION, version: compare.number };
-    case 'create':
-      return { ...common, target: CompareTarget.CREATE, createRevision: compare.number };
-    case 'mod':
-      return { ...common, target: CompareTarget.MOD, modRevision: compare.number };
+      return { ...common, target: CompareTarget.VERSION, version: compare.value };
+    case 'createRevision':
+      return { ...common, target: CompareTarget.CREATE, createRevision: compare.value };
+    case 'modRevision':
+      return { ...common, target: CompareTarget.MOD, modRevision: compare.value };
     case 'lease':
-      return { ...common, target: CompareTarget.LEASE, lease: normalizeLeaseId(compare.number) };
+      return { ...common, target: CompareTarget.LEASE, lease: normalizeLeaseId(compare.value) };
     case 'value':
       return { ...common, target: CompareTarget.VALUE, value: toWireBytes(compare.value) };
   }

@@ -68,6 +68,10 @@ export function bytesJson(name: string, bytes: Uint8Array): Record<string, strin
   return { [`${name}64`]: Buffer.from(bytes).toString('base64') };
 }
 
+/** Names a key in an error message. */
+export const describeKey = (key: Buffer): string =>
+  `the key ${escapeControl(JSON.stringify(decodeUtf8(key) ?? key.toString('hex')))}`;
+
 const INSPECT = Symbol.for('nodejs.util.inspect.custom');
 
 /** `JSON.stringify` throws for a bigint. This makes it write such a lease id of the result as text. */
@@ -88,20 +92,19 @@ class DecodedPair implements Pair {
     readonly lease: LeaseId,
   ) {}
 
-  get keyText(): string | null {
-    return decodeUtf8(this.key);
+  get keyText(): string {
+    return this.key.toString();
   }
 
-  get text(): string | null {
-    return decodeUtf8(this.value);
+  get text(): string {
+    return this.value.toString();
   }
 
   json(): unknown {
     try {
       return JSON.parse(UTF8.decode(this.value));
     } catch (error) {
-      const key = JSON.stringify(this.keyText ?? this.key.toString('hex'));
-      throw new SyntaxError(`the value of the key ${escapeControl(key)} is not valid JSON`, {
+      throw new SyntaxError(`the value of ${describeKey(this.key)} is not valid JSON`, {
         cause: error,
       });
     }
@@ -131,8 +134,8 @@ class KeyChange<Kind extends Change['kind']> {
     readonly previous: Pair | null,
   ) {}
 
-  get keyText(): string | null {
-    return decodeUtf8(this.key);
+  get keyText(): string {
+    return this.key.toString();
   }
 
   toString(): string {
@@ -155,6 +158,10 @@ class PutChange extends KeyChange<'put'> {
     previous: Pair | null,
   ) {
     super('put', pair.key, pair.modRevision, previous);
+  }
+
+  get text(): string {
+    return this.pair.text;
   }
 
   override toJSON(): object {

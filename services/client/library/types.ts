@@ -1,12 +1,15 @@
 /**
  * The library's public types. Keys and values are passed as text (UTF-8) or bytes. They are returned as Buffers, and also
- * as text if they are UTF-8. Failures are `RelevoError`.
+ * as text. Failures are `RelevoError`.
  */
 
 import type { RelevoError } from './error.js';
 
 /** Text is encoded as UTF-8. */
 export type Data = string | Uint8Array;
+
+/** A value to write. A number is written as its decimal text. */
+export type Value = Data | number;
 
 /**
  * The id of a lease: a signed 64-bit integer, as in etcd. The library returns a number if that is exact, and otherwise
@@ -93,6 +96,17 @@ export interface PutOptions extends WriteOptions {
   readonly returnPrevious?: boolean | undefined;
 }
 
+export interface CasOptions extends WriteOptions {
+  /** Attaches the key to this lease, or with 0 to none. By default, the key keeps the lease that it has. */
+  readonly lease?: LeaseId | undefined;
+}
+
+/** The timeout and the signal apply to the whole update, with all its attempts. */
+export interface UpdateOptions extends CallOptions, Pick<CasOptions, 'lease'> {
+  /** Writes only while this lock is held. Otherwise the call rejects with the code `not-owner`. */
+  readonly lock?: { readonly isOwner: Compare } | undefined;
+}
+
 export interface DeleteOptions extends WriteOptions {
   /** Return the deleted pairs. */
   readonly returnPrevious?: boolean | undefined;
@@ -107,8 +121,8 @@ export interface RangeView {
   readonly limit?: number | undefined;
   readonly keysOnly?: boolean | undefined;
   readonly countOnly?: boolean | undefined;
-  /** The default is `key`. `create` and `mod` sort by `createRevision` and `modRevision`. */
-  readonly sortBy?: 'key' | 'version' | 'create' | 'mod' | 'value' | undefined;
+  /** The default is `key`. */
+  readonly sortBy?: 'key' | 'version' | 'createRevision' | 'modRevision' | 'value' | undefined;
   readonly descending?: boolean | undefined;
   /** Leaves out the keys that were created after this revision. `count` still includes them. */
   readonly maxCreateRevision?: number | undefined;
@@ -150,14 +164,17 @@ export interface Changes {
 /** One change of one key. It prints like a `Pair`. */
 export type Change = {
   readonly key: Buffer;
-  /** The key as text; null if its bytes are not UTF-8. */
-  readonly keyText: string | null;
+  /** The key as text. Bytes that are not UTF-8 become U+FFFD, so use `key` for a binary key. */
+  readonly keyText: string;
   /** The revision of this change. */
   readonly revision: number;
   readonly previous: Pair | null;
   /** The kind and the key, such as `put jobs/1`. */
   toString(): string;
-} & ({ readonly kind: 'put'; readonly pair: Pair } | { readonly kind: 'delete' });
+} & (
+  | { readonly kind: 'put'; readonly pair: Pair; readonly text: string }
+  | { readonly kind: 'delete'; readonly text?: undefined }
+);
 
 export interface HistoryOptions extends CallOptions {
   /** The first revision whose changes you want. Default: as far back as possible. */
@@ -226,10 +243,10 @@ export interface Pair {
   readonly key: Buffer;
   /** The value is empty if the range was read with `keysOnly`. */
   readonly value: Buffer;
-  /** The key as text; null if its bytes are not UTF-8. */
-  readonly keyText: string | null;
-  /** The value as text; null if its bytes are not UTF-8. Decoded on each access. */
-  readonly text: string | null;
+  /** The key as text. Bytes that are not UTF-8 become U+FFFD, so use `key` for a binary key. */
+  readonly keyText: string;
+  /** The value as text, like `keyText`. Decoded on each access. */
+  readonly text: string;
   readonly createRevision: number;
   readonly modRevision: number;
   /** The number of changes since the key was created; 1 for a new key. */
@@ -334,7 +351,7 @@ export interface Watcher extends AsyncIterableIterator<Changes, undefined>, Asyn
 
 /** The basic methods of a client and of a namespace. `Relevo` describes them. */
 export interface Keys {
-  put(key: Data, value: Data, options?: PutOptions): Promise<PutResult>;
+  put(key: Data, value: Value, options?: PutOptions): Promise<PutResult>;
   get(key: Data, options?: ReadOptions): Promise<Pair | null>;
   getWithMeta(key: Data, options?: ReadOptions): Promise<GetResult>;
   range(selector: KeySelector, options?: RangeOptions): Promise<RangeResult>;
@@ -349,12 +366,18 @@ export interface GetResult extends Served {
   readonly pair: Pair | null;
 }
 
-/** If a key does not exist, its version, create, mod and lease are 0, and it equals no value. */
+/**
+ * Compares the field `target` of each selected pair with `value`. Values are compared as bytes, so '10' is less than
+ * '9'. If a key does not exist, its numbers are 0, and it equals no value.
+ */
 export type Compare = KeySelector & {
   readonly result: 'equal' | 'not-equal' | 'greater' | 'less';
 } & (
-    | { readonly target: 'version' | 'create' | 'mod' | 'lease'; readonly number: number }
-    | { readonly target: 'lease'; readonly number: LeaseId }
+    | {
+        readonly target: 'version' | 'createRevision' | 'modRevision' | 'lease';
+        readonly value: number;
+      }
+    | { readonly target: 'lease'; readonly value: LeaseId }
     | { readonly target: 'value'; readonly value: Data }
   );
 
@@ -362,7 +385,7 @@ export type TxnOperation =
   | {
       readonly kind: 'put';
       readonly key: Data;
-      readonly value: Data;
+      readonly value: Value;
       readonly returnPrevious?: boolean | undefined;
       readonly lease?: LeaseId | undefined;
       readonly keepLease?: boolean | undefined;

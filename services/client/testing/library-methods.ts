@@ -24,6 +24,7 @@ const SAMPLES: readonly unknown[] = [
   { prefix: 'a' },
   [{ revision: 1 }],
   new Date(0),
+  () => 'b',
   { success: [{ kind: 'put', key: 'a', value: 'b' }] },
 ];
 
@@ -101,12 +102,11 @@ export function withOptions(args: readonly unknown[], options: object): unknown[
   return [[], [undefined], [undefined, undefined]].map((skipped) => [...args, ...skipped, options]);
 }
 
-/** The response has only its header. A watch is refused, so that it ends. */
+/** The response has only its header, and a transaction succeeds. A watch is refused, so that it ends. */
 function minimalReplies({ id, kind }: Request, { response }: Method): Reply[] {
   if (kind === RequestKind.watch) return [failure(id, Outcome.refused, 'unimplemented', '')];
-  return [
-    { ...emptyReply(id, Outcome.ok), payload: encode(response, { header: { revision: 1 } }) },
-  ];
+  const fields = { header: { revision: 1 }, succeeded: true };
+  return [{ ...emptyReply(id, Outcome.ok), payload: encode(response, fields) }];
 }
 
 /** Opens sessions, and answers each request that names a method with `repliesTo`. */

@@ -47,7 +47,7 @@ describe('many watches', () => {
       begun += 1;
       for await (const message of watch) {
         for (const change of message.changes) {
-          changes.push(change.kind === 'put' ? (change.pair.text ?? '') : 'deleted');
+          changes.push(change.kind === 'put' ? change.pair.text : 'deleted');
         }
       }
     };

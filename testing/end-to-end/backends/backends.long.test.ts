@@ -6,4 +6,5 @@ import './history.topic.js';
 import './users.topic.js';
 import './only-etcd.topic.js';
 import './serializable-reads.topic.js';
+import './counter.topic.js';
 import './large-ranges.topic.js';

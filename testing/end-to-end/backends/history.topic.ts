@@ -9,7 +9,7 @@ const KEYS = ['a', 'b', 'never'] as const;
 const told = (change: Change): string =>
   change.kind === 'delete'
     ? `${change.revision} deleted`
-    : `${change.pair.modRevision} ${change.pair.version} ${String(change.pair.text)}`;
+    : `${change.pair.modRevision} ${change.pair.version} ${change.pair.text}`;
 
 /** The same by reading the key at each revision. */
 async function readOneByOne(client: Relevo, key: string, from: number, to: number) {
@@ -17,7 +17,7 @@ async function readOneByOne(client: Relevo, key: string, from: number, to: numbe
   let last: string | null = null;
   for (let revision = from; revision <= to; revision += 1) {
     const pair = await client.get(key, { revision });
-    const line = pair && `${pair.modRevision} ${pair.version} ${String(pair.text)}`;
+    const line = pair && `${pair.modRevision} ${pair.version} ${pair.text}`;
     if (line !== null && line !== last) lines.push(line);
     if (line === null && last !== null) lines.push(`${revision} deleted`);
     last = line;

@@ -102,7 +102,7 @@ describe('large ranges', () =>
         {
           onPart: async ({ isFirst, pairs }) => {
             if (isFirst && attempts.push([]) === 1) await compact(backend);
-            attempts.at(-1)?.push(...pairs.map(({ keyText }) => String(keyText)));
+            attempts.at(-1)?.push(...pairs.map(({ keyText }) => keyText));
           },
         },
       );

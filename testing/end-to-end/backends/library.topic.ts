@@ -47,7 +47,7 @@ describe('the library', () =>
       const client = await connect();
       const create = () =>
         client.txn({
-          compares: [{ key: 'txn', target: 'create', result: 'equal', number: 0 }],
+          compares: [{ key: 'txn', target: 'createRevision', result: 'equal', value: 0 }],
           success: [{ kind: 'put', key: 'txn', value: 'v' }],
           failure: [{ kind: 'range', key: 'txn' }],
         });
@@ -56,6 +56,16 @@ describe('the library', () =>
         succeeded: false,
         results: [{ pairs: [{ version: 1 }] }],
       });
+    });
+
+    test('an update under a lock keeps the lease of its key', async () => {
+      const client = await (await sharedBackend()).connect();
+      const { lease } = await client.lease.grant(600);
+      expect(await client.cas('stock', 3, 2)).toBe(false);
+      expect(await client.cas('stock', null, 3, { lease })).toBe(true);
+      expect(await client.lock('till', (lock) => client.increment('stock', -1, { lock }))).toBe(2);
+      expect(await client.get('stock')).toMatchObject({ text: '2', lease });
+      await client.lease.revoke(lease);
     });
 
     test('errors have the same codes', async () => {

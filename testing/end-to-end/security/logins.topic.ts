@@ -288,9 +288,7 @@ describe('logins', () => {
     for (const value of ['2', '3']) await root.put('app/watched', value);
     const seen: string[] = [];
     for await (const { changes } of watch) {
-      seen.push(
-        ...changes.map((change) => (change.kind === 'put' ? String(change.pair.text) : '')),
-      );
+      seen.push(...changes.map((change) => (change.kind === 'put' ? change.pair.text : '')));
       if (seen.includes('3')) break;
     }
     expect(seen).toEqual(['1', '2', '3']);

@@ -109,7 +109,7 @@ async function useDuring(
     for await (const { changes } of watch) {
       for (const change of changes) {
         if (change.kind !== 'put') return;
-        seen.push(change.pair.text ?? '');
+        seen.push(change.pair.text);
       }
     }
   };

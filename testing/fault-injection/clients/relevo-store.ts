@@ -87,7 +87,7 @@ export class RelevoStore implements Store {
       {
         compares: [
           expected === null
-            ? { key, target: 'version', result: 'equal', number: 0 }
+            ? { key, target: 'version', result: 'equal', value: 0 }
             : { key, target: 'value', result: 'equal', value: expected },
         ],
         success: [{ kind: 'put', key, value }],
@@ -117,8 +117,8 @@ function statusOfHalves(pairs: readonly Pair[]): Status {
   return statusOf(
     {
       pairs: pairs.map((pair) => ({
-        key: pair.keyText ?? '',
-        value: pair.text ?? '',
+        key: pair.keyText,
+        value: pair.text,
         createRevision: pair.createRevision,
         modRevision: pair.modRevision,
         version: pair.version,

@@ -105,7 +105,7 @@ export class RelevoSystem extends System {
       // Nobody writes any more, so the pages need no common revision.
       for (let key = '\0'; ;) {
         const page = await client.range({ key, end: BALLAST }, { limit: PAGE });
-        for (const pair of page.pairs) keys.set(pair.keyText ?? '', statusOfPair(pair));
+        for (const pair of page.pairs) keys.set(pair.keyText, statusOfPair(pair));
         if (!page.more) return { name, keys };
         key = `${page.pairs.at(-1)?.keyText ?? ''}\0`;
       }

@@ -13,11 +13,8 @@ export class LoadRecord {
   readonly startedMs: number;
   /** The results by key. Each key is written at most once. */
   readonly puts = new Map<string, PutOutcome>();
-  /** The increments of each counter, by its key. The load fills this in when it stops. */
-  readonly counters = new Map<
-    string,
-    { readonly acknowledged: number; readonly unknown: number }
-  >();
+  /** The increments of each counter, by its key. */
+  readonly counters = new Map<string, { acknowledged: number; unknown: number }>();
   readonly failures: Failure[] = [];
   /** Linearizable reads that missed an acknowledged write. */
   readonly staleReads: string[] = [];

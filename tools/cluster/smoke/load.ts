@@ -5,7 +5,6 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { RelevoError, type RelevoClient } from '../../../services/client/index.js';
-import { Counter } from './counter.js';
 import { LoadRecord } from './load-record.js';
 
 export interface LoadOptions {
@@ -24,15 +23,12 @@ const CALLERS_PER_COUNTER = 4;
 /** Of eight turns, five write a new key, two increment a counter, and one reads a key back. */
 const TURNS = ['put', 'put', 'increment', 'put', 'read', 'put', 'increment', 'put'] as const;
 const WRITES_PER_TURN = 7 / 8;
-/** Retries of an increment, because callers that share a counter conflict. */
-const INCREMENT_ATTEMPTS = 8;
 /** A pause after a failure, so that an unavailable cluster is not flooded. */
 const BACKOFF_MS = 50;
 
 export class Load {
   readonly record: LoadRecord;
   readonly #options: LoadOptions;
-  readonly #counters: readonly Counter[];
   readonly #turnMs: number;
   #stopped = false;
   #callers: readonly Promise<void>[] = [];
@@ -40,11 +36,6 @@ export class Load {
   constructor(options: LoadOptions) {
     this.#options = options;
     this.record = new LoadRecord(options.prefix);
-    const counters = Math.ceil(options.callers / CALLERS_PER_COUNTER);
-    this.#counters = Array.from(
-      { length: counters },
-      (_, number) => new Counter(`${options.prefix}counter/${String(number)}`),
-    );
     const turns = options.writesPerSecond / WRITES_PER_TURN;
     this.#turnMs = turns === 0 ? 0 : (options.callers / turns) * 1_000;
   }
@@ -59,9 +50,6 @@ export class Load {
   async stop(): Promise<LoadRecord> {
     this.#stopped = true;
     await Promise.all(this.#callers);
-    for (const { key, acknowledged, unknown } of this.#counters) {
-      this.record.counters.set(key, { acknowledged, unknown });
-    }
     return this.record;
   }
 
@@ -94,14 +82,14 @@ export class Load {
   }
 
   async #increment(client: RelevoClient, caller: number): Promise<void> {
-    const counter = this.#counters[caller % this.#counters.length];
-    if (counter === undefined) return;
+    const { prefix, callers } = this.#options;
+    const key = `${prefix}counter/${caller % Math.ceil(callers / CALLERS_PER_COUNTER)}`;
+    const counter = this.record.counters.get(key) ?? { acknowledged: 0, unknown: 0 };
+    this.record.counters.set(key, counter);
     try {
-      for (let tries = 0; tries < INCREMENT_ATTEMPTS && !this.#stopped; tries += 1) {
-        if (!(await counter.increment(client, this.#callOptions()))) continue;
-        this.record.acknowledged();
-        return;
-      }
+      await client.increment(key, 1, this.#callOptions());
+      counter.acknowledged += 1;
+      this.record.acknowledged();
     } catch (error) {
       if (this.#failed(error).outcome === 'unknown') counter.unknown += 1;
       await pause(BACKOFF_MS);

@@ -35,7 +35,7 @@ export async function readReplica(
     const page = await client.range({ key, end }, { limit: PAGE, revision });
     if (revision === 0) revision = page.revision;
     for (const pair of page.pairs) {
-      pairs.set(pair.keyText ?? '', { text: pair.text, version: pair.version });
+      pairs.set(pair.keyText, { text: pair.text, version: pair.version });
     }
     const last = page.pairs.at(-1)?.keyText;
     if (!page.more || last === undefined || last === null) return { name, pairs };

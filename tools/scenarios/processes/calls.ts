@@ -70,7 +70,7 @@ export class ProcessCalls {
     if (action.type === 'get') {
       const consistency = action.stale ? 'stale' : 'linearizable';
       const result = await client.getWithMeta(action.key, { ...options, consistency });
-      const value = result.pair === null ? null : (result.pair.text ?? '');
+      const value = result.pair === null ? null : result.pair.text;
       return { state: 'answered', value, revision: result.revision, servedBy: result.servedBy };
     }
     const { revision, servedBy } =

@@ -73,11 +73,11 @@ async function parseCondition(
   const value = await invocation.value(newArgument);
   const result = 'equal';
   // As in etcd, a key that does not exist has version 0.
-  if (absent) return { value, compare: { key, result, target: 'version', number: 0 } };
+  if (absent) return { value, compare: { key, result, target: 'version', value: 0 } };
   if (revision !== undefined) {
     const number =
       typeof revision === 'number' ? revision : await readModRevisionAt(invocation, key, revision);
-    return { value, compare: { key, result, target: 'mod', number } };
+    return { value, compare: { key, result, target: 'modRevision', value: number } };
   }
   return {
     value,

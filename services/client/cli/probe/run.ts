@@ -144,7 +144,7 @@ export class Probe {
         this.#callOptions,
       );
       const stored = new Map(
-        pairs.map(({ keyText, text, version }) => [keyText ?? '', { version, value: text }]),
+        pairs.map(({ keyText, text, version }) => [keyText, { version, value: text }]),
       );
       this.#report([...this.#pauses.onSuccess(this.#now()), ...this.#ledger.check(stored)]);
       return true;

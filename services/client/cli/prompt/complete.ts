@@ -117,7 +117,7 @@ export class Completer {
     const { pairs } = await client.range({ prefix }, options);
     // Binary keys and keys with control characters cannot be typed, so they are not offered.
     const keys = pairs.flatMap(({ keyText }) =>
-      keyText === null || printableLine(keyText) !== keyText ? [] : [keyText],
+      keyText.includes('\uFFFD') || printableLine(keyText) !== keyText ? [] : [keyText],
     );
     return keys.map((key) => (isQuoted && shellQuote(key) === key ? `'${key}'` : shellQuote(key)));
   }

@@ -138,7 +138,7 @@ async function searchLateChange(
 ): Promise<number> {
   const client = await invocation.client();
   const call = invocation.callOptions();
-  const newestPut = { sortBy: 'mod', descending: true, limit: 1, keysOnly: true } as const;
+  const newestPut = { sortBy: 'modRevision', descending: true, limit: 1, keysOnly: true } as const;
   const { pairs, count } = await client.range(keys, { ...call, ...newestPut, revision: newest });
   const lastPut = pairs[0]?.modRevision ?? 0;
   const countDiffers = async (revision: number): Promise<boolean> =>

@@ -118,9 +118,9 @@ function toTxn(batch: Batch): Txn {
   return {
     compares: batch.map(({ key, current }) => ({
       key,
-      target: 'mod',
+      target: 'modRevision',
       result: 'equal',
-      number: current?.modRevision ?? 0,
+      value: current?.modRevision ?? 0,
     })),
     success: batch.map(({ key, target }) =>
       target === null ? { kind: 'delete', key } : { kind: 'put', key, value: target.value },

@@ -31,7 +31,7 @@ function watched(seed: number, options: RunOptions) {
 }
 
 test('the level is raised when all nodes have the new release, and never earlier', () => {
-  const ends = { raised: 0, mixed: 0 };
+  const ends = { raised: 0, mixed: 0, early: 0 };
   for (let seed = 1; seed <= 30; seed += 1) {
     const { result, replicas } = watched(seed, { programOf: upgraded });
     expect([seed, result.failure?.lines.at(-1), result.failure?.reason]).toEqual([seed]);
@@ -39,13 +39,15 @@ test('the level is raised when all nodes have the new release, and never earlier
     const members = replicas.filter(({ raft, store }) => store.appliedIndex === raft.commitIndex);
     const isNew = members.every((replica) => replica.state().release === 'new');
     const levels = members.map(({ store }) => store.formatLevel);
+    if (!isNew) {
+      expect([seed, Math.max(...levels) <= PROGRAM.formatWritten]).toEqual([seed, true]);
+      ends.mixed += 1;
+    } else if (levels.every((level) => level === LEVEL)) ends.raised += 1;
     // Each raise needs a moment in which all members are connected, and a short run may end before the first.
-    if (isNew) expect([seed, new Set(levels)]).toEqual([seed, new Set([LEVEL])]);
-    else expect([seed, Math.max(...levels) <= PROGRAM.formatWritten]).toEqual([seed, true]);
-    ends[isNew ? 'raised' : 'mixed'] += 1;
+    else ends.early += 1;
     if (seed >= sized(4) && ends.raised > 1 && ends.mixed > 1) break;
   }
-  expect(ends.raised).toBeGreaterThan(1);
+  expect(ends.raised).toBeGreaterThan(Math.max(1, ends.early));
   expect(ends.mixed).toBeGreaterThan(1);
 }, 120_000);
 

@@ -38,7 +38,7 @@ export async function readReplica(
       pairs.set(pair.keyText, { text: pair.text, version: pair.version });
     }
     const last = page.pairs.at(-1)?.keyText;
-    if (!page.more || last === undefined || last === null) return { name, pairs };
+    if (!page.more || last === undefined) return { name, pairs };
     key = `${last}\0`;
   }
 }

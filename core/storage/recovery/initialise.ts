@@ -31,9 +31,9 @@ log/            the Raft log. The name of a file is the index of its first entry
                 all nodes; the files are not, because of their first line and their notes.
   {"log":         the first line of a file
   {"note":        how far this node had synced its log, and which entries it knew to be committed
-  {"index":       an entry. Its kind follows the term:
+  {"index":       an entry. The field after "term" says what kind it is:
                     keys       "put": "delete": "txn": "range": "compact":
-                    leaders    "no-op": "begin-epoch":   the first two entries of a new leader
+                    leaders    "no-op": "begin-epoch":   a new leader commits these, and says who it is
                     leases     "grant": "revoke": "expire-lease":
                     sessions   "open-session": "close-session": "expire-session":   they make retries safe
                     users      "auth": "login": "expire-login":
@@ -49,7 +49,7 @@ snapshots/      the whole state after the entry that the name gives. Equal names
   {"auth": {"user": {"role": {"login":   users and their rights
 identity.json   {"identity": the ids of the cluster, of the node and of this directory
 vote.json       {"vote": the current term, and the id of the node that this one voted for in it
-committed.json  {"committed": an entry that the log must reach
+committed.json  {"committed": a committed entry. If the log ends before it, a file is missing
 lock.json       {"lock": the process that uses this directory, or used it last; it answers on lock-*.sock
 addresses.json  the last IP addresses of other nodes, if they have host names
 quarantine/     only if needed: files that recovery removed or another program changed, each with the reason

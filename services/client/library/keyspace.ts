@@ -58,7 +58,9 @@ export abstract class Keyspace {
    * Replaces a text atomically, and resolves with the result of `change`. `change` gets undefined if the key does not
    * exist, and returns undefined to write nothing. It runs again if another client has changed the key meanwhile, so it
    * should have no side effects. An error, also one with the outcome `unknown`, ends the call without a retry.
-   * Rejects with the code `wrong-value` if the value is not UTF-8.
+   * Rejects with the code `wrong-value` if the value is not UTF-8, or if `change` returns NaN.
+   *
+   * The updates of one client take turns for each key. So `change` should be quick, and must not update the same key.
    */
   update<Result extends Value | undefined>(
     this: Keys & Keyspace,

@@ -28,6 +28,12 @@ const sent = (): number[] => node.requests.map(({ kind }) => kind);
 const textOf = async (key: string): Promise<unknown> => (await relevo.get(key))?.text;
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1);
 
+test('an update whose function returns NaN writes nothing, and names the likely cause', async () => {
+  const doubled = relevo.update('missing', (text) => Number(text) * 2);
+  await expect(doubled).rejects.toThrow(/returned NaN; for a missing key/);
+  expect(sent()).toEqual([read]);
+});
+
 describe('cas', () => {
   test('expects no key, a value, or an unchanged pair', async () => {
     expect([await relevo.cas('a', '', 1), await relevo.cas('a', null, 1)]).toEqual([false, true]);

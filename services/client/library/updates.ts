@@ -91,6 +91,10 @@ async function retryUntilWritten<Result extends Value | undefined>(
   while (true) {
     const value = await limits.wait(compute(current));
     if (value === undefined) return value;
+    if (typeof value === 'number' && !Number.isFinite(value)) {
+      const text = `${describeKey(key)} was not updated: the function returned ${value}; for a missing key, it gets undefined`;
+      throw new RelevoError('wrong-value', 'refused', text);
+    }
     const { compares = [], success } = casTxn(key, current, value, lease);
     const txn: Txn = {
       compares: lock === undefined ? compares : [...compares, lock.isOwner],

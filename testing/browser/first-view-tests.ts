@@ -29,7 +29,7 @@ export function testFirstView(): void {
     await page.getByText(`The leader ${leader} was lost`).waitFor();
     await page.getByLabel('value').fill(String(width));
     await watched.press('set');
-    await page.getByText(/revision \d+ by/).waitFor();
+    await page.getByText(/Saved .* The leader \S+ answered/).waitFor();
     await page
       .locator('.logs .committed', { hasText: `x=${width}` })
       .nth(1)
@@ -38,7 +38,11 @@ export function testFirstView(): void {
     await page.getByText(/a majority had elected/).waitFor();
     expect(await page.locator(CONTROLS).count()).toBeLessThanOrEqual(CONTROLS_MAX);
     expect(await watched.overflows()).toEqual([]);
+    const kill = page.getByRole('button', { name: 'Kill the leader' });
+    const widthBefore = (await kill.boundingBox())?.width;
     await watched.press(`Start ${leader} again`);
+    await page.getByText(`${leader} is back`).waitFor();
+    expect((await kill.boundingBox())?.width).toBe(widthBefore);
     await page
       .locator('.logs .committed', { hasText: `x=${width}` })
       .nth(2)
@@ -62,6 +66,8 @@ export function testFirstView(): void {
     await page.getByLabel('Steady traffic').uncheck();
     await watched.press('Replay the election in slow motion');
     await page.locator('.newest-events').getByText(/votes/).first().waitFor();
+    await page.getByRole('heading', { name: 'replay' }).waitFor();
+    expect(await page.locator('.actions, .link-reach').count()).toBe(0);
     // It returns to the present by itself.
     await page.getByText(/was lost/).waitFor();
     await watched.end();

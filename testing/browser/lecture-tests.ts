@@ -17,7 +17,7 @@ export function testLecture(): void {
       const watched = await live(await sharedSite(), { viewport });
       await watched.leader();
       await watched.press('set');
-      await watched.page.getByText(/revision \d+ by/).waitFor();
+      await watched.page.getByText(/Saved .* The leader \S+ answered/).waitFor();
       await watched.page.keyboard.press('p');
       for (const text of ['.ring .name', '.logs td.entry span', '.story li', '.key-form input']) {
         const { height = 0 } = (await watched.page.locator(text).first().boundingBox()) ?? {};

@@ -23,7 +23,7 @@ export function testControls(): void {
     await watched.press('kill');
     await watched.sees(first, 'down');
     await watched.press('set');
-    await watched.page.getByText(/revision \d+ by/).waitFor();
+    await watched.page.getByText(/Saved .* The leader \S+ answered/).waitFor();
     await watched.page.getByText('nodes checked: 2 of 3').waitFor();
     await watched.press('start');
     await watched.sees(first, 'follower');
@@ -99,7 +99,7 @@ export function testLostProxy(): void {
     await watched.leader();
     expect(await endOfHistory(watched, 'min')).toBe(oldest);
     await watched.press('set');
-    await watched.page.getByText(/revision \d+ by/).waitFor();
+    await watched.page.getByText(/Saved .* The leader \S+ answered/).waitFor();
     await untilHistoryHasGrown(watched, 2_500);
     // A second tab gets the past from the proxy.
     const other = await live(site);
@@ -169,7 +169,7 @@ export function testCopies(): void {
     const watched = await live(site);
     const killed = await watched.leader();
     await watched.press('set');
-    await watched.page.getByText(/revision \d+ by/).waitFor();
+    await watched.page.getByText(/Saved .* The leader \S+ answered/).waitFor();
     await watched.row(killed).click();
     await watched.press('kill');
     await watched.sees(killed, 'down');

@@ -23,7 +23,7 @@ export function testPlayground(): void {
       await watched.hurry();
       await watched.leader();
       await watched.press('set');
-      await watched.page.getByText(/revision \d+ by/).waitFor();
+      await watched.page.getByText(/Saved .* The leader \S+ answered/).waitFor();
       await watched.page.keyboard.press('Space');
       const slider = watched.page.getByLabel('shown moment');
       const newest = Number(await slider.inputValue());

@@ -28,7 +28,6 @@ export interface ActionAnswer {
   readonly reason?: string;
   /** The value that a `get` has found, or null if the key does not exist. */
   readonly value?: string | null;
-  readonly revision?: number;
   readonly servedBy?: string;
   /** Whether a `delete` has found the key, or whether a compare-and-swap has written it. */
   readonly succeeded?: boolean;

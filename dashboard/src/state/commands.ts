@@ -28,6 +28,7 @@ import {
   sourceKind,
   lesson,
   PLAYGROUND_SPEED,
+  readOnlyReason,
   selectedNode,
   showToast,
   silentMs,
@@ -191,17 +192,9 @@ export async function applyAction(action: Action): Promise<ActionAnswer> {
   const current = source.value;
   if (current === null) return { ok: false, reason: 'there is no cluster' };
   leaveLesson();
-  if (current.readOnlyReason !== null) return refuse(current.readOnlyReason);
+  if (readOnlyReason.value !== null) return refuse(readOnlyReason.value);
   if (isDisconnected.value) return refuse(t('not done, because the proxy does not answer'));
-  const cursorMs = cursor.value;
-  if (cursorMs !== null && current.kind === 'live') {
-    return refuse(
-      t(
-        'you cannot change the past: press l to go to the newest moment, or f to continue in the playground',
-      ),
-    );
-  }
-  if (cursorMs !== null) await forkHere();
+  if (cursor.value !== null) await forkHere();
   const answer = await current
     .applyAction(action)
     .catch((error: unknown) => ({ ok: false, reason: errorMessage(error) }));

@@ -14,6 +14,7 @@ const member = (node: number, role: string, leader: number) => ({
 /** Ada led, and has just been killed. The next frame comes at 200 ms, when Bob leads already. */
 const frame = {
   atMs: 100,
+  proxies: [{ leader: ADA, routes: [ADA, BOB].map((node) => ({ node, health: 'healthy' })) }],
   members: [member(ADA, 'leader', ADA), member(BOB, 'follower', ADA), member(CY, 'follower', ADA)],
 } as unknown as ClusterStatus;
 
@@ -47,6 +48,12 @@ test('an election between two frames can be followed step by step', () => {
   expect(statusOf(BOB, 140)?.election).toEqual({ preVote: false, granted: [BOB, CY] });
   expect(statusOf(CY, 140)).toMatchObject({ term: 2, votedFor: BOB });
   expect(statusOf(BOB, 150)).toMatchObject({ role: 'leader', election: undefined });
+});
+
+test('the proxy does not call a node healthy that is shown as down', () => {
+  expect(statusAt(frame, [next], lines, 110).proxies).toEqual([
+    { leader: 0, routes: [{ node: BOB, health: 'healthy' }] },
+  ]);
 });
 
 test('the newest answer of each voter to a candidate is shown for a while', () => {

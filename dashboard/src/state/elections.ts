@@ -26,7 +26,16 @@ export function statusAt(
       : memberAt(member, status.atMs, events),
   );
   const isSame = members.every((member, index) => member === status.members[index]);
-  return isSame ? status : { ...status, members };
+  if (isSame) return status;
+  // The frame does not tell when the proxy noticed a crash. So its route to that node is unknown.
+  const isRunning = (id: number) =>
+    members.some(({ node, state }) => node === id && state !== 'down');
+  const proxies = status.proxies.map((proxy) => ({
+    ...proxy,
+    leader: isRunning(proxy.leader) ? proxy.leader : 0,
+    routes: proxy.routes.filter(({ node, health }) => isRunning(node) || health !== 'healthy'),
+  }));
+  return { ...status, members, proxies };
 }
 
 /** Crashes are noticed late. So a node that is down in a later frame counts as down since its last report. */

@@ -8,6 +8,7 @@ import type { CallStatus, Start } from '../../../simulator/playground/index.js';
 import { LiveSource } from '../sources/live-source.js';
 import type { LessonStep } from '../sources/messages.js';
 import { NO_NODE, type Frame, type Source } from '../sources/source.js';
+import { t } from '../texts/translations.js';
 import { consistentView, findLeader, isSimulated, REPORT_AGE_MS_MAX } from './consistent-view.js';
 import { statusAt } from './elections.js';
 import { findCell, type CellState } from './log-columns.js';
@@ -77,7 +78,6 @@ export const frames = fromTimeline(() => [...timeline.frames]);
 /** Sorted by time, because the events of several nodes do not arrive in order. */
 export const feed = fromTimeline(() => [...timeline.lines].sort((a, b) => a.atMs - b.atMs));
 export const periods = fromTimeline(() => [...timeline.periods]);
-export const marks = fromTimeline(() => timeline.marks());
 
 /** True if the proxy does not answer. The newest frame is then the last known state. */
 export const isDisconnected = computed(() => silentMs.value !== null);
@@ -129,10 +129,20 @@ export const isOverEtcd = computed(() => {
   return (current instanceof LiveSource ? current.about : frame.value?.status)?.overEtcd === true;
 });
 
+/** Whether the views show the past of a running cluster. */
+export const isReplay = computed(() => sourceKind.value === 'live' && cursor.value !== null);
+
+/** Why the user cannot act on the cluster that is shown, or null if actions are allowed. */
+export const readOnlyReason = computed(() =>
+  isReplay.value
+    ? t('This is a replay of the past. To act on the cluster, press “live” below.')
+    : (source.value?.readOnlyReason ?? null),
+);
+
 /** Whether the user may stop nodes and inject faults: in the playground, and in a cluster of `npm start`. */
 export const controlsNodes = computed(() => {
   const current = source.value;
-  if (current?.readOnlyReason !== null) return false;
+  if (current === null || readOnlyReason.value !== null) return false;
   return !(current instanceof LiveSource) || current.about.processes === true;
 });
 

@@ -50,7 +50,7 @@ test('a new history keeps the frames before it, and discards the later ones', ()
   timeline.truncate(20);
   timeline.add(frameAt(20));
   expect(times(timeline)).toEqual([0, 10, 20]);
-  expect(timeline.marks().map(({ text }) => text)).toEqual(['5', '20']);
+  expect(timeline.lines.map(({ text }) => text)).toEqual(['5', '20']);
 });
 
 test('old frames are thinned, new ones stay', () => {

@@ -5,6 +5,7 @@
 import { addToFeed } from '../../../core/events/feed.js';
 import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
 import { NO_NODE, type Frame } from '../sources/source.js';
+import { currentReports } from './consistent-view.js';
 import { isElectionLine } from './elections.js';
 
 const FRAMES_MAX = 3_000;
@@ -17,13 +18,6 @@ export interface LeadershipPeriod {
   readonly fromMs: number;
   readonly term: number;
   readonly leader: number;
-}
-
-/** A mark on the time slider. */
-export interface Mark {
-  readonly atMs: number;
-  readonly kind: 'action' | 'fault' | 'broken';
-  readonly text: string;
 }
 
 export class Timeline {
@@ -74,14 +68,6 @@ export class Timeline {
     return [...new Set([...frameTimes, ...within])].sort((a, b) => a - b);
   }
 
-  marks(): readonly Mark[] {
-    return this.lines.flatMap(({ atMs, kind, text }) =>
-      kind === 'action' || kind === 'fault' || kind === 'broken' || kind === 'process'
-        ? [{ atMs, text, kind: kind === 'process' ? 'fault' : kind }]
-        : [],
-    );
-  }
-
   /** Discards everything after `atMs`, and also the frame and the period that begin exactly then. */
   truncate(atMs: number): void {
     this.frames = this.frames.filter(({ status }) => status.atMs < atMs);
@@ -97,19 +83,9 @@ export class Timeline {
 }
 
 /** The highest term of all running nodes, and the leader of that term. */
-export function findLeadership({ status }: Frame): {
-  readonly term: number;
-  readonly leader: number;
-} {
-  let term = 0;
-  let leader = NO_NODE;
-  for (const { state, status: report, node } of status.members) {
-    if (report === undefined || state !== 'up') continue;
-    if (report.term > term) {
-      term = report.term;
-      leader = NO_NODE;
-    }
-    if (report.term === term && report.role === 'leader') leader = node;
-  }
-  return { term, leader };
+export function findLeadership({ status }: Frame): Omit<LeadershipPeriod, 'fromMs'> {
+  const reports = currentReports(status);
+  const term = Math.max(0, ...reports.map((report) => report.term));
+  const leader = reports.find((report) => report.term === term && report.role === 'leader');
+  return { term, leader: leader?.node ?? NO_NODE };
 }

@@ -77,9 +77,21 @@ export const CLUSTER_TEXTS = {
     'Active el tráfico y mate al líder. ¿Qué harán los demás?',
     'Activez le trafic, et tuez le leader. Que feront les autres ?',
   ],
-  'A leader needs {majority} of {all} nodes.': [
-    'Un líder necesita {majority} de {all} nodos.',
-    'Un leader a besoin de {majority} nœuds sur {all}.',
+  'A leader needs {majority} of {all} nodes. Bring {missing} back to end the outage.': [
+    'Un líder necesita {majority} de {all} nodos. Recupere {missing} para terminar la interrupción.',
+    'Un leader a besoin de {majority} nœuds sur {all}. Ramenez-en {missing} pour finir la panne.',
+  ],
+  'Until then, there was no majority. Requests that could not wait failed.': [
+    'Hasta entonces no hubo mayoría. Las peticiones que no podían esperar fallaron.',
+    'Jusque-là, il n’y avait pas de majorité. Les requêtes qui ne pouvaient pas attendre ont échoué.',
+  ],
+  '{name} is back, as a follower.': [
+    '{name} ha vuelto, como seguidor.',
+    '{name} est de retour, comme suiveur.',
+  ],
+  't{term} means term {term}. Each election begins a new term.': [
+    't{term} significa mandato {term}. Cada elección abre un mandato nuevo.',
+    't{term} signifie mandat {term}. Chaque élection ouvre un nouveau mandat.',
   ],
   'The first node with {majority} of {all} votes will lead.': [
     'Liderará el primer nodo con {majority} de {all} votos.',
@@ -273,11 +285,14 @@ export const CLUSTER_TEXTS = {
   'waiting …': ['esperando …', 'en attente …'],
   set: ['escribir', 'écrire'],
   get: ['leer', 'lire'],
-  '{result} by {node}': ['{result}, por {node}', '{result}, par {node}'],
-  'no such key': ['la clave no existe', 'la clé n’existe pas'],
-  'not written: the key has another value': [
-    'no se escribió: la clave tiene otro valor',
-    'non écrit : la clé a une autre valeur',
+  '{node} answered.': ['Respondió {node}.', '{node} a répondu.'],
+  'The leader {node} answered.': ['Respondió el líder {node}.', 'Le leader {node} a répondu.'],
+  'Saved {key} = {value}.': ['Se guardó {key} = {value}.', '{key} = {value} est enregistré.'],
+  'Deleted {key}.': ['Se borró {key}.', '{key} est supprimé.'],
+  'There is no key {key}.': ['La clave {key} no existe.', 'La clé {key} n’existe pas.'],
+  'Not saved: {key} has another value.': [
+    'No se guardó: {key} tiene otro valor.',
+    'Non enregistré : {key} a une autre valeur.',
   ],
   'disk:': ['disco:', 'disque :'],
   start: ['arrancar', 'démarrer'],

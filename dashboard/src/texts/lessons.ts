@@ -8,6 +8,7 @@ export const LESSON_TEXTS = {
   Metrics: ['Métricas', 'Métriques'],
   Lessons: ['Lecciones', 'Leçons'],
   live: ['en directo', 'en direct'],
+  replay: ['repetición', 'rediffusion'],
   playground: ['simulador', 'simulateur'],
   recording: ['grabación', 'enregistrement'],
   'in front of etcd': ['delante de etcd', 'devant etcd'],
@@ -166,11 +167,10 @@ export const LESSON_TEXTS = {
     'ahora está en el simulador; sus acciones no afectan al clúster real',
     'vous êtes dans le simulateur ; vos actions ne touchent pas le cluster réel',
   ],
-  'you cannot change the past: press l to go to the newest moment, or f to continue in the playground':
-    [
-      'no se puede cambiar el pasado: pulse l para ir al último momento, o f para seguir en el simulador',
-      'le passé ne se change pas : l pour aller au dernier instant, ou f pour continuer dans le simulateur',
-    ],
+  'This is a replay of the past. To act on the cluster, press “live” below.': [
+    'Esto es una repetición del pasado. Para actuar en el clúster, pulse «en directo» abajo.',
+    'Ceci est une rediffusion du passé. Pour agir sur le cluster, appuyez sur « en direct » en bas.',
+  ],
   'no Raft message is in flight to this node': [
     'no hay ningún mensaje de Raft en camino a este nodo',
     'aucun message de Raft n’est en route vers ce nœud',

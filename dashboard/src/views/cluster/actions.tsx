@@ -12,8 +12,8 @@ import {
   isDetailed,
   sourceKind,
   nodeName,
+  readOnlyReason,
   selectedNode,
-  source,
 } from '../../state/store.js';
 import { t, type Text } from '../../texts/translations.js';
 import { displayRole } from '../labels.js';
@@ -21,8 +21,7 @@ import { Conditions } from './conditions.js';
 import { KeyForm, TrafficSwitch } from './requests.js';
 
 export function Actions({ status }: { status: ClusterStatus }) {
-  const readOnlyReason = source.value?.readOnlyReason ?? null;
-  if (readOnlyReason !== null) return <p class="note">{readOnlyReason}</p>;
+  if (readOnlyReason.value !== null) return <p class="notice">{readOnlyReason.value}</p>;
   const member = status.members.find(({ node }) => node === selectedNode.value);
   // Each action ends a lesson, so a lesson does not invite one.
   if (lesson.value !== null && !isDetailed.value && member === undefined) return null;

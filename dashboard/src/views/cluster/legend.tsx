@@ -9,10 +9,10 @@ export function Legend() {
     </li>
   );
   return (
-    <ul class="legend" aria-label={t('legend')}>
+    <ul class="legend term-1" aria-label={t('legend')}>
       {renderItem('stroke writes', t('writes'))}
       {renderItem('stroke reads', t('reads, in turn'))}
-      {renderItem('terms', t('t2: term 2'))}
+      {renderItem('cell committed term-2', t('t2: term 2'))}
       {!isOverEtcd.value && (
         <>
           {renderItem('arc', t('timer'))}

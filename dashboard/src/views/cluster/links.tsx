@@ -14,13 +14,9 @@ const STATES = {
   unknown: ['?', 'unknown'],
 } as const;
 
-const linkKey = ({ from, to }: { readonly from: number; readonly to: number }): string =>
-  `${from}-${to}`;
-
 export function Links() {
-  const { members = [], links = [] } = frame.value?.status ?? {};
+  const { members = [] } = frame.value?.status ?? {};
   if (members.length < 2) return null;
-  const byKey = new Map(links.map((link) => [linkKey(link), link]));
   return (
     <table class="matrix">
       <caption>{t('Links')}</caption>
@@ -40,11 +36,7 @@ export function Links() {
             <th scope="row">{from.name}</th>
             {members.map((to) => (
               <td key={to.node}>
-                <LinkButton
-                  from={from}
-                  to={to}
-                  link={byKey.get(linkKey({ from: from.node, to: to.node }))}
-                />
+                <LinkButton from={from} to={to} />
               </td>
             ))}
           </tr>
@@ -54,15 +46,10 @@ export function Links() {
   );
 }
 
-function LinkButton({
-  from,
-  to,
-  link,
-}: {
-  from: MemberStatus;
-  to: MemberStatus;
-  link: LinkStatus | undefined;
-}) {
+function LinkButton({ from, to }: { from: MemberStatus; to: MemberStatus }) {
+  const link = frame.value?.status.links.find(
+    (each) => each.from === from.node && each.to === to.node,
+  );
   if (link === undefined) return null;
   const state = linkState(link, from);
   const [symbol, description] = STATES[state];

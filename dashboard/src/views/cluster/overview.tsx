@@ -12,10 +12,9 @@ import { findLeader } from '../../state/consistent-view.js';
 import { frame, nodeName } from '../../state/store.js';
 import { t } from '../../texts/translations.js';
 import { formatBytes, formatKeyCount, formatMs, formatTime } from '../formats.js';
+import type { Severity } from './sentences.js';
 
 const QUOTA_WARNING_FRACTION = 0.8;
-
-export type Severity = '' | 'good' | 'warning' | 'bad';
 
 /** The value of `fixedMsMin` for a node that adapts its election timeout to the network. */
 const ADAPTIVE = 0;
@@ -49,34 +48,6 @@ function Tile({ title, value, severity = '', children }: TileProps) {
       <dd class="note">{children}</dd>
     </div>
   );
-}
-
-/** For a running cluster, this is the health that `relevo cluster` reports. */
-export function summariseHealth(status: ClusterStatus): {
-  severity: Severity;
-  summary: string;
-  detail: string;
-} {
-  const { health, members, conditions } = status;
-  // Only a simulated cluster has `conditions`.
-  if (conditions !== undefined) {
-    const up = members.filter(({ state }) => state === 'up').length;
-    const degradedSeverity = 2 * up > members.length ? 'warning' : 'bad';
-    const severity = up === members.length ? 'good' : degradedSeverity;
-    const detail = t('a majority is {count}', { count: Math.floor(members.length / 2) + 1 });
-    return { severity, summary: t('{up} of {all} running', { up, all: members.length }), detail };
-  }
-  if (health === undefined) return { severity: 'bad', summary: t('state unknown'), detail: '' };
-  const { serves, voters, votersCounted, failuresTolerated: count } = health;
-  const summary = t('{up} of {all} healthy', { up: votersCounted, all: voters });
-  if (!serves) return { severity: 'bad', summary, detail: t('no writes possible') };
-  const severity = members.some(({ problem }) => problem !== '') ? 'warning' : 'good';
-  if (count === 0) return { severity, summary, detail: t('one more failure stops writes') };
-  return {
-    severity,
-    summary,
-    detail: count === 1 ? t('one node may fail') : t('{count} nodes may fail', { count }),
-  };
 }
 
 function SizeTile({ status }: { status: ClusterStatus }) {

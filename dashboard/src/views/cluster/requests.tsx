@@ -4,37 +4,37 @@
  */
 import { useRef, useState } from 'preact/hooks';
 import type { MemberStatus } from '../../../../proto/generated/relevo/v1/status.js';
-import {
-  describeFailure,
-  type Action,
-  type CallStatus,
-} from '../../../../simulator/playground/index.js';
-import { NO_NODE, type ActionAnswer } from '../../sources/source.js';
+import { describeFailure, type CallStatus } from '../../../../simulator/playground/index.js';
+import { NO_NODE } from '../../sources/source.js';
 import { applyAction, leaveLesson } from '../../state/commands.js';
 import { calls, isDetailed, isTrafficOn, sourceKind, nodeName } from '../../state/store.js';
 import { TRAFFIC_PREFIX, trafficCounts } from '../../state/traffic.js';
 import { t, translate } from '../../texts/translations.js';
+import { tellAnswer, type Sentence } from './sentences.js';
 
 /** `member` is the selected node. */
 export function KeyForm({ member }: { member: MemberStatus | undefined }) {
   const [key, setKey] = useState('x');
   const [value, setValue] = useState('1');
-  const [answer, setAnswer] = useState('');
+  const [answer, setAnswer] = useState<Sentence | null>(null);
   const [directNode, setDirectNode] = useState(NO_NODE);
   const via = member?.node === directNode ? directNode : 'proxy';
   // The playground answers later, in its list of calls.
   const call = calls.value.findLast(
     ({ action }) => !action.key.startsWith(TRAFFIC_PREFIX) || action.key === key,
   );
+  const shown = answer ?? (call && describeOutcome(call));
   const lastRequestNumber = useRef(0);
   // `once` skips the client session, whose opening needs a log entry that an isolated leader could not commit.
   const once = via !== 'proxy';
-  const send = async (action: Action): Promise<void> => {
+  const send = async (action: CallStatus['action']): Promise<void> => {
     lastRequestNumber.current += 1;
     const requestNumber = lastRequestNumber.current;
-    setAnswer(t('waiting …'));
-    const text = describeAnswer(action, await applyAction(action));
-    if (requestNumber === lastRequestNumber.current) setAnswer(text);
+    setAnswer(waiting());
+    const result = await applyAction(action);
+    if (requestNumber !== lastRequestNumber.current) return;
+    // In the playground, nobody has answered yet: the result comes later, with its call.
+    setAnswer(result.ok && result.servedBy === undefined ? null : tellAnswer(action, result));
   };
   return (
     <form
@@ -75,39 +75,23 @@ export function KeyForm({ member }: { member: MemberStatus | undefined }) {
           {t('send directly to {name}, without the proxy', { name: member.name })}
         </label>
       )}
-      <output>{answer || (call && describeOutcome(call))}</output>
+      <output class={shown?.tone}>{shown?.text}</output>
     </form>
   );
 }
 
-type Result = Pick<CallStatus, 'value' | 'revision' | 'succeeded'>;
+const waiting = (): Sentence => ({ tone: '', text: t('waiting …') });
 
-/** In the playground, the answer has no revision: the result comes later, with its call. */
-function describeAnswer(
-  { type }: Action,
-  { ok, reason = 'not done', revision, servedBy = '', ...rest }: ActionAnswer,
-): string {
-  if (!ok) return reason;
-  if (revision === undefined) return '';
-  return t('{result} by {node}', {
-    result: describeResult(type, { value: null, succeeded: null, ...rest, revision }),
-    node: servedBy,
-  });
-}
-
-function describeResult(type: Action['type'], { value, revision, succeeded }: Result): string {
-  if (type === 'get') return value ?? t('no such key');
-  if (succeeded !== false) return t('revision {revision}', { revision: String(revision) });
-  return type === 'delete' ? t('no such key') : t('not written: the key has another value');
-}
-
-function describeOutcome(call: CallStatus): string {
-  if (call.outcome === 'pending') return t('waiting …');
+function describeOutcome(call: CallStatus): Sentence {
+  if (call.outcome === 'pending') return waiting();
   const failure = describeFailure(call);
-  if (failure !== null) return translate(failure);
-  return t('{result} by {node}', {
-    result: describeResult(call.action.type, call),
-    node: nodeName(call.servedBy),
+  if (failure !== null) return { tone: 'bad', text: translate(failure) };
+  const { action, value, succeeded, servedBy } = call;
+  return tellAnswer(action, {
+    ok: true,
+    value,
+    succeeded: succeeded !== false,
+    servedBy: nodeName(servedBy),
   });
 }
 

@@ -3,9 +3,10 @@
  * running cluster, the playground and a recording, at any moment of their history.
  */
 import type { ClusterStatus, Failover } from '../../../../proto/generated/relevo/v1/status.js';
+import type { ActionAnswer, CallStatus } from '../../sources/source.js';
 import { counted, t, type Text } from '../../texts/translations.js';
 import { formatMs } from '../formats.js';
-import { findLeader } from '../../state/consistent-view.js';
+import { findLeader, isSimulated } from '../../state/consistent-view.js';
 
 const CAUSES: Readonly<Record<string, Text>> = {
   silence: 'The leader {name} stopped answering.',
@@ -13,15 +14,52 @@ const CAUSES: Readonly<Record<string, Text>> = {
   handover: 'The leader {name} handed over.',
 };
 
-interface Sentence {
+/** An election that takes longer than this is told as an outage. */
+const OUTAGE_MS = 3_000;
+
+export type Severity = '' | 'good' | 'warning' | 'bad';
+
+export interface Sentence {
   readonly text: string;
-  readonly tone: '' | 'good' | 'warning' | 'bad';
+  readonly tone: Severity;
 }
 
-/** The times at which the last failover began and ended, in ms on the source's clock. */
+/** The health that `relevo cluster` reports, while a leader serves. Otherwise it counts the nodes that run. */
+export function summariseHealth(status: ClusterStatus): {
+  severity: Severity;
+  summary: string;
+  detail: string;
+} {
+  const { health, members } = status;
+  if (health === undefined && !isSimulated(status))
+    return { severity: 'bad', summary: t('state unknown'), detail: '' };
+  const up = members.filter(({ state }) => state === 'up').length;
+  const running = t('{up} of {all} running', { up, all: members.length });
+  if (health?.serves === false)
+    return { severity: 'bad', summary: running, detail: t('no writes possible') };
+  // In a replay, the members can be newer than the health.
+  if (health === undefined || health.votersCounted > up) {
+    const degradedSeverity = 2 * up > members.length ? 'warning' : 'bad';
+    const detail = t('a majority is {count}', { count: Math.floor(members.length / 2) + 1 });
+    return {
+      severity: up === members.length ? 'good' : degradedSeverity,
+      summary: running,
+      detail,
+    };
+  }
+  const { voters, votersCounted, failuresTolerated: count } = health;
+  const summary = t('{up} of {all} healthy', { up: votersCounted, all: voters });
+  const severity = members.some(({ problem }) => problem !== '') ? 'warning' : 'good';
+  if (count === 0) return { severity, summary, detail: t('one more failure stops writes') };
+  const detail = count === 1 ? t('one node may fail') : t('{count} nodes may fail', { count });
+  return { severity, summary, detail };
+}
+
+/** The times at which the last failover began and ended, in ms on the source's clock. Of an outage, only the end. */
 export function failoverSpan(failover: Failover, atMs: number): readonly [number, number] {
   const { agoMs, detectionMs, electionMs, resumptionMs = 0 } = failover;
-  return [atMs - agoMs - electionMs - detectionMs, atMs - agoMs + resumptionMs];
+  const lengthMs = electionMs > OUTAGE_MS ? OUTAGE_MS : detectionMs + electionMs;
+  return [atMs - agoMs - lengthMs, atMs - agoMs + resumptionMs];
 }
 
 /** The last failover, and then the present. */
@@ -32,10 +70,19 @@ export function tellStory(status: ClusterStatus, nameOf: (node: number) => strin
   const sizes = { majority: Math.floor(voters.length / 2) + 1, all: voters.length };
   const up = voters.filter(({ state }) => state === 'up').length;
   const story: Sentence[] = [];
-  const say = (tone: Sentence['tone'], text: string) => story.push({ tone, text });
+  const say = (tone: Severity, text: string) => story.push({ tone, text });
+  const leader = findLeader(status)?.status;
 
-  if (up < sizes.majority || findLeader(status) === undefined) {
-    if (up < sizes.majority) say('bad', t('A leader needs {majority} of {all} nodes.', sizes));
+  if (up < sizes.majority || leader === undefined) {
+    const counts = { ...sizes, missing: sizes.majority - up };
+    if (up < sizes.majority)
+      say(
+        'bad',
+        t(
+          'A leader needs {majority} of {all} nodes. Bring {missing} back to end the outage.',
+          counts,
+        ),
+      );
     else say('warning', t('The first node with {majority} of {all} votes will lead.', sizes));
     say('', t('The proxy holds requests for a while: {count} waiting.', { count: queued }));
     return story;
@@ -54,12 +101,33 @@ export function tellStory(status: ClusterStatus, nameOf: (node: number) => strin
         term,
       }),
     );
-    // An older hold belongs to an earlier election.
-    if (hold !== undefined && atMs - hold.agoMs >= failoverSpan(failover, atMs)[0]) {
+    if (electionMs > OUTAGE_MS) {
+      say('bad', t('Until then, there was no majority. Requests that could not wait failed.'));
+    } else if (hold !== undefined && atMs - hold.agoMs >= failoverSpan(failover, atMs)[0]) {
+      // An older hold belongs to an earlier election.
       const requests = counted(hold.requests, 'requests');
       say('warning', t('Meanwhile, the proxy held {requests} for the new leader.', { requests }));
     }
+    const old = members.find(({ node, state }) => node === from && state === 'up');
+    if (cause !== 'handover' && from !== leader.node && old?.status?.leader === leader.node)
+      say('good', t('{name} is back, as a follower.', { name: old.name }));
   }
+  say('', t('t{term} means term {term}. Each election begins a new term.', { term: leader.term }));
   say('', t('A write is safe when {majority} of {all} nodes have it in their logs.', sizes));
   return story;
+}
+
+/** The answer to a request of the user. */
+export function tellAnswer(action: CallStatus['action'], answer: ActionAnswer): Sentence {
+  const { ok, reason = 'not done', value, succeeded, servedBy: node = '' } = answer;
+  if (!ok) return { tone: 'bad', text: reason };
+  const { type, key } = action;
+  const by = t(type === 'get' ? '{node} answered.' : 'The leader {node} answered.', { node });
+  const say = (tone: Severity, result: string) => ({ tone, text: `${result} ${by}` });
+  if ((value === null && type === 'get') || (succeeded === false && type === 'delete'))
+    return say('', t('There is no key {key}.', { key }));
+  if (succeeded === false) return say('warning', t('Not saved: {key} has another value.', { key }));
+  if (action.type === 'get') return say('good', `${key} = ${value ?? ''}.`);
+  if (action.type === 'delete') return say('good', t('Deleted {key}.', { key }));
+  return say('good', t('Saved {key} = {value}.', { key, value: action.value }));
 }

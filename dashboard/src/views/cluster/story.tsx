@@ -13,8 +13,7 @@ import {
 import { t } from '../../texts/translations.js';
 import { displayRole, termClass } from '../labels.js';
 import { Icon } from '../widgets/icon.js';
-import { summariseHealth } from './overview.js';
-import { failoverSpan, tellStory } from './sentences.js';
+import { failoverSpan, summariseHealth, tellStory } from './sentences.js';
 
 export function Headline({ status }: { status: ClusterStatus }) {
   const leader = findLeader(status);
@@ -63,7 +62,7 @@ export function Story({ status }: { status: ClusterStatus }) {
           </li>
         )}
       </ol>
-      {failover !== undefined && !isOverEtcd.value && (
+      {failover !== undefined && findLeader(status) !== undefined && !isOverEtcd.value && (
         <button
           type="button"
           class="text"

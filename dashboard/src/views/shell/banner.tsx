@@ -11,6 +11,7 @@ import {
   controlsNodes,
   cursor,
   frame,
+  isDetailed,
   isDisconnected,
   lesson,
   sourceKind,
@@ -21,7 +22,7 @@ import {
   view,
 } from '../../state/store.js';
 import { t, translate } from '../../texts/translations.js';
-import { summariseHealth, type Severity } from '../cluster/overview.js';
+import { summariseHealth, type Severity } from '../cluster/sentences.js';
 import { formatMs } from '../formats.js';
 
 export function Banner() {
@@ -82,7 +83,7 @@ function listFaults(status: ClusterStatus | undefined): readonly Phrase[] {
 export function DisconnectedWarning() {
   if (!isDisconnected.value || cursor.value !== null) return null;
   return (
-    <p class="lost" role="alert">
+    <p class="lost notice bad" role="alert">
       <b>{t('The proxy does not answer.')}</b>
       <span>
         {t('The cluster has sent no update for {time}. Its state is unknown.', {
@@ -118,6 +119,8 @@ export function SafetyLight() {
   const isBroken = status.broken !== undefined || status.health?.statesDiffer === true;
   // A wrong rule can do harm that these properties do not cover, such as a stale read.
   if (!isBroken && lesson.value?.ruleOff === true) return null;
+  // The checks of a running cluster are a detail, until one fails.
+  if (!isBroken && !isSimulated(status) && !isDetailed.value) return null;
   const [severity, text] = isBroken ? ['bad', t('a property is broken')] : describeChecks(status);
   return (
     <span

@@ -9,6 +9,7 @@ import {
   isHelpOpen,
   isOverEtcd,
   isPresenting,
+  isReplay,
   sourceKind,
   seesCluster,
   showsDetails,
@@ -41,12 +42,13 @@ export function Header() {
   const open = source.value;
   const tooltip =
     open instanceof LiveSource ? [open.about.cluster, open.about.proxy].join(' ') : undefined;
+  const kind = isReplay.value ? 'replay' : sourceKind.value;
   return (
     <header>
       <h1 title={tooltip}>
         Relevo{' '}
         <span class="quiet">
-          {isOverEtcd.value ? t('in front of etcd') : sourceKind.value && t(sourceKind.value)}
+          {kind && t(isOverEtcd.value && kind === 'live' ? 'in front of etcd' : kind)}
         </span>
       </h1>
       <nav class="tabs" aria-label={t('views')}>

@@ -7,12 +7,12 @@ import { NO_NODE } from '../../sources/source.js';
 import { forkHere, goLive, seek, setSpeed, shiftCursor, togglePlay } from '../../state/playback.js';
 import {
   cursor,
+  feed,
   frames,
   isDisconnected,
   isPlaying,
   isDetailed,
   sourceKind,
-  marks,
   nodeName,
   periods,
   speed,
@@ -27,6 +27,9 @@ import { FileButtons } from './files.js';
 // These widths are in percent of the slider.
 const PERIOD_WIDTH_MIN = 0.05;
 const MARK_WIDTH = 0.2;
+
+const MARKED_KINDS = new Set(['action', 'fault', 'process', 'broken']);
+const marks = computed(() => feed.value.filter(({ kind }) => MARKED_KINDS.has(kind)));
 
 const range = computed(() => {
   const all = frames.value;
@@ -65,10 +68,10 @@ export function TimeSlider() {
           })}
         </svg>
         <svg class="marks" viewBox="0 0 100 10" preserveAspectRatio="none" aria-hidden="true">
-          {marks.value.map(({ atMs, kind: markKind }, index) => (
+          {marks.value.map(({ atMs, kind }, index) => (
             <rect
               key={index}
-              class={markKind}
+              class={kind}
               x={toPercent(atMs) - MARK_WIDTH / 2}
               width={MARK_WIDTH}
               y={0}

@@ -1,0 +1,80 @@
+import type { ClusterStatus, Failover } from '../../../../proto/generated/relevo/v1/status.js';
+import { failoverSpan, summariseHealth, tellAnswer, tellStory } from './sentences.js';
+
+const NAMES = ['ada', 'bob', 'cy'];
+const FAILOVER: Failover = {
+  from: 1,
+  to: 2,
+  term: 2,
+  cause: 'connection-closed',
+  detectionMs: 10,
+  electionMs: 200,
+  agoMs: 1_000,
+};
+const OUTAGE = { ...FAILOVER, electionMs: 100_000 };
+
+/** The roles are those of ada, bob and cy. */
+function cluster(roles: readonly string[], lastFailover = FAILOVER, health = {}): ClusterStatus {
+  const leader = roles.indexOf('leader') + 1;
+  const members = roles.map((role, index) => ({
+    node: index + 1,
+    name: NAMES[index],
+    problem: '',
+    state: role === 'down' ? 'down' : 'up',
+    status: role === 'down' ? undefined : { node: index + 1, role, term: 2, leader },
+  }));
+  const proxies = [{ lastFailover, lastHold: { requests: 1, agoMs: 1_000 }, queued: 0 }];
+  return { atMs: 200_000, members, proxies, health } as unknown as ClusterStatus;
+}
+
+const story = (status: ClusterStatus): string =>
+  tellStory(status, (node) => NAMES[node - 1] ?? '')
+    .map(({ text }) => text)
+    .join(' ');
+
+test('a failover tells the held requests, the term, and the return of the old leader', () => {
+  const without = story(cluster(['down', 'leader', 'follower']));
+  expect(without).toMatch(/ada was lost.* elected bob.* held 1 request.* t2 means term 2/);
+  expect(without).not.toMatch(/is back|no majority/);
+  expect(story(cluster(['follower', 'leader', 'follower']))).toContain('ada is back');
+});
+
+test('a leader that handed over was never away', () => {
+  const handover = { ...FAILOVER, cause: 'handover' };
+  expect(story(cluster(['follower', 'leader', 'follower'], handover))).not.toContain('is back');
+});
+
+test('an outage counts the nodes that run, and tells what ends it', () => {
+  const status = cluster(['down', 'down', 'pre-candidate'], FAILOVER, {
+    serves: false,
+    votersCounted: 0,
+  });
+  expect(summariseHealth(status)).toMatchObject({ severity: 'bad', summary: '1 of 3 running' });
+  expect(story(status)).toContain('Bring 1 back to end the outage.');
+});
+
+test('after an outage, the story tells of failed requests, and only its end is replayed', () => {
+  const told = story(cluster(['down', 'leader', 'follower'], OUTAGE));
+  expect(told).toMatch(/no majority.* failed/);
+  expect(told).not.toContain('held');
+  expect(failoverSpan(OUTAGE, 200_000)).toEqual([196_000, 199_000]);
+});
+
+test('the health never counts a node that is shown as down', () => {
+  const health = { serves: true, voters: 3, votersCounted: 3, failuresTolerated: 1 };
+  const summary = (ada: string) =>
+    summariseHealth(cluster([ada, 'leader', 'follower'], FAILOVER, health)).summary;
+  expect([summary('follower'), summary('down')]).toEqual(['3 of 3 healthy', '2 of 3 running']);
+});
+
+test.each([
+  ['set', {}, 'good', 'Saved x = 1. The leader bob answered.'],
+  ['get', { value: '7' }, 'good', 'x = 7. bob answered.'],
+  ['get', { value: null }, '', 'There is no key x. bob answered.'],
+  ['delete', { succeeded: true }, 'good', 'Deleted x. The leader bob answered.'],
+  ['delete', { succeeded: false }, '', 'There is no key x. The leader bob answered.'],
+  ['set', { ok: false, reason: 'not done' }, 'bad', 'not done'],
+] as const)('the answer to %s with %j is a sentence', (type, answer, tone, text) => {
+  const action = { type, key: 'x', value: '1', via: 'proxy' } as const;
+  expect(tellAnswer(action, { ok: true, servedBy: 'bob', ...answer })).toEqual({ tone, text });
+});

@@ -1,5 +1,4 @@
 import { ALL_METHODS, METHODS } from '../api/methods.js';
-import { Heap } from '../collections/heap.js';
 import {
   emptyReply,
   emptyRequest,
@@ -10,65 +9,50 @@ import {
   type Request,
 } from '../session/frames.js';
 import { Admission } from './admission.js';
+import { REQUEST_BYTES_MIN, SHARE_BYTES } from './fair-queue.js';
 import { SessionAdmission } from './session-admission.js';
-import { COST_MAX, ROUND_COST, SLOW_CALL_COST } from './turns.js';
 
 const MIB = 2 ** 20;
 const USER = { address: '10.0.0.1', token: 'valid' };
 const STRANGER = { address: '10.0.0.2', token: 'invented' };
-const CHECK_MS = 5;
+const SHARE = SHARE_BYTES / REQUEST_BYTES_MIN;
 
 /** An admission with a clock. The cluster behind it answers no request until a test says so. */
 class Server {
   now = 0;
-  checks = 0;
-  restMs = 0;
-  otherVerdict: 'invalid' | 'unknown' = 'invalid';
-  areUsersOff = false;
-  readonly validTokens = new Set<string | undefined>([USER.token]);
-  readonly #timers = new Heap<() => void>();
-  readonly #admission: Admission;
+  readonly #roundEnds: (() => void)[] = [];
+  readonly #admission = new Admission(32 * MIB, (done) => this.#roundEnds.push(done));
   #connections = 0;
 
-  constructor(requestCost?: number) {
-    this.#admission = new Admission(
-      { requestBytesMax: 32 * MIB, poolBytes: 128 * MIB, requestCost },
-      {
-        areUsersOff: () => this.areUsersOff,
-        after: (ms, run) => this.#timers.add(this.now + ms, run),
-        rest: (done) =>
-          this.restMs === 0 ? done() : this.#timers.add(this.now + this.restMs, done),
-        verify: ({ token }, done) => {
-          this.checks += 1;
-          this.#timers.add(this.now + CHECK_MS, () =>
-            done(this.validTokens.has(token) ? 'valid' : this.otherVerdict),
-          );
-        },
-      },
-    );
+  endRound(): void {
+    for (const done of this.#roundEnds.splice(0)) done();
   }
 
-  pass(ms: number): void {
-    const end = this.now + ms;
-    for (let next = this.#timers.first; next && next.key <= end; next = this.#timers.first) {
-      this.#timers.remove(next);
-      this.now = next.key;
-      next.item();
-    }
-    this.now = end;
+  /** Makes a caller known, by a put that succeeds. */
+  introduce(caller: Caller, outcome: Outcome = Outcome.ok): void {
+    const { send, session } = this.connect(caller);
+    send(1, { method: METHODS.Put.number });
+    session.onReplies([emptyReply(1, outcome)]);
+    // A share that is left at once ends the round.
+    this.#admission.queue.enter('other', '', '', SHARE_BYTES).leave();
+    this.endRound();
   }
 
   connect(caller: Caller, isProxy = false) {
     const seen = { admitted: [] as Request[], refused: [] as Reply[], abuses: [] as string[] };
+    const batchSizes: number[] = [];
     const session = new SessionAdmission(
       this.#admission,
       { connection: String(this.#connections++), isProxy },
       {
-        admit: (frames) => seen.admitted.push(...frames),
+        now: () => this.now,
+        admit: (frames) => {
+          seen.admitted.push(...frames);
+          batchSizes.push(frames.length);
+        },
         refuse: (reply) => seen.refused.push(reply),
         onAbuse: (reason) => seen.abuses.push(reason),
       },
-      this.now,
     );
     /** Sends one message with the ids from `first` on. */
     const send = (count: number, fields: Partial<Request> = {}, first = 1): void => {
@@ -77,7 +61,7 @@ class Server {
         caller,
         ...fields,
       });
-      session.receive(Array.from({ length: count }, frame), this.now);
+      session.receive(Array.from({ length: count }, frame));
     };
     /** Answers all admitted requests, and returns their number. */
     const answer = (more = false): number => {
@@ -85,9 +69,10 @@ class Server {
         .splice(0)
         .map(({ id }) => ({ ...emptyReply(id, Outcome.ok), more }));
       session.onReplies(replies);
+      this.endRound();
       return replies.length;
     };
-    return { ...seen, session, send, answer };
+    return { ...seen, batchSizes, session, send, answer };
   }
 }
 
@@ -103,15 +88,11 @@ describe('the size of a request', () => {
     expect(client.admitted).toEqual([]);
   });
 
-  test.each([true, false])(
-    'a small request does not keep its padded message (users off: %s)',
-    (areUsersOff) => {
-      server.areUsersOff = areUsersOff;
-      const client = server.connect(STRANGER);
-      client.send(1, { payload: new Uint8Array(MIB).subarray(0, 9) });
-      expect(client.admitted.map(({ payload }) => payload.buffer.byteLength)).toEqual([9]);
-    },
-  );
+  test('a small request does not keep its padded message', () => {
+    const client = server.connect(STRANGER);
+    client.send(1, { payload: new Uint8Array(MIB).subarray(0, 9) });
+    expect(client.admitted.map(({ payload }) => payload.buffer.byteLength)).toEqual([9]);
+  });
 
   test('a watch is checked as a watch, whichever method it names', () => {
     const client = server.connect(USER);
@@ -122,19 +103,10 @@ describe('the size of a request', () => {
     expect(client.admitted.map(({ id }) => id)).toEqual([2]);
   });
 
-  test('after a request with many fields, its address waits for several rounds, and others do not', () => {
-    server.areUsersOff = true;
-    server.restMs = 1;
-    const [heavy, light] = [server.connect(STRANGER), server.connect(USER)];
-    heavy.send(3, {
-      method: METHODS.Txn.number,
-      payload: Buffer.alloc(60_000, Buffer.of(0x12, 0)),
-    });
-    light.send(3, { method: METHODS.Put.number, payload: Buffer.alloc(200) });
-    server.pass(COST_MAX / ROUND_COST - 1);
-    expect([heavy.answer(), light.answer()]).toEqual([1, 3]);
-    server.pass(1);
-    expect(heavy.answer()).toBe(1);
+  test('a request with many fields counts with the memory that it takes when it is decoded', () => {
+    const client = server.connect(USER);
+    client.send(20, { method: METHODS.Txn.number, payload: Buffer.alloc(8_000, '\n\0') });
+    expect(client.admitted).toHaveLength(3);
   });
 
   test.each(['payload', 'position'])('a %s above the limit is refused', (field) => {
@@ -144,136 +116,99 @@ describe('the size of a request', () => {
   });
 });
 
-describe('callers without a verified login', () => {
-  test('in an election they hold a bounded share, and a user at the same address is not delayed by them', () => {
+describe('the fair queue', () => {
+  test('R50 in an election, one address fills only its share of the queues behind it', () => {
+    server.introduce(USER);
+    const clients = Array.from({ length: 8 }, () => server.connect(USER));
+    for (const client of clients) client.send(2_000);
+    expect(clients.flatMap(({ admitted }) => admitted)).toHaveLength(SHARE);
+    expect(clients.flatMap(({ refused }) => refused)).toEqual([]);
+    expect(clients[0]?.session.unansweredBytes).toBeGreaterThan(2_000 * 1_000);
+  });
+
+  test('waiting writes go on in batches and in their order, also if their login becomes known', () => {
+    const client = server.connect(USER);
+    const put = { method: METHODS.Put.number };
+    const ids: number[] = [];
+    client.send(3_000, put);
+    for (let next = 3_001; client.admitted.length > 0; next++) {
+      ids.push(...client.admitted.map(({ id }) => id));
+      client.answer();
+      if (next === 3_001) client.send(1, put, next);
+    }
+    expect(ids).toEqual(Array.from({ length: 3_001 }, (_, at) => at + 1));
+    expect(client.batchSizes).toEqual([SHARE, SHARE, 3_001 - 2 * SHARE]);
+    expect(client.session.unansweredBytes).toBe(0);
+  });
+
+  test('callers without a known login have one share for all their addresses, and a user has its own', () => {
+    server.introduce(USER);
+    server.introduce(STRANGER, Outcome.refused);
     const strangers = Array.from({ length: 8 }, (_, at) =>
-      server.connect({ ...USER, token: `invented ${at}` }),
+      server.connect({ ...STRANGER, address: `10.0.1.${at}` }),
     );
     for (const stranger of strangers) stranger.send(2_000);
-    server.pass(10_000);
-    expect(strangers.flatMap(({ admitted }) => admitted).length).toBeLessThan(1_700);
-    expect(strangers.flatMap(({ refused }) => refused).length).toBeGreaterThan(10_000);
-    expect(server.checks).toBeLessThanOrEqual(8 * 11);
-
+    expect(strangers.flatMap(({ admitted }) => admitted)).toHaveLength(SHARE);
     const user = server.connect(USER);
-    user.send(8_000);
-    server.pass(CHECK_MS);
-    expect(user.admitted.map(({ id }) => id)).toEqual(
-      Array.from({ length: 8_000 }, (_, at) => at + 1),
-    );
+    user.send(SHARE);
+    expect(user.admitted).toHaveLength(SHARE);
   });
 
-  test('quick answers and new connections do not raise their rate', () => {
-    let answered = 0;
-    while (server.now < 3_000) {
-      const stranger = server.connect(STRANGER);
-      stranger.send(1_000);
-      answered += stranger.answer();
-      stranger.session.close();
-      server.pass(100);
-    }
-    expect(answered).toBeGreaterThan(3_000);
-    expect(answered).toBeLessThan(5_000);
+  test('a newcomer gets the next turn, however many connections a flood without a login has', () => {
+    const flood = Array.from({ length: 50 }, () => server.connect(STRANGER));
+    for (const connection of flood) connection.send(100);
+    const newcomer = server.connect(USER);
+    newcomer.send(1);
+    flood[0]?.session.onReplies([1, 2].map((id) => emptyReply(id, Outcome.refused)));
+    server.endRound();
+    expect(newcomer.admitted).toHaveLength(1);
   });
 
-  test('a request with many fields costs more than its bytes', () => {
-    const stranger = server.connect(STRANGER);
-    stranger.send(20, { method: METHODS.Txn.number, payload: Buffer.alloc(130_000, '\n\0') });
-    expect(stranger.answer()).toBe(4);
-    server.pass(3_000);
-    expect(stranger.answer()).toBe(0);
+  test('callers without a token are known while the cluster has no users, and no longer afterwards', () => {
+    const sendFromTwoAddresses = (): number => {
+      const clients = ['10.0.0.1', '10.0.0.2'].map((address) => server.connect({ address }));
+      for (const client of clients) client.send(SHARE);
+      const count = clients.flatMap(({ admitted }) => admitted).length;
+      for (const client of clients) client.session.close();
+      server.endRound();
+      return count;
+    };
+    server.introduce({ address: '10.0.0.3' });
+    expect(sendFromTwoAddresses()).toBe(2 * SHARE);
+    server.introduce({ address: '10.0.0.3' }, Outcome.refused);
+    expect(sendFromTwoAddresses()).toBe(SHARE);
   });
 
-  test('1,000 logins from one address are all served during a flood from another', () => {
-    for (let i = 0; i < 4; i++) server.connect(STRANGER).send(3_000);
-    const clients = Array.from({ length: 1_000 }, () => server.connect({ address: USER.address }));
-    for (const client of clients) client.send(1, { kind: RequestKind.login });
-    let served = 0;
-    while (server.now < 3_000) {
-      for (const client of clients) served += client.answer();
-      server.pass(100);
-    }
-    expect(served).toBe(1_000);
+  test('a request that is cancelled or times out while it waits is never passed on, and others keep the time left', () => {
+    const client = server.connect(USER);
+    client.send(SHARE + 1);
+    client.send(1, { kind: RequestKind.cancel }, SHARE + 1);
+    client.send(1, { timeoutMs: 300 }, SHARE + 2);
+    client.send(1, { timeoutMs: 500 }, SHARE + 3);
+    server.now = 400;
+    client.answer();
+    expect(client.refused).toMatchObject([
+      { id: SHARE + 1, outcome: Outcome.notDone, code: 'cancelled' },
+      { id: SHARE + 2, outcome: Outcome.notDone, code: 'timeout' },
+    ]);
+    expect(client.admitted).toMatchObject([{ id: SHARE + 3, timeoutMs: 100 }]);
   });
 
-  test('a failed check is repeated, and a verified login is kept until the cluster refuses it', () => {
-    const client = server.connect(STRANGER);
-    client.send(2_000);
-    server.pass(500);
-    expect(client.session.hasWaiting).toBe(true);
-    server.validTokens.add(STRANGER.token);
-    server.pass(600);
-    expect(client.answer()).toBe(2_000);
-    server.validTokens.clear();
-    server.otherVerdict = 'unknown';
-    server.pass(60_000);
-    client.send(2_000);
-    expect(client.answer()).toBe(2_000);
-    server.otherVerdict = 'invalid';
-    server.pass(60_000);
-    client.send(2_000);
-    expect(client.session.hasWaiting).toBe(true);
+  test('a client may cancel all requests that wait', () => {
+    const client = server.connect(USER);
+    client.send(8_000);
+    client.send(8_000, { kind: RequestKind.cancel });
+    expect(client.abuses).toEqual([]);
   });
 
-  test('a waiting request that is cancelled gets one reply, and is never passed on', () => {
-    const user = server.connect(USER);
-    user.send(1_000);
-    user.send(1, { kind: RequestKind.cancel }, 1_000);
-    server.pass(CHECK_MS);
-    expect(user.refused).toMatchObject([{ id: 1_000, code: 'cancelled' }]);
-    expect([user.answer(), user.session.unansweredCount]).toEqual([999, 0]);
-  });
-
-  test('a write with a verified token does not overtake a waiting one of its connection', () => {
-    server.connect(USER).send(1_000);
-    server.pass(CHECK_MS);
-    const client = server.connect(STRANGER);
-    client.send(1_000);
-    client.send(1, { caller: { ...STRANGER, token: USER.token } }, 1_001);
-    server.pass(CHECK_MS);
-    expect(client.admitted.at(-1)?.id).toBeLessThan(1_000);
-  });
-
-  test('logins that wait for their password check keep no other login out, and share one check', () => {
-    const login = { kind: RequestKind.login, method: METHODS.Authenticate.number };
-    const clients = Array.from({ length: 2_000 }, () => server.connect({ address: USER.address }));
-    for (const client of clients) client.send(1, login);
-    expect(server.checks).toBe(1);
-    server.pass(1_000);
-    expect(clients.flatMap(({ admitted }) => admitted)).toHaveLength(2_000);
-  });
-
-  test('requests that are cancelled while they wait explain no cancellation', () => {
-    const stranger = server.connect(STRANGER);
-    stranger.send(8_000);
-    stranger.send(8_000, { kind: RequestKind.cancel });
-    expect(stranger.abuses).toHaveLength(1);
-  });
-
-  test('a share that becomes free at once is handed out in rounds', () => {
-    server = new Server(SLOW_CALL_COST);
-    const stranger = server.connect(STRANGER);
-    stranger.send(2_000);
-    const shareSize = stranger.answer();
-    server.restMs = 1;
-    server.pass(1_000);
-    expect(stranger.admitted.length).toBeLessThanOrEqual(Math.ceil(ROUND_COST / SLOW_CALL_COST));
-    server.pass(100);
-    expect(stranger.admitted).toHaveLength(shareSize);
-  });
-
-  test('nothing waits behind a proxy, or while users are off', () => {
-    const [proxy, client] = [server.connect(STRANGER, true), server.connect(STRANGER)];
+  test('the requests of a proxy do not wait again', () => {
+    const proxy = server.connect(STRANGER, true);
     proxy.send(5_000);
-    server.areUsersOff = true;
-    client.send(5_000);
-    expect([proxy.answer(), client.answer(), server.checks]).toEqual([5_000, 5_000, 0]);
+    expect(proxy.admitted).toHaveLength(5_000);
   });
 });
 
 describe('frames that are counted', () => {
-  beforeEach(() => (server.areUsersOff = true));
-
   test.each([
     ['cancellations', { kind: RequestKind.cancel }],
     ['credits for one watch', { kind: RequestKind.grant, id: 1, credit: 1 }],
@@ -291,7 +226,6 @@ describe('frames that are counted', () => {
 
   test('a long life does not allow a flood', () => {
     const client = server.connect(USER);
-    server.areUsersOff = true;
     for (let round = 0; round < 50; round++) {
       client.send(1_000);
       client.answer();
@@ -303,7 +237,7 @@ describe('frames that are counted', () => {
   test('a client may ask 5,000 watches for progress, and cancel them after their end', () => {
     const client = server.connect(USER);
     client.send(5_000, { kind: RequestKind.watch });
-    client.answer(true);
+    while (client.answer(true) > 0);
     for (let round = 0; round < 10; round++) client.send(5_000, { kind: RequestKind.grant });
     expect(client.answer()).toBe(50_000);
     client.send(5_000, { kind: RequestKind.cancel });

@@ -18,7 +18,7 @@ function puts(count: number, value: Buffer): TxnRequest {
 }
 
 test('the largest transactions of honest clients pass', () => {
-  expect(costOfTxn(encoded(puts(25_000, Buffer.from('b'))))).toBe(25_000 * 1_280);
+  expect(costOfTxn(encoded(puts(10_000, Buffer.from('b'))))).toBe(10_000 * 1_280);
   expect(costOfTxn(encoded(nested(128)))).toBe(128 * 1_024);
 });
 

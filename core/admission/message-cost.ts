@@ -15,8 +15,11 @@ const FIELD_BYTES = 128;
 const OBJECT_BYTES = 4 * FIELD_BYTES;
 /** Decoding and checking this much takes about one unit of work. */
 const DECODED_BYTES_PER_UNIT = 768;
-/** Enough for a transaction of 25,000 puts. etcd allows 128 by default. */
-const DECODED_BYTES_MAX = 32 * 1024 * 1024;
+/**
+ * Enough for a transaction of 10,000 puts, the highest MAX_TXN_OPS. A node can't divide the work for one request, and
+ * must finish it long before its heartbeat is missed.
+ */
+const DECODED_BYTES_MAX = 16 * 1024 * 1024;
 /** etcd allows 128 transactions within each other, and each takes two levels. */
 export const DEPTH_MAX = 400;
 
@@ -66,6 +69,11 @@ export function decodedBytes(
   };
   scan(shape, message.length, 0);
   return bytes;
+}
+
+/** The same for a request of the gRPC method `path`. It is 0 for a short one. */
+export function requestMemory(path: string, payload: Uint8Array): number {
+  return payload.length <= UNCHECKED_BYTES_MAX ? 0 : decodedBytes(requestShape(path), payload);
 }
 
 /**

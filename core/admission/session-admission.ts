@@ -2,40 +2,49 @@
  * Takes the frames of one session stream through the admission, at a node and at a proxy. Behind it, each request has
  * a known kind, an id of its own and a checked size, and each credit or cancellation belongs to an open call.
  *
- * Credits, cancellations and pings never wait. They are counted: a client that sends more of them than its calls
- * explain loses its connection.
+ * A request keeps its place in the fair queue until its first reply. Credits, cancellations and pings never wait. They
+ * are counted: a client that sends more of them than its calls explain loses its connection.
  */
 import { METHODS, methodWithNumber } from '../api/methods.js';
 import { TokenBucket } from '../collections/token-bucket.js';
 import {
+  ANONYMOUS,
   awaitsReply,
   copyRequest,
-  countsTowardRequestsMax,
+  countedRequestBytes,
   failure,
   Outcome,
   RequestKind,
   type Reply,
   type Request,
 } from '../session/frames.js';
-import { asAdmitted, type Admission, type Admitted, type Applicant } from './admission.js';
-import { ROUND_COST } from './turns.js';
+import { asAdmitted, laneOfKind, type Admission, type Admitted } from './admission.js';
+import type { Ticket } from './fair-queue.js';
 
 export interface SessionAdmissionPorts {
+  /** The time in ms, from any monotonic clock. */
+  now(): number;
   /** Passes frames on. Their replies must come to `onReplies`. */
   admit(frames: Admitted<readonly Request[]>): void;
   /** Answers a request that was not passed on. This reply must not come to `onReplies`. */
   refuse(reply: Reply): void;
   /** Closes the connection, and with it this admission. */
   onAbuse(reason: string): void;
-  /** `hasDeferred` has become false. */
-  onCaughtUp?(): void;
 }
 
 export interface SessionSender {
   /** Names the TCP connection, which may have several streams. */
   readonly connection: string;
-  /** A proxy has admitted its clients itself. None of them may make the others wait, or close their stream. */
+  /** A proxy has queued its clients itself. None of them may make the others wait, or close their stream. */
   readonly isProxy: boolean;
+}
+
+/** A call without any reply so far. Pings and the requests of a proxy have no ticket. */
+interface UnansweredCall extends Pick<Request, 'caller' | 'method'> {
+  readonly ticket: Ticket | null;
+  readonly bytes: number;
+  /** A request that is cancelled while it waits is answered in its turn, so that cancellations can't flood. */
+  isCancelled?: boolean;
 }
 
 /** Each request and each message explains a credit and a cancellation, which may cross the end of the call. */
@@ -45,57 +54,45 @@ const SAVED_FRAMES_MAX = 32_768;
 /** The frames that need no explanation, such as pings. */
 const FRAME_BURST = 1_000;
 const FRAMES_PER_SECOND = 100;
-/** A message is handled in parts of this cost, so that the connections of an address take turns within a round. */
-const PART_COST = ROUND_COST / 4;
 /** The size of one chunk from a socket. */
 const PINNED_BYTES_MAX = 64 * 1024;
+/** The estimated memory of an unanswered request without its payload. */
+const REQUEST_OVERHEAD_BYTES = 1024;
 const ABUSE =
   'too many credits, cancellations, pings or invalid frames; send them only for open calls';
 const KINDS: ReadonlySet<number> = new Set(Object.values(RequestKind));
+const WITHOUT_TICKET: UnansweredCall = { ticket: null, bytes: 0, method: 0 };
 
 export class SessionAdmission {
+  /** The memory of the unanswered requests. The transport must count it in the pool. */
+  unansweredBytes = 0;
   readonly #admission: Admission;
   readonly #sender: SessionSender;
   readonly #ports: SessionAdmissionPorts;
-  /** The ids of the calls without any reply, and of those that have had a message. */
-  readonly #unanswered = new Set<number>();
+  readonly #unanswered = new Map<number, UnansweredCall>();
+  /** The ids of the calls that have had a message, and no result yet. */
   readonly #streaming = new Set<number>();
-  /** The unanswered calls of callers that are not verified, and those of them that are not passed on yet. */
-  readonly #applicants = new Map<number, Applicant>();
-  readonly #waiting = new Set<number>();
   readonly #unexplainedFrames: TokenBucket;
   #explainedFrames = 0;
-  /** The frames that wait for their turn, and the function that ends this wait. */
-  #deferred: readonly Request[] = [];
-  #endWait: (() => void) | null = null;
-  /** The frames that `#handle` will pass on together. It is null outside that method. */
-  #batch: Request[] | null = null;
+  #waitingCount = 0;
+  #hasLogin = false;
+  /** The frames that will be passed on together. */
+  #batch: Request[] = [];
 
-  /** Times are ms, from any monotonic clock. */
-  constructor(
-    admission: Admission,
-    sender: SessionSender,
-    ports: SessionAdmissionPorts,
-    now: number,
-  ) {
+  constructor(admission: Admission, sender: SessionSender, ports: SessionAdmissionPorts) {
     this.#admission = admission;
     this.#sender = sender;
     this.#ports = ports;
-    this.#unexplainedFrames = new TokenBucket(FRAME_BURST, FRAMES_PER_SECOND, now);
+    this.#unexplainedFrames = new TokenBucket(FRAME_BURST, FRAMES_PER_SECOND, ports.now());
   }
 
   get unansweredCount(): number {
     return this.#unanswered.size;
   }
 
-  /** Whether requests wait for their share. The transport must limit how much it reads meanwhile. */
+  /** Whether requests wait in the fair queue. */
   get hasWaiting(): boolean {
-    return this.#waiting.size > 0;
-  }
-
-  /** Whether a part of a message waits for its turn. The transport must read no more meanwhile. */
-  get hasDeferred(): boolean {
-    return this.#deferred.length > 0;
+    return this.#waitingCount > 0;
   }
 
   /** A message with more credits, cancellations and pings for earlier calls is certainly an abuse. */
@@ -106,40 +103,7 @@ export class SessionAdmission {
   }
 
   /** Takes the frames of one message. Their callers must be what the connection proves. */
-  receive(frames: readonly Request[], now: number): void {
-    if (this.#sender.isProxy) this.#handle(frames, now);
-    else if (this.hasDeferred) this.#deferred = this.#deferred.concat(frames);
-    else {
-      this.#deferred = frames;
-      this.#takeTurns(now);
-    }
-  }
-
-  #takeTurns(now: number): void {
-    const { turns } = this.#admission;
-    while (this.hasDeferred) {
-      const address = this.#deferred[0]?.caller?.address ?? '';
-      const { length, cost } = firstPartOf(this.#deferred, this.#admission);
-      if (!turns.tryTake(address, cost)) {
-        this.#endWait = turns.wait(address, this.#sender.connection, cost, () => {
-          this.#handlePart(length, now);
-          this.#takeTurns(now);
-          if (!this.hasDeferred) this.#ports.onCaughtUp?.();
-        });
-        return;
-      }
-      this.#handlePart(length, now);
-    }
-  }
-
-  #handlePart(length: number, now: number): void {
-    const part = this.#deferred.slice(0, length);
-    this.#deferred = this.#deferred.slice(length);
-    this.#handle(part, now);
-  }
-
-  #handle(frames: readonly Request[], now: number): void {
-    const batch: Request[] = (this.#batch = []);
+  receive(frames: readonly Request[]): void {
     let steered: Set<number> | undefined;
     for (const frame of frames) {
       const isUseful = awaitsReply(frame.kind)
@@ -147,37 +111,32 @@ export class SessionAdmission {
         : this.#steer(frame, (steered ??= new Set()));
       if (isUseful || this.#sender.isProxy) continue;
       if (this.#explainedFrames > 0) this.#explainedFrames -= 1;
-      else if (!this.#unexplainedFrames.tryTake(now)) {
-        this.#deferred = [];
+      else if (!this.#unexplainedFrames.tryTake(this.#ports.now())) {
         this.#ports.onAbuse(ABUSE);
         return;
       }
     }
-    this.#batch = null;
-    if (batch.length > 0) this.#ports.admit(asAdmitted(batch));
+    this.#flush();
   }
 
   onReplies(replies: readonly Reply[]): void {
-    for (const { id, more } of replies) {
-      if (this.#unanswered.has(id)) {
-        this.#markAnswered(id);
-        if (more) this.#streaming.add(id);
-      } else if (!more) this.#streaming.delete(id);
+    for (const { id, more, outcome } of replies) {
+      const call = this.#unanswered.get(id);
+      if (call !== undefined) this.#markAnswered(id, call, outcome);
+      if (!more) this.#streaming.delete(id);
+      else if (call !== undefined) this.#streaming.add(id);
       if (more) this.#explainFrames();
     }
   }
 
   close(): void {
-    this.#deferred = [];
-    this.#endWait?.();
-    this.#waiting.clear();
-    for (const id of this.#applicants.keys()) this.#markAnswered(id);
+    this.#batch = [];
+    for (const [id, call] of this.#unanswered) this.#markAnswered(id, call, Outcome.notDone);
   }
 
   /** Opens a call, or refuses it. Returns false if the frame must be counted. */
   #open(request: Request): boolean {
-    const { id, kind, payload, position, caller = {} } = request;
-    const isPing = kind === RequestKind.ping;
+    const { id, kind, payload, position } = request;
     if (this.#unanswered.has(id) || this.#streaming.has(id)) {
       const text = `request ${id} of this connection is still open; give each request a new id`;
       this.#ports.refuse(failure(id, Outcome.refused, 'invalid', text));
@@ -188,56 +147,76 @@ export class SessionAdmission {
       this.#ports.refuse(failure(id, Outcome.refused, 'unimplemented', text));
       return false;
     }
-    const admission = this.#admission;
-    const path = pathOf(request);
-    const isPositionTooLong = position !== undefined && position.length > admission.bytesMax;
-    const problem = admission.checkSize(path, isPositionTooLong ? position : payload);
-    if (problem !== null) {
-      this.#ports.refuse(failure(id, Outcome.refused, problem.code, problem.message));
+    const isPositionTooLong = position !== undefined && position.length > this.#admission.bytesMax;
+    const size = this.#admission.measure(pathOf(request), isPositionTooLong ? position : payload);
+    if (typeof size !== 'number') {
+      this.#ports.refuse(failure(id, Outcome.refused, size.code, size.message));
       return false;
     }
-    this.#unanswered.add(id);
-    if (isPing || this.#sender.isProxy) this.#pass(request);
-    // A write must not overtake an earlier one that waits.
-    else if (this.hasWaiting || !admission.isVerified(caller))
-      this.#enter(copyRequest(request), path);
-    else this.#pass(wouldPinMessage(request) ? copyRequest(request) : request);
-    return !isPing;
+    if (kind === RequestKind.ping || this.#sender.isProxy) {
+      this.#unanswered.set(id, WITHOUT_TICKET);
+      this.#batch.push(request);
+    } else this.#enter(request, countedRequestBytes(request) + size - payload.length);
+    return kind !== RequestKind.ping;
   }
 
-  #enter(request: Request, path: string): void {
-    const { id, payload, caller } = request;
-    const applicant: Applicant = {
-      caller: { ...caller, connection: this.#sender.connection },
-      path,
-      payload,
-      admit: () => {
-        if (this.#waiting.delete(id)) this.#pass(request);
-      },
-      refuse: (message) => this.#endWaiting(failure(id, Outcome.notDone, 'overloaded', message)),
-    };
-    this.#applicants.set(id, applicant);
-    this.#waiting.add(id);
-    this.#admission.enter(applicant);
+  #enter(request: Request, size: number): void {
+    const { id, kind, method, caller = ANONYMOUS } = request;
+    // In another share, a write could overtake an earlier one that waits.
+    if (!this.hasWaiting) this.#hasLogin = this.#admission.hasKnownLogin(caller);
+    const { connection } = this.#sender;
+    const ticket = this.#admission.enter(
+      laneOfKind(kind),
+      caller,
+      size,
+      connection,
+      this.#hasLogin,
+    );
+    const call = { ticket, caller, method, bytes: REQUEST_OVERHEAD_BYTES + size };
+    this.#unanswered.set(id, call);
+    this.unansweredBytes += call.bytes;
+    this.#explainFrames();
+    if (!ticket.isWaiting) {
+      this.#batch.push(wouldPinMessage(request) ? copyRequest(request) : request);
+      return;
+    }
+    this.#waitingCount += 1;
+    // A closure here would keep the request, and so its whole message.
+    ticket.onTurn = this.#takeTurn.bind(this, copyRequest(request), call, this.#ports.now());
+  }
+
+  #takeTurn(request: Request, call: UnansweredCall, arrivedAt: number): void {
+    const { id, timeoutMs } = request;
+    this.#waitingCount -= 1;
+    // A timeout of 0 stands for the default of the server.
+    if (timeoutMs > 0) request.timeoutMs = Math.ceil(timeoutMs - (this.#ports.now() - arrivedAt));
+    const hasTimedOut = timeoutMs > 0 && request.timeoutMs <= 0;
+    if (hasTimedOut || call.isCancelled === true) {
+      const text = 'the request waited behind others of its address, and was not sent';
+      this.#markAnswered(id, call, Outcome.notDone);
+      this.#ports.refuse(failure(id, Outcome.notDone, hasTimedOut ? 'timeout' : 'cancelled', text));
+      return;
+    }
+    if (this.#batch.push(request) === 1) this.#admission.queue.afterTurns(() => this.#flush());
   }
 
   /** Handles a credit or a cancellation. Only the first one of a message for a running stream is not counted. */
   #steer(frame: Request, steered: Set<number>): boolean {
     const { id, kind } = frame;
+    const call = this.#unanswered.get(id);
     const isStreaming = this.#streaming.has(id);
-    if (this.#waiting.has(id)) {
-      if (kind === RequestKind.cancel)
-        this.#endWaiting(failure(id, Outcome.notDone, 'cancelled', 'the request was cancelled'));
-    } else if (isStreaming || this.#unanswered.has(id)) this.#pass(frame);
+    if (call?.ticket?.isWaiting === true) {
+      if (kind === RequestKind.cancel) call.isCancelled = true;
+    } else if (isStreaming || call !== undefined) this.#batch.push(frame);
     if (!isStreaming || steered.has(id)) return false;
     steered.add(id);
     return true;
   }
 
-  #pass(frame: Request): void {
-    if (countsTowardRequestsMax(frame.kind)) this.#explainFrames();
-    if (this.#batch === null) this.#ports.admit(asAdmitted([frame]));
-    else this.#batch.push(frame);
+  #flush(): void {
+    const batch = this.#batch;
+    this.#batch = [];
+    if (batch.length > 0) this.#ports.admit(asAdmitted(batch));
   }
 
   #explainFrames(): void {
@@ -246,18 +225,14 @@ export class SessionAdmission {
       this.#explainedFrames += FRAMES_PER_MESSAGE;
   }
 
-  #endWaiting(reply: Reply): void {
-    this.#waiting.delete(reply.id);
-    this.#markAnswered(reply.id);
-    this.#ports.refuse(reply);
-  }
-
-  #markAnswered(id: number): void {
+  #markAnswered(id: number, call: UnansweredCall, outcome: Outcome): void {
+    const { ticket, bytes, method, caller = ANONYMOUS } = call;
     this.#unanswered.delete(id);
-    const applicant = this.#applicants.get(id);
-    if (applicant === undefined) return;
-    this.#applicants.delete(id);
-    this.#admission.leave(applicant);
+    this.unansweredBytes -= bytes;
+    if (ticket?.isWaiting === true) this.#waitingCount -= 1;
+    ticket?.leave();
+    if (outcome === Outcome.ok || outcome === Outcome.refused)
+      this.#admission.recordAnswer(caller, method, outcome === Outcome.ok);
   }
 }
 
@@ -268,19 +243,6 @@ function wouldPinMessage({ kind, payload, position }: Request): boolean {
     position !== undefined ||
     payload.buffer.byteLength > payload.length + PINNED_BYTES_MAX
   );
-}
-
-function firstPartOf(
-  frames: readonly Request[],
-  admission: Admission,
-): { length: number; cost: number } {
-  const part = { length: 0, cost: 0 };
-  for (const frame of frames) {
-    if (part.cost >= PART_COST) break;
-    part.length += 1;
-    part.cost += awaitsReply(frame.kind) ? admission.costOf(pathOf(frame), frame.payload) : 1;
-  }
-  return part;
 }
 
 /** Returns the gRPC method as which the payload will be decoded, or '' if there is none. */

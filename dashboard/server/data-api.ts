@@ -3,7 +3,6 @@
  * the login of the browser, so the cluster decides what the user may read and change.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { AdmittedEndpoints } from '../../services/proxy/api/limits/admitted-endpoints.js';
 import type { MethodName } from '../../core/api/methods.js';
 import { decode } from '../../core/protobuf/index.js';
 import { AlarmAction, AlarmRequest } from '../../proto/generated/messages.js';
@@ -33,7 +32,7 @@ const WRITE_METHODS: ReadonlySet<MethodName> = new Set(['Txn']);
 
 /** The methods and limits of the proxy's client port. Calls from the dashboard share them. */
 export interface ClientPort extends Pick<Exchange, 'limits' | 'bodyBytesMax'> {
-  readonly endpoints: AdmittedEndpoints;
+  readonly endpoints: readonly Endpoint[];
 }
 
 export class DataApi {

@@ -1,41 +1,41 @@
 /** Runs the production admission for the session streams of a simulated node or proxy. */
-import { Admission, type AdmissionPorts, type Admitted } from '../../core/admission/admission.js';
+import { Admission, type Admitted } from '../../core/admission/admission.js';
 import { SessionAdmission } from '../../core/admission/session-admission.js';
 import { REQUEST_BYTES_CEILING } from '../../core/api/sizes.js';
 import type { Reply, Request } from '../../core/session/frames.js';
 import { PropertyBroken } from './invariants/broken.js';
 
-/** The share is small, so that ordinary clients must also wait for the check of their login. */
-const CONFIG = { requestBytesMax: REQUEST_BYTES_CEILING, poolBytes: 2 ** 23, shareBytes: 2 ** 18 };
+/** The share has room for only eight small requests, so that ordinary clients must also wait for their turn. */
+const SHARE_BYTES = 32 * 1024;
 
-interface Host extends AdmissionPorts {
+interface Host {
+  now(): number;
+  /** Calls `done` after the current event. */
+  soon(done: () => void): void;
   admit(connection: number, requests: Admitted<readonly Request[]>, isProxy: boolean): void;
   send(connection: number, replies: readonly Reply[]): void;
 }
-
-/** The ports for a cluster without users, in which no request waits. */
-export const WITHOUT_USERS: AdmissionPorts = {
-  areUsersOff: () => true,
-  verify: () => undefined,
-  after: () => undefined,
-  rest: (done) => done(),
-};
 
 export class AdmittedStreams {
   private readonly admission: Admission;
   private readonly streams = new Map<number, SessionAdmission>();
 
-  constructor(private readonly host: Host) {
-    this.admission = new Admission(CONFIG, host);
+  constructor(
+    private readonly host: Host,
+    hasSmallShare = false,
+  ) {
+    const shareBytes = hasSmallShare ? SHARE_BYTES : undefined;
+    this.admission = new Admission(REQUEST_BYTES_CEILING, (done) => host.soon(done), shareBytes);
   }
 
-  receive(connection: number, frames: readonly Request[], now: number, isProxy = false): void {
+  receive(connection: number, frames: readonly Request[], isProxy = false): void {
     const stream =
       this.streams.get(connection) ??
       new SessionAdmission(
         this.admission,
         { connection: String(connection), isProxy },
         {
+          now: () => this.host.now(),
           admit: (requests) => this.host.admit(connection, requests, isProxy),
           refuse: (reply) => this.host.send(connection, [reply]),
           onAbuse: (reason) => {
@@ -45,10 +45,9 @@ export class AdmittedStreams {
             );
           },
         },
-        now,
       );
     this.streams.set(connection, stream);
-    stream.receive(frames, now);
+    stream.receive(frames);
   }
 
   reply(connection: number, replies: readonly Reply[]): void {

@@ -1,6 +1,4 @@
 /** A proxy process: runs the production router with its sessions to the nodes and the streams of its clients. */
-import { METHODS } from '../../core/api/methods.js';
-import { encode } from '../../core/protobuf/index.js';
 import { AdmittedStreams } from './admitted-streams.js';
 import type { Welcome } from '../../core/session/frames.js';
 import { ApiServer } from './etcd-api/server.js';
@@ -154,31 +152,17 @@ export class SimulatedProxy extends Process {
   }
 
   private createStreams(): AdmittedStreams {
-    const { CheckRights } = METHODS;
-    return new AdmittedStreams({
-      areUsersOff: () => this.api === null || this.router?.areUsersOff === true,
-      verify: (caller, done) =>
-        this.api?.requests.call(
-          CheckRights,
-          encode(CheckRights.request, { purpose: 'status' }),
-          caller,
-          {
-            result: ({ outcome }) => {
-              this.world.count(
-                `admission: login ${outcome === 'ok' ? 'verified' : 'not verified'}`,
-              );
-              if (outcome === 'ok') done('valid');
-              else done(outcome === 'refused' ? 'invalid' : 'unknown');
-            },
-          },
-        ),
-      after: (ms, run) => this.after(ms, run),
-      rest: (done) => this.after(0, done),
-      admit: (connection, requests) =>
-        this.handle({ type: 'client-requests', connection, requests }),
-      send: (connection, replies) =>
-        this.send(connection, 1, { type: 'replies', replies: this.repliesOnWire(replies) }),
-    });
+    return new AdmittedStreams(
+      {
+        now: () => this.clock,
+        soon: (done) => this.after(0, done),
+        admit: (connection, requests) =>
+          this.handle({ type: 'client-requests', connection, requests }),
+        send: (connection, replies) =>
+          this.send(connection, 1, { type: 'replies', replies: this.repliesOnWire(replies) }),
+      },
+      this.world.plan.hasUsers,
+    );
   }
 
   private makeApi(): ApiServer {
@@ -319,8 +303,7 @@ export class SimulatedProxy extends Process {
   private fromClient(stream: Stream<WireMessage>, messages: readonly WireMessage[]): void {
     if (!this.clients.has(stream.id)) return;
     for (const message of messages) {
-      if (message.type === 'requests')
-        this.streams?.receive(stream.id, message.requests, this.clock);
+      if (message.type === 'requests') this.streams?.receive(stream.id, message.requests);
     }
   }
 

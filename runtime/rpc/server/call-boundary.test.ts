@@ -165,7 +165,7 @@ describe.each([true, false])('fastHttp2: %s', (fastHttp2) => {
     const bomb = prefixed(gzipSync(Buffer.alloc(2 * MIB, Buffer.of(0x0a, 0))), true);
     const { code, text } = await call('/nested', bomb, GZIP);
     expect(code).toBe(status.INVALID_ARGUMENT);
-    expect(text).toMatch(/more than 262144 fields/);
+    expect(text).toMatch(/more than 131072 fields/);
     expect((await call('/nested', prefixed(Buffer.alloc(500, '\n\0')))).text).toBe('decoded');
   });
 

@@ -5,8 +5,7 @@
 import { EventEmitter } from 'node:events';
 import type { Duplex, Writable } from 'node:stream';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
-import type { Admission, Applicant } from '../../../core/admission/admission.js';
-import { NO_BYTES } from '../../../core/session/frames.js';
+import type { Admission } from '../../../core/admission/admission.js';
 import { callerOf } from '../caller.js';
 import { unaryError, type UnaryError } from '../errors.js';
 import { guardListeners, INTERNAL_ERROR, requestErrors } from '../request-errors.js';
@@ -50,28 +49,20 @@ export function guardHandler(path: string, handle: Handler, responseStream: bool
   };
 }
 
-/** Returns a handler that begins when the admission allows it. It must be wrapped by `guardHandler`. */
-export function admitHandler(admission: Admission, path: string, handle: Handler): Handler {
+/** Returns a handler that begins in its turn in the fair queue. It must be wrapped by `guardHandler`. */
+export function admitHandler(admission: Admission, handle: Handler): Handler {
   return (object, respond) => {
     const call = object as ServerDuplexStream<unknown, unknown>;
-    const caller = callerOf(call);
-    if (admission.tryPassCall(caller, path, NO_BYTES)) return handle(call, respond);
-    const isStream = 'write' in object;
-    const refuse = (message: string): void => {
-      const failure = unaryError({ code: 'overloaded', outcome: 'not-done', message });
-      if (isStream) failStream(call, failure);
-      else respond?.(failure);
-    };
-    return new Promise<Applicant>((resolve) => {
-      const admit = (): void => resolve(applicant);
-      const applicant: Applicant = { caller, path, payload: NO_BYTES, admit, refuse };
-      // gRPC emits this event at the end of every call.
-      call.on('cancelled', () => admission.leave(applicant));
-      admission.enterCall(applicant);
-    }).then((applicant) => {
-      if (isStream || call.cancelled) admission.leave(applicant);
+    const ticket = admission.enter('other', callerOf(call), 0);
+    // gRPC emits this event at the end of every call.
+    call.on('cancelled', () => ticket.leave());
+    const begin = (): unknown => {
+      // A stream may stay open for ever.
+      if ('write' in object || call.cancelled) ticket.leave();
       return call.cancelled ? undefined : handle(call, respond);
-    });
+    };
+    if (!ticket.isWaiting) return begin();
+    return new Promise<void>((resolve) => (ticket.onTurn = resolve)).then(begin);
   };
 }
 

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
-import { ROUND_COST, Turns } from '../../../core/admission/turns.js';
+import { FairQueue, SHARE_BYTES } from '../../../core/admission/fair-queue.js';
 import { cluster, issuedIn, profileIn } from '../../tls/testing/certificates.js';
 import { fixedIdentity } from '../../tls/testing/handshake.js';
 import { ConnectionGate } from './connection-gate.js';
@@ -20,19 +20,20 @@ const proxyIdentity = () => fixedIdentity(profileIn(join(directory, 'proxies/p1'
 
 test('the TLS handshake of an address that has used up its round begins in the next one', async () => {
   const rests: (() => void)[] = [];
-  const turns = new Turns((done) => rests.push(done));
-  turns.tryTake(HOST, ROUND_COST);
-  const wait = turns.wait.bind(turns);
+  const queue = new FairQueue((done) => rests.push(done));
+  queue.enter('logins', HOST, '', SHARE_BYTES).leave();
+  const enter = queue.enter.bind(queue);
   const waiting = new Promise((resolve) => {
-    turns.wait = (...task) => {
-      resolve('waits');
-      return wait(...task);
+    queue.enter = (...request) => {
+      const ticket = enter(...request);
+      if (ticket.isWaiting) resolve('waits');
+      return ticket;
     };
   });
   const gate = new ConnectionGate(
     { connectionsMax: 9 },
     { admitted: ignore, accepted: ignore, connectionRejected: ignore },
-    turns,
+    queue,
     proxyIdentity(),
   );
   const socket = connect({
@@ -57,7 +58,7 @@ test('a TLS connection that was handed over stays open when the gate closes, so 
   const gate = new ConnectionGate(
     { connectionsMax: 9 },
     { admitted: ignore, accepted, connectionRejected: ignore },
-    new Turns((done) => void setImmediate(done)),
+    new FairQueue(setImmediate),
     proxyIdentity(),
   );
   const port = await gate.listen(HOST, 0);

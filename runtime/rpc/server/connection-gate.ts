@@ -11,7 +11,7 @@ import {
   type Socket,
 } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { ROUND_COST, type Turns } from '../../../core/admission/turns.js';
+import { SHARE_BYTES, type FairQueue } from '../../../core/admission/fair-queue.js';
 import {
   admit,
   ConnectionLimit,
@@ -58,11 +58,12 @@ const LINGER_MS = 1_000;
 const BACKLOG = 65_535;
 /** Node and gRPC in Go have the same timeout for a TLS handshake. */
 const HANDSHAKE_TIMEOUT_MS = 120_000;
-const HANDSHAKE_COST = ROUND_COST / 4;
+/** An address may begin four TLS handshakes in each round of the fair queue. */
+const HANDSHAKE_BYTES = SHARE_BYTES / 4;
 
 export class ConnectionGate {
   readonly #events: ConnectionGateEvents;
-  readonly #turns: Turns;
+  readonly #queue: FairQueue;
   readonly #limit: ConnectionLimit;
   readonly #server: Server;
   readonly #tlsGate: TlsGate | null;
@@ -75,12 +76,12 @@ export class ConnectionGate {
   constructor(
     limits: ConnectionLimits,
     events: ConnectionGateEvents,
-    turns: Turns,
+    queue: FairQueue,
     identity: TlsIdentity | null = null,
     clusterIdentity: TlsIdentity | null = null,
   ) {
     this.#events = events;
-    this.#turns = turns;
+    this.#queue = queue;
     this.#lingeringMax = rejectedMaxFor(limits.connectionsMax);
     this.#limit = new ConnectionLimit(limits);
     const handshake = {
@@ -127,10 +128,13 @@ export class ConnectionGate {
     this.#awaitProtocol(socket, address, detectTls, (received) => {
       socket.pause();
       socket.unshift(received);
+      const ticket = this.#queue.enter('logins', address, 'handshakes', HANDSHAKE_BYTES);
       const begin = (): void => {
+        ticket.leave();
         if (!socket.destroyed) this.#shakeHands(socket, address, gate, received);
       };
-      socket.once('close', this.#turns.take(address, 'handshakes', HANDSHAKE_COST, begin));
+      if (ticket.isWaiting) ticket.onTurn = begin;
+      else begin();
     });
   }
 

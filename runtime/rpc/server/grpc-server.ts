@@ -7,7 +7,7 @@
  */
 import { Server, ServerCredentials, type ServerOptions } from '@grpc/grpc-js';
 import type { RequestLimits } from '../limits/call-memory.js';
-import { Admission, type AdmissionConfig, type Logins } from '../../../core/admission/admission.js';
+import { Admission } from '../../../core/admission/admission.js';
 import { passThrough } from '../transport/raw-messages.js';
 import { ClientMemory } from '../../../core/memory/client-memory.js';
 import type { Method, Services } from '../http2/server-call.js';
@@ -43,10 +43,8 @@ export interface GrpcServerOptions {
   readonly explain?: Explain;
   /** Lets the server estimate the memory of a request before decoding it. By default only its length counts. */
   readonly shapeOf?: RequestLimits['shapeOf'];
-  /** The setting MAX_REQUEST_BYTES, and who has a valid login. By default, callers need none. */
+  /** The setting MAX_REQUEST_BYTES. */
   readonly requestBytesMax?: number;
-  readonly logins?: Logins | undefined;
-  readonly requestCost?: AdmissionConfig['requestCost'];
   /** The pool for the callers of this port. By default the port has its own, so that clients cannot evict other nodes. */
   readonly memory?: ClientMemory;
   /** The TLS identity of this server. Without one, connections are plaintext. */
@@ -69,9 +67,8 @@ const OWN_POOL_BYTES = 1.25 * SERVER_MESSAGE_BYTES_MAX;
 const MEMORY_TICK_MS = 1_000;
 /** How long an abusive client has to read the reason, before its connection is closed. */
 const CLOSE_DELAY_MS = 250;
-/** The turns of the event loop between two rounds of the admission. */
-const REST_TURNS = 8;
-const NO_LOGINS: Logins = { areUsersOff: () => true, verify: () => undefined };
+/** The turns of the event loop between two rounds of the fair queue. */
+const TURNS_BETWEEN_ROUNDS = 8;
 
 export class GrpcServer extends Server {
   readonly requestLimits: RequestLimits;
@@ -97,7 +94,6 @@ export class GrpcServer extends Server {
       explain = () => null,
       shapeOf = () => undefined,
       requestBytesMax = Infinity,
-      logins = NO_LOGINS,
       memory = new ClientMemory(OWN_POOL_BYTES),
     } = options;
     const { responseBytesMax, ...http2Limits } = readLimits(grpcOptions);
@@ -113,10 +109,7 @@ export class GrpcServer extends Server {
       ],
     });
     this.requestLimits = requests;
-    this.admission = new Admission(
-      { requestBytesMax, poolBytes: memory.bytesMax, requestCost: options.requestCost },
-      { ...logins, after: (ms, run) => setTimeout(run, Math.ceil(ms)).unref(), rest },
-    );
+    this.admission = new Admission(requestBytesMax, yieldTurns);
     this.#stopMemoryTicks = startPolling(MEMORY_TICK_MS, () => memory.tick());
     this.messageBytesMax = http2Limits.messageBytesMax;
     this.#certificateNames = certificateNames;
@@ -152,7 +145,7 @@ export class GrpcServer extends Server {
     this.#gate = new ConnectionGate(
       limits,
       events,
-      this.admission.turns,
+      this.admission.queue,
       identity,
       options.clusterIdentity,
     );
@@ -168,7 +161,7 @@ export class GrpcServer extends Server {
     ...[path, handler, ...codec]: Parameters<typeof Server.prototype.register<Request, Response>>
   ): boolean {
     const isRaw = (codec[1] as unknown) === passThrough;
-    const admitted = isRaw ? handler : admitHandler(this.admission, path, handler as Handler);
+    const admitted = isRaw ? handler : admitHandler(this.admission, handler as Handler);
     return this.registerAdmitted(path, admitted, ...codec);
   }
 
@@ -226,7 +219,7 @@ export class GrpcServer extends Server {
     const injector = this.createConnectionInjector(ServerCredentials.createInsecure());
     const server = findHttp2Server(this);
     const sources = new WeakMap<object, StreamSource>();
-    guardNewStreams(server, sources, this.admission.turns, this.requestLimits.memory);
+    guardNewStreams(server, sources, this.admission.queue, this.requestLimits.memory);
     return (socket, context) => {
       const guard = (session: ServerHttp2Session) => {
         sources.set(session, { peer: peerOf(socket), handleHttp: this.#createHttpHandler(socket) });
@@ -296,9 +289,9 @@ export class GrpcServer extends Server {
   }
 }
 
-function rest(done: () => void, turns = REST_TURNS): void {
+function yieldTurns(done: () => void, turns = TURNS_BETWEEN_ROUNDS): void {
   if (turns === 0) done();
-  else setImmediate(rest, done, turns - 1);
+  else setImmediate(yieldTurns, done, turns - 1);
 }
 
 /** The fast path takes these limits from the options of grpc-js, so that both have the same. */

@@ -1,5 +1,5 @@
 import type { sendUnaryData, ServerDuplexStream, ServerUnaryCall } from '@grpc/grpc-js';
-import { CALL_COST, ROUND_COST } from '../../../core/admission/turns.js';
+import { REQUEST_BYTES_MIN, SHARE_BYTES } from '../../../core/admission/fair-queue.js';
 import { ClientMemory } from '../../../core/memory/client-memory.js';
 import { GrpcServer } from './grpc-server.js';
 import { SERVER_OPTIONS, SESSION_LIMITS } from './port-options.js';
@@ -45,7 +45,7 @@ test.each([true, false])(
       );
       expect(ends.filter(({ code }) => code !== 0)).toEqual([]);
       expect(received.sort()).toEqual(sent.sort());
-      expect(mostInOneTurn).toBeLessThanOrEqual((1.5 * ROUND_COST) / (1 + CALL_COST));
+      expect(mostInOneTurn).toBeLessThanOrEqual(SHARE_BYTES / REQUEST_BYTES_MIN);
       expect(server.requestLimits.memory.bytesOf('requests')).toBe(0);
     } finally {
       connection.destroy();

@@ -1,6 +1,6 @@
 /** Stands between `node:http2` and grpc-js, and decides when and whether grpc-js sees a new stream. */
 import type { Http2Server, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
-import { SLOW_CALL_COST, type Turns } from '../../../core/admission/turns.js';
+import { REQUEST_BYTES_MIN, type FairQueue } from '../../../core/admission/fair-queue.js';
 import type { ClientMemory } from '../../../core/memory/client-memory.js';
 import { hostOf } from '../caller.js';
 import { ErrorCode } from '../http2/frames.js';
@@ -20,12 +20,14 @@ export interface StreamSource {
 
 /** The memory of the call itself covers this many frames of one byte. */
 const EARLY_BYTES_MAX = 128;
+/** A call takes grpc-js far longer than a small request takes us. */
+const CALL_BYTES = 24 * REQUEST_BYTES_MIN;
 
 /** `sources` must have an entry for each session of the server. */
 export function guardNewStreams(
   server: Http2Server,
   sources: WeakMap<object, StreamSource>,
-  turns: Turns,
+  queue: FairQueue,
   memory: ClientMemory,
 ): void {
   const listeners = server.listeners('stream');
@@ -47,19 +49,12 @@ export function guardNewStreams(
         stream.destroy();
       }
     };
-    if (
-      source === undefined ||
-      stream.closed ||
-      turns.tryTake(hostOf(source.peer), SLOW_CALL_COST)
-    ) {
+    const ticket = queue.enter('other', hostOf(source?.peer ?? ''), 'new streams', CALL_BYTES);
+    ticket.onTurn = () => {
+      ticket.leave();
       begin();
-      return;
-    }
-    // New streams have a queue of their own, so that they do not delay the calls that have begun.
-    stream.once(
-      'close',
-      turns.wait(hostOf(source.peer), `new ${source.peer}`, SLOW_CALL_COST, begin),
-    );
+    };
+    if (!ticket.isWaiting) ticket.onTurn();
   });
 }
 

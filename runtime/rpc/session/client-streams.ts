@@ -1,7 +1,7 @@
 /**
  * Tracks a server's session streams (one long gRPC call per client or proxy, with all its requests), and takes their
- * frames through the admission. If a client does not read its replies, or has too many requests in flight or waiting, its
- * stream is paused until it has caught up. Other clients are not delayed.
+ * frames through the admission. If a client does not read its replies, has too many unanswered requests, or has no more
+ * memory in the pool, its stream is paused until it has caught up. Other clients are not delayed.
  */
 import { status } from '@grpc/grpc-js';
 import type { Admitted } from '../../../core/admission/admission.js';
@@ -11,7 +11,7 @@ import {
 } from '../../../core/admission/session-admission.js';
 import type { Reservation } from '../../../core/memory/client-memory.js';
 import type { Caller, NodeState, Reply, Request } from '../../../core/session/frames.js';
-import { reserveFor } from '../limits/port-memory.js';
+import { CALL_BYTES, reserveFor } from '../limits/port-memory.js';
 import { internalError } from '../server/call-boundary.js';
 import { RejectionLog, type RejectionReport } from '../server/rejection-log.js';
 import { hostOf } from '../caller.js';
@@ -24,10 +24,8 @@ import type { GrpcServer } from '../server/grpc-server.js';
 const PENDING_BYTES_MAX = 8 * 1024 * 1024;
 const PENDING_FRACTION_MAX = 1 / 4;
 const RESUME_CHECK_INTERVAL_MS = 20;
-/** The estimated memory of a frame that waits, without its bytes. */
+/** The estimated memory of a frame that is held, without its bytes. */
 const FRAME_BYTES = 384;
-/** A stream is read on while less than this waits in the admission, so that its pings and credits arrive. */
-const WAITING_BYTES_MAX = 256 * 1024;
 
 /**
  * The events for the node or proxy. `connectionId` is positive and never reused. `address` is
@@ -57,12 +55,14 @@ interface ClientStream {
   readonly caller: Caller;
   readonly requestsMax: number;
   readonly admission: SessionAdmission;
-  /** The frames that wait until the process is ready. */
+  /** The frames that wait until the process is ready, and their memory. */
   held: Request[];
-  /** Counts the messages whose frames are held, or wait in the admission. */
+  heldBytes: number;
+  /** Counts the requests that are held or unanswered. */
   readonly memory: Reservation;
-  /** It runs while the stream is paused. */
-  resumeTimer: NodeJS.Timeout | null;
+  /** Whether that memory exceeds the share of the stream's address. */
+  isAboveShare: boolean;
+  isPaused: boolean;
 }
 
 export class ClientStreams {
@@ -115,7 +115,7 @@ export class ClientStreams {
     if (stream === undefined) return;
     stream.connection.send(replies);
     stream.admission.onReplies(replies);
-    if (stream.memory.bytes > 0) queueMicrotask(() => freeMemory(stream));
+    if (stream.memory.bytes > 0) queueMicrotask(() => countMemory(stream));
     if (stream.connection.pendingBytes > this.#pendingBytesMax) this.#pause(stream);
   }
 
@@ -144,6 +144,7 @@ export class ClientStreams {
     const end = (details: string): void =>
       connection.end({ code: status.RESOURCE_EXHAUSTED, details });
     const ports: SessionAdmissionPorts = {
+      now: () => performance.now(),
       // This may run in a timer, outside the guard of the stream.
       admit: (requests) => {
         try {
@@ -153,7 +154,6 @@ export class ClientStreams {
         }
       },
       refuse: (reply) => connection.sendOne(reply),
-      onCaughtUp: () => this.#resumeBelow(stream, 1),
       onAbuse: (reason) => {
         end(reason);
         server.closeConnection(peer, reason);
@@ -164,46 +164,43 @@ export class ClientStreams {
       sender,
       caller,
       requestsMax: events.welcome().requestsMax,
-      admission: new SessionAdmission(
-        server.admission,
-        { connection: peer, isProxy },
-        ports,
-        performance.now(),
-      ),
+      admission: new SessionAdmission(server.admission, { connection: peer, isProxy }, ports),
       held: [],
-      memory: reserveFor(server.requestLimits.memory, peer, 'requests', end),
-      resumeTimer: null,
+      heldBytes: 0,
+      memory: reserveFor(server.requestLimits.memory, peer, 'waiting', end),
+      isAboveShare: false,
+      isPaused: false,
     };
     this.#streams.set(id, stream);
     events.opened?.(id, address);
   }
 
   #receive(stream: ClientStream, frames: Request[], bytes: number): void {
-    const { memory } = stream;
     sanitizeCallers(frames, stream.sender, stream.caller);
     stream.held = stream.held.length === 0 ? frames : stream.held.concat(frames);
+    stream.heldBytes += bytes + frames.length * FRAME_BYTES;
     this.#passHeld(stream);
-    memory.resize(
-      hasWaitingFrames(stream) ? memory.bytes + bytes + frames.length * FRAME_BYTES : 0,
-    );
     // This check comes last, because a client at its limit may still send a ping, which is answered at once.
     if (this.#isBehind(stream, 1)) this.#pause(stream);
   }
 
-  #passHeld({ admission, held }: ClientStream): void {
-    if (held.length > 0 && this.#events.isReady?.() !== false)
-      admission.receive(held.splice(0), performance.now());
+  #passHeld(stream: ClientStream): void {
+    if (stream.held.length > 0 && this.#events.isReady?.() !== false) {
+      stream.heldBytes = 0;
+      stream.admission.receive(stream.held.splice(0));
+    }
+    countMemory(stream);
   }
 
-  /** Whether many frames wait, or the stream is above this fraction of one of its limits. */
+  /** Whether the stream must not be read, because it is above this fraction of one of its limits. */
   #isBehind(
-    { admission, held, memory, connection, requestsMax }: ClientStream,
+    { admission, held, isAboveShare, connection, requestsMax }: ClientStream,
     fraction: number,
   ): boolean {
     return (
       held.length > 0 ||
-      admission.hasDeferred ||
-      (admission.hasWaiting && memory.bytes > WAITING_BYTES_MAX) ||
+      // Without waiting requests it is read on, because the unanswered ones may need a credit.
+      (isAboveShare && admission.hasWaiting) ||
       admission.unansweredCount > requestsMax * fraction ||
       connection.pendingBytes > this.#pendingBytesMax * fraction
     );
@@ -211,28 +208,27 @@ export class ClientStreams {
 
   /** Stops reading from a stream until it is back at half of its limits. */
   #pause(stream: ClientStream): void {
-    if (stream.resumeTimer !== null) return;
-    stream.connection.pause();
-    stream.resumeTimer = setInterval(() => {
+    if (stream.isPaused) return;
+    stream.isPaused = true;
+    const { connection } = stream;
+    connection.pause();
+    const timer = setInterval(() => {
       this.#passHeld(stream);
-      this.#resumeBelow(stream, 1 / 2);
+      if (!connection.isOver && this.#isBehind(stream, 1 / 2)) return;
+      clearInterval(timer);
+      stream.isPaused = false;
+      if (!connection.isOver) connection.resume();
     }, RESUME_CHECK_INTERVAL_MS);
-  }
-
-  #resumeBelow(stream: ClientStream, fraction: number): void {
-    const { connection, resumeTimer } = stream;
-    if (resumeTimer === null || (!connection.isOver && this.#isBehind(stream, fraction))) return;
-    clearInterval(resumeTimer);
-    stream.resumeTimer = null;
-    freeMemory(stream);
-    if (!connection.isOver) connection.resume();
   }
 }
 
-const hasWaitingFrames = ({ held, admission }: ClientStream): boolean =>
-  held.length > 0 || admission.hasDeferred || admission.hasWaiting;
-
 /** This may resume other calls, so it must not run during an event of the node or the router. */
-function freeMemory(stream: ClientStream): void {
-  if (!hasWaitingFrames(stream)) stream.memory.resize(0);
+function countMemory(stream: ClientStream): void {
+  const { memory, admission, heldBytes } = stream;
+  const usedBytes = heldBytes + admission.unansweredBytes;
+  // The memory of the stream's call covers a few small requests.
+  const bytes = usedBytes > CALL_BYTES ? usedBytes : 0;
+  // The requests have arrived, so they count in any case.
+  if (bytes > memory.bytes) stream.isAboveShare = !memory.tryGrow(bytes);
+  memory.resize(bytes);
 }

@@ -3,7 +3,6 @@
  * Each has its own port and limits, so that a flood of clients cannot keep the peers out.
  */
 import { requestShape } from '../../../core/admission/message-cost.js';
-import type { Logins } from '../../../core/admission/admission.js';
 import type { ClientMemory } from '../../../core/memory/client-memory.js';
 import type { NodeConfig } from '../../../runtime/config/index.js';
 import { budgetDescriptors, type DescriptorBudget } from '../../../runtime/lifecycle/index.js';
@@ -41,7 +40,6 @@ export function createGrpcServers(
   identities: Identities,
   clientMemory: ClientMemory,
   log: Log,
-  logins?: Logins,
 ): GrpcServers {
   const limits = connectionLimits(config);
   if (limits.warning !== null)
@@ -56,7 +54,6 @@ export function createGrpcServers(
     memory: clientMemory,
     requestBytesMax: config.requestBytesMax,
     shapeOf: requestShape,
-    logins,
     connectionRejected: connectionRejected(config.port),
   });
   const peers = createPeerServer({

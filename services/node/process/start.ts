@@ -39,7 +39,6 @@ import { observerService } from './admin/observer-service.js';
 import { PasswordThreads } from '../../leader/password-threads.js';
 import { Peers } from './peers/peers.js';
 import type { AuditRecord, Network, Ports, ReplicaEvent } from '../core/ports.js';
-import { loginsAtNode } from '../core/auth/users.js';
 import { Replica } from '../core/replica.js';
 import { describeReport } from '../core/status/report-text.js';
 import { prepareDirectory, explainRefusal, recoverDirectory } from './open-directory.js';
@@ -159,8 +158,7 @@ async function startLocked(
   const log: Log = (level, event, data) =>
     options.log(level, event, { ...data, currentTerm: term() });
   const clientMemory = new ClientMemory(config.memory.clients);
-  const logins = loginsAtNode(() => replica.store.auth, { digest }, setImmediate);
-  const servers = createGrpcServers(config, identities, clientMemory, log, logins);
+  const servers = createGrpcServers(config, identities, clientMemory, log);
   const clients = serveClients(servers.clients, config, program, log, handle, lock);
   const replicaConfig = toReplicaConfig(config, options.asksToLead, incarnation);
   const observation = new Observation(config.nodeId, () => {

@@ -1,20 +1,19 @@
 import { Status } from '../../../core/api/errors.js';
-import { METHODS } from '../../../core/api/methods.js';
 import { LongMessage } from '../../../runtime/rpc/transport/encoded-message.js';
 import { Metrics } from '../../../runtime/telemetry/index.js';
-import { measureEndpoints } from './call-metrics.js';
+import { serveWith } from '../testing/endpoints.js';
 import { AdjustedError, apiError } from './errors.js';
-import type { UnaryHandler } from './handler.js';
+import type { AnyHandler, UnaryHandler } from './handler.js';
 import { OpenCall } from './open-call.js';
 
 test('each call counts once, with the status that its client sees', async () => {
   const metrics = new Metrics({ proxy: 'p' });
   const handle: UnaryHandler = (request) =>
     request.length > 0 ? Promise.resolve(new Uint8Array(7)) : Promise.reject(apiError('no-space'));
-  const [put] = measureEndpoints([{ method: METHODS.Put, kind: 'unary', handle }], metrics);
+  const put = serveWith(() => handle as AnyHandler, { metrics })('Put');
   const send = (bytes: number, deadline = Infinity, isEnded = false): Promise<unknown> => {
     const call = new OpenCall({ address: 'a' }, deadline, []);
-    const response = (put?.handle as UnaryHandler)(new Uint8Array(bytes), call);
+    const response = put(new Uint8Array(bytes), call);
     if (isEnded) call.end();
     return response.catch(() => undefined);
   };
@@ -40,18 +39,11 @@ test('each call counts once, with the status that its client sees', async () => 
 test('calls count by the version of their client, and an unknown version adds no series', async () => {
   const metrics = new Metrics({ proxy: 'p' });
   const handle = (): Promise<never> => Promise.reject(apiError('no-space'));
-  const endpoints = measureEndpoints(
-    [
-      { method: METHODS.Put, kind: 'unary', handle },
-      { method: METHODS.Range, kind: 'unary', handle },
-      { method: METHODS.Snapshot, kind: 'serverStream', handle },
-    ],
-    metrics,
-  );
-  for (const endpoint of endpoints) {
+  const endpoint = serveWith(() => handle, { metrics });
+  for (const name of ['Put', 'Range', 'Snapshot'] as const) {
     for (const version of ['3.7', '3.999', 'x"y']) {
       const call = new OpenCall({ address: 'a' }, Infinity, [], undefined, version);
-      await (endpoint.handle as UnaryHandler)(new Uint8Array(0), call).catch(() => undefined);
+      await endpoint(name)(new Uint8Array(0), call).catch(() => undefined);
     }
   }
   expect((await metrics.text()).match(/(?<=^etcd_server_client_requests_total).*/gm)).toEqual([
@@ -65,9 +57,9 @@ test('calls count by the version of their client, and an unknown version adds no
 /** Returns the text of the metrics after one call of this handler. */
 async function measureCall(name: 'Range' | 'Lock', handle: UnaryHandler): Promise<string> {
   const metrics = new Metrics({ proxy: 'p' });
-  const [endpoint] = measureEndpoints([{ method: METHODS[name], kind: 'unary', handle }], metrics);
+  const endpoint = serveWith(() => handle as AnyHandler, { metrics })(name);
   const call = new OpenCall({ address: 'a' }, Infinity, []);
-  await (endpoint?.handle as UnaryHandler)(new Uint8Array(0), call).catch(() => undefined);
+  await endpoint(new Uint8Array(0), call).catch(() => undefined);
   return metrics.text();
 }
 

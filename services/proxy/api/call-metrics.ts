@@ -1,16 +1,13 @@
 /**
- * Measures the calls of the API, by wrapping each endpoint. The metrics have etcd's names and labels, so that existing
+ * Measures the calls of the API. The metrics have etcd's names and labels, so that existing
  * dashboards and alerts for etcd work with the proxy. As in etcd, calls through the JSON gateway count too.
  */
 import { Status } from '../../../core/api/errors.js';
+import type { Method } from '../../../core/api/methods.js';
 import { addDuration, newDurations } from '../../../core/diagnostics/durations.js';
 import { bucketReading } from '../../../runtime/lifecycle/index.js';
-import {
-  LongMessage,
-  type EncodedMessage,
-} from '../../../runtime/rpc/transport/encoded-message.js';
+import type { EncodedMessage } from '../../../runtime/rpc/transport/encoded-message.js';
 import type { Metrics } from '../../../runtime/telemetry/index.js';
-import { BLOCKING_METHODS, intercept, type Endpoint } from './dispatch.js';
 import { statusOfError } from './errors.js';
 import type { ApiCall, Responses } from './handler.js';
 
@@ -35,11 +32,6 @@ const STATUS_NAMES = [
   'Unauthenticated',
 ];
 const OK = 0;
-const GRPC_TYPE_LABELS = {
-  unary: 'unary',
-  serverStream: 'server_stream',
-  duplex: 'bidi_stream',
-} as const;
 const LABELS = ['grpc_type', 'grpc_service', 'grpc_method'];
 /** Prometheus' default histogram buckets, which etcd also uses for call durations. */
 const BUCKET_BOUNDS_MS = [5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000];
@@ -50,9 +42,8 @@ const API_VERSIONS: ReadonlySet<unknown> = new Set(
   Array.from({ length: 20 }, (_, minor) => `3.${minor}`),
 );
 
-class MethodCounters {
+export class MethodCounters {
   readonly labels: Readonly<Record<string, string>>;
-  readonly isTimed: boolean;
   started = 0;
   readonly startedByVersion = new Map<string, number>();
   /** The calls that have ended, by gRPC status. */
@@ -63,11 +54,15 @@ class MethodCounters {
   bytesReceived = 0;
   bytesSent = 0;
 
-  constructor({ kind, method: { path, name } }: Endpoint) {
+  /** `isTimed` says whether the durations of its calls are exported. */
+  constructor(
+    { path, requestStream, responseStream }: Method,
+    readonly isTimed: boolean,
+  ) {
     const [, service = '', method = ''] = path.split('/');
-    this.labels = { grpc_type: GRPC_TYPE_LABELS[kind], grpc_service: service, grpc_method: method };
-    // Lock and Campaign wait for other clients. Timing them would trigger the alert for slow requests.
-    this.isTimed = kind === 'unary' && !BLOCKING_METHODS.has(name);
+    const streamType = requestStream ? 'bidi_stream' : 'server_stream';
+    const type = responseStream ? streamType : 'unary';
+    this.labels = { grpc_type: type, grpc_service: service, grpc_method: method };
   }
 
   countRequest(request: Uint8Array): Uint8Array {
@@ -82,25 +77,22 @@ class MethodCounters {
     return response;
   }
 
-  /** Counts a call now, and again at its end. Returns the same promise, so that the response is not delayed. */
-  trackCall(call: ApiCall, handled: Promise<unknown>): Promise<unknown> {
-    const startedAt = performance.now();
-    this.started += 1;
-    const version = API_VERSIONS.has(call.apiVersion) ? String(call.apiVersion) : 'unknown';
-    this.startedByVersion.set(version, (this.startedByVersion.get(version) ?? 0) + 1);
-    handled.then(
-      (response) => {
-        if (response instanceof Uint8Array || response instanceof LongMessage)
-          this.countResponse(response);
-        this.#countEnd(call, startedAt, OK);
-      },
-      (error: unknown) => this.#countEnd(call, startedAt, statusOfError(error)),
-    );
-    return handled;
+  /** Returns the same stream of responses, which now counts them. */
+  countResponses(responses: Responses): Responses {
+    return { ...responses, write: (response) => responses.write(this.countResponse(response)) };
   }
 
-  #countEnd({ signal, deadline }: ApiCall, startedAt: number, handlerStatus: number): void {
-    let status = handlerStatus;
+  /** Returns the time to pass to `countEnd`. */
+  countStart({ apiVersion }: ApiCall): number {
+    this.started += 1;
+    const version = API_VERSIONS.has(apiVersion) ? String(apiVersion) : 'unknown';
+    this.startedByVersion.set(version, (this.startedByVersion.get(version) ?? 0) + 1);
+    return performance.now();
+  }
+
+  /** `error` is what the handler has thrown, if anything. */
+  countEnd({ signal, deadline }: ApiCall, startedAt: number, error?: unknown): void {
+    let status = error === undefined ? OK : statusOfError(error);
     if (signal.aborted) {
       const isTimeout = Date.now() + DEADLINE_SLACK_MS >= deadline;
       status = isTimeout ? Status.deadlineExceeded : Status.cancelled;
@@ -111,18 +103,25 @@ class MethodCounters {
   }
 }
 
-/** Returns the same endpoints, which now count their calls. */
-export function measureEndpoints(endpoints: readonly Endpoint[], metrics: Metrics): Endpoint[] {
-  const all = endpoints.map((endpoint) => ({ endpoint, counters: new MethodCounters(endpoint) }));
-  const methods = all.map(({ counters }) => counters);
-  addCallMetrics(metrics, methods);
-  metrics.counter(
-    'etcd_server_client_requests_total',
-    'Calls that have begun, by the version of their client.',
-    () => ['unary', 'stream'].flatMap((type) => callsByVersion(methods, type)),
-    ['client_api_version', 'type'],
-  );
-  return all.map(({ endpoint, counters }) => wrapEndpoint(endpoint, counters));
+/** The counters of all methods. */
+export class CallMetrics {
+  readonly #methods: MethodCounters[] = [];
+
+  constructor(metrics: Metrics) {
+    addCallMetrics(metrics, this.#methods);
+    metrics.counter(
+      'etcd_server_client_requests_total',
+      'Calls that have begun, by the version of their client.',
+      () => ['unary', 'stream'].flatMap((type) => callsByVersion(this.#methods, type)),
+      ['client_api_version', 'type'],
+    );
+  }
+
+  add(method: Method, isTimed: boolean): MethodCounters {
+    const counters = new MethodCounters(method, isTimed);
+    this.#methods.push(counters);
+    return counters;
+  }
 }
 
 function callsByVersion(all: readonly MethodCounters[], type: string) {
@@ -137,21 +136,6 @@ function callsByVersion(all: readonly MethodCounters[], type: string) {
     labels: { client_api_version: version, type },
     value,
   }));
-}
-
-function wrapEndpoint(endpoint: Endpoint, counters: MethodCounters): Endpoint {
-  const countResponses = (responses: Responses): Responses => ({
-    ...responses,
-    write: (response) => responses.write(counters.countResponse(response)),
-  });
-  async function* countRequests(requests: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    for await (const request of requests) yield counters.countRequest(request);
-  }
-  return intercept(endpoint, (next) => (input, call, responses) => {
-    const counted =
-      Symbol.asyncIterator in input ? countRequests(input) : counters.countRequest(input);
-    return counters.trackCall(call, next(counted, call, responses && countResponses(responses)));
-  });
 }
 
 /** Exports every series from the start, even at zero. Otherwise Prometheus' `rate()` would miss the first calls. */

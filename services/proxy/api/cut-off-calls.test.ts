@@ -1,7 +1,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { METHODS, type MethodName } from '../../../core/api/methods.js';
+import type { MethodName } from '../../../core/api/methods.js';
 import { NO_BYTES } from '../../../core/session/frames.js';
 import type { CutOffReason } from '../core/types.js';
+import { serveWith } from '../testing/endpoints.js';
 import { CutOffCalls, RefusedCall } from './cut-off-calls.js';
 import { toApiFailure } from './errors.js';
 import { OpenCall } from './open-call.js';
@@ -18,6 +19,11 @@ class Calls {
   readonly notBegun: string[] = [];
   watchesEnded = 0;
   puts = 0;
+  readonly #endpoint = serveWith(
+    (name) => () =>
+      name === 'Put' ? Promise.resolve(Uint8Array.of(++this.puts)) : new Promise(() => undefined),
+    { cutOff: this.guard },
+  );
 
   constructor() {
     this.elect();
@@ -39,16 +45,8 @@ class Calls {
 
   /** Resolves at the end of the call. */
   begin(name: string, of: MethodName, hasLeader = '', goVersion?: string): Promise<unknown> {
-    const method = METHODS[of];
-    const never = (): Promise<never> => new Promise(() => undefined);
-    const put = (): Promise<Uint8Array> => Promise.resolve(Uint8Array.of(++this.puts));
-    const { handle } = this.guard.guard(
-      method.responseStream
-        ? { method, kind: 'serverStream', handle: never }
-        : { method, kind: 'unary', handle: of === 'Put' ? put : never },
-    );
     const call = new OpenCall({ address: 'here' }, Infinity, [], hasLeader, goVersion);
-    const ended = handle(NO_BYTES as never, call, RESPONSES).then(
+    const ended = this.#endpoint(of)(NO_BYTES, call, RESPONSES).then(
       () => (this.ends[name] = 'ok'),
       (error: unknown) => {
         const { status, code, message } = toApiFailure(error);
@@ -79,6 +77,7 @@ test('without a leader, the calls that require one fail, and are not sent', asyn
   const calls = new Calls();
   void calls.begin('watch', 'Watch', 'true');
   void calls.begin('other watch', 'Watch');
+  await nextTurn();
   calls.lose();
   void calls.begin('put', 'Put', 'true');
   await calls.cut('no-leader');
@@ -103,6 +102,7 @@ test('keep-alives and the logins of the Go client do not wait at a proxy that is
   void calls.begin('keep-alive', 'LeaseKeepAlive');
   void calls.begin('login', 'Authenticate', '', '3.6');
   void calls.begin('other login', 'Authenticate');
+  await nextTurn();
   calls.lose();
   await calls.cut('no-leader');
   expect(calls.ends).toEqual({ 'keep-alive': CUT_OFF, login: CUT_OFF });

@@ -1,6 +1,6 @@
 /**
  * Ends some calls while this proxy is *cut off* (without nodes or a leader for too long), so that clients try another
- * proxy. It wraps each endpoint. All other calls wait in the election queue.
+ * proxy. All other calls wait in the election queue.
  *
  * - Calls with the metadata `hasleader: true` get etcd's error. etcd's Go client sends it with each keep-alive stream,
  *   and Kubernetes with each watch. etcd refuses such calls during every election, but here they wait for the new
@@ -10,12 +10,11 @@
  * - The Go client logs in before it opens a stream, so its login must not wait. It retries the login by itself.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { MethodName } from '../../../core/api/methods.js';
+import type { Method, MethodName } from '../../../core/api/methods.js';
 import { RelevoError } from '../../client/index.js';
 import type { CutOffReason, RouterReport } from '../core/types.js';
-import { intercept, type Endpoint } from './dispatch.js';
 import { apiError } from './errors.js';
-import type { ApiCall } from './handler.js';
+import type { AnyHandler, ApiCall } from './handler.js';
 
 /** Clients retry a call without `hasleader` at once. This delay prevents a busy loop if they know only one proxy. */
 const REFUSAL_DELAY_MS = 250;
@@ -57,18 +56,13 @@ export class CutOffCalls {
     if (report.type === 'cut-off' && report.reason === 'no-node') queueMicrotask(this.#endWatches);
   }
 
-  /** Returns the same endpoint, whose calls now end as described at the top of this file. */
-  guard(endpoint: Endpoint): Endpoint {
-    const { name } = endpoint.method;
+  /** Returns a handler whose calls end as described at the top of this file. */
+  guard({ name, responseStream }: Method, handler: AnyHandler): AnyHandler {
     // The error tells the client that nothing has happened, so a unary request is never ended after it was sent.
     // Only a login may be, because it is safe to retry.
-    const isInterruptible = endpoint.kind !== 'unary' || name === 'Authenticate';
-    return intercept(endpoint, (next) => (input, call, responses) => {
-      if (isInterruptible)
-        return this.#runUntilCutOff(name, call, () => next(input, call, responses));
-      if (call.requiresLeader !== true || this.#hasLeader) return next(input, call);
-      return this.#waitForLeader(call).then(() => next(input, call));
-    });
+    if (!responseStream && name !== 'Authenticate') return handler;
+    return (input, call, responses) =>
+      this.#runUntilCutOff(name, call, () => handler(input, call, responses));
   }
 
   async #runUntilCutOff<Output>(
@@ -104,7 +98,13 @@ export class CutOffCalls {
     return mustEnd ? apiError('cut-off', NO_CONNECTION_MESSAGE) : null;
   }
 
-  #waitForLeader(call: ApiCall): Promise<void> {
+  /** Whether a unary call must not be sent yet, because it could not be ended afterwards. */
+  mustWaitForLeader({ requiresLeader }: ApiCall): boolean {
+    return requiresLeader === true && !this.#hasLeader;
+  }
+
+  /** Resolves when there is a leader. Rejects with a RelevoError if the proxy is cut off, or the call ends. */
+  waitForLeader(call: ApiCall): Promise<void> {
     return new Promise((resolve, reject) => {
       const check = (): void => {
         if (this.#hasLeader) resolve();

@@ -24,6 +24,8 @@ export interface ApiCall {
   readonly apiVersion?: unknown;
   /** The unchecked `host:port` that a gRPC client has dialled. */
   readonly authority?: string;
+  /** The proxy makes this call for a request that already has its place in the fair queue. */
+  readonly isAdmitted?: boolean;
   /** It is set if the call reads one page of a long range from etcd. */
   readonly page?: PageOptions;
 }
@@ -54,6 +56,13 @@ export type DuplexHandler = (
   call: ApiCall,
   responses: Responses,
 ) => Promise<void>;
+
+/** A handler of any of the three kinds. A unary call has no `responses`. */
+export type AnyHandler = (
+  input: Uint8Array | AsyncIterable<Uint8Array>,
+  call: ApiCall,
+  responses?: Responses,
+) => Promise<unknown>;
 
 /** The kind of handler that a method needs. */
 type HandlerOf<Name extends MethodName> = (typeof METHODS)[Name] extends {

@@ -1,3 +1,4 @@
+import { Admission } from '../../../core/admission/admission.js';
 import { ClientMemory } from '../../../core/memory/client-memory.js';
 import { encode } from '../../../core/protobuf/index.js';
 import { LockRequest, RangeResponse, TxnResponse } from '../../../proto/generated/messages.js';
@@ -26,7 +27,13 @@ test('a cancelled Lock removes its key although other clients have filled the me
     },
   };
   const config = { fragmentBytesMax: 1_000, progressEveryMs: 5_000 };
-  const handlers = createMachineHandlers(cluster as never, pool, new WatchStreams(), config);
+  const handlers = createMachineHandlers(
+    cluster as never,
+    new Admission(1_000, setImmediate),
+    pool,
+    new WatchStreams(),
+    config,
+  );
   const locked = handlers.Lock(encode(LockRequest, { name: 'lock', lease: 1 }), call);
   await expect(locked).rejects.toMatchObject({ outcome: 'not-done' });
   expect(sent).toEqual(['Txn', 'Range', 'Txn']);

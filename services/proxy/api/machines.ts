@@ -21,7 +21,8 @@ import {
 import { AdjustedError, apiError, toApiFailure } from './errors.js';
 import type { ApiCall, Cluster, Handlers, Responses, UnaryHandler } from './handler.js';
 import { CallSignal } from './open-call.js';
-import { ConcurrencyLimit } from './limits/concurrency-limit.js';
+import { runInTurn } from './queueing.js';
+import type { Admission } from '../../../core/admission/admission.js';
 import type { ClientMemory, MemoryOwner } from '../../../core/memory/client-memory.js';
 import { totalLength } from '../../../core/protobuf/index.js';
 import {
@@ -30,12 +31,9 @@ import {
 } from '../../../runtime/rpc/transport/encoded-message.js';
 
 type MachineFactory = (ports: CallPorts, call: ApiCall) => CallMachine;
+/** What a machine needs of the back end. */
+type Backend = Pick<Cluster, 'send' | 'watch'>;
 
-/** Limits the machines' requests. If they shared the limit of calls (dispatch.ts), a call could block itself. */
-const REQUEST_LIMIT = new ConcurrencyLimit();
-/** Each client that waits for a lock scans the keys of all others. Thousands of such scans at once would time out. */
-const CONCURRENT_RANGES_PER_ADDRESS = 32;
-const RANGE_LIMIT = new ConcurrencyLimit(CONCURRENT_RANGES_PER_ADDRESS, 'address');
 /** The estimated memory of a machine's request, besides the encoded and the decoded form of its message. */
 const REQUEST_OVERHEAD_BYTES = 2 * 1024;
 /** An observer keeps the first and the newest value of its leader, and the response. */
@@ -63,12 +61,19 @@ export class WatchStreams {
 /** Creates the handlers for either back end. `pool` limits their requests and unread events. */
 export function createMachineHandlers(
   cluster: Cluster,
+  admission: Admission,
   pool: ClientMemory,
   watchStreams: WatchStreams,
   config: WatchConfig,
 ): Handlers<MachineMethodName> {
   const updates = new WatchUpdates((a, b) => Buffer.compare(a, b) === 0);
   const { hasExtensions } = cluster;
+  // A stream or a lock has left the fair queue, so each request that it makes enters it.
+  const backend: Backend = {
+    watch: (...watch) => cluster.watch(...watch),
+    send: (method, request, call) =>
+      runInTurn(admission, method, request, call, () => cluster.send(method, request, call)),
+  };
   const openMemory = (client: MemoryOwner): OutputMemory =>
     new OutputMemory(pool, client, 'events');
   const dependencies = { config, headers: cluster, updates, openMemory, hasExtensions };
@@ -78,14 +83,14 @@ export function createMachineHandlers(
   const streamHandler =
     (method: MachineMethodName) =>
     (requests: AsyncIterable<Uint8Array> | Uint8Array, call: ApiCall, responses: Responses) =>
-      new RunningCall(cluster, pool, call, responses, factoryFor(method)).run(requests);
+      new RunningCall(backend, pool, call, responses, factoryFor(method)).run(requests);
   const lockHandler = (method: MachineMethodName): UnaryHandler => {
-    const handle = unaryMachineHandler(cluster, pool, factoryFor(method));
+    const handle = unaryMachineHandler(backend, pool, factoryFor(method));
     return (request, call) => handle(request, call).catch(withUnknownStatus);
   };
   return {
     Watch: (requests, call, responses) => {
-      const stream = new RunningCall(cluster, pool, call, responses, factoryFor('Watch'));
+      const stream = new RunningCall(backend, pool, call, responses, factoryFor('Watch'));
       return watchStreams.run(stream, requests);
     },
     LeaseKeepAlive: streamHandler('LeaseKeepAlive'),
@@ -125,7 +130,7 @@ function withUnknownStatus(error: unknown): never {
 
 /** Makes a unary handler from a state machine that writes one response. */
 export function unaryMachineHandler(
-  cluster: Cluster,
+  cluster: Backend,
   pool: ClientMemory,
   factory: MachineFactory,
 ): UnaryHandler {
@@ -143,7 +148,7 @@ export function unaryMachineHandler(
 
 /** One call with its machine. `CallPorts` describes the public methods. */
 class RunningCall implements CallPorts {
-  readonly #cluster: Cluster;
+  readonly #cluster: Backend;
   readonly #pool: ClientMemory;
   readonly #call: ApiCall;
   readonly #responses: Responses;
@@ -161,7 +166,7 @@ class RunningCall implements CallPorts {
   #onReady: (() => void) | null = null;
 
   constructor(
-    cluster: Cluster,
+    cluster: Backend,
     pool: ClientMemory,
     call: ApiCall,
     responses: Responses,
@@ -212,13 +217,11 @@ class RunningCall implements CallPorts {
   };
 
   readonly send: CallPorts['send'] = (id, method, request, isDetached) => {
-    const { caller, deadline, signal } = this.#call;
+    const { caller, deadline, signal, isAdmitted = false } = this.#call;
     // A detached request continues after the client has left.
     const call: ApiCall = isDetached
       ? { caller, deadline: Infinity, signal: new CallSignal(), requestId: null }
-      : { caller, deadline, signal, requestId: null };
-    const send = (): Promise<Uint8Array> => this.#cluster.send(method, request, call);
-    const limit = method.name === 'Range' ? RANGE_LIMIT : REQUEST_LIMIT;
+      : { caller, deadline, signal, requestId: null, isAdmitted };
     // The memory of the call covers one request, and only until the client leaves.
     const isCovered = !isDetached && this.#openRequestCount === 0;
     const memory = isCovered ? null : this.#pool.open(caller, 'waiting');
@@ -232,7 +235,7 @@ class RunningCall implements CallPorts {
       else if (memory?.tryGrow(bytes) === false) throw apiError('overloaded');
       this.#hasSentDetached ||= isDetached;
       this.#openRequestCount += 1;
-      return limit.run(method, request, this.#call, send).finally(() => {
+      return this.#cluster.send(method, request, call).finally(() => {
         this.#openRequestCount -= 1;
         memory?.release();
       });

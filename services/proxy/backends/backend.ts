@@ -58,7 +58,7 @@ export interface ProxyContext {
   readonly clientUrls: () => string[];
   readonly clusterView: () => ClusterView;
   readonly isStopping: () => boolean;
-  /** Returns the endpoints of the API, for requests that are admitted. They exist only after `createServices`. */
+  /** Returns the endpoints of the API. They exist only after `createServices`. */
   readonly endpoints: () => readonly Endpoint[];
   /** The timeout of a request that names none. */
   readonly requestTimeoutMs: number;
@@ -70,8 +70,6 @@ export interface BackendServices {
   /** The methods that the proxy answers itself with this back end, besides those of api/machines.ts. */
   readonly handlers: Partial<Handlers<MethodName>>;
   readonly admin: AdminServer;
-  /** Makes a cheap read that needs a login, but no leader. Rejects unless the cluster accepts the caller. */
-  readonly verifyLogin: (call: ApiCall) => Promise<unknown>;
   /** Rejects unless the caller has the role root, or users are off. */
   readonly checkRoot: (purpose: Purpose, call: ApiCall) => Promise<unknown>;
   /** If this is absent, the dashboard checks its viewers through Relevo's own API. */

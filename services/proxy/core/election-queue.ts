@@ -1,33 +1,36 @@
 /**
  * The election queue: requests wait here while no node can take them. So a client sees an election as a short delay,
- * and not as an error. Requests also wait here while their nodes are at their limits.
+ * and not as an error. Requests also wait here while the window of their node is full.
  *
- * The router drains the queue after every event, for example when a new leader has reported its state. Flows take
- * turns: a flow has the requests of one kind from one client. They leave in the order of their arrival at the proxy, so
- * retries go first.
+ * The router drains the queue after every event, for example when a new leader has reported its state. Requests leave
+ * in the order of their arrival at the router, so retries go first.
  *
- * QUEUE_TIMEOUT limits the time in the queue. The memory for clients limits its size (requests/client-calls.ts).
+ * QUEUE_TIMEOUT limits the time in the queue. The fair queue in front of the router limits its size.
  */
 import { Heap } from '../../../core/collections/heap.js';
-import type { Flow } from './requests/fair-share.js';
+import { RequestKind } from '../../../core/session/frames.js';
 import type { PendingRequest } from './requests/pending-request.js';
-import { REQUEST_TYPES, type RequestType } from './requests/request-type.js';
+import { REQUEST_TYPES } from './requests/request-type.js';
 import type { RouterConfig } from './types.js';
 
-/** With `flow-waits`, other flows may still send. With `all-wait`, no node takes this type of request now. */
-export type SendResult = 'sent' | 'flow-waits' | 'all-wait';
+/**
+ * Each type of request has its own line, because stale reads can go on while writes wait for a leader. The requests
+ * that need the leader but not its log, such as the renewal of a lease, have one too: they pass a full window of writes.
+ */
+const LINES = ['leader', ...REQUEST_TYPES] as const;
+type Line = (typeof LINES)[number];
+
+/** Added to the order of a request, this sorts it behind all others. */
+const LAST = 2 ** 48;
 
 export class ElectionQueue {
   readonly #config: RouterConfig;
-  /**
-   * The requests by type and flow. The order of each map is the order in which the flows are served. Types are
-   * separate, because stale reads can go on while writes wait for a leader.
-   */
-  readonly #waiting: Record<RequestType, Map<Flow, Heap<PendingRequest>>> = {
-    write: new Map(),
-    read: new Map(),
-    stale: new Map(),
-    watch: new Map(),
+  readonly #lines: Record<Line, Heap<PendingRequest>> = {
+    leader: new Heap(),
+    write: new Heap(),
+    read: new Heap(),
+    stale: new Heap(),
+    watch: new Heap(),
   };
   #length = 0;
   #bytes = 0;
@@ -44,19 +47,20 @@ export class ElectionQueue {
     return this.#bytes;
   }
 
-  has(type: RequestType): boolean {
-    return this.#length > 0 && this.#waiting[type].size > 0;
+  /** Whether requests wait for the leader. */
+  get hasWrites(): boolean {
+    return this.#lines.write.size + this.#lines.leader.size > 0;
+  }
+
+  /** Whether a new request would overtake others if it did not wait. */
+  hasEarlier(pending: PendingRequest): boolean {
+    return this.#length > 0 && this.#lines[lineOf(pending)].size > 0;
   }
 
   /** Adds a request, and returns when it times out (ms, like `now`). A watch waits without a time limit. */
   add(pending: PendingRequest, now: number): number {
-    const byFlow = this.#waiting[pending.type];
-    const requests = byFlow.get(pending.flow) ?? new Heap<PendingRequest>();
-    byFlow.set(pending.flow, requests);
-    // A stale (serializable) read that has lost several nodes may be crashing them, and may have to wait for a majority
-    // (requests/lost-attempts.ts). Infinity sorts it last, so that it does not block other stale reads.
-    const goesLast = pending.type === 'stale' && (pending.losses?.length ?? 0) > 1;
-    pending.queueEntry = requests.add(goesLast ? Infinity : pending.order, pending);
+    const order = mayBlockItsLine(pending) ? LAST + pending.order : pending.order;
+    pending.queueEntry = this.#lines[lineOf(pending)].add(order, pending);
     this.#length += 1;
     this.#bytes += pending.bytes;
     if (pending.isWatch) return Infinity;
@@ -64,26 +68,21 @@ export class ElectionQueue {
   }
 
   /**
-   * Offers the first request of each flow to `trySend`, round-robin.
+   * Offers the requests of each line to `trySend`, the oldest first, until it returns false.
    *
    * One call sends a limited number of requests and bytes, so that a long queue does not block the proxy. Returns true
    * if it has stopped for that reason. The caller must then call again soon.
    */
-  drain(trySend: (pending: PendingRequest) => SendResult): boolean {
+  drain(trySend: (pending: PendingRequest) => boolean): boolean {
     const { queueRequestsAtOnce, queueBytesAtOnce } = this.#config;
     let sentRequests = 0;
     let sentBytes = 0;
-    for (const type of REQUEST_TYPES) {
-      const byFlow = this.#waiting[type];
-      for (const [flow, requests] of byFlow) {
+    for (const name of LINES) {
+      const line = this.#lines[name];
+      for (let next = line.first?.item; next !== undefined; next = line.first?.item) {
         if (sentRequests >= queueRequestsAtOnce || sentBytes >= queueBytesAtOnce) return true;
-        const next = requests.first?.item as PendingRequest;
-        const result = trySend(next);
-        if (result === 'all-wait') break;
-        if (result === 'flow-waits') continue;
+        if (!trySend(next)) break;
         this.remove(next);
-        // The flow moves behind all others, where this loop finds it again.
-        if (byFlow.delete(flow)) byFlow.set(flow, requests);
         sentRequests += 1;
         sentBytes += next.bytes;
       }
@@ -93,21 +92,33 @@ export class ElectionQueue {
 
   /** Does nothing if the request does not wait here. */
   remove(pending: PendingRequest): void {
-    const { type, flow, queueEntry, bytes } = pending;
-    if (queueEntry === null) return;
-    const requests = this.#waiting[type].get(flow);
-    requests?.remove(queueEntry);
-    if (requests?.size === 0) this.#waiting[type].delete(flow);
+    if (pending.queueEntry === null) return;
+    this.#lines[lineOf(pending)].remove(pending.queueEntry);
     pending.queueEntry = null;
     this.#length -= 1;
-    this.#bytes -= bytes;
+    this.#bytes -= pending.bytes;
   }
 
   /** Removes and returns all requests that fail `shouldStay`, such as those that have timed out. */
   removeUnless(shouldStay: (pending: PendingRequest) => boolean): PendingRequest[] {
-    const flows = REQUEST_TYPES.flatMap((type) => [...this.#waiting[type].values()]);
-    const removed = flows.flatMap((requests) => requests.removeUnless(shouldStay));
+    const removed = LINES.flatMap((name) => this.#lines[name].removeUnless(shouldStay));
     for (const pending of removed) this.remove(pending);
     return removed;
   }
+}
+
+function lineOf({ type, request: { kind } }: PendingRequest): Line {
+  // The end of a session must not overtake its writes.
+  const isInOrder = kind === RequestKind.write || kind === RequestKind.closeSession;
+  return type === 'write' && !isInOrder ? 'leader' : type;
+}
+
+/**
+ * Whether the request may need a majority of the nodes, while others of its line do not: a watch without a minimum
+ * revision, or a request that may be crashing its nodes (requests/lost-attempts.ts).
+ */
+function mayBlockItsLine({ type, request, losses }: PendingRequest): boolean {
+  const mayCrashNodes = (losses?.length ?? 0) > 1;
+  if (type === 'watch') return mayCrashNodes || request.minRevision <= 0;
+  return type === 'stale' && mayCrashNodes;
 }

@@ -47,10 +47,7 @@ export class ReadBalancing {
     this.#report = report;
   }
 
-  /**
-   * Chooses the node for the next read. Returns null if no candidate is below its request limit. The read then waits in
-   * the queue.
-   */
+  /** Chooses the node for the next read. Returns null if there is no candidate. The read then waits in the queue. */
   pickNode(type: ReadType): TrackedNode | null {
     const next = this.#rules.nextReader(this.candidates(type), this.#lastNodeId[type]);
     if (next === undefined) return null;

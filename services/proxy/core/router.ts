@@ -46,7 +46,6 @@ export class Router {
   readonly #requestEvents: RequestEvents;
   /** The last event left work in the queue, so the next tick is due at once. */
   #isDraining = false;
-  #areUsersOff = false;
 
   constructor(config: RouterConfig, ports: RouterPorts, rules: RouterRules = ROUTER_RULES) {
     const report: Report = (event) => ports.report(event);
@@ -64,7 +63,7 @@ export class Router {
     this.#dispatcher = new Dispatcher(config, rules, duties, this.#clients, this.work, report);
     this.#retries = new Retries(rules, duties, this.#dispatcher, this.#updateRoutes);
     this.#failovers = new FailoverMeter(
-      () => queue.has('write') || health.nodes.some((node) => node.requests.writeCount > 0),
+      () => queue.hasWrites || health.nodes.some((node) => node.requests.writeCount > 0),
     );
   }
 
@@ -92,11 +91,6 @@ export class Router {
   /** The same as `view().nodes`, but cheap enough to call for every response. */
   get nodes(): RouterView['nodes'] {
     return this.#duties.health.nodes;
-  }
-
-  /** Whether the nodes have last reported that requests need no login. Members of etcd never report that. */
-  get areUsersOff(): boolean {
-    return this.#areUsersOff;
   }
 
   view(): RouterView {
@@ -128,7 +122,7 @@ export class Router {
         this.#clients.open(event.connection, event.address, event.isLocal);
         return;
       case 'client-closed':
-        this.#dispatcher.closeClient(event.connection, now);
+        this.#dispatcher.closeClient(event.connection);
         return;
       case 'client-requests':
         this.#dispatcher.receiveRequests(event.connection, event.requests, now);
@@ -199,8 +193,6 @@ export class Router {
     if (!node.connected) return;
     node.recordState(state, now);
     this.#dispatcher.monotonicReads.recordState(state);
-    if (state.authEnabled !== undefined)
-      this.#areUsersOff = !this.nodes.some((each) => each.state?.authEnabled);
     this.#failovers.recordState(node.id, state, node.requests.writesWaitingSince, now);
     this.#reroute(now);
   }

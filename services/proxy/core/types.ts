@@ -106,7 +106,7 @@ export type RouterEvent =
   | { readonly type: 'stop' };
 
 export interface RouterPorts {
-  /** The pool that limits waiting requests and watches. Without it, they have no limit. */
+  /** The pool that limits watches. Without it, they have no limit. */
   readonly memory?: ClientMemory;
   /** Sends a batch. The router calls this at most once per node and event. */
   toNode(node: number, requests: Request[]): void;

@@ -118,8 +118,8 @@ describe('if the proxy cannot reach the leader', () => {
     bench.takeSent(1);
     bench.passWithHeartbeats(1_600);
     expect(bench.takeSent(2).map(({ kind }) => kind)).toEqual([
-      RequestKind.write,
       RequestKind.openSession,
+      RequestKind.write,
     ]);
     bench.answerAll(2);
     bench.request(CLIENT, write(4));

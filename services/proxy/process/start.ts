@@ -7,9 +7,8 @@ import type { Socket } from 'node:net';
 import type { Server } from '@grpc/grpc-js';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { requestShape } from '../../../core/admission/message-cost.js';
-import { SLOW_CALL_COST } from '../../../core/admission/turns.js';
-import { asAdmitted, type Admitted, type Logins } from '../../../core/admission/admission.js';
-import { Calls, RelevoError } from '../../client/index.js';
+import { asAdmitted, type Admitted } from '../../../core/admission/admission.js';
+import { Calls } from '../../client/index.js';
 import {
   endpointText,
   explainListenError,
@@ -55,12 +54,10 @@ import {
 import { proxyProfiles, type TlsIdentity } from '../../../runtime/tls/index.js';
 import { clusterView } from './cluster-view.js';
 import { createEndpoints, type Endpoint } from '../api/dispatch.js';
-import { measureEndpoints } from '../api/call-metrics.js';
+import { CallMetrics } from '../api/call-metrics.js';
 import { answerMonitoring, type MonitoringDependencies } from '../api/gateway/monitoring.js';
 import { createJsonGateway } from '../api/gateway/server.js';
 import { serveGrpc } from '../api/grpc/server.js';
-import { admitEndpoints, type AdmittedEndpoints } from '../api/limits/admitted-endpoints.js';
-import { OpenCall } from '../api/open-call.js';
 import { CutOffCalls } from '../api/cut-off-calls.js';
 import { explainRefusal } from '../api/grpc/transport-errors.js';
 import { Upstream } from '../api/upstream.js';
@@ -71,7 +68,7 @@ import type {
   SessionFilter,
 } from '../backends/backend.js';
 import { UnreadResponses } from '../api/limits/unread-responses.js';
-import { WatchStreams } from '../api/machines.js';
+import { createMachineHandlers, WatchStreams } from '../api/machines.js';
 import { Nodes } from '../backends/nodes/nodes.js';
 import { OverEtcd } from '../backends/etcd/index.js';
 import { ArchiveReports } from './archive-reports.js';
@@ -97,7 +94,6 @@ const DRAIN_TIMEOUT_MS = 3_000;
 const LEAVE_TIMEOUT_MS = 500;
 const ANY_PORT = 0;
 const STOP_POLL_MS = 5;
-const LOGIN_CHECK_TIMEOUT_MS = 5_000;
 /** The clients inside the proxy get no window (0), because one caller could fill it for all others. */
 const LOCAL_WELCOME = {
   protocol: PROGRAM.protocolMax,
@@ -144,7 +140,7 @@ export class RunningProxy {
   /** The API's clients inside the proxy. They act for all users, and `Upstream` chooses between them. */
   readonly #localCalls: Calls;
   readonly #localStreams: Calls;
-  readonly #endpoints: AdmittedEndpoints;
+  readonly #endpoints: readonly Endpoint[];
   readonly #unread: UnreadResponses;
   readonly #cutOff = new CutOffCalls(() => void this.#watchStreams.stop());
   /** The JSON gateway. It is created for the first HTTP/1.1 connection. */
@@ -199,17 +195,13 @@ export class RunningProxy {
       );
     this.#localCalls = connect();
     this.#localStreams = connect();
-    // The endpoints are built from the services below, so the services get them through a function.
-    this.#services = this.#createServices(() => measured);
+    this.#services = this.#createServices();
 
-    const { cluster, handlers, checkRoot, admin } = this.#services;
+    const { cluster, checkRoot, admin } = this.#services;
     const metrics = new Metrics({ proxy: config.name });
     const hasLeader = (): boolean => this.#backend.hasLeader && !this.#cutOff.isCutOff;
     this.#monitoring = { metrics, cluster, hasLeader };
-    const endpoints = createEndpoints(cluster, handlers, this.#unread, this.#watchStreams, config);
-    const guarded = endpoints.map((endpoint) => this.#cutOff.guard(endpoint));
-    const measured = measureEndpoints(guarded, metrics);
-    this.#endpoints = admitEndpoints(measured, this.#server.admission);
+    this.#endpoints = this.#createEndpoints(metrics);
     this.#dashboard = this.#createDashboard();
     const services = [...serveGrpc(this.#server, this.#endpoints), ...OTHER_SERVICES];
     this.#server.addService(AdminService, admin);
@@ -337,28 +329,32 @@ export class RunningProxy {
       fastHttp2,
       memory: this.#clientMemory,
       requestBytesMax,
-      ...(this.#config.backend !== null && { requestCost: SLOW_CALL_COST }),
-      logins: { areUsersOff: () => this.#router.areUsersOff, verify: this.#verifyLogin },
       shapeOf: requestShape,
       explain: (refusal) => explainRefusal(refusal, requestBytesMax),
       connectionRejected: logRejections(this.#log, 'connections-rejected', port),
     });
   }
 
-  readonly #verifyLogin: Logins['verify'] = (caller, done) => {
-    const { address = '', connection = address } = caller;
-    const deadline = Date.now() + LOGIN_CHECK_TIMEOUT_MS;
-    const call = new OpenCall({ ...caller, address, connection }, deadline, []);
-    const isRefusal = (error: unknown): boolean =>
-      error instanceof RelevoError && error.outcome === 'refused';
-    void this.#services
-      .verifyLogin(call)
-      .finally(() => call.end())
-      .then(
-        () => done('valid'),
-        (error: unknown) => done(isRefusal(error) ? 'invalid' : 'unknown'),
-      );
-  };
+  #createEndpoints(metrics: Metrics): readonly Endpoint[] {
+    const { cluster, handlers } = this.#services;
+    const { admission } = this.#server;
+    const pool = this.#clientMemory;
+    const machines = createMachineHandlers(
+      cluster,
+      admission,
+      pool,
+      this.#watchStreams,
+      this.#config,
+    );
+    return createEndpoints({
+      admission,
+      cluster,
+      handlers: { ...machines, ...handlers },
+      cutOff: this.#cutOff,
+      unread: this.#unread,
+      metrics: new CallMetrics(metrics),
+    });
+  }
 
   #createRouter(decorate: PortsDecorator, rules?: RouterRules): Router {
     const ports: RouterPorts = {
@@ -432,7 +428,7 @@ export class RunningProxy {
     else this.#eventLoop.handle({ type: 'client-requests', connection, requests });
   }
 
-  #createServices(endpoints: () => readonly Endpoint[]): BackendServices {
+  #createServices(): BackendServices {
     const scheme = this.#tlsIdentities.server === null ? 'http' : 'https';
     const addresses = () => this.#config.endpoints ?? [proxyEndpoint(this.#config.host, this.port)];
     return this.#backend.createServices({
@@ -443,7 +439,7 @@ export class RunningProxy {
       clientUrls: () => addresses().map((address) => `${scheme}://${address}`),
       clusterView: this.#clusterView,
       isStopping: () => this.#isStopping,
-      endpoints,
+      endpoints: () => this.#endpoints,
       requestTimeoutMs: this.#config.requestTimeoutMs,
     });
   }

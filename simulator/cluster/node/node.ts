@@ -1,5 +1,4 @@
 /** A node process: runs the production replica with a simulated disk and network. */
-import { loginsAtNode } from '../../../services/node/core/auth/users.js';
 import { AdmittedStreams } from '../admitted-streams.js';
 import { productionRules } from '../../../core/kv/index.js';
 import type { MembershipChange, NodeId } from '../../../core/raft/index.js';
@@ -370,25 +369,23 @@ export class SimulatedNode extends Process implements PeersOwner {
         this.say(describeReport(report).text);
       },
     });
-    this.streams = this.createStreams(this.replica);
+    this.streams = this.createStreams();
     this.watch.started(this);
     this.peers.dialAll();
     this.step({ type: 'tick' });
   }
 
-  private createStreams(replica: Replica): AdmittedStreams {
-    return new AdmittedStreams({
-      ...loginsAtNode(
-        () => replica.store.auth,
-        { digest: (token) => token },
-        (task) => this.after(0, task),
-      ),
-      after: (ms, run) => this.after(ms, run),
-      rest: (done) => this.after(0, done),
-      admit: (connection, requests, isProxy) =>
-        this.step({ type: 'requests', connection, isProxy, requests }),
-      send: (connection, replies) => this.sessions.reply(connection, this.repliesOnWire(replies)),
-    });
+  private createStreams(): AdmittedStreams {
+    return new AdmittedStreams(
+      {
+        now: () => this.clock,
+        soon: (done) => this.after(0, done),
+        admit: (connection, requests, isProxy) =>
+          this.step({ type: 'requests', connection, isProxy, requests }),
+        send: (connection, replies) => this.sessions.reply(connection, this.repliesOnWire(replies)),
+      },
+      this.world.plan.hasUsers,
+    );
   }
 
   step(event: Parameters<Replica['handle']>[0]): void {
@@ -446,7 +443,7 @@ export class SimulatedNode extends Process implements PeersOwner {
     if (asked === null) return;
     const { connection, isProxy, requests } = asked;
     this.detail(() => `asked on ${String(connection)}: ${listed(requests, showRequest)}`);
-    this.streams?.receive(connection, requests, this.clock, isProxy);
+    this.streams?.receive(connection, requests, isProxy);
   }
 
   private stateOnWire(state: NodeState): NodeState {

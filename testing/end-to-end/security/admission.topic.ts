@@ -71,10 +71,10 @@ describe('admission', () => {
     test('refuses a transaction with very many empty steps before it is decoded', async () => {
       const payload = Buffer.alloc(port === 'proxy over etcd' ? 8e6 : 1e6, Buffer.of(0x12, 0));
       const [reply] = await ask(port, [{ method: METHODS.Txn.number, payload }]);
-      expect(reply?.message).toContain('more than 262144 fields');
+      expect(reply?.message).toContain('more than 131072 fields');
     });
 
-    test('slows down invented tokens, and refuses none of the requests of a user', async () => {
+    test('answers more requests than a share has room for, with and without a valid token', async () => {
       const payload = new Uint8Array(encode(METHODS.Range.request, { key: 'k'.repeat(60_000) }));
       const reads = (token: string) =>
         times(80, () => ({
@@ -84,9 +84,7 @@ describe('admission', () => {
           caller: { token },
         }));
       const token = await logIn();
-      const startedAt = performance.now();
       expect(codesOf(await ask(port, reads('invented')))).toEqual(['login-expired']);
-      expect(performance.now() - startedAt).toBeGreaterThan(990);
       expect(codesOf(await ask(port, reads(token)))).toEqual(['']);
     });
   });
@@ -101,7 +99,7 @@ describe('admission', () => {
       expect(new Set(tokens).size).toBe(1_000);
     });
 
-    test('serves more calls with a new token than the share of strangers has room for', async () => {
+    test('serves more calls with a new token than a share has room for', async () => {
       const [call, token] = [await connect(port), await logIn()];
       await Promise.all(times(1_500, () => call('Put', { key: port }, token)));
       const { kvs } = decode(METHODS.Range.response, await call('Range', { key: port }, token));

@@ -1,6 +1,6 @@
 /** A whole replica on a disk in memory, with peers and clients that send anything. */
 import fc, { type Arbitrary } from 'fast-check';
-import { AdmittedStreams, WITHOUT_USERS } from '../../../simulator/cluster/admitted-streams.js';
+import { AdmittedStreams } from '../../../simulator/cluster/admitted-streams.js';
 import {
   Replica,
   type Ports,
@@ -74,8 +74,10 @@ class ReplicaHarness {
   readonly #disk: SimulatedDisk;
   #done: DiskCompletion[] = [];
   #now = 1_000;
+  readonly #tasks: (() => void)[] = [];
   readonly streams = new AdmittedStreams({
-    ...WITHOUT_USERS,
+    now: () => this.#now,
+    soon: (done) => this.#tasks.push(done),
     admit: (connection, requests) => this.handle({ type: 'requests', connection, requests }),
     send: (connection, replies) => {
       holds(connection === CONNECTION || connection < 0, () => `answers ${connection}`);
@@ -119,6 +121,7 @@ class ReplicaHarness {
       this.#done = [];
       this.replica.handle({ type: 'disk', completions }, this.#now);
     }
+    this.#tasks.shift()?.();
   }
 
   /** Advances the time by this many ms. */
@@ -225,7 +228,7 @@ function hear(living: ReplicaHarness, { from, bytes }: Sent): boolean {
       // A watch has no time limit.
       if (timeoutMs > PATIENCE_MS || kind === RequestKind.watch) living.patient.add(id);
     }
-    living.streams.receive(CONNECTION, received, 0);
+    living.streams.receive(CONNECTION, received);
   }
   living.pass(STEP_MS);
   return true;

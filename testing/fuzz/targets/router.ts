@@ -1,6 +1,6 @@
 /** The proxy's router, with clients and nodes that send anything. */
 import fc, { type Arbitrary } from 'fast-check';
-import { AdmittedStreams, WITHOUT_USERS } from '../../../simulator/cluster/admitted-streams.js';
+import { AdmittedStreams } from '../../../simulator/cluster/admitted-streams.js';
 import { encodeReplies, encodeRequests } from '../../../runtime/rpc/session/codec.js';
 import {
   NodeRole,
@@ -24,8 +24,6 @@ import { bytesOfAll } from './session-codec.js';
 const CONFIG = {
   ...ROUTER_DEFAULTS,
   nodes: [1, 2, 3],
-  requestsPerConnection: 12,
-  bytesPerConnection: 4_000,
   requestBytesMax: 900,
 };
 const CLIENTS = [50, 51] as const;
@@ -71,9 +69,11 @@ class RouterHarness {
   /** For each client, the admitted requests without an answer: a count for each id. */
   readonly #owed = new Map<number, Map<number, number>>();
   #watchRequests = 0;
+  readonly #tasks: (() => void)[] = [];
   readonly #newest = new Map<number, number>();
   readonly #streams = new AdmittedStreams({
-    ...WITHOUT_USERS,
+    now: () => this.now,
+    soon: (done) => this.#tasks.push(done),
     admit: (connection, requests) => this.handle({ type: 'client-requests', connection, requests }),
     send: (client, replies) => {
       bytesOfAll(encodeReplies, replies);
@@ -99,6 +99,7 @@ class RouterHarness {
 
   handle(event: RouterEvent): void {
     this.router.handle(event, this.now);
+    this.#tasks.shift()?.();
   }
 
   say(said: Said): void {
@@ -117,7 +118,7 @@ class RouterHarness {
         this.#watchRequests += said.requests.filter(
           ({ kind }) => kind === RequestKind.watch,
         ).length;
-        this.#streams.receive(said.client, said.requests, this.now);
+        this.#streams.receive(said.client, said.requests);
         break;
       case 'replies': {
         const newest = this.#newest.get(said.node) ?? 0;

@@ -2,7 +2,6 @@
  * Finds the user who sends a request. Reads, writes and the services for operators all use it, so that they agree.
  * A token of a login takes precedence over the name in the client's certificate.
  */
-import type { Logins } from '../../../../core/admission/admission.js';
 import type { Store } from '../../../../core/kv/index.js';
 import type { Caller } from '../../../../core/session/frames.js';
 import type { Ports } from '../ports.js';
@@ -15,17 +14,4 @@ export function findUser(
 ): string | undefined {
   if (token !== undefined) return auth.userOf(digest(token));
   return certificate !== undefined && auth.tables.users.has(certificate) ? certificate : undefined;
-}
-
-/** Answers the questions of a node's admission from its own state. `soon` runs a task after the current event. */
-export function loginsAtNode(
-  auth: () => Store['auth'],
-  ports: Pick<Ports, 'digest'>,
-  soon: (task: () => void) => void,
-): Logins {
-  return {
-    areUsersOff: () => !auth().enabled,
-    verify: (caller, done) =>
-      soon(() => done(findUser(caller, auth(), ports) === undefined ? 'invalid' : 'valid')),
-  };
 }

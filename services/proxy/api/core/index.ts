@@ -9,7 +9,6 @@ import { ProcedureCall } from './procedure.js';
 import { WatchStream, type WatchDependencies } from './watches/watch-stream.js';
 import type { MemoryOwner } from '../../../../core/memory/client-memory.js';
 
-export { CallSlots } from './call-slots.js';
 export type * from './machine.js';
 export { OutputMemory, SMALL_BYTES_MAX } from './output-memory.js';
 export type { WatchConfig } from './watches/watch-stream.js';

@@ -5,7 +5,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import process from 'node:process';
 import { WebSocketServer } from 'ws';
-import type { AdmittedEndpoints } from '../limits/admitted-endpoints.js';
 import type { GrpcServer } from '../../../../runtime/rpc/server/grpc-server.js';
 import { guardedHttp, HTTP_OPTIONS, send } from '../../../../runtime/telemetry/index.js';
 import type { Endpoint } from '../dispatch.js';
@@ -20,7 +19,7 @@ import { answerWebSocket, restrictUpgrades } from './websocket.js';
  * `origins` lists the web pages that may call the API.
  */
 export function createJsonGateway(
-  endpoints: AdmittedEndpoints,
+  endpoints: readonly Endpoint[],
   { requestLimits: limits, messageBytesMax }: Pick<GrpcServer, 'requestLimits' | 'messageBytesMax'>,
   handleOtherPath: (request: IncomingMessage, response: ServerResponse) => boolean,
   origins: readonly string[] = [],

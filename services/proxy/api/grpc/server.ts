@@ -10,7 +10,6 @@ import type {
   UntypedHandleCall,
 } from '@grpc/grpc-js';
 import type { GrpcServer } from '../../../../runtime/rpc/server/grpc-server.js';
-import type { AdmittedEndpoints } from '../limits/admitted-endpoints.js';
 import { grpcStatus, unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
 import { StreamingCall } from '../../../../runtime/rpc/http2/server-call.js';
 import { callerOf } from '../../../../runtime/rpc/caller.js';
@@ -36,7 +35,7 @@ type GrpcCall = Pick<
 const HANDLER_TYPES = { unary: 'unary', serverStream: 'serverStream', duplex: 'bidi' } as const;
 
 /** Registers the endpoints. Returns the full names of their services, such as `etcdserverpb.KV`. */
-export function serveGrpc(server: GrpcServer, endpoints: AdmittedEndpoints): string[] {
+export function serveGrpc(server: GrpcServer, endpoints: readonly Endpoint[]): string[] {
   for (const endpoint of endpoints) {
     const { method, kind } = endpoint;
     const handle =

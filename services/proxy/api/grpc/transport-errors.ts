@@ -5,7 +5,7 @@
 import { status } from '@grpc/grpc-js';
 import { receivedBytesMax } from '../../../../core/api/sizes.js';
 import { unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
-import { formatTooLarge } from '../limits/admitted-endpoints.js';
+import { formatTooLarge } from '../queueing.js';
 
 // The statuses arrive as plain numbers, which may not be compared with an enum.
 const INTERNAL: number = status.INTERNAL;

@@ -2,16 +2,14 @@
  * The back end for an existing etcd cluster, which the setting BACKEND chooses instead of Relevo's nodes
  * (docs/over-etcd.md). `EtcdMembers` has the connections, and this class adds the services for clients.
  */
-import { METHODS } from '../../../../core/api/methods.js';
 import type { Backend, BackendServices, ProxyContext } from '../backend.js';
 import { EtcdCluster } from './cluster.js';
 import { SessionTable } from './core/library/session-table.js';
 import { createEtcdHandlers } from './handlers.js';
-import { ApiClient, nullIf } from './library/api-client.js';
+import { ApiClient } from './library/api-client.js';
 import { ClusterMethods } from './library/cluster-methods.js';
 import { LibraryMethods } from './library/methods.js';
 import { SessionStream } from './library/session-stream.js';
-import { LOGIN_CHECK } from './login.js';
 import { EtcdMembers } from './members.js';
 
 const SESSION_SWEEP_MS = 60_000;
@@ -29,9 +27,6 @@ export class OverEtcd extends EtcdMembers implements Backend {
     const shared = { members: this, methods, sessions, isStopping, requestTimeoutMs };
     return {
       cluster,
-      // etcd checks the login before the rights.
-      verifyLogin: (call) =>
-        cluster.send(METHODS.Range, LOGIN_CHECK, call).catch(nullIf('permission-denied')),
       handlers: createEtcdHandlers(cluster, this, clientUrls, upstream.unread),
       admin: clusterMethods.createAdminService(context),
       // etcd has no call that only checks a right. Only the role root may list the roles.

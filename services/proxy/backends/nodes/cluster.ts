@@ -110,11 +110,11 @@ export class NodeCluster implements Cluster {
    * Rejects unless the caller has the right for this purpose. Any node may answer if the cluster has no users or no
    * leader, so that its status can be read in an outage.
    */
-  async checkRights(purpose: Purpose, call: ApiCall, usualRoute: Route = 'read'): Promise<void> {
+  async checkRights(purpose: Purpose, call: ApiCall): Promise<void> {
     const { leader } = this.facts;
     const mayBeStale = leader === null || leader.authEnabled === false || leader.problem !== '';
     const request = encode(CheckRightsRequest, { purpose });
-    const route = mayBeStale ? 'staleRead' : usualRoute;
+    const route = mayBeStale ? 'staleRead' : 'read';
     const envelope = createEnvelope(METHODS.CheckRights, route, request);
     await this.#upstream.send(envelope, call, () => null);
   }

@@ -185,7 +185,6 @@ export class Nodes implements Backend, BackendStatus {
     const sessionTimeoutMs = (): number => this.sessionTimeoutMs;
     return {
       cluster,
-      verifyLogin: (call) => cluster.checkRights('status', call, 'staleRead'),
       handlers: createNodeHandlers(cluster, context, sessions, sessionTimeoutMs),
       admin: createAdminService(context.clusterView, cluster, this.#tlsIdentity),
       checkRoot: (purpose, call) => cluster.checkRights(purpose, call),

@@ -11,18 +11,6 @@ import {
 } from '../../testing/bench.js';
 
 describe('bounds', () => {
-  test('R50 the queue is bounded in requests, and further requests get an error', () => {
-    const bench = new Bench([1], { memoryBytes: 8_000 });
-    bench.handle({ type: 'client-opened', connection: CLIENT });
-    bench.request(CLIENT, ...[1, 2, 3, 4, 5].map((id) => write(id)));
-    expect(codes(bench.takeAnswers(CLIENT))).toEqual([
-      { id: 4, outcome: Outcome.notDone, code: 'overloaded' },
-      { id: 5, outcome: Outcome.notDone, code: 'overloaded' },
-    ]);
-    bench.elect(1);
-    expect(sequences(bench.takeSent(1))).toEqual([1, 2, 3]);
-  });
-
   test('R50 a long queue takes several events to send, time out or reject its requests', () => {
     const queued = (): Bench => {
       const bench = new Bench([1], { queueRequestsAtOnce: 4, queueTimeoutMs: 500 });
@@ -49,17 +37,6 @@ describe('bounds', () => {
     expiring.now += 500;
     expiring.handle({ type: 'tick' });
     expect(inEvents(expiring, () => expiring.takeAnswers(CLIENT))).toEqual([4, 4, 2]);
-  });
-
-  test('R50 the queue is bounded in bytes', () => {
-    const bench = new Bench([1], { memoryBytes: 100_000 });
-    bench.handle({ type: 'client-opened', connection: CLIENT });
-    const big = (id: number) => write(id, id, { payload: new Uint8Array(60_000) });
-    bench.request(CLIENT, big(1), big(2));
-    expect(codes(bench.takeAnswers(CLIENT)).map(({ id, code }) => [id, code])).toEqual([
-      [2, 'overloaded'],
-    ]);
-    expect(bench.router.view().queuedBytes).toBe(60_000);
   });
 
   test('R50 a waiting request fails after QUEUE_TIMEOUT, or after its own timeout', () => {
@@ -102,22 +79,6 @@ describe('bounds', () => {
     ]);
   });
 
-  test('a connection over its limit gets an error, and may send again after its replies', () => {
-    const bench = threeNodes({ requestsPerConnection: 2, bytesPerConnection: 1000 });
-    bench.handle({ type: 'client-opened', connection: 51 });
-    bench.request(CLIENT, write(1), write(2), write(3));
-    bench.request(51, write(4));
-    expect(codes(bench.takeAnswers(CLIENT))).toEqual([
-      { id: 3, outcome: Outcome.notDone, code: 'overloaded' },
-    ]);
-    bench.answerAll(1);
-    expect(bench.takeAnswers(51)).toHaveLength(1);
-    bench.takeAnswers(CLIENT);
-    bench.request(CLIENT, write(5, 5, { payload: new Uint8Array(900) }));
-    bench.request(CLIENT, write(6, 6, { payload: new Uint8Array(200) }));
-    expect(codes(bench.takeAnswers(CLIENT)).map(({ id }) => id)).toEqual([6]);
-  });
-
   test('the limit of sessions applies to each client separately', () => {
     const bench = threeNodes({ sessionsPerConnection: 2 });
     bench.handle({ type: 'client-opened', connection: 51 });
@@ -153,6 +114,19 @@ describe('bounds', () => {
     bench.answerAll(1);
     bench.answerAll(1);
     expect(bench.takeAnswers(CLIENT).map(({ id }) => id)).toEqual([1, 2, 3, 4, 5]);
+  });
+
+  test('writes wait while the window of the leader is full, and the renewal of a lease passes them', () => {
+    const bench = new Bench([1]);
+    bench.connect(1, { bytesMax: 1_000 });
+    bench.state(1, { role: NodeRole.leader, leader: 1 });
+    bench.handle({ type: 'client-opened', connection: CLIENT });
+    const large = (id: number) => write(id, id, { payload: new Uint8Array(600) });
+    bench.request(CLIENT, large(1), large(2), large(3), write(4));
+    bench.request(CLIENT, read(5, { kind: RequestKind.leaderRead }));
+    expect(sequences(bench.sent.get(1) ?? [])).toEqual([1, 2, 0]);
+    bench.answerAll(1);
+    expect(sequences(bench.takeSent(1))).toEqual([3, 4]);
   });
 
   test('a write that is too large is refused, and the others pass', () => {

@@ -1,34 +1,26 @@
 /**
- * Tracks the router's client connections and their calls. It enforces the limits of each connection, reserves memory,
+ * Tracks the router's client connections and their calls. It limits their sessions, reserves memory for watches,
  * gives each call exactly one result, and counts and logs the results.
  * The replies of one event go to each client in one batch.
  */
 import { ClientMemory } from '../../../../core/memory/client-memory.js';
-import {
-  Outcome,
-  RequestKind,
-  countedRequestBytes,
-  type Reply,
-  type Request,
-} from '../../../../core/session/frames.js';
+import { Outcome, RequestKind, type Reply, type Request } from '../../../../core/session/frames.js';
 import { OpenSessions } from '../../../../core/session/open-sessions.js';
 import * as replies from './error-replies.js';
-import { FairShare } from './fair-share.js';
 import { ClientLink, hasCredit, copyWithId, type PendingRequest } from './pending-request.js';
 import type { RequestType } from './request-type.js';
 import type { RequestEvents } from '../events/request-events.js';
 import { countOutcome, countSettled, emptyMetrics } from '../metrics/request-metrics.js';
 import type { RouterConfig, RouterNodeView, RouterPorts, RouterWork } from '../types.js';
 
-/** The estimated memory of a request without its payload. */
-const REQUEST_OVERHEAD_BYTES = 1024;
+/** The estimated memory of a watch covers a position of this size. */
+const SHORT_POSITION_BYTES = 1024;
 /** The API keeps the keys of a watch decoded and encoded, and the back end for etcd has a copy. */
 const WATCH_KEY_COPIES = 3;
 
 export class ClientCalls {
   /** The open connections by their id. */
   readonly links = new Map<number, ClientLink>();
-  readonly fairShare = new FairShare();
   readonly metrics = emptyMetrics();
   /** How many requests were rejected as `overloaded`. */
   overloaded = 0;
@@ -60,11 +52,10 @@ export class ClientCalls {
   }
 
   /** Removes a connection, ends its calls without replies, and returns them. */
-  close(connection: number, now: number): PendingRequest[] {
+  close(connection: number): PendingRequest[] {
     const calls = this.links.get(connection)?.calls.values() ?? [];
     this.links.delete(connection);
-    for (const pending of calls) this.#release(pending, now);
-    this.fairShare.removeConnection(connection);
+    for (const pending of calls) this.#release(pending);
     return calls;
   }
 
@@ -76,27 +67,17 @@ export class ClientCalls {
     if (kind === RequestKind.write && payload.length > config.requestBytesMax)
       return replies.tooLarge(request, config);
     if (this.isStopping) return replies.stopping(id);
-    if (kind === RequestKind.watch) return null;
-    const hasTooMany = client.requests >= config.requestsPerConnection;
-    const bytes = client.bytes + countedRequestBytes(request);
-    // The only request of a connection may have any size.
-    const isWindowFull = hasTooMany || (client.requests > 0 && bytes > config.bytesPerConnection);
-    if (isWindowFull && !client.isLocal) return replies.overloadedConnection(id, config);
     const sessionsMax = config.sessionsPerConnection;
     const refusalText = this.#sessions.trackOrRefuse(client.sessions, request, sessionsMax, now);
     return refusalText === null ? null : replies.tooManySessions(id, refusalText);
   }
 
-  /** Reserves the memory for a new request. Returns an error reply if its client has used up its share, or else null. */
-  reserve(pending: PendingRequest, mustWait: boolean): Reply | null {
-    const { client, flow, request, bytes, isWatch } = pending;
-    // A small request needs no reservation if it is sent at once, because the window of its node limits it. Nor does
-    // the first one of a flow, which may be a keep-alive.
-    const isNegligible = bytes <= REQUEST_OVERHEAD_BYTES && (!mustWait || flow.unanswered === 0);
-    if (!isWatch && (client.isLocal || isNegligible)) return null;
+  /** Reserves the memory for a new watch. Returns an error reply if its client has used up its share, or else null. */
+  reserveWatch(watch: PendingRequest): Reply | null {
+    const { client, request } = watch;
     const { address = client.address, connection = client.connection } = request.caller ?? {};
-    pending.memory = this.#memory.open({ address, connection }, isWatch ? 'watches' : 'waiting');
-    return this.#resizeMemory(pending, 0);
+    watch.memory = this.#memory.open({ address, connection }, 'watches');
+    return this.#resizeMemory(watch, 0);
   }
 
   /**
@@ -105,16 +86,11 @@ export class ClientCalls {
    */
   reservePosition(watch: PendingRequest): Reply | null {
     const bytes = hasCredit(watch) ? 0 : (watch.position?.length ?? 0);
-    return this.#resizeMemory(watch, bytes > REQUEST_OVERHEAD_BYTES ? bytes : 0);
+    return this.#resizeMemory(watch, bytes > SHORT_POSITION_BYTES ? bytes : 0);
   }
 
-  #resizeMemory(
-    { memory, isWatch, bytes, request }: PendingRequest,
-    positionBytes: number,
-  ): Reply | null {
-    const total = isWatch
-      ? this.#config.watchBytes + WATCH_KEY_COPIES * bytes + positionBytes
-      : REQUEST_OVERHEAD_BYTES + bytes;
+  #resizeMemory({ memory, bytes, request }: PendingRequest, positionBytes: number): Reply | null {
+    const total = this.#config.watchBytes + WATCH_KEY_COPIES * bytes + positionBytes;
     if (memory?.tryGrow(total) === false)
       return replies.noMemory(request.id, this.#memory.shortageText);
     memory?.resize(total);
@@ -124,25 +100,15 @@ export class ClientCalls {
   /** Counts a call that was accepted, until it is settled. */
   accept(pending: PendingRequest): void {
     pending.client.calls.set(pending.request.id, pending);
-    this.fairShare.add(pending.flow);
-    this.#updateUsage(pending, 1);
+    if (pending.isWatch) this.watches += 1;
   }
 
   /** This is the only place that frees what a call holds, whether it has ended or its client has left. */
-  #release(pending: PendingRequest, now: number): void {
+  #release(pending: PendingRequest): void {
     pending.isSettled = true;
     pending.client.calls.delete(pending.request.id);
-    this.fairShare.finish(pending.flow, now);
-    this.#updateUsage(pending, -1);
+    if (pending.isWatch) this.watches -= 1;
     pending.memory?.release();
-  }
-
-  #updateUsage({ isWatch, client, bytes }: PendingRequest, change: 1 | -1): void {
-    if (isWatch) this.watches += change;
-    else {
-      client.requests += change;
-      client.bytes += change * bytes;
-    }
   }
 
   /** Answers a new request with an error, without accepting it. */
@@ -167,7 +133,7 @@ export class ClientCalls {
   settle(pending: PendingRequest, reply: Reply, now: number, from?: RouterNodeView): void {
     const { client, request, type } = pending;
     if (pending.isSettled) return;
-    this.#release(pending, now);
+    this.#release(pending);
     const ms = now - pending.arrivedAt;
     if (request.kind === RequestKind.openSession) this.#sessions.trackReply(client.sessions, reply);
     if (pending.isWatch) this.#recordWatchEnd(request, reply, ms, now);

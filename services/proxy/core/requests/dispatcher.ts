@@ -16,7 +16,6 @@ import {
 } from '../../../../core/session/frames.js';
 import { CREDIT_MAX } from '../../../../core/session/outgoing-calls.js';
 import type { Duties } from '../duties.js';
-import type { SendResult } from '../election-queue.js';
 import type { TrackedNode } from '../health.js';
 import type { RouterRules } from '../rules.js';
 import type { Report, RetryReason, RouterConfig, RouterWork } from '../types.js';
@@ -25,7 +24,7 @@ import * as replies from './error-replies.js';
 import { exceedsLossLimit, mustWaitForMajority } from './lost-attempts.js';
 import { MonotonicReads } from './monotonic-reads.js';
 import { PendingRequest, copyWithId, type ClientLink } from './pending-request.js';
-import { classifyRequest, type RequestType } from './request-type.js';
+import { classifyRequest, isIdempotent, type RequestType } from './request-type.js';
 
 /** A timeout may be late by this time, so that one sweep over all requests finds many of them. */
 const SWEEP_INTERVAL_MS_MIN = 10;
@@ -97,7 +96,7 @@ export class Dispatcher {
       node.recordReply('read', now);
       // An abandoned watch would never end by itself.
       if (reply.more) calls.cancel(reply.id);
-      else node.requests.onLateResult(reply.id);
+      else calls.onLateResult(reply.id);
       return;
     }
     node.recordReply(pending.type === 'write' ? 'write' : 'read', now);
@@ -105,8 +104,8 @@ export class Dispatcher {
     else this.#receiveResult(node, pending, reply, now);
   }
 
-  closeClient(connection: number, now: number): void {
-    for (const pending of this.#clients.close(connection, now)) this.#abandon(pending);
+  closeClient(connection: number): void {
+    for (const pending of this.#clients.close(connection)) this.#abandon(pending);
   }
 
   /** Withdraws the selected requests, and returns their number. Each is requeued if a retry is safe, or else fails. */
@@ -151,8 +150,8 @@ export class Dispatcher {
     }
     const pending = this.#createPending(client, request, type, now);
     // A new request must not overtake those that wait.
-    const node = this.#duties.queue.has(type) ? 'all-wait' : this.#pickNode(pending, now);
-    const mustWait = typeof node === 'string';
+    const node = this.#duties.queue.hasEarlier(pending) ? null : this.#pickNode(pending);
+    const mustWait = node === null;
     if (mustWait && !this.#rules.mayQueue(request.kind, request.session)) {
       const timeout = replies.timedOut(
         pending,
@@ -163,7 +162,7 @@ export class Dispatcher {
       this.#clients.reject(client, request, type, timeout, now);
       return;
     }
-    const shortage = this.#clients.reserve(pending, mustWait);
+    const shortage = pending.isWatch ? this.#clients.reserveWatch(pending) : null;
     if (shortage !== null) {
       this.#clients.reject(client, request, type, shortage, now);
       return;
@@ -180,25 +179,21 @@ export class Dispatcher {
     type: RequestType,
     now: number,
   ): PendingRequest {
-    const connection = request.caller?.connection ?? client.connection;
-    const flow = this.#clients.fairShare.findFlow(connection, request.kind, now);
     const timeoutMs =
       type === 'watch' ? Infinity : effectiveTimeoutMs(request, this.#config.requestTimeoutMs);
     const order = ++this.#arrivalCount;
     const deadline = now + timeoutMs;
     const { newestRevision } = this.monotonicReads;
-    return new PendingRequest(client, flow, request, type, order, now, deadline, newestRevision);
+    return new PendingRequest(client, request, type, order, now, deadline, newestRevision);
   }
 
-  /** Returns the node for a request, or why the request must wait. */
-  #pickNode(pending: PendingRequest, now: number): TrackedNode | Exclude<SendResult, 'sent'> {
-    const { type, flow, bytes, skipsLeader } = pending;
+  /** Returns the node for a request, or null if it must wait. */
+  #pickNode(pending: PendingRequest): TrackedNode | null {
+    const { type, skipsLeader } = pending;
     const { writes, reads } = this.#duties;
-    if (!this.#clients.fairShare.allows(flow, bytes, now)) return 'flow-waits';
     const node =
       type === 'write' ? writes.pickNode() : reads.pickNode(skipsLeader ? 'stale' : type);
-    if (node === null) return 'all-wait';
-    return node.requests.admits(pending, now) ? node : 'flow-waits';
+    return node?.requests.hasRoomFor(pending) === true ? node : null;
   }
 
   #send(pending: PendingRequest, node: TrackedNode, now: number): void {
@@ -220,14 +215,14 @@ export class Dispatcher {
     return queue.drain((pending) => {
       const { losses, request } = pending;
       pending.skipsLeader = pending.isWatch && isOutage;
-      if (pending.skipsLeader && request.minRevision <= 0) return 'flow-waits';
-      if (losses !== null && mustWaitForMajority(losses, health.nodes)) return 'flow-waits';
-      const node = this.#pickNode(pending, now);
-      if (typeof node === 'string') return node;
+      if (pending.skipsLeader && request.minRevision <= 0) return false;
+      if (losses !== null && mustWaitForMajority(losses, health.nodes)) return false;
+      const node = this.#pickNode(pending);
+      if (node === null) return false;
       if (exceedsLossLimit(pending))
         this.#clients.settle(pending, replies.nodesFailed(pending), now);
       else this.#send(pending, node, now);
-      return 'sent';
+      return true;
     });
   }
 
@@ -244,7 +239,7 @@ export class Dispatcher {
   #cancel(client: ClientLink, requestId: number, now: number): void {
     const pending = client.calls.get(requestId);
     // A write in flight gets the reply of its node, which tells the client whether it has happened.
-    if (pending === undefined || (pending.flow.isForWrites && pending.node !== null)) return;
+    if (pending === undefined || (pending.node !== null && !isIdempotent(pending.request))) return;
     this.#clients.settle(pending, replies.cancelled(pending), now);
     this.#abandon(pending);
   }
@@ -392,12 +387,9 @@ export class Dispatcher {
  * A payload is a view into the buffer that it arrived in, and keeps all of that buffer in memory. This matters for a
  * request that may stay long: one in the queue, a watch, a login, or a read of a slow client.
  */
-function wouldPinBuffer(
-  { request, client, flow, isWatch }: PendingRequest,
-  mustWait: boolean,
-): boolean {
+function wouldPinBuffer({ request, client, isWatch }: PendingRequest, mustWait: boolean): boolean {
   // The call of the API keeps the original anyway.
   if (client.isLocal) return false;
   if (mustWait || isWatch) return true;
-  return !flow.isForWrites && request.payload.buffer.byteLength > PINNED_BYTES_MAX;
+  return isIdempotent(request) && request.payload.buffer.byteLength > PINNED_BYTES_MAX;
 }

@@ -11,7 +11,7 @@ import {
   failure,
 } from '../../../../core/session/frames.js';
 import type { PendingRequest } from './pending-request.js';
-import { IDEMPOTENT_KINDS } from './request-type.js';
+import { isIdempotent } from './request-type.js';
 import type { Health } from '../health.js';
 import type { RouterConfig } from '../types.js';
 
@@ -37,9 +37,9 @@ function unanswered(
   cause: string,
   remedy = 'try again',
 ): Reply {
-  const { id, kind } = pending.request;
+  const { id } = pending.request;
   const wasSent = pending.node !== null || pending.mayHaveHappened;
-  if (!wasSent || IDEMPOTENT_KINDS.has(kind)) {
+  if (!wasSent || isIdempotent(pending.request)) {
     return failure(id, Outcome.notDone, code, `${cause}; nothing happened: ${remedy}`);
   }
   const text = `${cause}; it may have happened: repeat it with the same session and sequence`;
@@ -89,19 +89,12 @@ export function connectionLost(pending: PendingRequest, node: number): Reply {
  * the client library would retry a watch after "not done".
  */
 export function nodesFailed({ request, losses }: PendingRequest): Reply {
-  const isIdempotent = IDEMPOTENT_KINDS.has(request.kind);
+  const isHarmless = isIdempotent(request);
   const text =
     `${losses?.length} times, a node or its connection failed while the node had this request, so it is not sent again; ` +
-    `${isIdempotent ? 'nothing happened' : 'it may have happened'}. Look for the cause in the logs of the nodes`;
-  const outcome = isIdempotent ? Outcome.refused : Outcome.unknown;
+    `${isHarmless ? 'nothing happened' : 'it may have happened'}. Look for the cause in the logs of the nodes`;
+  const outcome = isHarmless ? Outcome.refused : Outcome.unknown;
   return failure(request.id, outcome, 'nodes-failed', text);
-}
-
-export function overloadedConnection(id: number, config: RouterConfig): Reply {
-  const text =
-    `this connection may have ${config.requestsPerConnection} requests and ` +
-    `${config.bytesPerConnection} bytes in flight; wait for replies before sending more`;
-  return failure(id, Outcome.notDone, 'overloaded', text);
 }
 
 export function tooManySessions(id: number, text: string): Reply {

@@ -10,7 +10,6 @@ import {
   type Welcome,
 } from '../../../../core/session/frames.js';
 import { OutgoingCalls, type NextId } from '../../../../core/session/outgoing-calls.js';
-import { NodeWindow } from './node-window.js';
 import { createFrame, type AssignedNode, type PendingRequest } from './pending-request.js';
 
 /** No attempt has this id. */
@@ -21,7 +20,8 @@ const PING_AFTER_MS = 300;
 export class InFlightRequests implements AssignedNode {
   readonly id: number;
   readonly calls = new OutgoingCalls<PendingRequest>();
-  #window = new NodeWindow(0);
+  /** The window: how many bytes may be unanswered at the node. 0 means that there is no limit. */
+  #bytesMax = 0;
   #readsWaitingSince = Infinity;
   #writesWaitingSince = Infinity;
   #writeCount = 0;
@@ -50,13 +50,14 @@ export class InFlightRequests implements AssignedNode {
 
   /** Takes the limits of a new connection. No request may be in flight. */
   connect(welcome: Welcome): void {
-    this.calls.connected(welcome);
-    this.#window = new NodeWindow(welcome.bytesMax);
+    this.calls.connected({ requestsMax: welcome.requestsMax, bytesMax: 0 });
+    this.#bytesMax = welcome.bytesMax;
   }
 
-  /** Whether the request is within its client's share of this node. */
-  admits(pending: PendingRequest, now: number): boolean {
-    return this.#window.admits(pending, now);
+  /** Whether the node's window has room. Only writes may stay in it for long, so only they wait for its bytes. */
+  hasRoomFor({ request }: PendingRequest): boolean {
+    const isFull = this.#bytesMax > 0 && this.calls.unansweredBytes >= this.#bytesMax;
+    return this.calls.hasRoom(0) && !(isFull && request.kind === RequestKind.write);
   }
 
   /** Starts a new attempt. It joins the node's batch, which the router sends at the end of the event. */
@@ -66,7 +67,6 @@ export class InFlightRequests implements AssignedNode {
     pending.waitingSince = now;
     pending.sentAt = now;
     pending.id = this.calls.start(pending, createFrame(pending, now), now, nextId);
-    this.#window.count(pending, 1);
     if (pending.type === 'write') this.#countWrite(pending, 1);
     else this.#readsWaitingSince = Math.min(this.#readsWaitingSince, now);
     if (pending.isNonLoginWrite) this.#writesWaitingSince = Math.min(this.#writesWaitingSince, now);
@@ -82,20 +82,12 @@ export class InFlightRequests implements AssignedNode {
     if (pending.isServed || mayWaitLong(pending.request)) this.calls.cancel(pending.id);
     this.calls.withdraw(pending.id, pending);
     this.#remove(pending);
-    if (pending.type !== 'write' && !pending.isWatch) this.#window.keepWithdrawn(pending);
-  }
-
-  /** Frees the place of a request that was withdrawn. */
-  onLateResult(id: number): void {
-    this.calls.onLateResult(id);
-    this.#window.onLateResult(id);
   }
 
   /** Records that the node has sent one message of a watch or of a long range. */
   recordStreamMessage(pending: PendingRequest, now: number): void {
     if (pending.isWatch && !pending.isServed) {
       this.#runningWatchCount += 1;
-      this.#window.count(pending, -1);
       this.#clearIdleTimestamps();
     }
     pending.waitingSince = pending.isWatch ? Infinity : now;
@@ -120,7 +112,6 @@ export class InFlightRequests implements AssignedNode {
     pending.node = null;
     if (pending.type === 'write') this.#countWrite(pending, -1);
     if (pending.isWatch && pending.isServed) this.#runningWatchCount -= 1;
-    else this.#window.count(pending, -1);
     this.#clearIdleTimestamps();
   }
 

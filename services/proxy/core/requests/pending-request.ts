@@ -23,7 +23,6 @@ import {
   type OutgoingCall,
   type OutgoingCalls,
 } from '../../../../core/session/outgoing-calls.js';
-import type { Flow } from './fair-share.js';
 import type { RequestType } from './request-type.js';
 
 /** A connection to a node that broke. */
@@ -34,11 +33,8 @@ export interface LostConnection {
   hasNodeSurvived: boolean;
 }
 
-/** A client's connection, and how much of its limits is in use. */
+/** A client's connection. */
 export class ClientLink {
-  /** The number and the size of its pending requests, without watches. */
-  requests = 0;
-  bytes = 0;
   readonly sessions: ConnectionSessions;
   /** Its requests and watches by the id that the client chose, so that it can give them credit or cancel them. */
   readonly calls = new IdMap<PendingRequest>();
@@ -47,7 +43,7 @@ export class ClientLink {
     readonly connection: number,
     /** Connections from one IP address share a limit for sessions. By default, a connection shares it with none. */
     readonly address = `connection ${connection}`,
-    /** The connection is inside the proxy, and carries requests that their port has already limited. */
+    /** The connection is inside the proxy. Its calls keep the bytes of their requests. */
     readonly isLocal = false,
   ) {
     this.sessions = new ConnectionSessions(address);
@@ -100,7 +96,7 @@ export class PendingRequest implements OutgoingCall {
   staleRequest: Request | null = null;
   /** The place after the last message of a stream, from which any node can resume it. */
   position: StoredPosition;
-  /** Its memory in the pool of the clients, or null if it needs none (`ClientCalls.reserve`). */
+  /** The memory of a watch in the pool of the clients. The ports count that of all other requests. */
   memory: Reservation | null = null;
   /** Its place in the election queue, or null if it does not wait there. */
   queueEntry: HeapEntry<PendingRequest> | null = null;
@@ -112,7 +108,6 @@ export class PendingRequest implements OutgoingCall {
    */
   constructor(
     readonly client: ClientLink,
-    readonly flow: Flow,
     public request: Request,
     public type: RequestType,
     readonly order: number,

@@ -2,7 +2,7 @@
  * Sorts the many kinds of requests of the session protocol into four types, by the nodes that may answer them. The
  * router routes and queues requests by these types.
  */
-import { RequestKind } from '../../../../core/session/frames.js';
+import { RequestKind, type Request } from '../../../../core/session/frames.js';
 
 /**
  * A `write` goes to the leader. A linearizable `read` and a `watch` go to a follower. A `stale` read goes to any node.
@@ -35,8 +35,7 @@ export function classifyRequest(kind: number): RequestType | null {
   }
 }
 
-/** Requests of these kinds do no harm if they are executed several times. */
-export const IDEMPOTENT_KINDS: ReadonlySet<number> = new Set([
+const IDEMPOTENT_KINDS: ReadonlySet<number> = new Set([
   RequestKind.read,
   RequestKind.staleRead,
   RequestKind.keepAlive,
@@ -44,3 +43,6 @@ export const IDEMPOTENT_KINDS: ReadonlySet<number> = new Set([
   RequestKind.login,
   RequestKind.watch,
 ]);
+
+/** Whether the request does no harm if it is executed several times. */
+export const isIdempotent = ({ kind }: Request): boolean => IDEMPOTENT_KINDS.has(kind);

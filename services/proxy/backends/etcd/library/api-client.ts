@@ -31,7 +31,8 @@ export class ApiClient {
   }
 
   /** Sends an encoded request that has one response. Rejects with the error of the endpoint. */
-  async send(name: MethodName, request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
+  async send(name: MethodName, request: Uint8Array, outer: ApiCall): Promise<Uint8Array> {
+    const call = { ...outer, isAdmitted: true };
     const endpoint = this.#endpoints().find(({ method }) => method.name === name);
     if (endpoint?.kind === 'unary') return asBuffer(await endpoint.handle(request, call));
     if (endpoint?.kind !== 'duplex' || name !== 'LeaseKeepAlive') {

@@ -4,7 +4,7 @@
  */
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { requestMemory } from '../../../../../core/admission/admission.js';
+import { requestMemory } from '../../../../../core/admission/message-cost.js';
 import { pathOf } from '../../../../../core/admission/session-admission.js';
 import { METHODS } from '../../../../../core/api/methods.js';
 import { decode, decodeViews, encode } from '../../../../../core/protobuf/index.js';

@@ -1,0 +1,154 @@
+/**
+ * The one place where a process decides whose request goes next (docs/decisions/admission.md). Each address has a fixed
+ * *share* of requests that it may have begun. Further requests wait, and the connections of the address take turns.
+ *
+ * The room of a finished request is reused only in the next *round*, and between two rounds the process runs several
+ * turns of its event loop. Node reads megabytes from one caller in a turn, but accepts only one connection. So without
+ * rounds, a flood of quick requests would make every turn long, and all others would wait for seconds.
+ */
+
+/** An address may begin a request while those that it has begun are smaller than this. So one of any size fits. */
+export const SHARE_BYTES = 4 * 1024 * 1024;
+/** A request counts with at least this size, so a share has room for 1,024 small ones. */
+export const REQUEST_BYTES_MIN = 4 * 1024;
+
+/** An address has one share in each lane, so that slow writes or logins do not delay the renewal of a lease. */
+export type Lane = 'writes' | 'reads' | 'logins' | 'other';
+
+/** The place of one request in the queue. */
+export interface Ticket {
+  readonly isWaiting: boolean;
+  /** Set it while the request waits. It is called in the request's turn, and must not throw. */
+  onTurn: (() => void) | null;
+  /** Call it when the request has its answer, or is given up. It runs no callback. Further calls do nothing. */
+  leave(): void;
+}
+
+class Share {
+  /** The requests that have begun, including those that have finished in this round. */
+  usedBytes = 0;
+  finishedBytes = 0;
+  /** The waiting requests of each connection, the oldest first. The order of the map is the order of the turns. */
+  readonly lines = new Map<string, Set<Entry>>();
+
+  constructor(
+    readonly lane: Lane,
+    readonly address: string,
+  ) {}
+}
+
+class Entry implements Ticket {
+  isWaiting = false;
+  hasLeft = false;
+  onTurn: Ticket['onTurn'] = null;
+
+  constructor(
+    readonly share: Share,
+    readonly connection: string,
+    readonly bytes: number,
+    readonly onLeave: (entry: Entry) => void,
+  ) {}
+
+  leave(): void {
+    if (!this.hasLeft) this.onLeave(this);
+    this.hasLeft = true;
+  }
+}
+
+export class FairQueue {
+  readonly #yieldTurns: (done: () => void) => void;
+  readonly #shareBytes: number;
+  readonly #shares: Record<Lane, Map<string, Share>> = {
+    writes: new Map(),
+    reads: new Map(),
+    logins: new Map(),
+    other: new Map(),
+  };
+  /** The shares that get room back in the next round. */
+  #sharesToFree: Share[] = [];
+  #finishedBytes = 0;
+  #isRoundEnding = false;
+  readonly #tasksAfterTurns: (() => void)[] = [];
+
+  /** `yieldTurns` must call `done` after several turns of the event loop, and never at once. The simulator has a smaller share. */
+  constructor(yieldTurns: (done: () => void) => void, shareBytes = SHARE_BYTES) {
+    this.#shareBytes = shareBytes;
+    this.#yieldTurns = yieldTurns;
+  }
+
+  /** Returns the ticket of a new request of this size. The request may begin at once, unless the ticket `isWaiting`. */
+  enter(lane: Lane, address: string, connection: string, bytes: number): Ticket {
+    let share = this.#shares[lane].get(address);
+    if (share === undefined) this.#shares[lane].set(address, (share = new Share(lane, address)));
+    const entry = new Entry(share, connection, Math.max(bytes, REQUEST_BYTES_MIN), this.#leave);
+    if (share.lines.size === 0 && share.usedBytes < this.#shareBytes) {
+      share.usedBytes += entry.bytes;
+      return entry;
+    }
+    entry.isWaiting = true;
+    share.lines.set(connection, (share.lines.get(connection) ?? new Set<Entry>()).add(entry));
+    if (share.finishedBytes > 0) this.#endRound();
+    return entry;
+  }
+
+  /** Call it from `onTurn`. It runs `task` when all requests of this round have had their turn, so they can go on as a batch. */
+  afterTurns(task: () => void): void {
+    this.#tasksAfterTurns.push(task);
+  }
+
+  readonly #leave = (entry: Entry): void => {
+    const { share, bytes } = entry;
+    if (entry.isWaiting) {
+      stopWaiting(entry);
+      return;
+    }
+    if (share.finishedBytes === 0) this.#sharesToFree.push(share);
+    share.finishedBytes += bytes;
+    this.#finishedBytes += bytes;
+    // A round also ends early, so that an ordinary load has new room before it would have to wait.
+    if (share.lines.size > 0 || this.#finishedBytes >= this.#shareBytes / 2) this.#endRound();
+  };
+
+  #endRound(): void {
+    if (this.#isRoundEnding) return;
+    this.#isRoundEnding = true;
+    this.#yieldTurns(() => this.#beginRound());
+  }
+
+  #beginRound(): void {
+    const shares = this.#sharesToFree;
+    this.#sharesToFree = [];
+    this.#finishedBytes = 0;
+    this.#isRoundEnding = false;
+    for (const share of shares) {
+      share.usedBytes -= share.finishedBytes;
+      share.finishedBytes = 0;
+    }
+    for (const share of shares) {
+      giveTurns(share, this.#shareBytes);
+      if (share.usedBytes === 0) this.#shares[share.lane].delete(share.address);
+    }
+    for (const task of this.#tasksAfterTurns.splice(0)) task();
+  }
+}
+
+/** Lets the oldest request of each connection begin, round-robin, until the share is used up. */
+function giveTurns(share: Share, shareBytes: number): void {
+  const { lines } = share;
+  for (const [connection, line] of lines) {
+    if (share.usedBytes >= shareBytes) return;
+    const entry = line.values().next().value as Entry;
+    stopWaiting(entry);
+    // The connection moves behind all others, where this loop finds it again.
+    if (lines.delete(connection)) lines.set(connection, line);
+    share.usedBytes += entry.bytes;
+    entry.onTurn?.();
+  }
+}
+
+function stopWaiting(entry: Entry): void {
+  const { share, connection } = entry;
+  const line = share.lines.get(connection);
+  entry.isWaiting = false;
+  if (line?.delete(entry) === true && line.size === 0) share.lines.delete(connection);
+}

@@ -48,7 +48,7 @@ export interface Caller {
   readonly address?: string | undefined;
   /** The name in the client's certificate, or undefined if it has none. */
   readonly certificate?: string | undefined;
-  /** Identifies the client's connection within this process, for its fair share. It is never sent. */
+  /** Identifies the client's connection within this process, for its turns in the fair queue. It is never sent. */
   readonly connection?: string | undefined;
 }
 
@@ -204,6 +204,9 @@ export interface Welcome {
   hasLocalSessions?: boolean | undefined;
 }
 
+/** A session may have this many sequence numbers from its oldest unanswered write on. The nodes keep their answers. */
+export const UNANSWERED_WRITES_MAX = 4096;
+
 export const NO_BYTES = new Uint8Array(0);
 
 export function awaitsReply(kind: RequestKind): boolean {
@@ -232,6 +235,18 @@ export const SNAPSHOT_TIMEOUT_MS_MAX = 24 * 3_600_000;
 export function effectiveTimeoutMs({ timeoutMs, method }: Request, defaultMs: number): number {
   const max = method === METHODS.Snapshot.number ? SNAPSHOT_TIMEOUT_MS_MAX : TIMEOUT_MS_MAX;
   return Math.min(timeoutMs > 0 ? timeoutMs : defaultMs, max);
+}
+
+/** The server's timeout is shorter than the caller's by this margin, so that its definite failure arrives in time. */
+const TIMEOUT_MARGIN_MS_MAX = 250;
+
+/** Returns the `timeoutMs` for a request whose caller waits for this time. */
+export function serverTimeoutMs(remainingMs: number): number {
+  // A call with little time gives up only a tenth of it.
+  const marginMs = Math.min(TIMEOUT_MARGIN_MS_MAX, remainingMs / 10);
+  const timeoutMs = Math.max(1, Math.ceil(remainingMs - marginMs));
+  // No call needs more time than the download of a snapshot. The limit also keeps the value within 32 bits.
+  return Math.min(timeoutMs, SNAPSHOT_TIMEOUT_MS_MAX);
 }
 
 // The next two functions list all fields in the order of session.proto. V8 then gives created and decoded frames the same hidden

@@ -5,8 +5,9 @@
 import { METHODS } from '../../core/api/methods.js';
 import { encode } from '../../core/protobuf/index.js';
 import type { NodeState } from '../../core/session/frames.js';
-import { DEFAULT_CALL, RelevoError, type Calls } from '../../services/client/index.js';
-import { createEnvelope } from '../../services/proxy/api/upstream.js';
+import { RelevoError } from '../../services/client/index.js';
+import { OpenCall } from '../../services/proxy/api/open-call.js';
+import { createEnvelope, type Upstream } from '../../services/proxy/api/upstream.js';
 import type { Viewers } from '../../services/proxy/backends/backend.js';
 import type { ClusterAccess } from './status/cluster-watch.js';
 
@@ -33,7 +34,7 @@ export function authEnabledAfter(
 }
 
 export class DashboardLogin {
-  readonly #calls: Calls;
+  readonly #upstream: Upstream;
   readonly #etcdViewers: Viewers | undefined;
   readonly #routerView: ClusterAccess['view'];
   #isAuthEnabled: boolean | null = null;
@@ -42,10 +43,10 @@ export class DashboardLogin {
   /** The token of the last authorised user. It is used only to request the node reports that all viewers share. */
   token: string | undefined;
 
-  constructor(calls: Calls, viewers: Viewers | undefined, view: ClusterAccess['view']) {
+  constructor(upstream: Upstream, viewers: Viewers | undefined, view: ClusterAccess['view']) {
     this.#routerView = view;
     this.#etcdViewers = viewers;
-    this.#calls = calls;
+    this.#upstream = upstream;
   }
 
   /** Updates the known state of authentication, and returns whether each request must pass `authorise`. */
@@ -90,11 +91,12 @@ export class DashboardLogin {
   }
 
   async #isRoot(token: string, address: string): Promise<boolean> {
-    const settings = { ...DEFAULT_CALL, timeoutMs: CHECK_TIMEOUT_MS, caller: { token, address } };
+    const call = new OpenCall({ token, address }, Date.now() + CHECK_TIMEOUT_MS, []);
     // Any node can answer this, so the dashboard also shows a cluster without a leader.
     const request = createEnvelope(METHODS.CheckRights, 'staleRead', ROOT_CHECK_REQUEST);
     try {
-      return await this.#calls.call(request, settings, () => true);
+      await this.#upstream.send(request, call);
+      return true;
     } catch (error) {
       if (error instanceof RelevoError && error.outcome === 'refused') return false;
       throw error;

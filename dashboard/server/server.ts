@@ -18,7 +18,8 @@ import { phrase, type ClusterEvent } from '../../core/events/phrase.js';
 import type { ProxyConfig } from '../../runtime/config/index.js';
 import { allowedPath, readBeginning } from '../../runtime/rpc/admin/data-files.js';
 import { failResponse, send, type KeepOpen, type Log } from '../../runtime/telemetry/index.js';
-import type { Calls, Transport } from '../../services/client/index.js';
+import type { Transport } from '../../services/client/index.js';
+import type { Upstream } from '../../services/proxy/api/upstream.js';
 import type { Viewers } from '../../services/proxy/backends/backend.js';
 import { ONLY_ETCD } from '../../services/proxy/backends/etcd/failures.js';
 import {
@@ -67,7 +68,7 @@ interface DashboardOptions extends Omit<ClusterAccess, 'supervisor'> {
   /** Connects the client library to this proxy in memory, without the network. */
   readonly transport: Transport;
   /** Sends single calls to this proxy. The dashboard checks logins with them. */
-  readonly calls: Calls;
+  readonly upstream: Upstream;
   /** Decides who may see the cluster if the backend is etcd. Otherwise it is undefined. */
   readonly viewers: Viewers | undefined;
   readonly clientPort: ClientPort;
@@ -106,7 +107,7 @@ export class DashboardServer {
     this.#options = { ...options, supervisor };
     this.#isOverEtcd = config.backend !== null;
     this.#guard = new Guard(config.dashboard, config.host, options.hasTls);
-    this.#login = new DashboardLogin(options.calls, options.viewers, options.view);
+    this.#login = new DashboardLogin(options.upstream, options.viewers, options.view);
     this.#dataApi = new DataApi(options.clientPort);
     this.#watch = new ClusterWatch({
       ...this.#options,

@@ -17,7 +17,7 @@ interface Host {
 }
 
 export class AdmittedStreams {
-  private readonly admission: Admission;
+  readonly admission: Admission;
   private readonly streams = new Map<number, SessionAdmission>();
 
   constructor(

@@ -113,8 +113,8 @@ export class SimulatedProxy extends Process {
         },
         toClient: (connection, replies) => {
           readCheck.recordReplies(connection, replies);
-          if (connection < 0) this.api?.replies(connection, replies);
-          else this.streams?.reply(connection, replies);
+          if (connection === 'api') this.api?.replies(replies);
+          else if (typeof connection === 'number') this.streams?.reply(connection, replies);
         },
 
         report: (report) => {
@@ -125,8 +125,8 @@ export class SimulatedProxy extends Process {
       this.world.rules.router,
     );
     this.identity = this.createIdentity();
-    if (plan.etcdClients !== undefined || plan.hasUsers === true) this.api = this.makeApi();
     this.streams = this.createStreams();
+    if (plan.etcdClients !== undefined) this.api = this.makeApi(this.streams);
     for (const session of this.sessions) this.dial(session);
   }
 
@@ -165,11 +165,11 @@ export class SimulatedProxy extends Process {
     );
   }
 
-  private makeApi(): ApiServer {
+  private makeApi({ admission }: AdmittedStreams): ApiServer {
     return new ApiServer(this.world, {
       name: this.name,
       clock: () => this.clock,
-      welcome: () => this.welcome(),
+      admission,
       route: (event) => this.handle(event),
       nodes: () => this.router?.nodes ?? [],
     });

@@ -63,7 +63,7 @@ const METHOD_BY_KIND = new Map<string, Method>(
   DEFINITIONS.map(({ kind, parse }) => [kind, METHODS[Object.keys(parse)[0] as NodeMethodName]]),
 );
 
-/** Limits the fields of a decoded request, because each costs memory. It is enough for a transaction of 25,000 puts. */
+/** Limits the fields of a decoded request, because each costs memory. The admission has a lower limit for clients. */
 const DECODED_FIELDS_MAX = 262_144;
 
 /** Returns the operation that a request asks for, or why it is refused. Never throws, whatever the bytes. */

@@ -6,7 +6,7 @@
 import {
   Outcome,
   RequestKind,
-  SNAPSHOT_TIMEOUT_MS_MAX,
+  serverTimeoutMs,
   type Caller,
 } from '../../../core/session/frames.js';
 import { loadPosition, type OutgoingCalls } from '../../../core/session/outgoing-calls.js';
@@ -22,9 +22,6 @@ import {
 /** The requests that the session makes for itself. */
 export type SessionPurpose = 'open' | 'keep-alive' | 'close';
 
-/** The server's timeout is shorter than the caller's by this margin, so that its definite failure arrives in time. */
-const TIMEOUT_MARGIN_MS_MAX = 250;
-
 export class PendingCall extends FlowControlledCall {
   /** Names the call between the program and the session. It is never sent. */
   readonly callId: number;
@@ -34,8 +31,6 @@ export class PendingCall extends FlowControlledCall {
   readonly hasFixedRequestId: boolean;
   /** For a retried write of another session: the lowest sequence number whose result that session still needs. */
   readonly lowestAwaited: number;
-  /** As on the wire, it is set only if the call opens or uses the session that a proxy shares among its users. */
-  readonly inProxySession: true | undefined;
   /** `SendQueue` sets this time when it postpones the call. */
   retryAt = 0;
 
@@ -56,7 +51,6 @@ export class PendingCall extends FlowControlledCall {
     readonly order: number,
     request: Omit<NewCall, 'timeoutMs'>,
     readonly deadline: number,
-    isProxy: boolean,
   ) {
     super(request);
     const { requestId } = request;
@@ -65,8 +59,6 @@ export class PendingCall extends FlowControlledCall {
     this.caller = request.caller;
     this.hasFixedRequestId = requestId !== null;
     this.lowestAwaited = requestId?.lowestAwaited ?? FIRST_SEQUENCE;
-    const usesOwnSession = purpose !== 'call' || (this.isWrite && requestId === null);
-    this.inProxySession = isProxy && usesOwnSession ? true : undefined;
     this.#method = request.method;
     this.#payload = request.payload;
     this.#minRevision = request.minRevision;
@@ -144,7 +136,6 @@ export class PendingCall extends FlowControlledCall {
       credit: this.isWrite ? 0 : this.resetCredit(),
       caller: this.caller,
       position: loadPosition(this.position),
-      inProxySession: this.inProxySession,
     };
     this.#attempts += 1;
     this.#sentAt = now;
@@ -163,11 +154,3 @@ export class PendingCall extends FlowControlledCall {
 }
 
 export const byArrival = (a: PendingCall, b: PendingCall): number => a.order - b.order;
-
-function serverTimeoutMs(remainingMs: number): number {
-  // A call with little time gives up only a tenth of it.
-  const marginMs = Math.min(TIMEOUT_MARGIN_MS_MAX, remainingMs / 10);
-  const timeoutMs = Math.max(1, Math.ceil(remainingMs - marginMs));
-  // No call needs more time than the download of a snapshot. The limit also keeps the value within 32 bits.
-  return Math.min(timeoutMs, SNAPSHOT_TIMEOUT_MS_MAX);
-}

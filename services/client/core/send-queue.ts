@@ -23,7 +23,6 @@ const SESSION_REQUEST_KINDS = {
 
 export class SendQueue {
   readonly #timeoutMs: number;
-  readonly #isProxy: boolean;
   readonly #outgoing: OutgoingCalls<PendingCall>;
   readonly #session: WriteSession;
   #lastOrder = 0;
@@ -40,12 +39,11 @@ export class SendQueue {
   #postponed: PendingCall[] = [];
 
   constructor(
-    { timeoutMs, isProxy = false }: SessionConfig,
+    { timeoutMs }: SessionConfig,
     outgoing: OutgoingCalls<PendingCall>,
     session: WriteSession,
   ) {
     this.#timeoutMs = timeoutMs;
-    this.#isProxy = isProxy;
     this.#outgoing = outgoing;
     this.#session = session;
   }
@@ -84,10 +82,10 @@ export class SendQueue {
     this.#postponed.push(call);
   }
 
-  /** Postpones a call for which the server had no room. In a proxy, new writes continue: other callers send them. */
+  /** Postpones a call for which the server had no room. */
   waitForRoom(call: PendingCall, retryAt: number): void {
     this.postpone(call, retryAt);
-    if (!call.isWrite || this.#isProxy) return;
+    if (!call.isWrite) return;
     this.#writesResumeAt = Math.max(this.#writesResumeAt, retryAt);
   }
 
@@ -133,18 +131,17 @@ export class SendQueue {
     now: number,
     deadline = now + this.#timeoutMs,
   ): PendingCall {
-    // A client's session belongs to its user. A proxy shares its session among all users, so it names none.
-    const caller = this.#isProxy ? undefined : this.#session.caller;
     const request = {
       callId: 0, // It is not used, because no caller waits for the result.
       kind: SESSION_REQUEST_KINDS[purpose],
       method: 0,
       payload: NO_BYTES,
-      caller,
+      // A session belongs to its user.
+      caller: this.#session.caller,
       minRevision: 0,
       requestId: null,
     };
-    const call = new PendingCall(purpose, this.nextOrder(), request, deadline, this.#isProxy);
+    const call = new PendingCall(purpose, this.nextOrder(), request, deadline);
     call.setRequestId(session, NO_SEQUENCE);
     call.startAttempt(this.#outgoing, /* lowestAwaited */ 0, now);
     return call;

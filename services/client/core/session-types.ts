@@ -2,7 +2,14 @@
  * The contract of `ClientSession`: its configuration, its input events, its ports (the callbacks that do its I/O), and
  * the results of calls. A long answer is a response of several messages, such as a large range or a watch.
  */
-import type { Caller, Reply, Request, RequestKind, Welcome } from '../../../core/session/frames.js';
+import {
+  UNANSWERED_WRITES_MAX,
+  type Caller,
+  type Reply,
+  type Request,
+  type RequestKind,
+  type Welcome,
+} from '../../../core/session/frames.js';
 
 export interface SessionConfig {
   /** The number of endpoints. They are dialled by index, from 0 to `endpoints - 1`. */
@@ -20,13 +27,11 @@ export interface SessionConfig {
   readonly sessionTimeoutMs: number;
   /** The seed of the jitter, so that many clients do not dial at the same time. */
   readonly seed: number;
-  /** The session is that of a proxy, which writes in it for many users (session.proto, Request.in_proxy_session). */
-  readonly isProxy?: boolean;
 }
 
 export const SESSION_DEFAULTS: Omit<SessionConfig, 'endpoints'> = Object.freeze({
   timeoutMs: 30_000,
-  windowMax: 4096,
+  windowMax: UNANSWERED_WRITES_MAX,
   callsMax: 100_000,
   retryMsMin: 50,
   retryMsMax: 500,

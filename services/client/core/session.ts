@@ -188,14 +188,9 @@ export class ClientSession {
     const isWatch = request.kind === RequestKind.watch;
     const timeoutMs = request.timeoutMs > 0 ? request.timeoutMs : this.#config.timeoutMs;
     const deadline = isWatch ? Infinity : now + timeoutMs;
-    const { isProxy = false } = this.#config;
-    const call = new PendingCall('call', this.#queue.nextOrder(), request, deadline, isProxy);
-    const namesOwnSession = call.session !== NO_SESSION && call.session === this.#writeSession.id;
+    const call = new PendingCall('call', this.#queue.nextOrder(), request, deadline);
     if (this.#state !== 'open') {
       this.#fail(call, outcomeWithoutReply(call), 'closed', 'this client is closed; connect again');
-    } else if (isProxy && namesOwnSession) {
-      // A user must not supply a request id in the proxy's own session: it could collide with one assigned here.
-      this.#settle(call, NOT_YOUR_SESSION);
     } else if (this.#calls.size >= this.#config.callsMax) {
       const text = `${this.#calls.size} calls are pending, the limit; await some first`;
       this.#fail(call, outcomeWithoutReply(call), 'overloaded', text);
@@ -389,8 +384,8 @@ export class ClientSession {
   #fail(call: PendingCall, outcome: FailureOutcome, code: string, message: string): void {
     const unknown = outcome === 'unknown';
     this.#settle(call, { outcome, code, message, requestId: unknown ? call.requestId : null });
-    // `abandon` makes the server keep the answer for a retry. Callers cannot retry in a proxy's shared session.
-    if (unknown && call.inProxySession !== true) this.#writeSession.abandon(call);
+    // `abandon` makes the server keep the answer for a retry.
+    if (unknown) this.#writeSession.abandon(call);
     else this.#writeSession.release(call, /* succeeded */ false);
   }
 
@@ -585,9 +580,3 @@ export class ClientSession {
 
 const NO_ANSWER = 'the server did not answer';
 const MESSAGE_MISSING = 'a part of the answer is missing; try again';
-const NOT_YOUR_SESSION: Settlement = {
-  outcome: 'refused',
-  code: 'session-expired',
-  message: 'the session has ended, never existed, or belongs to another user; open a new one.',
-  requestId: null,
-};

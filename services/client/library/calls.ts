@@ -1,6 +1,6 @@
 /**
  * The I/O around the pure state machine `ClientSession`. `Calls` gives it a clock, a timer and a connection (`Link`),
- * and turns its results into promises. Both the client library and the proxy send their requests through it.
+ * and turns its results into promises.
  */
 // The global `performance` is a getter, which costs time at each call.
 import { performance } from 'node:perf_hooks';
@@ -159,14 +159,8 @@ export class Calls {
   #onConnected: (() => void) | null = null;
   #onLost: ((reason: string, rejected: boolean) => void) | null = null;
 
-  /** `timeoutMs` is the default for calls. `isProxy` marks the session in which a proxy writes for many users. */
-  constructor(
-    endpoints: readonly string[],
-    transport: Transport,
-    timeoutMs: number,
-    isProxy = false,
-    callsMax = SESSION_DEFAULTS.callsMax,
-  ) {
+  /** `timeoutMs` is the default for calls. */
+  constructor(endpoints: readonly string[], transport: Transport, timeoutMs: number) {
     this.#endpoints = endpoints;
     this.#transport = transport;
     const seed = Math.floor(Math.random() * 2 ** 32);
@@ -175,8 +169,6 @@ export class Calls {
       endpoints: endpoints.length,
       timeoutMs,
       seed,
-      isProxy,
-      callsMax,
     };
     this.#session = new ClientSession(config, {
       dial: (endpoint) => this.#dial(this.#endpoints[endpoint] ?? ''),

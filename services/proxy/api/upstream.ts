@@ -1,19 +1,30 @@
 /**
- * Sends the requests of the API to the router, through the client library inside the proxy. Both back ends use it.
+ * Sends the requests of the API to the router, and turns its replies into promises. Both back ends use it.
  *
- * etcd's clients have no session, so their writes use the proxy's session, unless a request id names another. A write
- * that is in flight when the leader dies is thus retried under the same sequence number, and applied once.
+ * etcd's clients have no session, so the router numbers their writes in the proxy's session, unless a request id names
+ * another. A write that is in flight when the leader dies is thus retried under the same number, and applied once.
  */
-import type { Method, Route } from '../../../core/api/methods.js';
-import { RequestKind, TIMEOUT_MS_MAX } from '../../../core/session/frames.js';
+import process from 'node:process';
+import { METHODS, type Method, type Route } from '../../../core/api/methods.js';
+import {
+  emptyRequest,
+  hidesEarlierAttempt,
+  Outcome,
+  RequestKind,
+  serverTimeoutMs,
+  TIMEOUT_MS_MAX,
+  type Reply,
+  type Request,
+} from '../../../core/session/frames.js';
 import { decode } from '../../../core/protobuf/index.js';
+import { outcomeName } from '../../../runtime/rpc/errors.js';
 import { detached } from '../../../runtime/rpc/transport/encoded-message.js';
-import type { Calls, CallSettings, Done, EncodedRequest, OpenWatch } from '../../client/index.js';
+import { RelevoError, type EncodedRequest, type OpenWatch } from '../../client/index.js';
+import { RouterCalls } from './core/index.js';
+import { apiError } from './errors.js';
 import type { ReserveMemory, UnreadResponses } from './limits/unread-responses.js';
 import type { ApiCall, Cluster } from './handler.js';
 import { timeLeftMs } from './open-call.js';
-
-const SMALL_WRITE_BYTES_MAX = 16 * 1024;
 
 /** Looks up the route in the table of methods. Throws a `MalformedMessage` if it must decode an invalid request. */
 export function findRoute(method: Method, request: Uint8Array): Route {
@@ -37,46 +48,52 @@ export type PartReader = (part: Uint8Array, isFirst: boolean) => unknown;
 export class Upstream {
   /** Limits the memory of large responses that clients have not read yet. */
   readonly unread: UnreadResponses;
-  readonly #calls: Calls;
-  readonly #streams: Calls;
+  readonly #calls: RouterCalls;
 
-  /** `streams` carries what may stay open for long: watches, long ranges and large writes. */
-  constructor(calls: Calls, streams: Calls, unread: UnreadResponses) {
-    this.#calls = calls;
-    this.#streams = streams;
+  /** `toRouter` gets the requests of all calls that arrive together. Their replies must come to `receive`. */
+  constructor(toRouter: (requests: Request[]) => void, unread: UnreadResponses) {
+    const flush = (): void => toRouter(this.#calls.takeBatch());
+    this.#calls = new RouterCalls(() => process.nextTick(flush));
     this.unread = unread;
   }
 
-  /** Sends a request whose response has one part. Resolves with the result of `mapResult`. */
-  send<Result>(
-    request: EncodedRequest,
-    call: ApiCall,
-    mapResult: (done: Done) => Result,
-  ): Promise<Result> {
-    const isWrite = request.kind === RequestKind.write;
-    // Logins get the longest timeout: each password check takes about 0.1 s, so a long queue takes minutes.
-    const defaultMs = request.kind === RequestKind.login ? TIMEOUT_MS_MAX : 0;
-    return this.#calls.call(request, toCallSettings(call, isWrite, defaultMs), mapResult);
+  /** The listeners run after the router's event, because they may cause further ones. */
+  receive(replies: readonly Reply[]): void {
+    process.nextTick(() => this.#calls.receive(replies));
   }
 
-  /**
-   * Like `send`, for a write that the leader may throttle. A large one uses a session of its own, because a session
-   * accepts only a few thousand writes after its oldest unanswered one.
-   */
-  write<Result>(
-    request: EncodedRequest,
-    call: ApiCall,
-    mapResult: (done: Done) => Result,
-  ): Promise<Result> {
-    const isLarge = request.payload.length > SMALL_WRITE_BYTES_MAX && call.requestId === null;
-    const client = isLarge ? this.#streams : this.#calls;
-    return client.call(request, toCallSettings(call, /* isWrite */ true), mapResult);
+  /** Fails the requests that are still open when the router stops. */
+  close(): void {
+    this.#calls.close();
   }
 
-  /** Sends a read of any size. `onPart` gets the parts before the last one, which is the result. */
-  readInParts(request: EncodedRequest, call: ApiCall, onPart: PartReader): Promise<Done> {
-    const settings = { ...toCallSettings(call, /* isWrite */ false), onMessage: onPart };
-    return this.#streams.call(request, settings, (done) => done);
+  /** Sends a request, and resolves with its result. The parts before that, if it has any, are ignored. */
+  send(request: EncodedRequest, call: ApiCall): Promise<Reply> {
+    return this.#start(request, call, ({ id }) => this.#calls.acknowledge(id));
+  }
+
+  /** Sends a read of any size. `onPart` gets the parts before the last one, which is the result. Its error ends the read. */
+  readInParts(request: EncodedRequest, call: ApiCall, onPart: PartReader): Promise<Reply> {
+    return new Promise((resolve, reject) => {
+      let hasFailed = false;
+      let partsRead = Promise.resolve();
+      const readPart = async ({ id, payload, number }: Reply): Promise<void> => {
+        try {
+          if (!hasFailed) await onPart(payload, number === 0);
+          this.#calls.acknowledge(id);
+        } catch (error) {
+          fail(error as Error);
+          this.#calls.cancel(id);
+        }
+      };
+      const fail = (error: Error): void => {
+        hasFailed = true;
+        reject(error);
+      };
+      this.#start(request, call, (part) => (partsRead = partsRead.then(() => readPart(part))))
+        // A success must not overtake the parts.
+        .then((last) => partsRead.then(() => resolve(last)), fail);
+    });
   }
 
   /** Collects the parts before the last one. `reserve` gets their size so far. `keep` copies a part if needed. */
@@ -85,7 +102,7 @@ export class Upstream {
     call: ApiCall,
     reserve: ReserveMemory,
     keep = detached,
-  ): Promise<[parts: Uint8Array[], last: Done]> {
+  ): Promise<[parts: Uint8Array[], last: Reply]> {
     let parts: Uint8Array[] = [];
     let bytes = 0;
     const last = await this.readInParts(request, call, (part, isFirst) => {
@@ -103,20 +120,96 @@ export class Upstream {
     revision: number,
     ...[request, caller, listener, position]: Parameters<Cluster['watch']>
   ): OpenWatch {
+    const frame = emptyRequest(0, RequestKind.watch);
+    frame.method = METHODS.Watch.number;
+    frame.caller = caller;
     // A `minRevision` of 0 means "not set", and the watch would then need a leader.
-    const minRevision = Math.max(1, revision);
+    frame.minRevision = Math.max(1, revision);
     // A watch may last long, and views would keep the encoder's buffer in memory.
-    const start = { caller, minRevision, position: position && new Uint8Array(position) };
-    return this.#streams.watch(new Uint8Array(request), start, listener);
+    frame.payload = new Uint8Array(request);
+    frame.position = position && new Uint8Array(position);
+    return new RouterWatch(this.#calls, this.#calls.start(frame, toWatchEvents(listener)));
+  }
+
+  #start(request: EncodedRequest, call: ApiCall, onPart: (part: Reply) => unknown): Promise<Reply> {
+    const { signal } = call;
+    if (signal.aborted) return Promise.reject(apiError('cancelled'));
+    return new Promise((resolve, reject) => {
+      const frame = createFrame(request, call);
+      const cancel = (): void => this.#calls.cancel(frame.id);
+      signal.addEventListener('abort', cancel);
+      this.#calls.start(frame, (reply) => {
+        if (reply.more) {
+          onPart(reply);
+          return;
+        }
+        signal.removeEventListener('abort', cancel);
+        if (reply.outcome === Outcome.ok) resolve(reply);
+        else reject(toError(reply, mayRepeatAppliedWrite(frame, reply)));
+      });
+    });
+  }
+}
+
+/** A class takes much less memory than closures, and a proxy may have very many watches. */
+class RouterWatch implements OpenWatch {
+  constructor(
+    private readonly calls: RouterCalls,
+    private readonly id: number,
+  ) {}
+
+  askProgress(): void {
+    this.calls.askProgress(this.id);
+  }
+
+  acknowledge(): void {
+    this.calls.acknowledge(this.id);
+  }
+
+  cancel(): void {
+    this.calls.abandon(this.id);
   }
 }
 
 /** Whether the final attempt sent no parts before its result. Any parts received then belong to an abandoned attempt. */
-export const isWholeResponse = (last: Done): boolean => last.messages.length === 0;
+export const isWholeResponse = (last: Reply): boolean => last.number === 0;
 
-/** `defaultMs` is the timeout for a call without a deadline. With 0, the setting REQUEST_TIMEOUT applies. */
-function toCallSettings(call: ApiCall, isWrite: boolean, defaultMs = 0): CallSettings {
-  const { caller, signal } = call;
-  const requestId = isWrite ? call.requestId : null;
-  return { timeoutMs: timeLeftMs(call) || defaultMs, minRevision: 0, requestId, signal, caller };
+function createFrame({ kind, method, payload }: EncodedRequest, call: ApiCall): Request {
+  const frame = emptyRequest(0, kind);
+  frame.method = method;
+  frame.payload = payload;
+  frame.caller = call.caller;
+  // With 0, REQUEST_TIMEOUT applies. Each check of a password takes about 0.1 s, so a long queue of logins takes minutes.
+  const defaultMs = kind === RequestKind.login ? TIMEOUT_MS_MAX : 0;
+  const remainingMs = timeLeftMs(call);
+  frame.timeoutMs = remainingMs > 0 ? serverTimeoutMs(remainingMs) : defaultMs;
+  if (kind !== RequestKind.write) return frame;
+  if (call.requestId === null) frame.inProxySession = true;
+  else Object.assign(frame, call.requestId);
+  return frame;
+}
+
+/** A client names a session to retry a write whose outcome it does not know. Most errors say nothing about that outcome. */
+function mayRepeatAppliedWrite(frame: Request, reply: Reply): boolean {
+  const isInClientsSession = frame.session !== 0 && frame.inProxySession !== true;
+  return (
+    isInClientsSession &&
+    (reply.outcome === Outcome.notDone ||
+      reply.code === 'session-expired' ||
+      hidesEarlierAttempt(frame, reply))
+  );
+}
+
+function toError({ code, outcome, message }: Reply, isUnknown = false): RelevoError {
+  const name = outcomeName(outcome);
+  return new RelevoError(code, isUnknown || name === 'ok' ? 'unknown' : name, message);
+}
+
+function toWatchEvents(listener: Parameters<Cluster['watch']>[2]): (reply: Reply) => void {
+  return (reply) => {
+    const { more, outcome, payload, position } = reply;
+    if (more) listener({ type: 'message', payload, position });
+    else if (outcome === Outcome.ok) listener({ type: 'result', payload });
+    else listener({ type: 'failure', error: toError(reply) });
+  };
 }

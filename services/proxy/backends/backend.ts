@@ -10,7 +10,6 @@ import type { NodeReport, SeenCluster } from '../../../core/session/seen-cluster
 import type { AdminServer } from '../../../proto/generated/relevo/v1/admin.js';
 import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
 import type { ServerReadings } from '../../../runtime/telemetry/etcd-metrics.js';
-import type { Transport } from '../../client/index.js';
 import type { Endpoint } from '../api/dispatch.js';
 import type { ApiCall, Cluster, Handlers } from '../api/handler.js';
 import type { Upstream } from '../api/upstream.js';
@@ -51,8 +50,6 @@ export interface ProxyContext {
   readonly router: Pick<Router, 'nodes' | 'view'>;
   /** Sends requests through the router. */
   readonly upstream: Upstream;
-  /** Opens further connections to the router. */
-  readonly transport: Transport;
   readonly scheme: 'http' | 'https';
   /** Returns the URLs of all proxies. */
   readonly clientUrls: () => string[];

@@ -85,7 +85,7 @@ export class Router {
 
   /** Returns when the next `tick` is due at the latest, which is -Infinity for "at once" and Infinity for "never". */
   deadline(): number {
-    return this.#isDraining ? -Infinity : Math.min(this.#dispatcher.sweepAt, this.#rerouteAt());
+    return this.#isDraining ? -Infinity : Math.min(this.#dispatcher.deadline, this.#rerouteAt());
   }
 
   /** The same as `view().nodes`, but cheap enough to call for every response. */
@@ -119,7 +119,7 @@ export class Router {
         this.#tick(now);
         return;
       case 'client-opened':
-        this.#clients.open(event.connection, event.address, event.isLocal);
+        this.#clients.open(event.connection, event.address);
         return;
       case 'client-closed':
         this.#dispatcher.closeClient(event.connection);
@@ -135,6 +135,7 @@ export class Router {
         return;
       case 'cluster-replaced':
         this.#dispatcher.monotonicReads.reset();
+        this.#clients.proxySession.forget();
         return;
       case 'stop':
         this.#clients.isStopping = true;
@@ -152,6 +153,7 @@ export class Router {
       case 'node-connected':
         this.#disconnect(node, now);
         node.connect(event.welcome, now);
+        this.#clients.proxySession.setTimeout(event.welcome.sessionTimeoutMs);
         this.#duties.writes.resetBackoff(node);
         this.#reroute(now);
         return;

@@ -72,22 +72,26 @@ export const ROUTER_DEFAULTS: Omit<RouterConfig, 'nodes'> = Object.freeze({
   requestBytesMax: 1.5 * 1024 * 1024,
 });
 
+/**
+ * Who sends requests to the router: a session stream by its number, etcd's API in this proxy, the proxy's own session,
+ * or one action of a user of the dashboard.
+ */
+export type ClientId = number | 'api' | 'proxy-session' | `dashboard ${number}`;
+
 /** The router only reads requests and replies and never changes them, so the caller may keep them. */
 export type RouterEvent =
   /** Time has passed. This event is due at `Router.deadline()` at the latest. */
   | { readonly type: 'tick' }
   | {
       readonly type: 'client-opened';
-      readonly connection: number;
+      readonly connection: ClientId;
       /** The IP address of the client. Without it, the client shares no limit with others. */
       readonly address?: string;
-      /** The connection is inside the proxy, and carries requests of many callers. Their port has already limited them. */
-      readonly isLocal?: boolean;
     }
-  | { readonly type: 'client-closed'; readonly connection: number }
+  | { readonly type: 'client-closed'; readonly connection: ClientId }
   | {
       readonly type: 'client-requests';
-      readonly connection: number;
+      readonly connection: ClientId;
       readonly requests: Admitted<readonly Request[]>;
     }
   /** The nodes that the proxy dials from now on, ascending. */
@@ -111,7 +115,7 @@ export interface RouterPorts {
   /** Sends a batch. The router calls this at most once per node and event. */
   toNode(node: number, requests: Request[]): void;
   /** Sends a batch. The router calls this at most once per connection and event. */
-  toClient(connection: number, replies: Reply[]): void;
+  toClient(connection: ClientId, replies: Reply[]): void;
   report(report: RouterReport): void;
 }
 

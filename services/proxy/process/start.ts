@@ -8,7 +8,6 @@ import type { Server } from '@grpc/grpc-js';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { requestShape } from '../../../core/admission/message-cost.js';
 import { asAdmitted, type Admitted } from '../../../core/admission/admission.js';
-import { Calls } from '../../client/index.js';
 import {
   endpointText,
   explainListenError,
@@ -38,7 +37,7 @@ import {
   PROXY_KEEPALIVE,
   SESSION_LIMITS,
 } from '../../../runtime/rpc/session/index.js';
-import type { Request, Welcome } from '../../../core/session/frames.js';
+import type { Reply, Request, Welcome } from '../../../core/session/frames.js';
 import { PROGRAM } from '../../../core/session/versions.js';
 import {
   addEtcdServerMetrics,
@@ -72,7 +71,7 @@ import { createMachineHandlers, WatchStreams } from '../api/machines.js';
 import { Nodes } from '../backends/nodes/nodes.js';
 import { OverEtcd } from '../backends/etcd/index.js';
 import { ArchiveReports } from './archive-reports.js';
-import { LocalTransport } from './local-transport.js';
+import { DashboardTransport } from './dashboard-transport.js';
 import { addProxyMetrics } from './proxy-metrics.js';
 import { DashboardServer } from '../../../dashboard/server/server.js';
 import { describeRouterReport } from '../core/events/report-text.js';
@@ -94,13 +93,6 @@ const DRAIN_TIMEOUT_MS = 3_000;
 const LEAVE_TIMEOUT_MS = 500;
 const ANY_PORT = 0;
 const STOP_POLL_MS = 5;
-/** The clients inside the proxy get no window (0), because one caller could fill it for all others. */
-const LOCAL_WELCOME = {
-  protocol: PROGRAM.protocolMax,
-  release: PROGRAM.release,
-  requestsMax: 0,
-  bytesMax: 0,
-};
 const SERVER_SHUTDOWN_TIMEOUT_MS = 500;
 
 /** Wraps the router's output callbacks, so that a test can observe them or inject faults. */
@@ -136,10 +128,8 @@ export class RunningProxy {
   readonly #clients: ClientStreams;
   /** The back end's filter of each session stream, if it has any. */
   readonly #sessionFilters = new Map<number, SessionFilter>();
-  readonly #localTransport: LocalTransport;
-  /** The API's clients inside the proxy. They act for all users, and `Upstream` chooses between them. */
-  readonly #localCalls: Calls;
-  readonly #localStreams: Calls;
+  readonly #upstream: Upstream;
+  readonly #dashboardTransport: DashboardTransport;
   readonly #endpoints: readonly Endpoint[];
   readonly #unread: UnreadResponses;
   readonly #cutOff = new CutOffCalls(() => void this.#watchStreams.stop());
@@ -179,22 +169,18 @@ export class RunningProxy {
         ? new Nodes(config, this.#tlsIdentities.client, handle, this.#log)
         : new OverEtcd(config.backend, handle, this.#log, this.#clientMemory);
     this.#clients = this.#createClientStreams();
-    const localWelcome = (): Welcome => ({ ...this.#welcome(), ...LOCAL_WELCOME });
-    this.#localTransport = new LocalTransport(localWelcome, handle);
+    this.#dashboardTransport = new DashboardTransport(
+      () => ({ ...this.#welcome(), protocol: PROGRAM.protocolMax, release: PROGRAM.release }),
+      handle,
+    );
     this.#router = this.#createRouter(decorate, rules);
     this.#eventLoop.run(this.#router);
-
-    // The address is only a label. Infinity allows any number of calls, because the pool limits their memory.
-    const connect = (): Calls =>
-      new Calls(
-        ['this proxy'],
-        this.#localTransport,
-        config.requestTimeoutMs,
-        /* isProxy */ true,
-        Infinity,
-      );
-    this.#localCalls = connect();
-    this.#localStreams = connect();
+    handle({ type: 'client-opened', connection: 'api' });
+    this.#upstream = new Upstream(
+      (requests) =>
+        handle({ type: 'client-requests', connection: 'api', requests: asAdmitted(requests) }),
+      this.#unread,
+    );
     this.#services = this.#createServices();
 
     const { cluster, checkRoot, admin } = this.#services;
@@ -277,9 +263,7 @@ export class RunningProxy {
     await this.#watchStreams.stop();
     this.#dashboard.close();
     this.#services.close?.();
-    await Promise.all(
-      [this.#localCalls, this.#localStreams].map((calls) => calls.close(STOP_POLL_MS)),
-    );
+    this.#upstream.close();
     this.#clients.close();
     this.#gateway?.close();
     this.#gateway?.closeAllConnections();
@@ -360,12 +344,10 @@ export class RunningProxy {
     const ports: RouterPorts = {
       toNode: (node, requests) => this.#backend.send(node, requests),
       toClient: (connection, replies) => {
-        // `LocalTransport` gives its connections negative ids.
-        const isLocal = connection < 0;
-        const filter = this.#sessionFilters.get(connection);
-        if (isLocal) this.#localTransport.reply(connection, replies);
-        else if (filter !== undefined) filter.fromRouter(replies);
-        else this.#clients.reply(connection, replies);
+        if (connection === 'api') this.#upstream.receive(replies);
+        else if (typeof connection === 'string')
+          this.#dashboardTransport.reply(connection, replies);
+        else this.#replyOnStream(connection, replies);
       },
       report: (report) => this.#onReport(report),
     };
@@ -428,13 +410,18 @@ export class RunningProxy {
     else this.#eventLoop.handle({ type: 'client-requests', connection, requests });
   }
 
+  #replyOnStream(connection: number, replies: readonly Reply[]): void {
+    const filter = this.#sessionFilters.get(connection);
+    if (filter !== undefined) filter.fromRouter(replies);
+    else this.#clients.reply(connection, replies);
+  }
+
   #createServices(): BackendServices {
     const scheme = this.#tlsIdentities.server === null ? 'http' : 'https';
     const addresses = () => this.#config.endpoints ?? [proxyEndpoint(this.#config.host, this.port)];
     return this.#backend.createServices({
       router: this.#router,
-      upstream: new Upstream(this.#localCalls, this.#localStreams, this.#unread),
-      transport: this.#localTransport,
+      upstream: this.#upstream,
       scheme,
       clientUrls: () => addresses().map((address) => `${scheme}://${address}`),
       clusterView: this.#clusterView,
@@ -449,9 +436,9 @@ export class RunningProxy {
       config: this.#config,
       log: this.#log,
       nameOf: this.#nodeName,
-      transport: this.#localTransport,
+      transport: this.#dashboardTransport,
       viewers: this.#services.viewers,
-      calls: this.#localCalls,
+      upstream: this.#upstream,
       nodes: () => this.#backend.list,
       identity: this.#tlsIdentities.client,
       view: () => this.view(),

@@ -4,7 +4,7 @@ import { answerOf, requestOf } from '../clients/actions.js';
 import type { Action, History } from '../oracle/index.js';
 import type { Workload } from '../clients/workload.js';
 import { ApiClient, encoded, type ClientSetup, type Script } from './client.js';
-import { joined } from './own-session.js';
+import { joined } from './upstream.js';
 
 const PAUSE_MS = 40;
 const READ_AGAIN_CHANCE = 0.2;

@@ -1,6 +1,6 @@
-/** One call of etcd's API at a proxy: connects its machine to the client and to the sessions, as services/proxy/api/machines.ts does. */
+/** One call of etcd's API at a proxy: connects its machine to the client and to the router, as services/proxy/api/machines.ts does. */
 import { METHODS, type Method, type MethodName } from '../../../core/api/methods.js';
-import { NO_BYTES, type Caller } from '../../../core/session/frames.js';
+import { NO_BYTES, type Caller, type Reply } from '../../../core/session/frames.js';
 import type {
   CallEvent,
   CallMachine,
@@ -10,14 +10,13 @@ import type {
 } from '../../../services/proxy/api/core/index.js';
 import type { Environment, WireMessage } from '../process.js';
 import type { LoginPauses } from './login-pauses.js';
-import { joined, type OwnSession, type SessionHost } from './own-session.js';
+import { joined, type Upstream, type UpstreamHost } from './upstream.js';
 
 /** What a call needs of the proxy. */
 interface Server {
   readonly world: Environment;
-  readonly host: Omit<SessionHost, 'soon'>;
-  readonly requests: OwnSession;
-  readonly watches: OwnSession;
+  readonly host: Omit<UpstreamHost, 'soon'>;
+  readonly upstream: Upstream;
   readonly loginPauses: LoginPauses;
   /** The newest revision that the proxy knows. */
   readonly revision: number;
@@ -31,8 +30,8 @@ export class ServedCall implements CallPorts {
   private readonly machine: CallMachine;
   /** Events from the client wait here while the machine takes no requests. */
   private readonly waiting: CallEvent[] = [];
-  /** By the machine's id: the id in the session. Steady requests are not here. */
-  private readonly requests = new Map<number, number>();
+  /** By the machine's id: what cancels a request, and the id of a watch at the router. Detached requests are not here. */
+  private readonly requests = new Map<number, () => void>();
   private readonly watches = new Map<number, number>();
   private firstRequest: Uint8Array = NO_BYTES;
   private unread = 0;
@@ -86,9 +85,7 @@ export class ServedCall implements CallPorts {
   end(failure: Failure | null): void {
     this.isOver = true;
     for (const id of this.watches.keys()) this.cancel(id);
-    for (const callId of this.requests.values()) {
-      this.server.requests.handle({ type: 'cancel', callId });
-    }
+    for (const cancel of this.requests.values()) cancel();
     this.toClient({ type: 'call-end', failure });
     if (failure !== null && !this.hasFailedTxn) {
       this.server.world.candidates?.failed(this.method, this.firstRequest);
@@ -96,7 +93,7 @@ export class ServedCall implements CallPorts {
   }
 
   send(id: number, method: Method, request: Uint8Array, isDetached: boolean): void {
-    const { requests, loginPauses, host } = this.server;
+    const { upstream, loginPauses, host } = this.server;
     const isLogin = method === METHODS.Authenticate;
     if (isLogin) loginPauses.began(this.caller, request, host.clock());
     const result = (given: Result): void => {
@@ -105,42 +102,39 @@ export class ServedCall implements CallPorts {
       this.hasFailedTxn ||= method === METHODS.Txn && given.outcome !== 'ok';
       this.handle({ type: 'result', id, result: given });
     };
-    const callId = requests.call(method, request, this.caller, { result });
-    if (!isDetached) this.requests.set(id, callId);
+    const cancel = upstream.send(method, request, this.caller, result);
+    if (!isDetached) this.requests.set(id, cancel);
   }
 
-  watch(id: number, request: Uint8Array, from?: Uint8Array): void {
-    const { watches, revision } = this.server;
-    const listener = {
-      message: (payload: Uint8Array, position: Uint8Array) => {
-        const wasBacklogged = this.method === 'Watch' && this.isFull && this.watches.has(id);
-        this.handle({ type: 'message', id, payload, position });
-        if (wasBacklogged && !this.watches.has(id))
-          this.server.world.count('etcd watch: paused for a slow client');
-      },
-      result: (result: Result) => this.handle({ type: 'result', id, result }),
+  watch(id: number, payload: Uint8Array, position?: Uint8Array): void {
+    const { upstream, revision } = this.server;
+    const onMessage = (message: Reply): void => {
+      const wasBacklogged = this.method === 'Watch' && this.isFull && this.watches.has(id);
+      this.handle({ type: 'message', id, payload: message.payload, position: message.position });
+      if (wasBacklogged && !this.watches.has(id))
+        this.server.world.count('etcd watch: paused for a slow client');
     };
-    const start = { minRevision: Math.max(1, revision), position: from };
-    this.watches.set(id, watches.call(METHODS.Watch, request, this.caller, listener, start));
+    const onResult = (result: Result): void => this.handle({ type: 'result', id, result });
+    const start = { payload, position, caller: this.caller, minRevision: Math.max(1, revision) };
+    this.watches.set(id, upstream.watch(start, onMessage, onResult));
   }
 
   acknowledge(id: number): void {
-    const callId = this.watches.get(id);
-    if (callId !== undefined) this.server.watches.handle({ type: 'taken', callIds: [callId] });
+    this.tellWatch('acknowledge', id);
   }
 
   askProgress(id: number): void {
-    this.tellWatch('ask-progress', id);
+    this.tellWatch('askProgress', id);
   }
 
   cancel(id: number): void {
-    this.tellWatch('cancel', id);
+    this.tellWatch('abandon', id);
     this.watches.delete(id);
   }
 
-  private tellWatch(type: 'ask-progress' | 'cancel', id: number): void {
+  private tellWatch(action: 'acknowledge' | 'askProgress' | 'abandon', id: number): void {
     const callId = this.watches.get(id);
-    if (callId !== undefined) this.server.watches.handle({ type, callId });
+    if (callId !== undefined) this.server.upstream.calls[action](callId);
   }
 
   private passRequests(): void {

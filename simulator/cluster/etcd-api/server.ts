@@ -16,7 +16,7 @@ import { PropertyBroken } from '../invariants/index.js';
 import type { Environment, Signal } from '../process.js';
 import { LoginPauses } from './login-pauses.js';
 import { WATCH_CONFIG } from './messages.js';
-import { OwnSession, type SessionHost } from './own-session.js';
+import { Upstream, type UpstreamHost } from './upstream.js';
 import { ServedCall } from './served-call.js';
 import { KnownRevisions } from '../../../services/proxy/api/core/known-revisions.js';
 import { LoginCall, LoginThrottle } from '../../../services/proxy/backends/etcd/core/logins.js';
@@ -25,15 +25,13 @@ import { ClientMemory } from '../../../core/memory/client-memory.js';
 /** Small, so that slow clients use up their share. */
 const EVENT_MEMORY_BYTES = 640_000;
 
-export interface ServerHost extends Omit<SessionHost, 'soon'> {
+export interface ServerHost extends Omit<UpstreamHost, 'soon'> {
   readonly name: string;
   nodes(): RouterView['nodes'];
 }
 
 export class ApiServer {
-  /** The session for requests, and the one for watches. */
-  readonly requests: OwnSession;
-  readonly watches: OwnSession;
+  readonly upstream: Upstream;
   readonly loginPauses = new LoginPauses();
   /** The open calls, by the id of their stream. */
   private readonly calls = new Map<number, ServedCall>();
@@ -49,9 +47,7 @@ export class ApiServer {
     readonly world: Environment,
     readonly host: ServerHost,
   ) {
-    const inner = { ...host, soon: (task: () => void) => void this.tasks.push(task) };
-    this.requests = new OwnSession(world, inner, -1, true);
-    this.watches = new OwnSession(world, inner, -2, false);
+    this.upstream = new Upstream({ ...host, soon: (task) => void this.tasks.push(task) });
     this.logins = new LoginThrottle({
       wakeAt: (time) => {
         if (time < Infinity) world.count('etcd login: waits after a wrong password');
@@ -68,12 +64,10 @@ export class ApiServer {
 
   deadline(): number {
     const calls = [...this.calls.values()].map(({ deadline }) => deadline);
-    return Math.min(this.requests.deadline(), this.watches.deadline(), this.loginsAt, ...calls);
+    return Math.min(this.loginsAt, ...calls);
   }
 
   tick(): void {
-    this.requests.handle({ type: 'tick' });
-    this.watches.handle({ type: 'tick' });
     this.logins.tick(this.host.clock());
     for (const call of this.calls.values()) call.tick();
   }
@@ -87,10 +81,9 @@ export class ApiServer {
     throw new PropertyBroken('unread', text);
   }
 
-  /** The router has replies for one of the sessions. */
-  replies(connection: number, replies: readonly Reply[]): void {
-    const session = connection === this.requests.connection ? this.requests : this.watches;
-    session.handle({ type: 'replies', replies });
+  /** The router has replies for the API. */
+  replies(replies: readonly Reply[]): void {
+    this.tasks.push(() => this.upstream.calls.receive(replies));
   }
 
   /** An event of the stream of a call. */

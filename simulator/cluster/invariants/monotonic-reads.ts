@@ -12,7 +12,7 @@ import {
   TxnRequest,
   WatchResponse,
 } from '../../../proto/generated/messages.js';
-import type { RouterEvent, RouterReport } from '../../../services/proxy/core/types.js';
+import type { ClientId, RouterEvent, RouterReport } from '../../../services/proxy/core/types.js';
 
 interface Call {
   readonly request: Request;
@@ -49,7 +49,7 @@ export class MonotonicReads {
     else if (type === 'leader' || type === 'through-follower') this.#leadership ??= {};
   }
 
-  recordReplies(connection: number, replies: readonly Reply[]): void {
+  recordReplies(connection: ClientId, replies: readonly Reply[]): void {
     for (const reply of replies) {
       const key = `${connection}/${reply.id}`;
       const call = this.#calls.get(key);

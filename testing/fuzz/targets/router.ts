@@ -88,7 +88,7 @@ class RouterHarness {
         bytesOfAll(encodeRequests, requests);
         for (const { id } of requests) this.#newest.set(node, id);
       },
-      toClient: (client, replies) => this.#streams.reply(client, replies),
+      toClient: (client, replies) => this.#streams.reply(client as number, replies),
       report: (report) => {
         if ('message' in report && typeof report.message === 'string') checkMessage(report.message);
       },

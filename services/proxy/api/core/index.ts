@@ -11,6 +11,7 @@ import type { MemoryOwner } from '../../../../core/memory/client-memory.js';
 
 export type * from './machine.js';
 export { OutputMemory, SMALL_BYTES_MAX } from './output-memory.js';
+export { RouterCalls } from './router-calls.js';
 export type { WatchConfig } from './watches/watch-stream.js';
 export { WatchUpdates } from './watches/watch-updates.js';
 

@@ -6,8 +6,9 @@
 import { ERRORS } from '../../../../core/api/errors.js';
 import type { Method } from '../../../../core/api/methods.js';
 import { decodeViews } from '../../../../core/protobuf/index.js';
+import type { Reply } from '../../../../core/session/frames.js';
 import { MemberListRequest, type ResponseHeader } from '../../../../proto/generated/messages.js';
-import { ONCE, RelevoError, type Done } from '../../../client/index.js';
+import { ONCE, RelevoError } from '../../../client/index.js';
 import { apiError } from '../../api/errors.js';
 import type { ApiCall, Cluster } from '../../api/handler.js';
 import { REQUEST_ID } from '../../api/open-call.js';
@@ -70,15 +71,16 @@ export class EtcdCluster implements Cluster {
         const caller = new ReadingCaller(call.caller, reserve, call.page?.canShrink === true);
         const read = { caller, deadline: call.deadline, signal: call.signal, requestId: null };
         return upstream
-          .send(envelope, read, this.#recordHeader)
+          .send(envelope, read)
+          .then(this.#recordHeader)
           .catch((error: unknown) => caller.rethrow(error));
       });
     }
     // The request id `ONCE` sends the write without a session, so it is never retried.
     const sendOnce = () =>
-      upstream.send(envelope, { ...call, requestId: ONCE }, this.#recordHeader);
+      upstream.send(envelope, { ...call, requestId: ONCE }).then(this.#recordHeader);
     if (route === 'sentOnce') return sendOnce();
-    const response = upstream.send(envelope, call, this.#recordHeader);
+    const response = upstream.send(envelope, call).then(this.#recordHeader);
     if (method.name !== 'DeleteRange' && method.name !== 'Txn') return response;
     // Over its quota, etcd refuses the put of the deduplication key. Deletes free space, so resend them without it.
     return response.catch((error: unknown) => {
@@ -94,7 +96,7 @@ export class EtcdCluster implements Cluster {
   readonly alarms: Cluster['alarms'] = (...args) => this.#members.alarms(...args);
 
   /** Records the revision of a response, because a watch that begins afterwards must not get the events up to it. */
-  readonly #recordHeader = ({ payload }: Done): Uint8Array => {
+  readonly #recordHeader = ({ payload }: Reply): Uint8Array => {
     this.#members.recordHeader(decodeViews(AnyResponse, payload).header);
     return payload;
   };

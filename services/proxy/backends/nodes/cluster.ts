@@ -5,7 +5,7 @@
 import { METHODS, type Method, type Route } from '../../../../core/api/methods.js';
 import { mayOmitPairs } from '../../../../core/api/omitted-pairs.js';
 import type { Purpose } from '../../../../core/api/purposes.js';
-import { NO_BYTES } from '../../../../core/session/frames.js';
+import { NO_BYTES, type Reply } from '../../../../core/session/frames.js';
 import { alarmName } from '../../../../core/kv/index.js';
 import { decode, encode } from '../../../../core/protobuf/index.js';
 import {
@@ -24,7 +24,7 @@ import {
   LongMessage,
   type EncodedMessage,
 } from '../../../../runtime/rpc/transport/encoded-message.js';
-import { RelevoError, type Done } from '../../../client/index.js';
+import { RelevoError } from '../../../client/index.js';
 import { AdjustedError, apiError } from '../../api/errors.js';
 import type { ApiCall, Cluster } from '../../api/handler.js';
 import { extractPairs } from '../../api/range-stream.js';
@@ -88,7 +88,7 @@ export class NodeCluster implements Cluster {
     if (name === 'Txn' && route !== 'write') return this.#largeResponses.read(envelope, call);
     const response = mayOmitPairs(name)
       ? this.#largeResponses.write(name, envelope, call)
-      : this.#upstream.send(envelope, call, this.#toResponse);
+      : this.#upstream.send(envelope, call).then(this.#toResponse);
     return call.requestId === null ? response : response.catch(rethrowExpiry);
   }
 
@@ -116,7 +116,7 @@ export class NodeCluster implements Cluster {
     const request = encode(CheckRightsRequest, { purpose });
     const route = mayBeStale ? 'staleRead' : 'read';
     const envelope = createEnvelope(METHODS.CheckRights, route, request);
-    await this.#upstream.send(envelope, call, () => null);
+    await this.#upstream.send(envelope, call);
   }
 
   /** Reads the members, the alarms and the sizes. If the cluster has users, the caller needs a login. */
@@ -148,7 +148,9 @@ export class NodeCluster implements Cluster {
 
   /** Calls a method whose request is empty. */
   #query(method: Method, route: Route, call: ApiCall): Promise<Uint8Array> {
-    return this.#upstream.send(createEnvelope(method, route, NO_BYTES), call, this.#toResponse);
+    return this.#upstream
+      .send(createEnvelope(method, route, NO_BYTES), call)
+      .then(this.#toResponse);
   }
 
   #readRange(method: Method, request: Uint8Array, call: ApiCall): Promise<EncodedMessage> {
@@ -157,20 +159,20 @@ export class NodeCluster implements Cluster {
     const upstream = this.#upstream;
     return upstream.unread.read(call, (reserve) => {
       // A read of a single key has only one part.
-      if (range.rangeEnd === '') return upstream.send(envelope, call, this.#assembleResponse);
+      if (range.rangeEnd === '') return upstream.send(envelope, call).then(this.#assembleResponse);
       const collected = upstream.collect(envelope, call, reserve);
       return collected.then(([parts, last]) => this.#assembleResponse(last, parts));
     });
   }
 
-  readonly #toResponse = (done: Done): Uint8Array => joined(this.#assembleResponse(done));
+  readonly #toResponse = (last: Reply): Uint8Array => joined(this.#assembleResponse(last));
 
   /**
    * Puts a complete header before the parts of a response. In protobuf, concatenated messages merge: their pairs are
    * joined, and the last `count` wins.
    */
   readonly #assembleResponse = (
-    last: Done,
+    last: Reply,
     parts: readonly Uint8Array[] = NO_PARTS,
   ): EncodedMessage => {
     const { payload, servedBy } = last;

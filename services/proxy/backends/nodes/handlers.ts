@@ -10,15 +10,15 @@ import {
   RangeStreamResponse,
   type LeaseDescription,
 } from '../../../../proto/generated/messages.js';
+import { NO_BYTES, RequestKind } from '../../../../core/session/frames.js';
+import { RelevoError } from '../../../client/index.js';
 import { withDecoding } from '../../api/dispatch.js';
 import { apiError } from '../../api/errors.js';
 import type { Handlers, ServerStreamHandler, UnaryHandler } from '../../api/handler.js';
 import type { ReserveMemory } from '../../api/limits/unread-responses.js';
-import { timeLeftMs } from '../../api/open-call.js';
 import { checkRangeStream, splitPairs } from '../../api/range-stream.js';
 import type { ProxyContext } from '../backend.js';
 import type { MachineMethodName } from '../../api/core/index.js';
-import type { ClientSessions } from './client-sessions.js';
 import type { NodeCluster } from './cluster.js';
 import { createMaintenanceHandlers } from './maintenance.js';
 import { createMemberHandlers } from './members.js';
@@ -26,12 +26,12 @@ import { createSnapshotHandler } from './snapshot.js';
 
 /** The estimated memory of one lease in a list that is not encoded yet. */
 const LISTED_LEASE_BYTES = 80;
+const OPEN_SESSION = { kind: RequestKind.openSession, method: 0, payload: NO_BYTES };
 
 /** `sessionTimeoutMs` returns the time after which an idle session expires. */
 export function createNodeHandlers(
   cluster: NodeCluster,
   proxy: ProxyContext,
-  sessions: ClientSessions,
   sessionTimeoutMs: () => number,
 ): Handlers<Exclude<ProxyMethodName, MachineMethodName> | 'Snapshot'> {
   const { unread } = proxy.upstream;
@@ -45,11 +45,17 @@ export function createNodeHandlers(
     LeaseLeases: (request, call) =>
       unread.read(call, (reserve) => createLeaseListHandler(cluster, reserve)(request, call)),
     OpenSession: withDecoding(METHODS.OpenSession, async (_request, call) => ({
-      session: await sessions.open(call.caller, timeLeftMs(call)),
+      session: (await proxy.upstream.send(OPEN_SESSION, call).catch(failAsNotDone)).session,
       header: cluster.facts.ownHeader(),
       timeoutMs: sessionTimeoutMs(),
     })),
   };
+}
+
+/** A session whose id nobody knows simply expires, so an unknown outcome counts as "not done". */
+function failAsNotDone(error: unknown): never {
+  if (!(error instanceof RelevoError) || error.outcome !== 'unknown') throw error;
+  throw new RelevoError(error.code, 'not-done', error.message);
 }
 
 /** Streams the parts of a range as they arrive. As in etcd, only the last message has a header, `more` and `count`. */

@@ -9,6 +9,7 @@ import { Status } from '../../../../core/api/errors.js';
 import { METHODS } from '../../../../core/api/methods.js';
 import { withoutPairs, type PairsMethod } from '../../../../core/api/omitted-pairs.js';
 import { decodeViews, encode, totalLength } from '../../../../core/protobuf/index.js';
+import type { Reply } from '../../../../core/session/frames.js';
 import {
   LeaseTimeToLiveRequest,
   LeaseTimeToLiveResponse,
@@ -18,7 +19,6 @@ import {
   hasCode,
   keysOfLease,
   RelevoError,
-  type Done,
   type EncodedRequest,
   type Read,
 } from '../../../client/index.js';
@@ -40,7 +40,7 @@ const PAIRS_UNAVAILABLE =
 const LEASE_KEYS_FACTOR = 4;
 
 /** Gives a node's response its complete header. */
-type AddHeader = (done: Done) => Uint8Array;
+type AddHeader = (done: Reply) => Uint8Array;
 
 export class LargeResponses {
   readonly #upstream: Upstream;
@@ -53,12 +53,13 @@ export class LargeResponses {
 
   /** Sends a put, a delete, or a writing transaction. It may repeat the reads of the pairs, but never the write. */
   write(name: PairsMethod, request: EncodedRequest, call: ApiCall): Promise<EncodedMessage> {
-    const toResponse = (done: Done): Uint8Array | Promise<EncodedMessage> =>
-      done.pairsOmitted || done.payload.length > SMALL_BYTES_MAX
-        ? this.#completeWrite(name, request, done, call)
-        : this.#addHeader(done);
-    // The cast is safe, because nested promises are flattened.
-    return this.#upstream.write(request, call, toResponse) as Promise<EncodedMessage>;
+    return this.#upstream
+      .send(request, call)
+      .then((done) =>
+        done.pairsOmitted === true || done.payload.length > SMALL_BYTES_MAX
+          ? this.#completeWrite(name, request, done, call)
+          : this.#addHeader(done),
+      );
   }
 
   /** Sends a transaction that only reads. */
@@ -66,7 +67,7 @@ export class LargeResponses {
     return this.#upstream.unread.read(call, async (reserve) => {
       // If its revision is compacted before all pairs are read, the transaction starts again.
       for (;;) {
-        const done = await this.#upstream.send(request, call, identity);
+        const done = await this.#upstream.send(request, call);
         const response = await this.#fillInPairs('Txn', request, done, call, reserve);
         if (response !== null) return response;
       }
@@ -77,7 +78,7 @@ export class LargeResponses {
   timeToLive(request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
     const send = (message: Uint8Array): Promise<Uint8Array> => {
       const envelope = createEnvelope(METHODS.LeaseTimeToLive, 'leaderRead', message);
-      return this.#upstream.send(envelope, call, this.#addHeader);
+      return this.#upstream.send(envelope, call).then(this.#addHeader);
     };
     return this.#upstream.unread.read(call, async (reserve) => {
       try {
@@ -99,7 +100,7 @@ export class LargeResponses {
   #completeWrite(
     name: PairsMethod,
     request: EncodedRequest,
-    writeReply: Done,
+    writeReply: Reply,
     call: ApiCall,
   ): Promise<EncodedMessage> {
     const stripped = {
@@ -108,7 +109,7 @@ export class LargeResponses {
       pairsOmitted: true,
     };
     // The first attempt empties this list, so that the pairs are not kept in memory during a wait.
-    const replyWithPairs = writeReply.pairsOmitted ? [] : [writeReply];
+    const replyWithPairs = writeReply.pairsOmitted === true ? [] : [writeReply];
     const attempt = async (reserve: ReserveMemory): Promise<EncodedMessage> => {
       const done = replyWithPairs.pop() ?? stripped;
       const response = await this.#fillInPairs(name, request, done, call, reserve);
@@ -121,11 +122,11 @@ export class LargeResponses {
   async #fillInPairs(
     name: PairsMethod,
     request: EncodedRequest,
-    done: Done,
+    done: Reply,
     call: ApiCall,
     reserve: ReserveMemory,
   ): Promise<EncodedMessage | null> {
-    if (!done.pairsOmitted) return this.#addHeader(done);
+    if (done.pairsOmitted !== true) return this.#addHeader(done);
     let extraBytes = 0;
     let readBytes = 0;
     const read = this.#createReader(call, (bytes) => {
@@ -158,8 +159,6 @@ export class LargeResponses {
     };
   }
 }
-
-const identity = (done: Done): Done => done;
 
 /** A response without its pairs would tell the client that the keys do not exist, so it gets an error. */
 const pairsUnavailableError = (): Error =>

@@ -27,7 +27,6 @@ import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { RouterEvent } from '../../core/types.js';
 import type { Backend, BackendServices, BackendStatus, ProxyContext } from '../backend.js';
 import { createAdminService } from './admin-service.js';
-import { ClientSessions } from './client-sessions.js';
 import { ClusterFacts } from './cluster-facts.js';
 import { NodeCluster } from './cluster.js';
 import { ClusterIdentity } from './core/cluster-identity.js';
@@ -181,14 +180,12 @@ export class Nodes implements Backend, BackendStatus {
   createServices(context: ProxyContext): BackendServices {
     const { router, upstream } = context;
     const cluster = new NodeCluster(upstream, new ClusterFacts(router, this.#clusterIdentity));
-    const sessions = new ClientSessions(context.transport);
     const sessionTimeoutMs = (): number => this.sessionTimeoutMs;
     return {
       cluster,
-      handlers: createNodeHandlers(cluster, context, sessions, sessionTimeoutMs),
+      handlers: createNodeHandlers(cluster, context, sessionTimeoutMs),
       admin: createAdminService(context.clusterView, cluster, this.#tlsIdentity),
       checkRoot: (purpose, call) => cluster.checkRights(purpose, call),
-      close: () => sessions.close(),
     };
   }
 

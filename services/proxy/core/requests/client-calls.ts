@@ -8,10 +8,10 @@ import { Outcome, RequestKind, type Reply, type Request } from '../../../../core
 import { OpenSessions } from '../../../../core/session/open-sessions.js';
 import * as replies from './error-replies.js';
 import { ClientLink, hasCredit, copyWithId, type PendingRequest } from './pending-request.js';
-import type { RequestType } from './request-type.js';
+import { ProxySession } from './proxy-session.js';
 import type { RequestEvents } from '../events/request-events.js';
 import { countOutcome, countSettled, emptyMetrics } from '../metrics/request-metrics.js';
-import type { RouterConfig, RouterNodeView, RouterPorts, RouterWork } from '../types.js';
+import type { ClientId, RouterConfig, RouterNodeView, RouterPorts, RouterWork } from '../types.js';
 
 /** The estimated memory of a watch covers a position of this size. */
 const SHORT_POSITION_BYTES = 1024;
@@ -20,7 +20,8 @@ const WATCH_KEY_COPIES = 3;
 
 export class ClientCalls {
   /** The open connections by their id. */
-  readonly links = new Map<number, ClientLink>();
+  readonly links = new Map<ClientId, ClientLink>();
+  readonly proxySession = new ProxySession();
   readonly metrics = emptyMetrics();
   /** How many requests were rejected as `overloaded`. */
   overloaded = 0;
@@ -34,9 +35,9 @@ export class ClientCalls {
   readonly #ports: RouterPorts;
   readonly #events: RequestEvents;
   readonly #work: RouterWork;
-  #batchByConnection = new Map<number, Reply[]>();
+  #batchByConnection = new Map<ClientId, Reply[]>();
   /** The connection of the last reply, and its batch. Most replies of an event go to the same connection. */
-  #lastConnection: number | null = null;
+  #lastConnection: ClientId | null = null;
   #lastBatch: Reply[] = [];
 
   constructor(config: RouterConfig, ports: RouterPorts, work: RouterWork, events: RequestEvents) {
@@ -47,12 +48,12 @@ export class ClientCalls {
     this.#work = work;
   }
 
-  open(connection: number, address?: string, isLocal?: boolean): void {
-    this.links.set(connection, new ClientLink(connection, address, isLocal));
+  open(connection: ClientId, address?: string): void {
+    this.links.set(connection, new ClientLink(connection, address));
   }
 
   /** Removes a connection, ends its calls without replies, and returns them. */
-  close(connection: number): PendingRequest[] {
+  close(connection: ClientId): PendingRequest[] {
     const calls = this.links.get(connection)?.calls.values() ?? [];
     this.links.delete(connection);
     for (const pending of calls) this.#release(pending);
@@ -60,7 +61,7 @@ export class ClientCalls {
   }
 
   /** Returns an error reply if a new request exceeds a limit, or else null. It also counts a request for a session. */
-  checkLimits(client: ClientLink, request: Request, now: number): Reply | null {
+  checkLimits({ request, sessions }: PendingRequest, now: number): Reply | null {
     const config = this.#config;
     const { id, kind, payload } = request;
     // As in etcd, the limit for writes is lower than that of the admission. The node applies it exactly.
@@ -68,7 +69,7 @@ export class ClientCalls {
       return replies.tooLarge(request, config);
     if (this.isStopping) return replies.stopping(id);
     const sessionsMax = config.sessionsPerConnection;
-    const refusalText = this.#sessions.trackOrRefuse(client.sessions, request, sessionsMax, now);
+    const refusalText = this.#sessions.trackOrRefuse(sessions, request, sessionsMax, now);
     return refusalText === null ? null : replies.tooManySessions(id, refusalText);
   }
 
@@ -112,12 +113,12 @@ export class ClientCalls {
   }
 
   /** Answers a new request with an error, without accepting it. */
-  reject(client: ClientLink, request: Request, type: RequestType, reply: Reply, now: number): void {
+  reject({ client, request, type, sessions }: PendingRequest, reply: Reply, now: number): void {
     if (reply.code === 'overloaded') this.overloaded += 1;
     countOutcome(this.metrics[type], reply.outcome);
     this.#events.onFailed(request, reply, 0, now);
     // If the request was to open a session, this frees its place in the limit.
-    this.#sessions.trackReply(client.sessions, reply);
+    this.#sessions.trackReply(sessions, reply);
     this.reply(client.connection, reply);
   }
 
@@ -135,14 +136,16 @@ export class ClientCalls {
     if (pending.isSettled) return;
     this.#release(pending);
     const ms = now - pending.arrivedAt;
-    if (request.kind === RequestKind.openSession) this.#sessions.trackReply(client.sessions, reply);
+    if (request.kind === RequestKind.openSession)
+      this.#sessions.trackReply(pending.sessions, reply);
     if (pending.isWatch) this.#recordWatchEnd(request, reply, ms, now);
     else {
       countSettled(this.metrics[type], reply.outcome, ms);
       if (reply.outcome === Outcome.ok) this.#events.onServed(pending, reply, now, from);
       else this.#events.onFailed(request, reply, ms, now);
     }
-    this.reply(client.connection, reply);
+    if (request.inProxySession === true) this.proxySession.recordResult(pending, reply);
+    if (client.connection !== 'proxy-session') this.reply(client.connection, reply);
   }
 
   /** Counts the end of a watch without a latency. A cancellation is the normal end, so it counts as success. */
@@ -152,7 +155,7 @@ export class ClientCalls {
     if (outcome !== Outcome.ok) this.#events.onFailed(request, reply, ms, now);
   }
 
-  reply(connection: number, reply: Reply): void {
+  reply(connection: ClientId, reply: Reply): void {
     this.#work.sent += 1;
     this.#work.bytes += reply.payload.length;
     if (connection !== this.#lastConnection) {

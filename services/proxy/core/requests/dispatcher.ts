@@ -18,12 +18,12 @@ import { CREDIT_MAX } from '../../../../core/session/outgoing-calls.js';
 import type { Duties } from '../duties.js';
 import type { TrackedNode } from '../health.js';
 import type { RouterRules } from '../rules.js';
-import type { Report, RetryReason, RouterConfig, RouterWork } from '../types.js';
+import type { ClientId, Report, RetryReason, RouterConfig, RouterWork } from '../types.js';
 import type { ClientCalls } from './client-calls.js';
 import * as replies from './error-replies.js';
 import { exceedsLossLimit, mustWaitForMajority } from './lost-attempts.js';
 import { MonotonicReads } from './monotonic-reads.js';
-import { PendingRequest, copyWithId, type ClientLink } from './pending-request.js';
+import { ClientLink, PendingRequest, copyWithId } from './pending-request.js';
 import { classifyRequest, isIdempotent, type RequestType } from './request-type.js';
 
 /** A timeout may be late by this time, so that one sweep over all requests finds many of them. */
@@ -45,6 +45,7 @@ export class Dispatcher {
   readonly #clients: ClientCalls;
   readonly #work: RouterWork;
   readonly #report: Report;
+  readonly #sessionLink = new ClientLink('proxy-session');
   #sweepAt = Infinity;
   #arrivalCount = 0;
 
@@ -65,12 +66,12 @@ export class Dispatcher {
     this.#report = report;
   }
 
-  /** When `processWaiting` must look for requests that have timed out. */
-  get sweepAt(): number {
-    return this.#sweepAt;
+  /** When `processWaiting` must look for requests that have timed out, or keep the proxy's session alive. */
+  get deadline(): number {
+    return Math.min(this.#sweepAt, this.#clients.proxySession.keepAliveAt);
   }
 
-  receiveRequests(connection: number, requests: readonly Request[], now: number): void {
+  receiveRequests(connection: ClientId, requests: readonly Request[], now: number): void {
     const client = this.#clients.links.get(connection);
     if (client === undefined) return;
     for (const request of requests) {
@@ -78,7 +79,7 @@ export class Dispatcher {
       this.#work.bytes += request.payload.length;
       const { id, kind } = request;
       const type = classifyRequest(kind);
-      if (type !== null) this.#acceptOrReject(client, request, type, now);
+      if (type !== null) this.#acceptOrReject(this.#createPending(client, request, type, now), now);
       else if (kind === RequestKind.grant) this.#grantCredit(client, request, now);
       else if (kind === RequestKind.cancel) this.#cancel(client, id, now);
       else this.#clients.reply(connection, replies.pong(id, this.#duties.health.isCutOff));
@@ -104,7 +105,7 @@ export class Dispatcher {
     else this.#receiveResult(node, pending, reply, now);
   }
 
-  closeClient(connection: number): void {
+  closeClient(connection: ClientId): void {
     for (const pending of this.#clients.close(connection)) this.#abandon(pending);
   }
 
@@ -139,38 +140,30 @@ export class Dispatcher {
     const hasMoreToReject = isRefusing && this.#rejectUnsent(now);
     for (const pending of this.monotonicReads.takeBackWithoutLeader()) this.#enqueue(pending, now);
     if (now >= this.#sweepAt) this.#sweepTimeouts(now);
+    const due = this.#clients.proxySession.takeDueRequest(this.#clients.isStopping, now);
+    if (due !== null) this.#enqueue(this.#createPending(this.#sessionLink, due, 'write', now), now);
     return hasMoreToReject || (this.#duties.queue.length > 0 && this.#drainQueue(now));
   }
 
-  #acceptOrReject(client: ClientLink, request: Request, type: RequestType, now: number): void {
-    const refusal = this.#clients.checkLimits(client, request, now);
-    if (refusal !== null) {
-      this.#clients.reject(client, request, type, refusal, now);
-      return;
-    }
-    const pending = this.#createPending(client, request, type, now);
+  #acceptOrReject(pending: PendingRequest, now: number): void {
     // A new request must not overtake those that wait.
     const node = this.#duties.queue.hasEarlier(pending) ? null : this.#pickNode(pending);
-    const mustWait = node === null;
-    if (mustWait && !this.#rules.mayQueue(request.kind, request.session)) {
-      const timeout = replies.timedOut(
-        pending,
-        /* hasLeader */ false,
-        this.#duties.health,
-        this.#config,
-      );
-      this.#clients.reject(client, request, type, timeout, now);
+    const refusal = this.#findRefusal(pending, node === null, now);
+    if (refusal !== null) {
+      this.#clients.reject(pending, refusal, now);
       return;
     }
-    const shortage = pending.isWatch ? this.#clients.reserveWatch(pending) : null;
-    if (shortage !== null) {
-      this.#clients.reject(client, request, type, shortage, now);
-      return;
-    }
-    if (wouldPinBuffer(pending, mustWait)) pending.detach();
+    if (wouldPinBuffer(pending, node === null)) pending.detach();
     this.#clients.accept(pending);
-    if (mustWait) this.#enqueue(pending, now);
-    else this.#send(pending, node, now);
+    if (node === null || !this.#trySend(pending, node, now)) this.#enqueue(pending, now);
+  }
+
+  #findRefusal(pending: PendingRequest, mustWait: boolean, now: number): Reply | null {
+    const { kind, session } = pending.request;
+    if (mustWait && !this.#rules.mayQueue(kind, session))
+      return replies.timedOut(pending, /* hasLeader */ false, this.#duties.health, this.#config);
+    const refusal = this.#clients.checkLimits(pending, now);
+    return refusal ?? (pending.isWatch ? this.#clients.reserveWatch(pending) : null);
   }
 
   #createPending(
@@ -196,6 +189,16 @@ export class Dispatcher {
     return node?.requests.hasRoomFor(pending) === true ? node : null;
   }
 
+  /** Sends a request, or fails it. Returns false if it must wait for a number in the proxy's session. */
+  #trySend(pending: PendingRequest, node: TrackedNode, now: number): boolean {
+    const step = this.#clients.proxySession.number(pending, now);
+    if (step.next === 'send') this.#send(pending, node, now);
+    else if (step.next === 'fail') this.#clients.settle(pending, step.reply, now);
+    else if (step.next === 'open')
+      this.#send(this.#createPending(this.#sessionLink, step.request, 'write', now), node, now);
+    return step.next === 'send' || step.next === 'fail';
+  }
+
   #send(pending: PendingRequest, node: TrackedNode, now: number): void {
     this.#setExpiry(pending, pending.deadline);
     if (pending.attempts > 0) this.counters.resends += 1;
@@ -219,9 +222,8 @@ export class Dispatcher {
       if (losses !== null && mustWaitForMajority(losses, health.nodes)) return false;
       const node = this.#pickNode(pending);
       if (node === null) return false;
-      if (exceedsLossLimit(pending))
-        this.#clients.settle(pending, replies.nodesFailed(pending), now);
-      else this.#send(pending, node, now);
+      if (!exceedsLossLimit(pending)) return this.#trySend(pending, node, now);
+      this.#clients.settle(pending, replies.nodesFailed(pending), now);
       return true;
     });
   }
@@ -273,7 +275,8 @@ export class Dispatcher {
   #receiveResult(node: TrackedNode, pending: PendingRequest, reply: Reply, now: number): void {
     node.requests.complete(pending);
     if (pending.isSettled) return;
-    if (!this.monotonicReads.accept(pending, reply)) {
+    const { proxySession } = this.#clients;
+    if (!this.monotonicReads.accept(pending, reply) || proxySession.tryRenumber(pending, reply)) {
       this.#enqueue(pending, now);
       return;
     }
@@ -281,7 +284,7 @@ export class Dispatcher {
     if (isOk && pending.type === 'read' && !pending.isServed) {
       node.timeout.recordReadLatency(now - pending.sentAt);
     }
-    if (!isOk && replies.isRetriable(reply, this.#duties.health.hasSuccessorFor(node))) {
+    if (!isOk && replies.isRetriable(pending, reply, this.#duties.health.hasSuccessorFor(node))) {
       // The node gets no new requests until it reports its state again.
       node.isSuspected = true;
       if (reply.outcome === Outcome.unknown) pending.mayHaveHappened = true;
@@ -389,7 +392,7 @@ export class Dispatcher {
  */
 function wouldPinBuffer({ request, client, isWatch }: PendingRequest, mustWait: boolean): boolean {
   // The call of the API keeps the original anyway.
-  if (client.isLocal) return false;
+  if (client.connection === 'api') return false;
   if (mustWait || isWatch) return true;
   return isIdempotent(request) && request.payload.buffer.byteLength > PINNED_BYTES_MAX;
 }

@@ -24,7 +24,13 @@ const RETRIABLE_CODES: ReadonlySet<string> = new Set<ErrorCode>([
 ]);
 
 /** Whether another node may succeed with the request. `hasSuccessor` is true if another node could become leader. */
-export function isRetriable(reply: Reply, hasSuccessor: boolean): boolean {
+export function isRetriable(
+  { isWatch }: PendingRequest,
+  reply: Reply,
+  hasSuccessor: boolean,
+): boolean {
+  // A watch outlives any temporary failure. Only its client can make room for it.
+  if (isWatch && reply.outcome === Outcome.notDone) return reply.code !== 'overloaded';
   if (reply.outcome !== Outcome.notDone && reply.outcome !== Outcome.unknown) return false;
   // Other nodes may have free disk space, and a leader with a full disk gives up the leadership.
   return reply.code === 'disk-full' ? hasSuccessor : RETRIABLE_CODES.has(reply.code);

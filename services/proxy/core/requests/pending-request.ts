@@ -23,6 +23,7 @@ import {
   type OutgoingCall,
   type OutgoingCalls,
 } from '../../../../core/session/outgoing-calls.js';
+import type { ClientId } from '../types.js';
 import type { RequestType } from './request-type.js';
 
 /** A connection to a node that broke. */
@@ -35,18 +36,22 @@ export interface LostConnection {
 
 /** A client's connection. */
 export class ClientLink {
-  readonly sessions: ConnectionSessions;
+  readonly #sessions: ConnectionSessions;
   /** Its requests and watches by the id that the client chose, so that it can give them credit or cancel them. */
   readonly calls = new IdMap<PendingRequest>();
 
   constructor(
-    readonly connection: number,
+    readonly connection: ClientId,
     /** Connections from one IP address share a limit for sessions. By default, a connection shares it with none. */
     readonly address = `connection ${connection}`,
-    /** The connection is inside the proxy. Its calls keep the bytes of their requests. */
-    readonly isLocal = false,
   ) {
-    this.sessions = new ConnectionSessions(address);
+    this.#sessions = new ConnectionSessions(address);
+  }
+
+  /** The sessions toward whose limit this request counts. The API has many callers, so only their addresses have one. */
+  sessionsOf({ kind, caller }: Request): ConnectionSessions {
+    const isOwn = this.connection !== 'api' || kind !== RequestKind.openSession;
+    return isOwn ? this.#sessions : new ConnectionSessions(caller?.address ?? this.address);
   }
 }
 
@@ -61,6 +66,7 @@ export interface AssignedNode {
 export class PendingRequest implements OutgoingCall {
   readonly bytes: number;
   readonly isWatch: boolean;
+  readonly sessions: ConnectionSessions;
   /** A login is routed as a write, but its password check is slow. So stall detection ignores it. */
   readonly isNonLoginWrite: boolean;
   /** When the request times out: at its deadline, or at the end of its time in the queue. */
@@ -116,6 +122,7 @@ export class PendingRequest implements OutgoingCall {
     readonly knownRevision = 0,
   ) {
     this.bytes = countedRequestBytes(request);
+    this.sessions = client.sessionsOf(request);
     this.position = storePosition(request.position);
     this.isWatch = type === 'watch';
     this.isNonLoginWrite = type === 'write' && request.kind !== RequestKind.login;

@@ -165,8 +165,8 @@ describe('watches', () => {
     for (const node of [1, 3]) bench.connect(node);
     bench.state(3, { term: 2, leader: 1 });
     expect(bench.takeSent(3)).toMatchObject([
-      { minRevision: 0, position: undefined },
       { minRevision: 0, position: new Uint8Array([100]) },
+      { minRevision: 0, position: undefined },
     ]);
   });
 

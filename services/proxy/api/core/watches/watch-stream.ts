@@ -442,7 +442,9 @@ const hasFailedWith = (result: Result, code: string): boolean =>
   result.outcome !== 'ok' && result.code === code;
 
 const endsStream = (result: Result): boolean =>
-  hasFailedWith(result, 'closed') || hasFailedWith(result, 'watch-interrupted');
+  ['closed', 'stopping', 'two-clusters', 'watch-interrupted'].some((code) =>
+    hasFailedWith(result, code),
+  );
 
 function readCancelReason(result: Result): string {
   return result.outcome === 'ok'

@@ -1,0 +1,37 @@
+/** Connects the client library, with which the dashboard acts for its user, to the router of the same process. */
+import { asAdmitted } from '../../../core/admission/admission.js';
+import type { Link, LinkEvents, Transport } from '../../client/index.js';
+import type { Reply, Welcome } from '../../../core/session/frames.js';
+import type { ClientId, RouterEvent } from '../core/types.js';
+
+export class DashboardTransport implements Transport {
+  readonly #welcome: () => Welcome;
+  readonly #handle: (event: RouterEvent) => void;
+  readonly #links = new Map<ClientId, LinkEvents>();
+  #linkCount = 0;
+
+  /** `welcome` returns the first message for a new connection. `handle` gives an event to the router. */
+  constructor(welcome: () => Welcome, handle: (event: RouterEvent) => void) {
+    this.#welcome = welcome;
+    this.#handle = handle;
+  }
+
+  /** Delivers the router's replies in a later turn of the event loop, as a network would. */
+  reply(connection: ClientId, replies: readonly Reply[]): void {
+    setImmediate(() => this.#links.get(connection)?.replies(replies));
+  }
+
+  dial(_endpoint: string, events: LinkEvents): Link {
+    const connection = `dashboard ${++this.#linkCount}` as const;
+    this.#links.set(connection, events);
+    this.#handle({ type: 'client-opened', connection });
+    setImmediate(() => this.#links.get(connection)?.connected(this.#welcome()));
+    return {
+      send: (requests) =>
+        this.#handle({ type: 'client-requests', connection, requests: asAdmitted(requests) }),
+      close: () => {
+        if (this.#links.delete(connection)) this.#handle({ type: 'client-closed', connection });
+      },
+    };
+  }
+}

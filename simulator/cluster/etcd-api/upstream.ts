@@ -1,0 +1,137 @@
+/** Sends the requests of the API through the fair queue to the router, as services/proxy/api/upstream.ts and queueing.ts do. */
+import { asAdmitted, laneOfMethod, type Admission } from '../../../core/admission/admission.js';
+import { errorRule } from '../../../core/api/errors.js';
+import { METHODS, type Method } from '../../../core/api/methods.js';
+import { mayOmitPairs, withPairs, type Reads } from '../../../core/api/omitted-pairs.js';
+import {
+  emptyRequest,
+  failure,
+  Outcome,
+  RequestKind,
+  type Caller,
+  type Reply,
+  type Request,
+} from '../../../core/session/frames.js';
+import { decode } from '../../../core/protobuf/index.js';
+import { RouterCalls, type Result } from '../../../services/proxy/api/core/index.js';
+import type { RouterEvent } from '../../../services/proxy/core/types.js';
+
+/** What the API needs of its proxy. */
+export interface UpstreamHost {
+  readonly admission: Admission;
+  clock(): number;
+  route(event: RouterEvent): void;
+  /** Runs this after the current event of a state machine, and before the next event of the process. */
+  soon(task: () => void): void;
+}
+
+type Listener = (result: Result) => void;
+
+const PAIRS_OMITTED = { outcome: 'unknown', code: 'read-gone', message: 'timed out' } as const;
+const CANCELLED = failure(0, Outcome.notDone, 'cancelled', 'the request was cancelled');
+
+export class Upstream {
+  readonly calls: RouterCalls;
+
+  constructor(private readonly host: UpstreamHost) {
+    const flush = (): void => {
+      const requests = asAdmitted(this.calls.takeBatch());
+      host.route({ type: 'client-requests', connection: 'api', requests });
+    };
+    this.calls = new RouterCalls(() => host.soon(flush));
+    host.route({ type: 'client-opened', connection: 'api' });
+  }
+
+  /** Sends a request in its turn. Returns the function that cancels it. */
+  send(method: Method, payload: Uint8Array, caller: Caller, listener: Listener): () => void {
+    const { admission } = this.host;
+    const ticket = admission.enter(laneOfMethod(method), caller, payload.length);
+    let id = 0;
+    ticket.onTurn = () => {
+      id = this.start(method, payload, caller, (result) => {
+        ticket.leave();
+        if (result.outcome === 'ok' || result.outcome === 'refused')
+          admission.recordAnswer(caller, method.number, result.outcome === 'ok');
+        listener(result);
+      });
+    };
+    if (!ticket.isWaiting) ticket.onTurn();
+    return () => {
+      this.calls.cancel(id);
+      if (!ticket.isWaiting) return;
+      ticket.leave();
+      this.host.soon(() => listener(resultOf(CANCELLED)));
+    };
+  }
+
+  /** Returns the id of the call. */
+  watch(
+    start: Pick<Request, 'payload' | 'caller' | 'minRevision' | 'position'>,
+    onMessage: (message: Reply) => void,
+    listener: Listener,
+  ): number {
+    const request = { ...emptyRequest(0, RequestKind.watch), method: METHODS.Watch.number };
+    return this.calls.start({ ...request, ...start }, (reply) =>
+      reply.more ? onMessage(reply) : listener(resultOf(reply)),
+    );
+  }
+
+  private start(method: Method, payload: Uint8Array, caller: Caller, listener: Listener): number {
+    const { route: rule, name } = method;
+    const route = typeof rule === 'string' ? rule : rule(decode(method.request, payload) as never);
+    if (route === 'proxy') throw new Error(`the simulated proxy does not have ${name}`);
+    const request = {
+      ...emptyRequest(0, RequestKind[route]),
+      method: method.number,
+      payload,
+      caller,
+    };
+    if (route === 'write') request.inProxySession = true;
+    const parts: Uint8Array[] = [];
+    return this.calls.start(request, (reply) => {
+      // A read that begins again counts its messages from 0.
+      parts.splice(reply.number, Infinity, reply.payload);
+      if (reply.more) this.calls.acknowledge(reply.id);
+      else if (reply.pairsOmitted === true && mayOmitPairs(name))
+        this.complete(caller, listener, withPairs(name, payload, reply.payload, false));
+      else listener(resultOf({ ...reply, payload: joined(parts) }));
+    });
+  }
+
+  /** Reads the pairs that a response lacks, as services/proxy/backends/nodes/large-responses.ts does. */
+  private complete(
+    caller: Caller,
+    listener: Listener,
+    reads: Reads<Uint8Array[] | null>,
+    next = reads.next(),
+  ): void {
+    if (next.done === true) {
+      listener(
+        next.value === null ? PAIRS_OMITTED : { outcome: 'ok', payload: joined(next.value) },
+      );
+      return;
+    }
+    this.start(METHODS.HeldRange, next.value, caller, (read) => {
+      if (read.outcome === 'ok') this.complete(caller, listener, reads, reads.next([read.payload]));
+      else listener(PAIRS_OMITTED);
+    });
+  }
+}
+
+/** Converts the end of a call to the result that a client of etcd gets. */
+function resultOf({ outcome, payload, code, message }: Reply): Result {
+  if (outcome === Outcome.ok) return { outcome: 'ok', payload };
+  if (outcome === Outcome.unknown) return { outcome: 'unknown', code, message: 'timed out' };
+  const text = errorRule(code)?.etcdText ?? message;
+  return { outcome: outcome === Outcome.refused ? 'refused' : 'not-done', code, message: text };
+}
+
+export function joined(parts: readonly Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const part of parts) {
+    whole.set(part, at);
+    at += part.length;
+  }
+  return whole;
+}

@@ -12,13 +12,11 @@
  */
 import {
   clampTime,
-  FIRST_RELEASE_FORMAT,
   isReadOnly,
   isWrite,
   LOGIN_ENDED,
   refused,
   unitsOf,
-  writeDefinition,
   type Applied,
   type RequestLimits,
   type Store,
@@ -261,7 +259,6 @@ export class Writes {
       parsed.kind === 'new-password'
         ? { ...parsed.change, verifier: hash ?? parsed.change.verifier }
         : parsed;
-    if (!this.#enforceFormatLevel(origin, request, operation, context, now)) return;
 
     const { store } = context;
     const { session, caller } = request;
@@ -324,22 +321,6 @@ export class Writes {
     if (!context.caughtUp) return null;
     const userIfUnknown = auth.enabled && hasToken ? LOGIN_ENDED : undefined;
     return findUser(caller, auth, this.#ports) ?? userIfUnknown;
-  }
-
-  /** Returns true if the releases of all nodes can read the operation. Otherwise it refuses or postpones the request. */
-  #enforceFormatLevel(
-    origin: Origin,
-    request: Request,
-    operation: WriteOperation,
-    { store, caughtUp }: RequestContext,
-    now: number,
-  ): boolean {
-    const { formatLevel } = writeDefinition(operation);
-    if (formatLevel <= FIRST_RELEASE_FORMAT || formatLevel <= store.formatLevel) return true;
-    const message = `${operation.kind} needs format level ${formatLevel}, and the cluster has ${store.formatLevel}; upgrade all nodes.`;
-    if (caughtUp) this.#replies.refused(origin, { code: 'unimplemented', message });
-    else this.#postpone(origin, request, now);
-    return false;
   }
 
   /**

@@ -1,6 +1,5 @@
 /** The request handler by itself: a test plays the leader, the peers and the clock. */
-import { jest } from '@jest/globals';
-import { writeDefinition, encodeCommand, Store } from '../../../../core/kv/index.js';
+import { encodeCommand, Store } from '../../../../core/kv/index.js';
 import { decode } from '../../../../core/protobuf/index.js';
 import { nodeId } from '../../../../core/raft/index.js';
 import {
@@ -426,24 +425,4 @@ test('a command whose text does not read back is refused, reported and counted, 
   expect(bench.replies).toMatchObject([{ id: 1, outcome: Outcome.refused, code: 'invalid' }]);
   expect(bench.reports.map(({ type }) => type)).toEqual(['command-refused', 'command-refused']);
   expect(bench.counters.unreadableCommands).toBe(2);
-});
-
-test('a write of a newer format level is refused until all nodes can read it', () => {
-  const level = jest.replaceProperty(
-    writeDefinition({ kind: 'compact', revision: 1 }),
-    'formatLevel',
-    3,
-  );
-  const store = new Store();
-  const bench = new Bench({}, { role: 'leader', store });
-  const message = messageOf('Compact', { revision: 1 });
-  bench.ask(RequestKind.write, 1, message);
-  store.apply(1, encodeCommand({ kind: 'raise-format', level: 3 }));
-  bench.ask(RequestKind.write, 2, message);
-  level.restore();
-  bench.settle(0);
-  expect([bench.refused, bench.handler.writes.proposals.queued.length]).toEqual([
-    [[1, 'unimplemented']],
-    1,
-  ]);
 });

@@ -228,16 +228,15 @@ describe('contradictions', () => {
 
 test('sizes and booleans can be written in several ways', () => {
   const config = node(['--reflection', '--max-request-bytes', '1KiB', '--snapshot-bytes=1.5MiB'], {
-    FAST_HTTP2: 'no',
     HISTORY_BYTES: '1gib',
   });
   expect(config).toMatchObject({
     reflection: true,
-    fastHttp2: false,
     requestBytesMax: 1024,
     snapshotBytes: 1_572_864,
     historyBytes: 2 ** 30,
   });
+  expect(node([], { REFLECTION: 'no' }).reflection).toBe(false);
   expect(node(['--reflection', '--node-id', '6788'])).toMatchObject({
     reflection: true,
     nodeId: 6788,

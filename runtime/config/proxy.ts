@@ -49,7 +49,6 @@ export interface EtcdBackend {
   readonly addresses: readonly string[];
   /** The certificates for the connections to etcd, or null if they do not use TLS. */
   readonly tls: Profile | null;
-  readonly fastHttp2: boolean;
   /** The login for the proxy's own requests to etcd, if one is set. */
   readonly user: { readonly name: string; readonly password: string } | null;
 }
@@ -157,7 +156,6 @@ function buildBackend(values: ProxyValues, directory: string): EtcdBackend | nul
   return {
     addresses: values.backend.addresses,
     tls: values.backend.isSecure ? clientProfile(files, { tlsMinVersion, cipherSuites }) : null,
-    fastHttp2: values.fastHttp2,
     user: values.backendUser,
   };
 }

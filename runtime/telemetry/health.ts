@@ -6,7 +6,10 @@ import { HealthImplementation } from 'grpc-health-check';
 export type SetServing = (isServing: boolean) => void;
 
 /** Adds the service, which reports NOT_SERVING at first. `services` are full names such as `etcdserverpb.KV`. */
-export function addHealth(server: Server, services: readonly string[]): SetServing {
+export function addHealth(
+  server: Pick<Server, 'addService'>,
+  services: readonly string[],
+): SetServing {
   const names = ['', ...services];
   const health = new HealthImplementation(
     Object.fromEntries(names.map((name) => [name, 'NOT_SERVING' as const])),

@@ -16,7 +16,10 @@ const FILES = [
 ];
 
 /** Makes these services visible. `services` are full names such as `etcdserverpb.KV`. */
-export function addReflection(server: Server, services: readonly string[]): void {
+export function addReflection(
+  server: Pick<Server, 'addService'>,
+  services: readonly string[],
+): void {
   const definition = loadSync(FILES, { includeDirs: [protoDirectory()], keepCase: true });
   // Each message carries the descriptors of all files, so any one will do.
   const loaded = definition['mvccpb.KeyValue'] as MessageTypeDefinition<object, object>;

@@ -126,8 +126,8 @@ describe('the library under faults', () =>
       async () => {
         const { etcd, BACKEND_USER, connect, callAsRoot } = await etcdWithUsers();
         const proxies = await Promise.all(
-          ['true', 'false'].map(async (FAST_HTTP2) => {
-            const proxy = await spawnProxy(etcd, { BACKEND_USER, FAST_HTTP2 });
+          Array.from({ length: 2 }, async () => {
+            const proxy = await spawnProxy(etcd, { BACKEND_USER });
             return { ...proxy, relay: await openRelay(proxy.address) };
           }),
         );

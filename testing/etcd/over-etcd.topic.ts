@@ -383,20 +383,18 @@ describe('a proxy', () =>
       expect(watches.flat()).not.toContain('ended');
     });
 
-    // With grpc-js this takes four times as long.
-    test.each(IS_FULL_SIZE ? ['true', 'false'] : ['true'])(
-      'watches get a history that exceeds the memory of the proxy (FAST_HTTP2=%s)',
-      async (FAST_HTTP2) => {
+    test(
+      'watches get a history that exceeds the memory of the proxy',
+      async () => {
         const etcd = await ownEtcd({ members: 1 });
-        const { address } = await clientOfProxy(etcd, { FAST_HTTP2, MAX_MEMORY: '384MiB' });
+        const { address } = await clientOfProxy(etcd, { MAX_MEMORY: '384MiB' });
         const keys = Array.from({ length: 20 }, (_, at) => `key-${at}`);
         for (const key of keys) {
           const body = JSON.stringify({ key: btoa(key), value: btoa('x'.repeat(1_000_000)) });
           await (await fetch(`http://${address}/v3/kv/put`, { method: 'POST', body })).text();
         }
         const all = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), startRevision: 1 };
-        // Each watch gets 20 MB, and the proxy has at most 120 MiB for its clients. With grpc-js, a watch reserves only
-        // a few fragments at a time, so a few watches would never wait for memory.
+        // Each watch gets 20 MB, and the proxy has at most 120 MiB for its clients.
         const count = IS_FULL_SIZE ? 20 : 7;
         const watches = Array.from({ length: count }, () => openWatch(address, all).seen);
         // Even the creation of a watch waits for memory. A slow host may need minutes, so only a standstill is a failure.

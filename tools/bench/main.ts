@@ -31,7 +31,7 @@ Systems:
   etcd          three members of etcd
   grpc-proxy    etcd's own proxy in front of etcd
   proxy:COMMIT  the proxy of a commit, or of ".", in front of etcd
-Settings follow a commit after commas: HEAD,FAST_HTTP2=false
+Settings follow a commit after commas: HEAD,LOG_LEVEL=debug
 
 Cases:
 ${CASES.map(({ name, title }) => `  ${name.padEnd(14)}${title}`).join('\n')}

@@ -105,7 +105,6 @@ const SAMPLES: Readonly<Record<string, readonly [string, string]>> = {
   REQUEST_TIMEOUT: ['2s', '3s'],
   LOG_LEVEL: ['warn', 'error'],
   LOG_FORMAT: ['json', 'pretty'],
-  FAST_HTTP2: ['false', 'true'],
   REFLECTION: ['true', 'false'],
   RELEVO_ENDPOINTS: ['127.0.0.1:1', '127.0.0.1:2'],
   RELEVO_TIMEOUT: ['2s', '3s'],

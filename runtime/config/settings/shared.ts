@@ -110,14 +110,6 @@ export const SERVICE_SETTINGS = {
       'The format of log lines. auto: pretty (easy to read) on a terminal, otherwise json.',
     parser: parsers.choice(['json', 'pretty', 'auto']),
   }),
-  fastHttp2: setting('FAST_HTTP2', {
-    default: 'true',
-    description:
-      "Uses Relevo's own HTTP/2 code at the client port, and from a proxy to its back end. With false, " +
-      'the library grpc-js is used there, which is several times slower. Between nodes, grpc-js is ' +
-      'always used. The protocol is the same, so each process can have its own value.',
-    parser: parsers.boolean,
-  }),
   reflection: setting('REFLECTION', {
     default: 'false',
     description:

@@ -11,7 +11,7 @@ import { ClientConnection } from './client-connection.js';
 import { Flag, FrameType } from './frames.js';
 import { encodeTrailers, OK, RESPONSE_HEADERS } from './headers.js';
 import type { CallStatus } from './stream.js';
-import { serveEcho } from './testing/echo.js';
+import { serveEchoWithGrpcJs, serveEcho } from './testing/echo.js';
 import { frame, MemorySocket, prefixed } from './testing/memory-socket.js';
 
 const TEXT = Buffer.from('één 100%');
@@ -35,15 +35,15 @@ function open(client: ClientConnection, path: string) {
 }
 
 describe.each([
-  ['grpc-js', false, false],
-  ['grpc-js with TLS', false, true],
-  ['the fast path', true, false],
-  ['the fast path with TLS', true, true],
-])('calls to %s', (_name, fastHttp2, isSecure) => {
+  ['grpc-js', serveEchoWithGrpcJs, false],
+  ['grpc-js with TLS', serveEchoWithGrpcJs, true],
+  ['our own HTTP/2', serveEcho, false],
+  ['our own HTTP/2 with TLS', serveEcho, true],
+])('calls to %s', (_name, serve, isSecure) => {
   async function connect() {
     const identity = isSecure ? identityIn(join(directory, 'proxies/p1'), 'server') : null;
     const caller = isSecure ? identityIn(join(directory, 'proxies/p1'), 'client') : null;
-    const echo = await serveEcho({ fastHttp2, identity });
+    const echo = await serve({ identity });
     const client = new ClientConnection(echo.address, {
       tls: clientTlsOptions(caller, echo.address),
     });
@@ -101,7 +101,7 @@ describe.each([
     const { stream, ended } = open(client, '/hold');
     stream.write(TEXT, null, true);
     const [answer] = (await once(held, 'call')) as [() => void];
-    const stopped = new Promise((resolve) => server.tryShutdown(resolve));
+    const stopped = new Promise<void>((resolve) => server.tryShutdown(resolve));
     while (client.refusal === null) await turn();
     answer();
     expect(await ended).toBe(OK);

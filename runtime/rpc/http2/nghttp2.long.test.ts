@@ -1,4 +1,4 @@
-/** The public clients of nghttp2 call the fast path. */
+/** The public clients of nghttp2 call our own HTTP/2. */
 import { execFile, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,7 +14,7 @@ const isInstalled = ['nghttp', 'h2load'].every(
 
 async function run(command: string, body: Buffer): Promise<Buffer> {
   const [program = '', ...words] = command.split(' ');
-  const { server, address } = await serveEcho({});
+  const { server, address } = await serveEcho();
   const directory = mkdtempSync(join(tmpdir(), 'relevo-nghttp2-'));
   try {
     writeFileSync(join(directory, 'body'), body);

@@ -5,7 +5,7 @@ import { ErrorCode } from './frames.js';
 import { serveEcho } from './testing/echo.js';
 
 test('a refused call is reset, and its repeat on the same connection gets a status', async () => {
-  const { server, address } = await serveEcho({ fastHttp2: true });
+  const { server, address } = await serveEcho();
   const connection = new ClientConnection(address);
   const call = (): Promise<string> =>
     new Promise((resolve) => {
@@ -22,7 +22,7 @@ test('a refused call is reset, and its repeat on the same connection gets a stat
 });
 
 test('a client that was sent away gets a GOAWAY, and its next connection is held back', async () => {
-  const { server, address } = await serveEcho({ fastHttp2: true });
+  const { server, address } = await serveEcho();
   const first = new ClientConnection(address);
   await new Promise((ended) => first.open('/send-away', { received: () => undefined, ended }));
   expect(first.refusal).not.toBeNull();

@@ -1,4 +1,4 @@
-/** The fast path and grpc-js get the same calls from node:http2, and must give the same answers. */
+/** Our own HTTP/2 and grpc-js get the same calls from node:http2, and must give the same answers. */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, constants, type OutgoingHttpHeaders } from 'node:http2';
@@ -7,7 +7,13 @@ import { deflateSync, gzipSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
 import fc from 'fast-check';
 import { MESSAGE_BYTES_MAX } from '../transport/channel-options.js';
-import { serveEcho, UNREADABLE, UNWRITABLE, type Echo } from './testing/echo.js';
+import {
+  serveEcho,
+  serveEchoWithGrpcJs,
+  UNREADABLE,
+  UNWRITABLE,
+  type Echo,
+} from './testing/echo.js';
 import { prefixed } from './testing/memory-socket.js';
 
 const COMPARED = /^(:status|grpc-status|grpc-message|x-.*)$/;
@@ -48,7 +54,7 @@ function begin(
 
 let servers: Echo[] = [];
 beforeAll(async () => {
-  servers = await Promise.all([true, false].map((fastHttp2) => serveEcho({ fastHttp2 })));
+  servers = await Promise.all([serveEcho(), serveEchoWithGrpcJs()]);
 });
 afterAll(() => {
   for (const { server } of servers) server.forceShutdown();
@@ -152,9 +158,12 @@ test('random calls', async () => {
   );
 });
 
-describe.each([true, false])('fastHttp2: %s', (fastHttp2) => {
+describe.each([
+  ['our own HTTP/2', serveEcho],
+  ['grpc-js', serveEchoWithGrpcJs],
+])('%s', (_name, serve) => {
   test.each(['reset', 'hang-up'])('a %s cancels the call', async (how) => {
-    const echo = await serveEcho({ fastHttp2 });
+    const echo = await serve();
     const { session, stream, answered } = begin(echo, '/hold', [ONE]);
     answered.catch(() => undefined);
     await once(echo.held, 'call');
@@ -165,10 +174,10 @@ describe.each([true, false])('fastHttp2: %s', (fastHttp2) => {
   });
 
   test('a graceful shutdown names the open call, and answers it', async () => {
-    const echo = await serveEcho({ fastHttp2 });
+    const echo = await serve();
     const { session, answered } = begin(echo, '/hold', [prefixed(Buffer.alloc(300_000))]);
     const [answer] = (await once(echo.held, 'call')) as [() => void];
-    const stopped = new Promise((resolve) => echo.server.tryShutdown(resolve));
+    const stopped = new Promise<void>((resolve) => echo.server.tryShutdown(resolve));
     expect((await once(session, 'goaway')).slice(0, 2)).toEqual([0, 1]);
     answer();
     expect(await answered).toMatchObject({ 'grpc-status': '0' });

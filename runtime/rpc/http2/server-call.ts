@@ -9,12 +9,15 @@ import { requestErrors } from '../request-errors.js';
 import { CallMemory, type RequestLimits } from '../limits/call-memory.js';
 import { UNCHECKED_BYTES_MAX } from '../../../core/admission/message-cost.js';
 import { LongMessage, type EncodedMessage } from '../transport/encoded-message.js';
-import type { Explain } from '../server/interceptors.js';
+import type { UnaryError } from '../errors.js';
 import { encodeTrailers, NOT_GRPC, OK, RESPONSE_HEADERS, type RequestHead } from './headers.js';
 import type { CallStatus, StreamConnection, Stream, StreamListener } from './stream.js';
 
 type HandlerError = Partial<CallStatus> & { readonly message?: string };
 type Respond = (error: HandlerError | null, response?: unknown, metadata?: Metadata) => void;
+
+/** Returns a clearer error for a unary request that gRPC has refused as too large or malformed, or null to keep the error. */
+export type Explain = (refusal: CallStatus) => UnaryError | null;
 
 export interface Method {
   readonly requestStream: boolean;

@@ -1,7 +1,6 @@
 /**
  * The server's side of our own HTTP/2. `GrpcServer` creates one for each connection at a client port. It turns streams
- * into calls, and protects the process from clients that flood it or stop reading. `SessionGuard` does the same for
- * grpc-js.
+ * into calls, and protects the process from clients that flood it or stop reading.
  */
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';

@@ -1,4 +1,4 @@
-import { SERVER_OPTIONS, PEER_PORT_LIMITS } from '../server/port-options.js';
+import { SERVER_OPTIONS, SESSION_LIMITS } from '../server/port-options.js';
 import { GrpcServer } from '../server/grpc-server.js';
 import { streamService, type IncomingCall } from '../server/answer-stream.js';
 import { ClientConnection } from './client-connection.js';
@@ -7,7 +7,9 @@ const PATH = '/test.Slow/Connect';
 const MESSAGES = 10;
 
 test('messages that arrive together and take long leave turns for other work', async () => {
-  const server = new GrpcServer(SERVER_OPTIONS, { limits: PEER_PORT_LIMITS });
+  const server = new GrpcServer(SERVER_OPTIONS, {
+    limits: { ...SESSION_LIMITS, connectionsMax: 1 },
+  });
   const turns = new Set<number>();
   let [turn, handled] = [0, 0];
   server.addService(streamService(PATH), {

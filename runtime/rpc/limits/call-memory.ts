@@ -1,7 +1,6 @@
 /**
  * Checks the requests of one gRPC call before they are decoded, and counts their memory in the pool `ClientMemory`. A
- * small message can decode into many objects, so its length alone is not a safe limit. The grpc-js server and our own
- * HTTP/2 server both use this class.
+ * small message can decode into many objects, so its length alone is not a safe limit.
  */
 import { status } from '@grpc/grpc-js';
 import { unaryError, type UnaryError } from '../errors.js';
@@ -23,7 +22,7 @@ export interface RequestLimits extends PortMemory {
 }
 
 /** A message that needs no more memory than this is not counted, because the call itself already needs more. */
-export const UNCOUNTED_BYTES_MAX = 4 * 1024;
+const UNCOUNTED_BYTES_MAX = 4 * 1024;
 /** A large request is stalled if less than this arrives within the stall timeout. */
 const PROGRESS_BYTES_MIN = 64 * 1024;
 

@@ -1,7 +1,6 @@
 /**
  * The limits of one HTTP/2 connection, which Node calls a session. They protect a server from clients that stop reading
- * or flood it with frames. Our own HTTP/2 (`ServerConnection`) and grpc-js (`SessionGuard`) both enforce them with the
- * code here.
+ * or flood it with frames. `ServerConnection` enforces them.
  */
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';

@@ -20,7 +20,7 @@ import { encode, encodedBytes, Reader } from '../transport/generated-codecs.js';
 export type Envelope = PeerMessage;
 
 const SMALL_ENVELOPE_BYTES = 32;
-export const GREETING_BYTES_MAX = 64 * 1024;
+const GREETING_BYTES_MAX = 64 * 1024;
 /** `decodedBytes` counts about 4 KiB for a forwarded request that has all its fields. So a full batch of them passes. */
 const DECODED_BATCH_BYTES_MAX = BATCH_ITEMS_MAX * 4 * 1024;
 

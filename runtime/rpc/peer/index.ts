@@ -2,11 +2,10 @@
  * What a node needs to exchange Raft's messages with its peers, over grpc-js. Each node opens its own stream to each peer
  * (`PeerLink`) and sends only on that one. It receives on the streams that the peers open (`servePeers`).
  */
-export { PEER_PORT_LIMITS } from '../server/port-options.js';
-export { GrpcServer } from '../server/grpc-server.js';
+export { PEER_PORT_LIMITS, PeerPort } from './port.js';
 export { logRejections, RejectionLog } from '../server/rejection-log.js';
 export { HostNames } from '../transport/host-names.js';
 export { PeerLink, type PeerLinkEvents, type PeerLinkOptions, type PeerLoss } from './link.js';
-export { createPeerServer, servePeers, type PeerServerHandler } from './server.js';
+export { servePeers, type PeerServerHandler } from './server.js';
 export type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 export type { Envelope } from './codec.js';

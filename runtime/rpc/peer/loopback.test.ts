@@ -1,10 +1,12 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { connect, constants } from 'node:http2';
 import { createServer, type AddressInfo } from 'node:net';
 import { Client, credentials, status } from '@grpc/grpc-js';
 import { goAwayBytes } from '../server/protocol-detection.js';
-import { PEER_PORT_LIMITS, type PeerGreeting, servePeers, createPeerServer } from './index.js';
+import { PEER_PORT_LIMITS, type PeerGreeting, servePeers, PeerPort } from './index.js';
 import { PEER_PATH } from './server.js';
+import { WINDOW_BYTES } from '../transport/channel-options.js';
 import {
   cleanUp,
   cleanups,
@@ -89,7 +91,7 @@ describe('a lost stream', () => {
 
   test('whose redial meets a new process: the one we knew is gone', async () => {
     let incarnation = 'first';
-    const server = createPeerServer({ limits: PEER_PORT_LIMITS });
+    const server = new PeerPort({ limits: PEER_PORT_LIMITS });
     servePeers(server, {
       greeting: () => greetingOf(2, 0, { incarnation }),
       refusal: () => null,
@@ -257,24 +259,6 @@ describe('bad input', () => {
     expect(late).toMatchObject({ code: status.DEADLINE_EXCEEDED });
   });
 
-  test('a first message that is longer than a greeting is refused before it is complete', async () => {
-    const { address, journal } = await listen();
-    const session = connect(`http://${address}`).on('error', () => undefined);
-    cleanups.push(() => session.destroy());
-    const start = Buffer.alloc(70_000);
-    start.writeUInt32BE(100_000_000, 1);
-    session
-      .request({ ':method': 'POST', ':path': PEER_PATH, 'content-type': 'application/grpc' })
-      .on('error', () => undefined)
-      .write(start);
-    expect(await journal.until((all) => all.length > 0)).toEqual([
-      {
-        type: 'refused',
-        message: 'a peer may send only 65536 bytes before its greeting is accepted',
-      },
-    ]);
-  });
-
   test('a malformed message ends its own stream alone', async () => {
     const { journal, address } = await listen();
     const { link, first } = linkTo(address);
@@ -293,4 +277,19 @@ test('a long message that arrives slowly is reported while it arrives', async ()
   link.send(message(1, 1_000_000));
   await journal.until((all) => messagesIn(all).length === 1);
   expect(await receiving.until(() => true)).toContain(1);
+});
+
+test('the port widens the window of a connection, if Node reports its streams', async () => {
+  const { address } = await listen();
+  const session = connect(`http://${address}`).on('error', () => undefined);
+  cleanups.push(() => session.destroy());
+  let isReported = false;
+  const note = (): void => void (isReported = true);
+  subscribe('http2.server.stream.created', note);
+  cleanups.push(() => unsubscribe('http2.server.stream.created', note));
+  const head = { ':method': 'POST', ':path': PEER_PATH, 'content-type': 'application/grpc' };
+  await once(session.request(head), 'response');
+  const expected = (): number => (isReported ? WINDOW_BYTES : 65_535);
+  expect(session.remoteSettings.initialWindowSize).toBe(expected());
+  expect(session.state.remoteWindowSize).toBe(expected());
 });

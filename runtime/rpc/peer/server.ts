@@ -2,16 +2,14 @@
  * The Peer service, through which a node receives Raft's messages. Each peer opens one stream, and begins it with a
  * handshake message (greeting). The service verifies it and the peer's certificate before it passes any message to the node.
  */
-import { type Server, status } from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
 import type { PeerGreeting, PeerMessages } from '../../../proto/generated/relevo/v1/peer.js';
-import { http2StreamOf } from '../limits/limit-interceptor.js';
-import { GrpcServer, type GrpcServerOptions } from '../server/grpc-server.js';
-import { PEER_SERVER_OPTIONS } from '../server/port-options.js';
 import { GREETING_TIMEOUT_MS } from '../transport/channel-options.js';
 import type { MessageStream } from '../transport/message-stream.js';
 import { answerStream, type IncomingCall, streamService } from '../server/answer-stream.js';
-import { decodeBatch, encodePeerAnswer, GREETING_BYTES_MAX, type Envelope } from './codec.js';
+import { decodeBatch, encodePeerAnswer, type Envelope } from './codec.js';
 import { greetingMismatch } from './greeting.js';
+import type { PeerPort } from './port.js';
 
 export const PEER_PATH = '/relevo.v1.Peer/Connect';
 /**
@@ -48,28 +46,22 @@ export interface PeerServerOptions {
 type PeerStream = MessageStream<never>;
 
 interface Service {
+  readonly port: PeerPort;
   readonly handler: PeerServerHandler;
   readonly certifiedNode: PeerServerOptions['certifiedNode'];
   /** The newest stream of each peer, by id. */
   readonly streams: Map<number, PeerStream>;
 }
 
-/** Creates the server of a node's peer port. grpc-js serves it, even if FAST_HTTP2 selects our own HTTP/2 for clients. */
-export function createPeerServer(
-  options: Pick<GrpcServerOptions, 'limits' | 'identity' | 'connectionRejected'>,
-): GrpcServer {
-  return new GrpcServer(PEER_SERVER_OPTIONS, { ...options, fastHttp2: false });
-}
-
 /** Registers the Peer service. Returns a function that ends the stream of a peer, so that the peer connects again. */
 export function servePeers(
-  server: Server,
+  port: PeerPort,
   handler: PeerServerHandler,
   { greetingTimeoutMs = GREETING_TIMEOUT_MS, certifiedNode }: PeerServerOptions = {},
 ): (peerId: number) => void {
   const streams = new Map<number, PeerStream>();
-  const service: Service = { handler, certifiedNode, streams };
-  server.addService(streamService(PEER_PATH), {
+  const service: Service = { port, handler, certifiedNode, streams };
+  port.grpc.addService(streamService(PEER_PATH), {
     connect(call: IncomingCall): void {
       let peerId: number | null = null;
       const stream: PeerStream = answerStream(call, greetingTimeoutMs, {
@@ -90,22 +82,9 @@ export function servePeers(
           handler.closed(peerId);
         },
       });
-      limitFirstMessage(service, stream, call);
     },
   });
   return (peerId) => streams.get(peerId)?.end();
-}
-
-/** A peer waits for the answer to its greeting. So a caller that sends more is refused while its bytes still arrive. */
-function limitFirstMessage(service: Service, stream: PeerStream, call: IncomingCall): void {
-  let bytes = 0;
-  http2StreamOf(call).on('data', ({ length }: Buffer) => {
-    if (stream.isGreeted || stream.isOver) return;
-    bytes += length;
-    if (bytes <= GREETING_BYTES_MAX) return;
-    const text = `a peer may send only ${GREETING_BYTES_MAX} bytes before its greeting is accepted`;
-    refuse(service, stream, status.INVALID_ARGUMENT, text);
-  });
 }
 
 /** Decodes a message. If it is malformed, this ends the stream and returns null. */
@@ -130,7 +109,7 @@ function acceptGreeting(
   stream: PeerStream,
   theirs?: PeerGreeting,
 ): number | null {
-  const { handler, certifiedNode, streams } = service;
+  const { port, handler, certifiedNode, streams } = service;
   if (theirs === undefined) {
     const text = "a peer's first message has to carry a greeting (relevo/v1/peer.proto)";
     return refuse(service, stream, status.INVALID_ARGUMENT, text);
@@ -155,6 +134,7 @@ function acceptGreeting(
   // Register the new stream first, so that the end of the previous one is not reported as `closed`.
   streams.set(nodeId, stream);
   previousStream?.end();
+  port.markPeer(stream.address, () => stream.receivePart());
   stream.greeted('node', name);
   stream.push(encodePeerAnswer(ours));
   handler.opened(theirs);

@@ -2,18 +2,16 @@
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { ConnectTimeout } from '../../../core/failure-detector/connect-timeout.js';
 import { StreamingCall } from '../http2/server-call.js';
-import { http2StreamOf } from '../limits/limit-interceptor.js';
 import { MessageStream, type StreamOwner } from '../transport/message-stream.js';
 import { passThrough } from '../transport/raw-messages.js';
-import { internalError } from './call-boundary.js';
+import { internalError, sendableDetails } from './call-boundary.js';
 import { asBuffer, type EncodedMessage } from '../transport/encoded-message.js';
-import { ErrorCode } from '../http2/frames.js';
 
 export type IncomingCall = ServerDuplexStream<Buffer, EncodedMessage>;
 
 /**
  * `owner` has the callbacks that encode and receive messages. If one throws, only this stream ends. The stream also ends unless
- * the handshake (greeting) completes within `greetingTimeoutMs`. Only grpc-js ports call `owner.receiving`.
+ * the handshake (greeting) completes within `greetingTimeoutMs`.
  */
 export function answerStream<Item>(
   call: IncomingCall,
@@ -32,12 +30,11 @@ export function answerStream<Item>(
     };
   const received = catchErrors((message: Buffer) => stream.receive(message));
   const halfClosed = (): void => stream.end();
-  // The fast path is our own HTTP/2, which hands over its stream directly. Other calls come from grpc-js.
-  const isFastPath = call instanceof StreamingCall;
-  const underlyingCall = isFastPath
+  // Our own HTTP/2 hands over its stream directly. The calls at the peer port come from grpc-js.
+  const isOwnHttp2 = call instanceof StreamingCall;
+  const underlyingCall = isOwnHttp2
     ? call.takeStream({ received, halfClosed })
     : call.on('data', received).on('end', halfClosed);
-  if (!isFastPath) http2StreamOf(call).on('data', () => stream.receivePart());
   const stream: MessageStream<Item> = new MessageStream(
     underlyingCall,
     call.getPeer(),
@@ -51,18 +48,20 @@ export function answerStream<Item>(
     },
     {
       role: 'server',
-      defersWrites: !isFastPath,
-      sendStatus: (reason) => (reason === null ? call.end() : call.emit('error', reason)),
+      defersWrites: !isOwnHttp2,
+      sendStatus: (reason) =>
+        reason === null
+          ? call.end()
+          : call.emit('error', { ...reason, details: sendableDetails(reason.details) }),
     },
   );
   whenBroken(call, () => stream.lose(null));
   return stream;
 }
 
-/** Resets the stream of a call, which frees the messages that the client has not read. */
+/** Resets the stream of a call at a client port, which frees the messages that the client has not read. */
 export function abortCall(call: IncomingCall): void {
   if (call instanceof StreamingCall) call.abort();
-  else http2StreamOf(call).close(ErrorCode.enhanceYourCalm);
 }
 
 /** Calls `listener`, perhaps several times, when the client can no longer be reached. */

@@ -1,10 +1,10 @@
-/** An error or an excess in one call ends only that call, on both HTTP/2 paths. */
+/** An error or an excess in one call ends only that call. */
 import { once } from 'node:events';
 import { connect, type ClientHttp2Session, type OutgoingHttpHeaders } from 'node:http2';
 import type { Duplex } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
-import { serveEcho, UNWRITABLE, type Echo } from '../http2/testing/echo.js';
+import { serveEcho, UNWRITABLE } from '../http2/testing/echo.js';
 import { prefixed } from '../http2/testing/memory-socket.js';
 import { INTERNAL_ERROR, requestErrors } from '../request-errors.js';
 import type { Handler } from './call-boundary.js';
@@ -54,14 +54,14 @@ const HANDLERS: readonly (readonly [path: string, type: string, handle: Handler]
 const NESTED = new Map<number, Shape>();
 NESTED.set(1, NESTED);
 
-describe.each([true, false])('fastHttp2: %s', (fastHttp2) => {
-  const memory = new ClientMemory((fastHttp2 ? 24 : 10) * MIB);
-  let echo: Echo;
+describe('a client port', () => {
+  const memory = new ClientMemory(24 * MIB);
+  let echo: Awaited<ReturnType<typeof serveEcho>>;
   let session: ClientHttp2Session;
 
   beforeAll(async () => {
     const shapeOf = (path: string) => (path === '/nested' ? NESTED : undefined);
-    echo = await serveEcho({ fastHttp2, memory, shapeOf });
+    echo = await serveEcho({ memory, shapeOf });
     for (const [path, type, handle] of HANDLERS) add(path, type, handle);
     for (const step of ['received', 'encode'] as const) {
       echo.server.addService(streamService(`/raw-${step}`), {
@@ -174,28 +174,23 @@ describe.each([true, false])('fastHttp2: %s', (fastHttp2) => {
     ['incomplete messages', prefixed(Buffer.alloc(3 * MIB)).subarray(0, -1)],
   ])('unfinished calls with %s do not keep an honest call out', async (_, body) => {
     const unfinished = [0, 1, 2].map(() => begin('/echo', body, GZIP));
-    // The fast path admits one after the other, and grpc-js reads all of them.
-    await until(() => memory.bytesOf('requests') >= (fastHttp2 ? 3 : 9) * MIB);
+    // The port admits one after the other.
+    await until(() => memory.bytesOf('requests') >= 3 * MIB);
     const other = connect(`http://${echo.address}`);
     const honest = begin('/echo', prefixed(Buffer.alloc(1.5 * MIB)), {}, other);
     honest.stream.end().resume();
     expect((await honest.ended).code).toBe(status.OK);
     other.destroy();
-    if (fastHttp2) expect(memory.bytesOf('requests')).toBeLessThan(4 * MIB);
-    else {
-      const { code } = await Promise.race(unfinished.map(({ ended }) => ended));
-      expect(code).toBe(status.RESOURCE_EXHAUSTED);
-    }
+    expect(memory.bytesOf('requests')).toBeLessThan(4 * MIB);
     for (const { stream } of unfinished) stream.destroy();
     await until(() => memory.bytesOf('requests') === 0);
   });
 
-  if (fastHttp2)
-    test('concurrent requests that are larger than the memory together all succeed', async () => {
-      const body = prefixed(Buffer.alloc(MIB));
-      const ends = await Promise.all(Array.from({ length: 40 }, () => call('/metadata', body)));
-      expect(ends.map(({ code }) => code)).toEqual(ends.map(() => status.OK));
-    });
+  test('concurrent requests that are larger than the memory together all succeed', async () => {
+    const body = prefixed(Buffer.alloc(MIB));
+    const ends = await Promise.all(Array.from({ length: 40 }, () => call('/metadata', body)));
+    expect(ends.map(({ code }) => code)).toEqual(ends.map(() => status.OK));
+  });
 
   test('a stream with its own codec takes no compressed messages', async () => {
     const { stream, ended } = begin('/raw-received', prefixed(gzipSync('a'), true), GZIP);
@@ -210,8 +205,7 @@ describe.each([true, false])('fastHttp2: %s', (fastHttp2) => {
     const { stream, ended } = begin('/echo', prefixed('a'.repeat(bytes + 1)).subarray(0, 5));
     for (let sent = 0; sent < bytes; sent++) await new Promise((next) => stream.write('a', next));
     await call('/echo');
-    // The fast path joins the frames, and grpc-js keeps an object for each.
-    expect(memory.bytesOf('requests')).toBeGreaterThan(fastHttp2 ? bytes : 100 * bytes);
+    expect(memory.bytesOf('requests')).toBeGreaterThan(bytes);
     stream.end('a').resume();
     expect((await ended).code).toBe(status.OK);
   });

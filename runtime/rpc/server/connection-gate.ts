@@ -1,5 +1,5 @@
 /**
- * Accepts the connections of a `GrpcServer` before HTTP/2 begins. It limits their number, runs the TLS handshake, and
+ * Accepts the connections of a gRPC port before HTTP/2 begins. It limits their number, runs the TLS handshake, and
  * detects which protocol each one speaks. The listener of grpc-js can neither limit connections nor explain a rejection.
  */
 import { constants } from 'node:http2';
@@ -44,7 +44,7 @@ export function listen(server: Server, options: ListenOptions): Promise<number> 
 
 export interface ConnectionGateEvents {
   /** A new connection has got a slot, and its handshake begins. */
-  admitted(socket: Socket): void;
+  admitted?(socket: Socket): void;
   /** Hands over a connection whose HTTP/2 preface has arrived. The socket will deliver the preface again. */
   accepted(socket: Socket): void;
   /** Hands over an HTTP/1.1 connection in the same way. Without this callback, such connections are rejected. */
@@ -63,7 +63,7 @@ const HANDSHAKE_BYTES = SHARE_BYTES / 4;
 
 export class ConnectionGate {
   readonly #events: ConnectionGateEvents;
-  readonly #queue: FairQueue;
+  readonly #queue: FairQueue | null;
   readonly #limit: ConnectionLimit;
   readonly #server: Server;
   readonly #tlsGate: TlsGate | null;
@@ -72,11 +72,14 @@ export class ConnectionGate {
   #lingeringCount = 0;
   readonly #lingeringMax: number;
 
-  /** With an `identity` the port accepts only TLS, and without one only plaintext. Nodes and proxies see `clusterIdentity`. */
+  /**
+   * With an `identity` the port accepts only TLS, and without one only plaintext. Nodes and proxies see `clusterIdentity`.
+   * TLS handshakes wait for their turn in `queue`, if there is one.
+   */
   constructor(
     limits: ConnectionLimits,
     events: ConnectionGateEvents,
-    queue: FairQueue,
+    queue: FairQueue | null,
     identity: TlsIdentity | null = null,
     clusterIdentity: TlsIdentity | null = null,
   ) {
@@ -119,7 +122,7 @@ export class ConnectionGate {
       this.#reject(socket, address, rejectionReason, answer);
       return;
     }
-    this.#events.admitted(socket);
+    this.#events.admitted?.(socket);
     if (this.#tlsGate === null) this.#awaitPreface(socket, address);
     else this.#awaitTls(socket, address, this.#tlsGate);
   }
@@ -128,12 +131,12 @@ export class ConnectionGate {
     this.#awaitProtocol(socket, address, detectTls, (received) => {
       socket.pause();
       socket.unshift(received);
-      const ticket = this.#queue.enter('logins', address, 'handshakes', HANDSHAKE_BYTES);
+      const ticket = this.#queue?.enter('logins', address, 'handshakes', HANDSHAKE_BYTES);
       const begin = (): void => {
-        ticket.leave();
+        ticket?.leave();
         if (!socket.destroyed) this.#shakeHands(socket, address, gate, received);
       };
-      if (ticket.isWaiting) ticket.onTurn = begin;
+      if (ticket?.isWaiting === true) ticket.onTurn = begin;
       else begin();
     });
   }

@@ -51,12 +51,9 @@ afterEach(() => {
   for (const cleanup of cleanups.splice(0).reverse()) cleanup();
 });
 
-async function serve(fastHttp2: boolean) {
+async function serve() {
   const opened: SessionConnection[] = [];
-  const server = new GrpcServer(SERVER_OPTIONS, {
-    limits: LIMITS,
-    fastHttp2,
-  });
+  const server = new GrpcServer(SERVER_OPTIONS, { limits: LIMITS });
   serveSession(server, {
     welcome: () => WELCOME,
     opened: (connection) => opened.push(connection),
@@ -113,12 +110,9 @@ async function expectServed({ target }: Served): Promise<void> {
   });
 }
 
-describe.each([
-  ['the fast path', true],
-  ['grpc-js', false],
-])('%s', (_path, isFast) => {
+describe('a client port', () => {
   test('a full port closes the connection that has been idle for the longest time', async () => {
-    const served = await serve(isFast);
+    const served = await serve();
     await expectServed(served);
     const idle: RawConnection[] = [];
     for (const sent of [[], [PREFACE], []]) {
@@ -133,7 +127,7 @@ describe.each([
   });
 
   test('a port that is full of connections with calls refuses the next one, with the reason', async () => {
-    const served = await serve(isFast);
+    const served = await serve();
     for (let count = 0; count < 4; count += 1) await expectServed(served);
     const refused = raw(served).greet();
     await refused.closed;
@@ -142,7 +136,7 @@ describe.each([
   });
 
   test('a flood of PINGs is ended with the message that gRPC clients know', async () => {
-    const served = await serve(isFast);
+    const served = await serve();
     const connection = raw(served).greet();
     connection.send(headers(1, SESSION), ...Array.from({ length: 2_000 }, ping));
     await connection.closed;
@@ -151,7 +145,7 @@ describe.each([
   });
 
   test('a PING after each small answer is no flood: Go clients measure the link with them', async () => {
-    const served = await serve(isFast);
+    const served = await serve();
     const { session } = polite(served);
     const pongs: Promise<unknown>[] = [];
     for (let calls = 0; calls < 1_000; calls += 1) {
@@ -167,7 +161,7 @@ describe.each([
   });
 
   test('nor is a PING after each short message of a stream, as when a Go client opens thousands of watches', async () => {
-    const served = await serve(isFast);
+    const served = await serve();
     const connection = polite(served);
     const { stream } = connection.call(SESSION);
     stream.write(GREETING);
@@ -185,7 +179,7 @@ describe.each([
   });
 
   test('many cancelled calls end no other call of their connection', async () => {
-    const served = await serve(isFast);
+    const served = await serve();
     const connection = polite(served);
     const open = connection.call('/relevo.v1.Admin/Cluster');
     for (let count = 0; count < 600 && !connection.session.closed; count += 1) {
@@ -198,7 +192,7 @@ describe.each([
   });
 
   test('a call of an unknown method that is reset in the same packet causes no harm', async () => {
-    const served = await serve(isFast);
+    const served = await serve();
     const connection = raw(served).greet();
     connection.send(Buffer.concat([headers(1, '/none/None'), reset(1)]));
     await expectServed(served);
@@ -208,19 +202,19 @@ describe.each([
   });
 
   test('endless CONTINUATION frames end their connection', async () => {
-    const served = await serve(isFast);
+    const served = await serve();
     const connection = raw(served).greet();
     connection.send(frame(TYPE.headers, FLAG.none, 1, headerBlock(SESSION)));
     for (let at = 0; at < 50; at += 1) {
       connection.send(frame(TYPE.continuation, FLAG.none, 1, field(`x-${at}`, 'y'.repeat(1_000))));
     }
     await connection.closed;
-    expect(connection.goAway?.code).toBe(isFast ? 11 : 2);
+    expect(connection.goAway?.code).toBe(11);
     await expectServed(served);
   });
 
   test('headers over the limit are refused, and the connection goes on', async () => {
-    const served = await serve(isFast);
+    const served = await serve();
     const connection = polite(served);
     await new Promise((resolve) => connection.session.once('remoteSettings', resolve));
     // The second SETTINGS frame carries the limit. An answered call shows that it was acknowledged.
@@ -231,7 +225,7 @@ describe.each([
   });
 
   test('a reader that reads none of its pending data is closed', async () => {
-    const served = await serve(isFast);
+    const served = await serve();
     const connection = polite(served);
     const call = connection.call(SESSION, { reads: false });
     call.stream.write(GREETING);
@@ -243,7 +237,7 @@ describe.each([
   });
 
   test('a message with more requests than allowed ends the stream, and the error has both numbers', async () => {
-    const served = await serve(isFast);
+    const served = await serve();
     const connection = polite(served);
     const call = connection.call(SESSION);
     call.stream.write(GREETING);
@@ -257,7 +251,7 @@ describe.each([
   });
 
   test('after a shutdown, no connection is accepted, and waiting ones are closed', async () => {
-    const served = await serve(isFast);
+    const served = await serve();
     const waiting = raw(served, false);
     while (served.server.connections === 0) await pause(5);
     served.server.forceShutdown();

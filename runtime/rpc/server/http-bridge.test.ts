@@ -15,16 +15,12 @@ async function statusOf(stream: ClientHttp2Stream): Promise<unknown> {
   return headers[':status'];
 }
 
-describe.each([
-  ['the fast path', true],
-  ['grpc-js', false],
-])('HTTP/2 that is not gRPC, on %s', (_name, fastHttp2) => {
+describe('HTTP/2 that is not gRPC', () => {
   /** Returns a function that begins a POST. All share one connection. */
   async function serve(listener: RequestListener) {
     const http = createServer(listener);
     const server = new GrpcServer(SERVER_OPTIONS, {
       limits: { ...SESSION_LIMITS, connectionsMax: 2 },
-      fastHttp2,
       http1: (socket) => http.emit('connection', socket),
     });
     const client = connect(`http://127.0.0.1:${await server.listen('127.0.0.1', 0)}`);

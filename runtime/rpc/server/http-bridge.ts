@@ -3,7 +3,6 @@
  * a connection in memory to the port's HTTP/1.1 server, so both versions have the same handlers and limits.
  */
 import { request, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
-import type { ServerHttp2Stream } from 'node:http2';
 import { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { shareCaller } from '../../tls/index.js';
@@ -69,22 +68,6 @@ export class HttpBridge {
     }
     this.#serveHttp1(serverEnd);
   }
-}
-
-/** Wraps a stream of Node's own HTTP/2 server. In `headers`, names and values alternate. */
-export function wrapNodeStream(
-  stream: ServerHttp2Stream,
-  headers: readonly string[],
-): HttpExchange {
-  return {
-    fields: headers.flatMap((name, index) =>
-      index % 2 === 0 ? [[name, headers[index + 1] ?? '']] : [],
-    ),
-    body: stream,
-    respond: (fields) => {
-      if (!stream.closed && !stream.destroyed) stream.respond(Object.fromEntries(fields));
-    },
-  };
 }
 
 function refuse(exchange: HttpExchange, status: number, reason: string): void {

@@ -54,8 +54,8 @@ export interface SessionEvents {
 export interface DialOptions {
   /** Pass the same one to each attempt, so that a slow server gets more time. */
   readonly timeout?: ConnectTimeout;
-  /** Opens the stream. The default uses grpc-js, and a proxy may pass `dialFastStream` instead. */
-  readonly dial?: typeof dialStream | undefined;
+  /** Opens the stream. The default uses grpc-js, and a proxy passes `dialFastStream` instead. */
+  readonly dial?: typeof dialStream;
   /** The TLS identity of this side. Without one, the connection is plaintext. */
   readonly identity?: TlsIdentity | null;
   /** The default is the DNS resolver that this process shares. */

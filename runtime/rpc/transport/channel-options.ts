@@ -31,8 +31,7 @@ export const GREETING_TIMEOUT_MS = 5_000;
 
 /**
  * The flow-control window of a stream and of a connection. HTTP/2's default of 64 KiB would cut a full batch into 16
- * parts. Each part costs an event, a copy, and a wait for a window update. `SessionGuard` sets the window of servers,
- * because grpc-js has this option only for clients.
+ * parts. Each part costs an event, a copy, and a wait for a window update.
  */
 export const WINDOW_BYTES = 2 * MIB;
 

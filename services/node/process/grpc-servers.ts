@@ -6,7 +6,7 @@ import { requestShape } from '../../../core/admission/message-cost.js';
 import type { ClientMemory } from '../../../core/memory/client-memory.js';
 import type { NodeConfig } from '../../../runtime/config/index.js';
 import { budgetDescriptors, type DescriptorBudget } from '../../../runtime/lifecycle/index.js';
-import { createPeerServer, PEER_PORT_LIMITS } from '../../../runtime/rpc/peer/index.js';
+import { PeerPort, PEER_PORT_LIMITS } from '../../../runtime/rpc/peer/index.js';
 import {
   clientPortOptions,
   GrpcServer,
@@ -18,7 +18,7 @@ import type { NodeProfiles, TlsIdentity } from '../../../runtime/tls/index.js';
 
 export interface GrpcServers {
   readonly clients: GrpcServer;
-  readonly peers: GrpcServer;
+  readonly peers: PeerPort;
 }
 
 /** The TLS identity of this node for each kind of connection, or null for a kind without TLS. */
@@ -49,14 +49,13 @@ export function createGrpcServers(
     limits: { ...SESSION_LIMITS, ...limits.clients },
     identity: identities.server ?? identities.cluster,
     clusterIdentity: identities.cluster,
-    fastHttp2: config.fastHttp2,
     acceptsForwarded: true,
     memory: clientMemory,
     requestBytesMax: config.requestBytesMax,
     shapeOf: requestShape,
     connectionRejected: connectionRejected(config.port),
   });
-  const peers = createPeerServer({
+  const peers = new PeerPort({
     limits: { ...PEER_PORT_LIMITS, ...limits.peers },
     identity: identities.peer,
     connectionRejected: connectionRejected(config.peerPort),

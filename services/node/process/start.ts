@@ -2,7 +2,6 @@
  * Starts and stops a node, for `runNode` and for tests. It creates the pure `Replica`, and gives it real I/O: the data
  * directory, the gRPC servers, the streams to its peers, and an event loop. The replica makes all decisions.
  */
-import type { Server } from '@grpc/grpc-js';
 import { randomBytes, randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -19,7 +18,11 @@ import {
   type DirectoryLock,
   type EventDurations,
 } from '../../../runtime/lifecycle/index.js';
-import { ClientStreams, logRejections } from '../../../runtime/rpc/session/index.js';
+import {
+  ClientStreams,
+  logRejections,
+  type GrpcServer,
+} from '../../../runtime/rpc/session/index.js';
 import { PROGRAM, type Program } from '../../../core/session/versions.js';
 import { AdminService } from '../../../proto/generated/relevo/v1/admin.js';
 import { ObserverService } from '../../../proto/generated/relevo/v1/observe.js';
@@ -63,7 +66,7 @@ export interface StartOptions {
   /** Called when the disk fails or an invariant is violated. The process must then exit. */
   readonly fatal: (error: unknown) => void;
   /** Adds further gRPC services (health, reflection) before the port is opened. */
-  extend?(server: Server): void;
+  extend?(server: GrpcServer): void;
   readonly audit?: ((record: AuditRecord) => void) | undefined;
   /** Default: the real disk and network. */
   readonly environment?: Environment;

@@ -4,7 +4,6 @@
  */
 import type { Server as HttpServer } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Server } from '@grpc/grpc-js';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { requestShape } from '../../../core/admission/message-cost.js';
 import { asAdmitted, type Admitted } from '../../../core/admission/admission.js';
@@ -304,13 +303,12 @@ export class RunningProxy {
   }
 
   #createServer(): GrpcServer {
-    const { port, requestBytesMax, fastHttp2 } = this.#config;
+    const { port, requestBytesMax } = this.#config;
     const channelOptions = { ...clientPortOptions(requestBytesMax), ...PROXY_KEEPALIVE };
     return new GrpcServer(channelOptions, {
       limits: { ...SESSION_LIMITS, ...this.#connectionLimits.clients, keepsStalledReaders: true },
       identity: this.#tlsIdentities.server,
       http1: (socket) => this.#serveHttp1(socket),
-      fastHttp2,
       memory: this.#clientMemory,
       requestBytesMax,
       shapeOf: requestShape,
@@ -493,7 +491,7 @@ function crashProcess(error: unknown): void {
 }
 
 /** Gives calls in flight a moment to end, then closes the server. */
-async function shutDown(server: Server): Promise<void> {
+async function shutDown(server: GrpcServer): Promise<void> {
   const ended = new Promise<void>((resolve) => server.tryShutdown(() => resolve()));
   await Promise.race([ended, sleep(SERVER_SHUTDOWN_TIMEOUT_MS, undefined, { ref: false })]);
   server.forceShutdown();

@@ -28,7 +28,6 @@ export interface MemberDependencies {
   readonly note: Note;
   /** Older releases answer a progress request at once, even before earlier events. */
   readonly hasOrderedProgress: boolean;
-  readonly reportsMemory: boolean;
   /** A busy member has the first events of a watcher ready before it confirms that watcher. */
   readonly confirmsLate: boolean;
   readonly permits: (token: string, selection: Selection) => boolean;
@@ -97,7 +96,6 @@ export class ModelMember {
 }
 
 class ModelStream implements WatchCall {
-  readonly reportsMemory: boolean;
   readonly events: WatchCallEvents;
   readonly watchers = new Map<number, Watcher>();
   readonly #member: ModelMember;
@@ -124,7 +122,6 @@ class ModelStream implements WatchCall {
     this.#token = token;
     this.events = events;
     this.#dependencies = dependencies;
-    this.reportsMemory = dependencies.reportsMemory;
   }
 
   send(request: Uint8Array): void {
@@ -272,6 +269,6 @@ class ModelStream implements WatchCall {
       this.#arriving = null;
       this.events.received(arrived);
     } else return;
-    if (this.reportsMemory) this.events.buffered(this.#arriving?.length ?? 0);
+    this.events.buffered(this.#arriving?.length ?? 0);
   }
 }

@@ -82,7 +82,6 @@ export class WatchWorld {
       random,
       note,
       hasOrderedProgress: random.chance(0.7),
-      reportsMemory: random.chance(0.8),
       confirmsLate: random.chance(0.15),
       permits: this.#permits,
     };

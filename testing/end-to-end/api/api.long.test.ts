@@ -12,7 +12,6 @@ import './majority.topic.js';
 import './dashboard.topic.js';
 import './etcdctl.topic.js';
 import './etcd-operator.topic.js';
-import './grpc-js.topic.js';
 import './interruptions.topic.js';
 import './leases.topic.js';
 import './other-languages/example.topic.js';

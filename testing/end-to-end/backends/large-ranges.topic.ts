@@ -78,19 +78,16 @@ describe('large ranges', () =>
       expect(await sent()).toBeLessThan(0.75 * BYTES);
     });
 
-    test.each(['true', 'false'])(
-      'large values after small ones do not come as one page, with FAST_HTTP2=%s',
-      async (FAST_HTTP2) => {
-        const { backend } = await withData({ FAST_HTTP2 });
-        const client = await backend.connect();
-        // These fill the first two pages, so the limit of the third covers all large values.
-        await Promise.all(Array.from({ length: 170 }, (_, at) => client.put(`a/${at}`, '')));
-        // A proxy that held all values would not notice the compaction.
-        const result = await stream(backend, () => compact(backend)).catch(String);
-        await client.delete({ prefix: 'a/' });
-        expect(result).toMatch('required revision has been compacted');
-      },
-    );
+    test('large values after small ones do not come as one page', async () => {
+      const { backend } = await withData();
+      const client = await backend.connect();
+      // These fill the first two pages, so the limit of the third covers all large values.
+      await Promise.all(Array.from({ length: 170 }, (_, at) => client.put(`a/${at}`, '')));
+      // A proxy that held all values would not notice the compaction.
+      const result = await stream(backend, () => compact(backend)).catch(String);
+      await client.delete({ prefix: 'a/' });
+      expect(result).toMatch('required revision has been compacted');
+    });
 
     test('a range of the library begins again after a compaction', async () => {
       const { backend } = await withData();

@@ -87,7 +87,7 @@ describe('only in front of etcd', () => {
       const { bare } = await overEtcd(ONE_MEMBER);
       const relay = await openRelay(bare);
       relay.silenceMs = 3_300;
-      const settings = { BACKEND: `etcd://${relay.address}`, FAST_HTTP2: 'false' };
+      const settings = { BACKEND: `etcd://${relay.address}` };
       const [proxy, { out }] = await Promise.all([
         proxyBefore({ addresses: [relay.address] }, settings),
         doctor(settings),

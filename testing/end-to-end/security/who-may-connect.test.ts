@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
 import { PeerMessages } from '../../../proto/generated/relevo/v1/peer.js';
-import { PEER_PORT_LIMITS, createPeerServer, servePeers } from '../../../runtime/rpc/peer/index.js';
+import { PEER_PORT_LIMITS, PeerPort, servePeers } from '../../../runtime/rpc/peer/index.js';
 import {
   GrpcServer,
   PeerKind,
@@ -103,7 +103,7 @@ async function clientPort(kind = PeerKind.PEER_KIND_CLIENT): Promise<Port> {
 async function peerPort(): Promise<Port> {
   const identity = identityIn(ours('nodes/bob'), 'peer');
   const [opened, refused]: [string[], string[]] = [[], []];
-  const server = createPeerServer({
+  const server = new PeerPort({
     limits: PEER_PORT_LIMITS,
     identity,
     connectionRejected: ({ why }) => refused.push(why),

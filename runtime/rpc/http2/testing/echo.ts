@@ -3,6 +3,8 @@ import { EventEmitter } from 'node:events';
 import type { Writable } from 'node:stream';
 import {
   Metadata,
+  Server,
+  ServerCredentials,
   status,
   type sendUnaryData,
   type ServerDuplexStream,
@@ -10,6 +12,10 @@ import {
 } from '@grpc/grpc-js';
 import { SERVER_OPTIONS, SESSION_LIMITS } from '../../server/port-options.js';
 import { GrpcServer, type GrpcServerOptions } from '../../server/grpc-server.js';
+import { ConnectionGate } from '../../server/connection-gate.js';
+import { guardHandler, type Handler } from '../../server/call-boundary.js';
+import { sanitizeMetadata } from '../../caller.js';
+import type { TlsIdentity } from '../../../tls/index.js';
 import { StreamingCall } from '../server-call.js';
 
 type Unary = (call: ServerUnaryCall<Buffer, Buffer>, respond: sendUnaryData<Buffer>) => void;
@@ -74,21 +80,62 @@ const STREAMING: readonly (readonly [path: string, type: string, handle: Streami
   ],
 ];
 
-export type Echo = Awaited<ReturnType<typeof serveEcho>>;
+export type Echo = Awaited<ReturnType<typeof serveEcho | typeof serveEchoWithGrpcJs>>;
 
-/** `/hold` does not answer. For its calls, `held` emits `call` with a function that answers, and later `cancelled`. */
-export async function serveEcho(options: Partial<GrpcServerOptions>) {
-  const limits = { ...SESSION_LIMITS, connectionsMax: 500 };
-  const server = new GrpcServer(SERVER_OPTIONS, { limits, ...options });
-  const add = (path: string, type: string, handle: Unary | Streaming) =>
-    server.register(path, handle as Unary, refusing(UNWRITABLE), refusing(UNREADABLE), type);
+const LIMITS = { ...SESSION_LIMITS, connectionsMax: 500 };
+const CODEC = [refusing(UNWRITABLE), refusing(UNREADABLE)] as const;
+
+/** `/hold` does not answer. For its calls, the result emits `call` with a function that answers, and later `cancelled`. */
+function addMethods(add: (path: string, type: string, handle: Unary) => void): EventEmitter {
   for (const [path, handle] of Object.entries(UNARY)) add(path, 'unary', handle);
-  for (const method of STREAMING) add(...method);
+  for (const [path, type, handle] of STREAMING) add(path, type, handle as Unary);
   const held = new EventEmitter();
-  const hold: Unary = (call, respond) => {
+  add('/hold', 'unary', (call, respond) => {
     call.on('cancelled', () => held.emit('cancelled'));
     held.emit('call', () => respond(null, call.request));
-  };
-  add('/hold', 'unary', hold);
+  });
+  return held;
+}
+
+export async function serveEcho(options: Partial<GrpcServerOptions> = {}) {
+  const server = new GrpcServer(SERVER_OPTIONS, { limits: LIMITS, ...options });
+  const held = addMethods((path, type, handle) => server.register(path, handle, ...CODEC, type));
   return { server, held, address: `127.0.0.1:${await server.listen('127.0.0.1', 0)}` };
+}
+
+/** The same service on the server of grpc-js, which is the oracle for our own HTTP/2. */
+export async function serveEchoWithGrpcJs({ identity }: { identity?: TlsIdentity | null } = {}) {
+  const grpc = new Server({
+    'grpc.max_receive_message_length': SERVER_OPTIONS.messageBytesMax,
+    'grpc.max_send_message_length': SERVER_OPTIONS.responseBytesMax,
+  });
+  const held = addMethods((path, type, handle) => {
+    const sanitized: Unary = (call, respond) => {
+      sanitizeMetadata(call.metadata, undefined, /* acceptsForwarded */ false);
+      handle(call, respond);
+    };
+    const responseStream = type === 'bidi' || type === 'serverStream';
+    grpc.register(path, guardHandler(path, sanitized as Handler, responseStream), ...CODEC, type);
+  });
+  const injector = grpc.createConnectionInjector(ServerCredentials.createInsecure());
+  const gate = new ConnectionGate(
+    LIMITS,
+    {
+      accepted: (socket) => injector.injectConnection(socket),
+      connectionRejected: () => undefined,
+    },
+    /* queue */ null,
+    identity,
+  );
+  const server = {
+    tryShutdown(done: () => void): void {
+      gate.close();
+      grpc.tryShutdown(done);
+    },
+    forceShutdown(): void {
+      gate.close();
+      grpc.forceShutdown();
+    },
+  };
+  return { server, held, address: `127.0.0.1:${await gate.listen('127.0.0.1', 0)}` };
 }

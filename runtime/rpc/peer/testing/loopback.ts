@@ -2,7 +2,7 @@
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import {
   type Envelope,
-  createPeerServer,
+  PeerPort,
   PEER_PORT_LIMITS,
   type PeerGreeting,
   PeerLink,
@@ -74,7 +74,7 @@ export async function listen(
   refusal: (greeting: PeerGreeting) => string | null = () => null,
   isRemoval = false,
 ) {
-  const server = createPeerServer({ limits: PEER_PORT_LIMITS });
+  const server = new PeerPort({ limits: PEER_PORT_LIMITS });
   const journal = new Journal<ServerEntry>();
   const receiving = new Journal<number>();
   servePeers(

@@ -1,25 +1,21 @@
 import type { sendUnaryData } from '@grpc/grpc-js';
 import { loadNodeConfig, type NodeConfig } from '../../../../runtime/config/index.js';
-import {
-  type GrpcServer,
-  PEER_PORT_LIMITS,
-  createPeerServer,
-} from '../../../../runtime/rpc/peer/index.js';
+import { PEER_PORT_LIMITS, PeerPort } from '../../../../runtime/rpc/peer/index.js';
 import { AdminService, type MemberList } from '../../../../proto/generated/relevo/v1/admin.js';
 import { Relay } from '../../../../testing/etcd/relay.js';
 import { findCluster } from './find-cluster.js';
 
-const servers: GrpcServer[] = [];
+const servers: PeerPort[] = [];
 afterEach(() => {
   for (const server of servers.splice(0)) server.forceShutdown();
 });
 
 /** A node that only answers which cluster it belongs to. `lastIndex` 0: it has no data either. */
 async function answering(clusterId: string, lastIndex: number): Promise<number> {
-  const server = createPeerServer({ limits: PEER_PORT_LIMITS });
+  const server = new PeerPort({ limits: PEER_PORT_LIMITS });
   servers.push(server);
   const list = { clusterId, members: [], lastIndex, firstVoters: [1, 2, 5], nextId: 6 };
-  server.addService(AdminService, {
+  server.grpc.addService(AdminService, {
     listMembers: (_call: unknown, callback: sendUnaryData<MemberList>) => callback(null, list),
   });
   return server.listen('127.0.0.1', 0);

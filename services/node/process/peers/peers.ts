@@ -24,7 +24,7 @@ import {
 } from '../../../../runtime/config/index.js';
 import { StartRefused } from '../../../../runtime/lifecycle/index.js';
 import {
-  type GrpcServer,
+  type PeerPort,
   type Envelope,
   type HostNames,
   PeerLink,
@@ -92,7 +92,7 @@ export class Peers {
   #isClosed = false;
 
   constructor(
-    server: GrpcServer,
+    server: PeerPort,
     config: PeersConfig,
     replica: Replica,
     dependencies: PeersDependencies,

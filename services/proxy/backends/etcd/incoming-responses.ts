@@ -33,7 +33,7 @@ export class ReadingCaller implements KnownCaller {
   readonly connection: string;
   readonly token: Caller['token'];
   /** Whether the read fails if its response exceeds `PAGE_BYTES_MAX`. */
-  readonly hasPageLimit: boolean;
+  readonly #hasPageLimit: boolean;
   readonly #reserve: ReserveMemory;
   #attemptCount = 0;
   #reserveError: unknown = null;
@@ -43,7 +43,7 @@ export class ReadingCaller implements KnownCaller {
     reserve: ReserveMemory,
     hasPageLimit: boolean,
   ) {
-    this.hasPageLimit = hasPageLimit;
+    this.#hasPageLimit = hasPageLimit;
     this.address = address;
     this.connection = connection;
     this.token = token;
@@ -56,7 +56,7 @@ export class ReadingCaller implements KnownCaller {
     return call((bytes) => {
       if (attempt !== this.#attemptCount) return false;
       try {
-        if (this.hasPageLimit && bytes > PAGE_BYTES_MAX) throw apiError('response-too-large');
+        if (this.#hasPageLimit && bytes > PAGE_BYTES_MAX) throw apiError('response-too-large');
         this.#reserve(bytes, /* isComplete */ true);
         return true;
       } catch (error) {

@@ -25,9 +25,9 @@ import {
 import { SharedWatches } from './core/watches/shared-watches.js';
 import { errorText, isMemberDown, isTimeout, toErrorReply } from './failures.js';
 import { clientToken, LOGIN_CHECK } from './login.js';
-import { openFastCall, openGrpcCall } from './watch-calls.js';
+import { openWatchCall } from './watch-calls.js';
 
-/** Each login needs a new stream, which takes grpc-js about a millisecond. Thousands would block the event loop. */
+/** Each login needs a new stream. Thousands at once would block the event loop. */
 const WATCHES_PER_TURN = 64;
 /** etcd closes a quiet connection that sends frequent PINGs. The polls of the status find a lost member much earlier. */
 const KEEPALIVE_MS = 20_000;
@@ -47,7 +47,6 @@ interface WatchedCluster extends Pick<WatchPorts, 'recordHeader'> {
   readonly history: EtcdHistory;
   readonly memory: ClientMemory;
   readonly connectedMembers: readonly { readonly watches: MemberWatches }[];
-  readonly fastHttp2: boolean;
 }
 
 export class MemberWatches {
@@ -137,10 +136,7 @@ export class MemberWatches {
     };
     return {
       pool: cluster.memory,
-      openCall: (token, events) =>
-        cluster.fastHttp2
-          ? openFastCall(this.#findOrOpenConnection(), token, events)
-          : openGrpcCall(client, token, events),
+      openCall: (token, events) => openWatchCall(this.#findOrOpenConnection(), token, events),
       nextTurn: (task) => void setImmediate(task),
       seen: () => cluster.history.seen,
       hasOrderedProgress: hasOrderedProgress(member.status?.version ?? ''),

@@ -48,7 +48,6 @@ import type { RouterEvent } from '../../core/types.js';
 import { ElectionWatch } from './election-watch.js';
 import { isTimeout, notConnectedError, toErrorReply, errorText, wasRefused } from './failures.js';
 import type { EtcdHistory } from './core/history.js';
-import { PAGE_BYTES_MAX } from './core/range-pages.js';
 import { SlowReads } from './core/slow-reads.js';
 import type { OwnUser } from './core/own-user.js';
 import {
@@ -100,12 +99,9 @@ const MEMBER_OPTIONS: ChannelOptions = {
   'grpc.max_reconnect_backoff_ms': 250,
 };
 
-const PAGE_OPTIONS = { ...MEMBER_OPTIONS, 'grpc.max_receive_message_length': PAGE_BYTES_MAX };
-
 /** What all members of the cluster share. `EtcdMembers` implements it. */
 export interface MemberContext {
   readonly hostNames: HostNames;
-  readonly fastHttp2: boolean;
   readonly sessions: WriteSessions;
   readonly memory: ClientMemory;
   readonly user: OwnUser;
@@ -134,8 +130,6 @@ export class EtcdMember {
   readonly #log: Log;
   readonly #writeTarget: WriteTarget;
   #client: Client | null = null;
-  /** Without our own HTTP/2, pages use this, because grpc-js limits the size only for a whole channel. It opens lazily. */
-  #pageClient: Client | null = null;
   /** Each connection has a new one, because a wiped member has a shorter log. */
   #tokens = new TokenCheck(() => this.#readCurrentStatus());
   /** Our faster HTTP/2 client, for keep-alives and the KV service, which are nearly all calls. It opens lazily. */
@@ -182,7 +176,7 @@ export class EtcdMember {
 
   dial(): void {
     if (this.#isClosed) return;
-    const client = this.#openClient(MEMBER_OPTIONS);
+    const client = this.#openClient();
     this.#client = client;
     this.#seenBeforeDial = this.#cluster.history.seen;
     const startedAt = performance.now();
@@ -194,9 +188,9 @@ export class EtcdMember {
     });
   }
 
-  #openClient(options: ChannelOptions): Client {
+  #openClient(): Client {
     const tlsOptions = clientTlsOptions(this.#cluster.identity, this.address);
-    return openClient(Client, this.address, tlsOptions, this.#cluster.hostNames, options);
+    return openClient(Client, this.address, tlsOptions, this.#cluster.hostNames, MEMBER_OPTIONS);
   }
 
   /** Gives a slow member more time for the next dial, but not one that refuses or has vanished. */
@@ -223,8 +217,6 @@ export class EtcdMember {
     this.#tokens = new TokenCheck(() => this.#readCurrentStatus());
     this.watches.clear();
     client?.close();
-    this.#pageClient?.close();
-    this.#pageClient = null;
     this.#fastConnection?.destroy('the connection to the member was closed');
   }
 
@@ -240,8 +232,7 @@ export class EtcdMember {
 
   /**
    * Makes a unary call at this member, and rejects with etcd's error. A `timeoutMs` of 0 means no limit. On the fast
-   * connection, `tryReserve` gets the size of the arriving response, and cancels the call by returning false. With
-   * grpc-js, `hasPageLimit` cancels it above `PAGE_BYTES_MAX`.
+   * connection, `tryReserve` gets the size of the arriving response, and cancels the call by returning false.
    */
   invoke(
     method: MethodName,
@@ -249,10 +240,8 @@ export class EtcdMember {
     token: string,
     timeoutMs: number,
     tryReserve?: (bytes: number) => boolean,
-    hasPageLimit = false,
   ): Promise<Uint8Array> {
-    const call = (checked: string) =>
-      this.#call(method, message, checked, timeoutMs, tryReserve, hasPageLimit);
+    const call = (checked: string) => this.#call(method, message, checked, timeoutMs, tryReserve);
     const response = this.#tokens.isReady(token) ? call(token) : this.checkToken(token).then(call);
     return method === 'Authenticate' ? response.then(this.#recordLogin) : response;
   }
@@ -297,16 +286,15 @@ export class EtcdMember {
     token: string,
     timeoutMs: number,
     tryReserve?: (bytes: number) => boolean,
-    hasPageLimit = false,
   ): Promise<Uint8Array> {
     if (this.#client === null) return Promise.reject(notConnectedError());
     const { path } = METHODS[method];
     const isFrequent = method === 'LeaseKeepAlive' || path.startsWith('/etcdserverpb.KV/');
-    if (this.#cluster.fastHttp2 && isFrequent) {
+    if (isFrequent) {
       const headers = createAuthHeaders(token);
       return this.#openFastConnection().call(path, message, headers, timeoutMs, tryReserve);
     }
-    const client = hasPageLimit ? this.#openPageClient() : this.#client;
+    const client = this.#client;
     const metadata = createAuthMetadata(token);
     const options = timeoutMs === NO_TIMEOUT ? {} : { deadline: Date.now() + timeoutMs };
     return new Promise((resolve, reject) => {
@@ -316,10 +304,6 @@ export class EtcdMember {
       };
       client.makeUnaryRequest(path, asBuffer, asBuffer, message, metadata, options, settle);
     });
-  }
-
-  #openPageClient(): Client {
-    return (this.#pageClient ??= this.#openClient(PAGE_OPTIONS));
   }
 
   #openFastConnection(): ClientConnection {
@@ -386,7 +370,7 @@ export class EtcdMember {
     if (caller instanceof ReadingCaller) {
       return caller.receive(
         collectBeforeHuge(this.#cluster.memory, (tryReserve) =>
-          this.invoke(method, message, token, timeoutMs, tryReserve, caller.hasPageLimit),
+          this.invoke(method, message, token, timeoutMs, tryReserve),
         ),
       );
     }

@@ -46,7 +46,6 @@ const UNKNOWN_NODE = 2 ** 31 - 1;
 
 export class EtcdMembers implements BackendStatus, MemberContext {
   readonly sessionTimeoutMs = SESSION_TTL_SECONDS * 1_000;
-  readonly fastHttp2: boolean;
   readonly #notifyRouter: (event: RouterEvent) => void;
   readonly #log: Log;
   readonly hostNames: HostNames;
@@ -89,7 +88,6 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     memory: ClientMemory,
   ) {
     this.memory = memory;
-    this.fastHttp2 = config.fastHttp2;
     this.#notifyRouter = notifyRouter;
     this.#log = log;
     this.sessions = new WriteSessions(log);

@@ -30,7 +30,7 @@ type NodeEvents = Omit<Required<SessionEvents>, 'connecting' | 'lost'> & {
 };
 
 export interface DialOptions {
-  readonly config: Pick<ProxyConfig, 'name' | 'clusterName' | 'nodeList' | 'fastHttp2'>;
+  readonly config: Pick<ProxyConfig, 'name' | 'clusterName' | 'nodeList'>;
   /** A node that is only in NODES is probably gone. It is dialled rarely, and its failures are not logged. */
   readonly isMember: boolean;
   /** The certificate that the proxy presents to the node, or null without TLS. */
@@ -89,14 +89,13 @@ export class NodeDialer {
       state: (state) => this.#onState(state),
     };
     const { config, addresses, identity, names } = this.#options;
-    const { name, clusterName, fastHttp2 } = config;
+    const { name, clusterName } = config;
     const candidates = addresses();
     const failures = this.#failure?.count ?? 0;
     this.#address = candidates[failures % candidates.length] ?? '';
     const kind = PeerKind.PEER_KIND_PROXY;
     const greeting = { ...greetingVersions(PROGRAM), kind, name, clusterId: clusterName };
-    const dial = fastHttp2 ? dialFastStream : undefined;
-    const options = { identity, names, dial, timeout: this.#timeout };
+    const options = { identity, names, dial: dialFastStream, timeout: this.#timeout };
     this.stream = dialSession(this.#address, greeting, events, options);
   }
 

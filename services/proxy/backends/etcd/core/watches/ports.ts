@@ -16,8 +16,6 @@ export interface WatchCallEvents {
 
 /** A call of etcd's method Watch. */
 export interface WatchCall {
-  /** Whether it ever calls `buffered`. */
-  readonly reportsMemory: boolean;
   /** Sends an encoded WatchRequest. */
   send(request: Uint8Array): void;
   /** Resumes or pauses the delivery of responses. It delivers none before it returns. */

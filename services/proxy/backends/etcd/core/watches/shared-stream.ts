@@ -241,7 +241,6 @@ export class SharedStream<Watcher> {
     });
     this.#call = call;
     this.read(true);
-    this.#wantsFragments ||= !call.reportsMemory;
     this.#sendCreations();
   }
 

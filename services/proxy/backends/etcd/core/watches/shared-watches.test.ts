@@ -11,10 +11,7 @@ import { SharedWatches } from './shared-watches.js';
 
 const MB = 1_000_000;
 
-function start(
-  poolBytes = 120 * MB,
-  { confirmsLate = false, isProgressOrdered = true, reportsMemory = true } = {},
-) {
+function start(poolBytes = 120 * MB, { confirmsLate = false, isProgressOrdered = true } = {}) {
   const etcd = new ModelEtcd();
   const pool = new ClientMemory(poolBytes);
   const counts = { watches: 0, rightsChecks: 0, bytesMax: 0 };
@@ -25,7 +22,6 @@ function start(
     random: new Random(1),
     note: () => undefined,
     hasOrderedProgress: isProgressOrdered,
-    reportsMemory,
     confirmsLate,
     permits: () => ++counts.rightsChecks > 0,
   });
@@ -146,8 +142,7 @@ test('a response that etcd never splits ends only its own watch', () => {
 });
 
 test('a revision that is too large does not end an equal watch that starts after it', () => {
-  // This live stream asks for fragments from its start, so it is not replaced before the revision fails.
-  const { etcd, run, watch, put } = start(MB, { reportsMemory: false });
+  const { etcd, run, watch, put } = start(MB);
   for (let count = 0; count < 30; count++) put(`big/${count}`, 50_000);
   run(1);
   const fields = { rangeEnd: 'big0', prevKv: true };

@@ -1,0 +1,125 @@
+/**
+ * The port at which a node receives the messages of other nodes. It is an ordinary grpc-js server behind a
+ * `ConnectionGate`. As in etcd, it checks certificates, and limits the number of connections and the size of a message.
+ */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import type { ServerHttp2Stream } from 'node:http2';
+import type { Socket } from 'node:net';
+import { Server, ServerCredentials, type ServerOptions } from '@grpc/grpc-js';
+import { callerNames, type CertificateNames, type TlsIdentity } from '../../tls/index.js';
+import { findSlot, type ConnectionLimits } from '../limits/connection-limit.js';
+import { peerOf } from '../limits/port-memory.js';
+import { ConnectionGate } from '../server/connection-gate.js';
+import { SERVER_OPTIONS } from '../server/port-options.js';
+import { RejectionLog, type RejectionReport } from '../server/rejection-log.js';
+import { SERVER_MESSAGE_BYTES_MAX, WINDOW_BYTES } from '../transport/channel-options.js';
+
+/** Each peer needs one connection, and more only while it replaces one. */
+export const PEER_PORT_LIMITS: ConnectionLimits = { connectionsMax: 128 };
+
+const GRPC_OPTIONS: ServerOptions = {
+  // A peer needs one stream, and a second one while it replaces the first.
+  'grpc.max_concurrent_streams': 4,
+  'grpc.max_receive_message_length': SERVER_MESSAGE_BYTES_MAX,
+  'grpc.keepalive_time_ms': SERVER_OPTIONS.keepaliveMs,
+  'grpc.keepalive_timeout_ms': SERVER_OPTIONS.keepaliveTimeoutMs,
+};
+
+/** Node reports each new stream of an HTTP/2 server on this diagnostics channel, since its releases 22.17 and 24.1. */
+const NEW_STREAM_CHANNEL = 'http2.server.stream.created';
+
+const PROGRESS_POLL_MS = 25;
+/** Fewer bytes between two polls may be only PINGs and other control frames. */
+const PROGRESS_BYTES_MIN = 128;
+
+interface PeerConnection {
+  readonly socket: Socket;
+  bytesAtLastPoll: number;
+  onProgress?: () => void;
+}
+
+export interface PeerPortOptions {
+  readonly limits: ConnectionLimits;
+  /** The TLS identity of this node. Without one, connections are plaintext. */
+  readonly identity?: TlsIdentity | null;
+  /** Reports rejected connections, at most once a second. */
+  readonly connectionRejected?: (report: RejectionReport) => void;
+}
+
+/** Its methods identify a connection by `peer`, the `host:port` that `getPeer()` of a call returns. */
+export class PeerPort {
+  readonly grpc = new Server(GRPC_OPTIONS);
+  /** The gate has already handled TLS, so grpc-js needs no credentials. */
+  readonly #injector = this.grpc.createConnectionInjector(ServerCredentials.createInsecure());
+  readonly #gate: ConnectionGate;
+  readonly #connections = new Map<string, PeerConnection>();
+  readonly #progressTimer = setInterval(() => this.#pollProgress(), PROGRESS_POLL_MS).unref();
+
+  constructor({ limits, identity = null, connectionRejected = () => undefined }: PeerPortOptions) {
+    const rejectionLog = new RejectionLog(connectionRejected);
+    const events = {
+      accepted: (socket: Socket) => this.#serve(socket),
+      connectionRejected: (address: string, reason: string) => rejectionLog.add(address, reason),
+    };
+    this.#gate = new ConnectionGate(limits, events, /* queue */ null, identity);
+    subscribe(NEW_STREAM_CHANNEL, this.#widenWindow);
+  }
+
+  /** Resolves to the port number, or rejects with the system's error. Port 0 selects any free port. */
+  listen(host: string, port: number): Promise<number> {
+    return this.#gate.listen(host, port);
+  }
+
+  #serve(socket: Socket): void {
+    const peer = peerOf(socket);
+    // One remote `host:port` can connect to two addresses of this host. The calls of the two could not be distinguished.
+    if (this.#connections.has(peer)) {
+      socket.destroy();
+      return;
+    }
+    this.#connections.set(peer, { socket, bytesAtLastPoll: 0 });
+    socket.once('close', () => this.#connections.delete(peer));
+    this.#injector.injectConnection(socket);
+  }
+
+  /** grpc-js has an option for the flow-control window only in its client. So this sets the window through Node. */
+  readonly #widenWindow = (message: unknown): void => {
+    const { session } = (message as { stream: ServerHttp2Stream }).stream;
+    if (session === undefined || session.destroyed) return;
+    if (!this.#connections.has(peerOf(session.socket))) return;
+    session.settings({ initialWindowSize: WINDOW_BYTES });
+    session.setLocalWindowSize(WINDOW_BYTES);
+  };
+
+  /** Returns the node id in the caller's certificate: `any` if it has none, and null if it is not a node's. */
+  certifiedNode(peer: string): CertificateNames['nodeId'] {
+    const socket = this.#connections.get(peer)?.socket;
+    return socket === undefined ? null : (callerNames(socket)?.nodeId ?? null);
+  }
+
+  /** Call it when a peer was accepted. A full port then closes other connections first, and arriving bytes are reported. */
+  markPeer(peer: string, onProgress: () => void): void {
+    const connection = this.#connections.get(peer);
+    if (connection === undefined) return;
+    findSlot(connection.socket)?.setIdle(false);
+    connection.onProgress = onProgress;
+  }
+
+  /** grpc-js reports only whole messages. So this looks at the sockets, to notice a long message while it arrives. */
+  #pollProgress(): void {
+    for (const connection of this.#connections.values()) {
+      const { bytesRead } = connection.socket;
+      if (bytesRead - connection.bytesAtLastPoll >= PROGRESS_BYTES_MIN) connection.onProgress?.();
+      connection.bytesAtLastPoll = bytesRead;
+    }
+  }
+
+  forceShutdown(): void {
+    unsubscribe(NEW_STREAM_CHANNEL, this.#widenWindow);
+    clearInterval(this.#progressTimer);
+    this.#gate.close();
+    this.grpc.forceShutdown();
+    // grpc-js closes only its own half of each connection, and a frozen peer never closes the other.
+    for (const { socket } of this.#connections.values()) setImmediate(() => socket.destroy());
+  }
+}

@@ -104,7 +104,14 @@ async function tryStart<Config extends ServiceConfig>(
     // Lets the log write its last line before the process exits.
     setImmediate(() => process.exit(isSetupError ? EXIT.wrongSettings : EXIT.broken));
   };
-  process.on('uncaughtException', fatal);
+  const onUncaught = (error: unknown): void => {
+    // grpc-js throws this if it refuses a call at the peer port that the caller has already reset. Only that call is affected.
+    const isResetCall =
+      (error as NodeJS.ErrnoException | null)?.code === 'ERR_HTTP2_INVALID_STREAM';
+    if (isResetCall) requestErrors.add('grpc', 'a call that was reset', error);
+    else fatal(error);
+  };
+  process.on('uncaughtException', onUncaught);
   requestErrors.logTo((report) =>
     log('error', 'request-failed', {
       message: `request failed in ${report.during} (${report.count} since the last report)`,
@@ -128,7 +135,7 @@ async function tryStart<Config extends ServiceConfig>(
     return true;
   } catch (error) {
     if (hasAlternatives && error instanceof DirectoryHeld) {
-      process.off('uncaughtException', fatal);
+      process.off('uncaughtException', onUncaught);
       return false;
     }
     const isSetupError = error instanceof StartRefused || error instanceof TlsProblem;

@@ -7,8 +7,10 @@ import { status } from '@grpc/grpc-js';
 import { emptyRequest } from '../../../core/session/frames.js';
 import { closeAll, dial, repliesIn } from '../../../runtime/rpc/session/testing/loopback.js';
 import { prefixed } from '../../../runtime/rpc/http2/testing/memory-socket.js';
+import { headers, reset } from '../../../runtime/rpc/server/testing/frames.js';
+import { RawConnection } from '../../../runtime/rpc/server/testing/raw-connection.js';
 import { encodeRequest } from '../../../services/client/index.js';
-import { sharedCluster, type Fixture } from '../fixture.js';
+import { sharedCluster, until, type Fixture } from '../fixture.js';
 import { WITHOUT_USERS } from './clusters.js';
 
 let shared: Fixture;
@@ -67,6 +69,19 @@ describe('hostile requests', () => {
     closeAll();
     expect(repliesIn(journal.entries)).toMatchObject([{ code: 'invalid' }]);
     expect(repliesIn(journal.entries)[0]?.message.length).toBeLessThan(200);
+  });
+
+  test('a call that the peer port refuses, and that is reset in the same packet', async () => {
+    const { peerPort, httpPort } = shared.cluster.node('ada');
+    const connection = new RawConnection({ host: '127.0.0.1', port: peerPort }).greet();
+    connection.send(Buffer.concat([headers(1, '/none/None'), reset(1)]));
+    // If a new grpc-js no longer throws here, the special case in service.ts can go.
+    await until('the error is counted', async () => {
+      const metrics = await fetch(`http://127.0.0.1:${httpPort}/metrics`);
+      return /^relevo_request_errors_total\{.*grpc.* 1$/m.test(await metrics.text());
+    });
+    connection.reset();
+    expect(shared.cluster.node('ada').process.died).toBeFalsy();
   });
 
   test('pipelined requests that are never read leave no dashboard request running', async () => {

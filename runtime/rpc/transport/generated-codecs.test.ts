@@ -84,3 +84,7 @@ test('a number that never ends is malformed, in each field of each message', () 
 test.each([-1, 2 ** 53, NaN])('the number %d is not sent', (id) => {
   expect(() => encode(ForwardRequest, { id })).toThrow(RangeError);
 });
+
+test('a type of field that the writer lacks is an error, and is not left out', () => {
+  expect(() => new Writer().uint32(9).double(1).finish()).toThrow(/lacks a method/);
+});

@@ -14,6 +14,8 @@ import { countHttpCall } from '../../../../runtime/telemetry/index.js';
 
 /** The approximate memory that a chunk from the socket takes in addition to its bytes. */
 const CHUNK_OVERHEAD_BYTES = 256;
+/** The header of a client's ping or pong, with its mask (RFC 6455, 5.2). */
+const CONTROL_HEADER_BYTES = 6;
 
 type Handshake = Omit<Exchange, 'body' | 'response' | 'output'>;
 
@@ -83,19 +85,19 @@ function trackPartialMessage(socket: WebSocket, handshake: Handshake): () => voi
     memory.buffered(bytes);
   });
   socket.once('close', () => memory.release());
-  // The last chunk may have the beginning of the next message.
-  const restart = (): void => {
+  // A chunk that has nothing but a ping or a pong is not kept, so it must not count.
+  const onControlFrame = ({ length }: Buffer): void => {
+    if (lastChunkBytes !== CONTROL_HEADER_BYTES + length + CHUNK_OVERHEAD_BYTES) return;
+    bytes -= lastChunkBytes;
+    lastChunkBytes = 0;
+    memory.buffered(bytes);
+  };
+  socket.on('ping', onControlFrame).on('pong', onControlFrame);
+  return () => {
+    // The last chunk may have the beginning of the next message.
     bytes = lastChunkBytes;
     memory.buffered(bytes);
   };
-  // A ping or a pong restarts the count too, unless the fragments of an unfinished message still hold their chunks.
-  // `ws` shows the fragments only in a private field.
-  const { _receiver: receiver } = socket as unknown as { _receiver: { _fragments: unknown[] } };
-  const onControlFrame = (): void => {
-    if (receiver._fragments.length === 0) restart();
-  };
-  socket.on('ping', onControlFrame).on('pong', onControlFrame);
-  return restart;
 }
 
 /** A browser can set no header, so it gives its token as the subprotocols `Bearer, TOKEN`. */

@@ -111,7 +111,6 @@ const WORST: Record<
   'expire-login': [{ kind: 'expire-login', login: 1 }],
   member: [{ ...MEMBER, capacity: 1 }],
   'begin-epoch': [{ kind: 'begin-epoch', id: 1, clockUs: 1 }],
-  'raise-format': [{ kind: 'raise-format', level: 1 }],
 };
 
 function measured({ store }: Driver, command: Command) {

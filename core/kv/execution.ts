@@ -43,7 +43,7 @@ import { exclusiveEnd } from './data/key-range.js';
 
 /**
  * A transaction blocks all other writes. So it is refused if its compares need more work than `COMPARE_PASSES_MAX`
- * scans of all data, plus `COMPARE_UNITS_BASE`. All replicas must agree, so changing these needs a new format level.
+ * scans of all data, plus `COMPARE_UNITS_BASE`. All replicas must agree, so changing these needs a new protocol version.
  */
 const COMPARE_PASSES_MAX = 4;
 const COMPARE_UNITS_BASE = 2 ** 21;

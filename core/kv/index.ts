@@ -43,8 +43,6 @@ export type { DatabaseCursor, DatabasePart } from './etcd-snapshot/export.js';
 export { EtcdImport } from './etcd-snapshot/import.js';
 export { CHECKSUM_BYTES, hasChecksum } from './etcd-snapshot/schema.js';
 export { epochIdFrom, epochOf, lacksRevisionOf } from './epoch.js';
-export { FIRST_RELEASE_FORMAT } from './format-level.js';
-export { FormatLevelCheck } from './format-level-check.js';
 export { KeyListing } from './text/key-listing.js';
 export { ReadableBytes } from './text/readable-bytes.js';
 export type { Member } from './members.js';

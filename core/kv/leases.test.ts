@@ -274,7 +274,6 @@ describe('leases in files', () => {
       const kept = lines.map((line) => restoredLine(line, head)).filter((line) => line !== null);
       const restored = new Driver(storeFrom([head.line, ...kept, ...tableLines(head)], 1));
       expect(restored.pairs()).toEqual(lines === backup ? ['b=1'] : ['a=1', 'b=1']);
-      expect(restored.store.formatLevel).toBe(2);
       expect(restored.store.leaseOf(7)).toEqual({ lease: 7, ttl: 60, granted: 1 });
       grant(restored);
       write(restored, { kind: 'revoke', lease: 7 });

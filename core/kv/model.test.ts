@@ -66,10 +66,9 @@ describe('the store, compared with a dumb one', () => {
           expect(plain(applied)).toEqual(expected);
           seen.add(expected.kind === 'refused' ? expected.code : expected.kind);
           if (choices.flag()) store.freeCompacted(choices.below(3));
-          expect([store.revision, store.compactedRevision, store.formatLevel]).toEqual([
+          expect([store.revision, store.compactedRevision]).toEqual([
             dumb.revision,
             dumb.compacted,
-            dumb.formatLevel,
           ]);
           const query = someOperation(choices, aroundOf(dumb), 2);
           if (isReadOnly(query)) expect(plain(store.read(query))).toEqual(dumb.read(query));

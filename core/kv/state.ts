@@ -13,7 +13,6 @@ import { SessionTable, type MemoryUsage } from './sessions/session-table.js';
 import type { Refused } from './types.js';
 import type { Member } from './members.js';
 import type { WorkCounter } from './work.js';
-import { INITIAL_FORMAT } from './format-level.js';
 
 export interface State {
   readonly keyspace: Keyspace;
@@ -23,8 +22,6 @@ export interface State {
   readonly members: Map<number, Member>;
   /** The highest node id in any membership change, or 0 if there was none. A new member gets a higher id. */
   highestMember: number;
-  /** The version of the data format (`format-level.ts`). The log so far and snapshots use no newer features. */
-  formatLevel: number;
   /** Writes that add data are refused while the state takes at least this much memory, in bytes. */
   quota: number;
   auth: Auth;
@@ -49,7 +46,6 @@ export function createEmptyContents(counter?: WorkCounter): StateContents {
     auth: new Auth(),
     members: new Map(),
     alarms: [],
-    formatLevel: INITIAL_FORMAT,
     epochs: NO_EPOCHS,
     highestMember: 0,
     nextCompact: 0,

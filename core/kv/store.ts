@@ -152,10 +152,6 @@ export class Store {
     return timeline.timeOf(compacted) || null;
   }
 
-  get formatLevel(): number {
-    return this.#state.formatLevel;
-  }
-
   get epochs(): Epochs {
     return this.#state.epochs;
   }

@@ -144,10 +144,6 @@ export interface NodeState {
   /** The members as in NODES, ascending by id. A member without a known address is missing. */
   members: string;
   release: string;
-  protocolMin: number;
-  protocolMax: number;
-  formatMax: number;
-  formatLevel: number;
   dataBytes: number;
   /** The limit for `dataBytes`, or 0 if there is none yet. */
   dataLimitBytes: number;

@@ -112,7 +112,7 @@ export interface Inspection {
 
 /**
  * Inspects a directory, and returns at most `linesMax` entries and as many notes. It yields only `list` and `read` operations.
- * Throws `Refused` if a file has another format, or if `reader` reports a `formatProblem`.
+ * Throws `Refused` if a file has another format.
  */
 export function* inspect(linesMax = Infinity, reader = NO_READER): Steps<Inspection> {
   checkLayout(yield* listDirectory('.'));

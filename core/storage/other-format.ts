@@ -11,12 +11,6 @@ import { checksumAt, FORMAT, LINE_FEED, TAIL_BYTES } from './sealed-line.js';
 export const HEADER_BYTES_MAX = 64 * 1024;
 
 const HEADER = /^(\{"[a-z-]+":\{"format":)([1-9]\d{0,8})([,}].*\})$/s;
-/** The archives of development versions did not name their cluster. */
-const ARCHIVE_WITHOUT_SOURCE = /^\{"(?:backup|changes)":(?!.*"source":).*"previous":/;
-const DEVELOPMENT_VERSION =
-  'a development version before Relevo 1.0.0 wrote it, in a format that no release reads. Nothing was changed. ' +
-  'To keep the data, run a cluster of that version with it, and give the file of `etcdctl snapshot save` to `relevo restore`. ' +
-  'To start without the data, delete the directory of each node.';
 
 /** Returns a message with a remedy if `start`, the first bytes of a file, has another format. Otherwise it returns null. */
 export function describeOtherFormat(start: Uint8Array): string | null {
@@ -24,24 +18,24 @@ export function describeOtherFormat(start: Uint8Array): string | null {
   const line = start.subarray(0, Math.max(0, end));
   const text = new TextDecoder().decode(line);
   const [, before, format, after] = HEADER.exec(text) ?? [];
-  if (format !== undefined && Number(format) !== FORMAT) {
-    // If the checksum fits our own number, then damage has changed the number.
-    if (isSealedWith(crc32, new TextEncoder().encode(`${before}${FORMAT}${after}`))) return null;
-    return (
-      `a newer release of Relevo wrote it in format ${format}, and this release reads format ${FORMAT}. ` +
-      'Nothing was changed. Use the release that wrote it, or a later one.'
-    );
-  }
-  const isOld = isSealedWith(crc32, line)
-    ? ARCHIVE_WITHOUT_SOURCE.test(text)
-    : isSealedWith(crc32c, line);
-  return isOld ? DEVELOPMENT_VERSION : null;
+  if (format === undefined || Number(format) === FORMAT) return null;
+  // If the checksum fits our own number, then damage has changed the number.
+  if (isSealed(new TextEncoder().encode(`${before}${FORMAT}${after}`))) return null;
+  return (
+    `a newer release of Relevo wrote it in format ${format}, and this release reads format ${FORMAT}. ` +
+    'Nothing was changed. Use the release that wrote it, or a later one.'
+  );
 }
 
-/** Throws `Refused` if a data directory with these names is from a development version, which had its snapshots in data/. */
+/** Throws `Refused` if a data directory with these names has its snapshots in data/. It would seem to have none. */
 export function checkLayout(names: readonly string[]): void {
-  if (names.includes(IDENTITY) && names.includes('data') && !names.includes(SNAPSHOTS))
-    refuseFormat('data/', DEVELOPMENT_VERSION);
+  if (names.includes(IDENTITY) && names.includes('data') && !names.includes(SNAPSHOTS)) {
+    refuseFormat(
+      'data/',
+      `this release keeps its snapshots in ${SNAPSHOTS}/, and cannot read this directory. Nothing was changed. ` +
+        'Use the version that wrote it, or start with an empty directory.',
+    );
+  }
 }
 
 /** Throws `Refused` if the file that begins with these bytes has another format. */
@@ -50,19 +44,9 @@ export function checkFormat(path: string, start: Uint8Array | null | undefined):
 }
 
 /** Throws `Refused` if there is a `problem`. */
-export function refuseFormat(path: string, problem: string | null | undefined): void {
+export function refuseFormat(path: string, problem: string | null): void {
   if (problem) throw new Refused({ code: 'other-format', message: `${path}: ${problem}` });
 }
 
-const isSealedWith = (checksum: (bytes: Uint8Array) => number, line: Uint8Array): boolean =>
-  checksumAt(line, 0, line.length) === checksum(line.subarray(0, -TAIL_BYTES));
-
-/** Development versions wrote `"format":1` too, but with this checksum (RFC 3720, appendix B.4). */
-function crc32c(bytes: Uint8Array): number {
-  let crc = ~0;
-  for (const byte of bytes) {
-    crc ^= byte;
-    for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
-  }
-  return ~crc >>> 0;
-}
+const isSealed = (line: Uint8Array): boolean =>
+  checksumAt(line, 0, line.length) === crc32(line.subarray(0, -TAIL_BYTES));

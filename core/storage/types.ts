@@ -94,8 +94,6 @@ export interface StateReader {
   readonly isReadEarly?: (text: string) => boolean;
   /** Receives the text of each valid command in the log, after the lines of the snapshot. */
   addCommand?(text: string): void;
-  /** Why the lines and commands so far need a newer release, or null. Recovery then changes nothing. */
-  readonly formatProblem?: string | null;
 }
 
 /** Identifies the content of a snapshot. It is the same on all nodes whose states are equal at that index. */

@@ -14,7 +14,6 @@ import type {
 } from './state-machines.js';
 import type { NodeId } from '../../core/raft/index.js';
 import type { NodeState, Reply, Request, Welcome } from '../../core/session/frames.js';
-import type { Program, Versions } from '../../core/session/versions.js';
 import type { DiskCompletion } from '../../core/storage/index.js';
 import type { Candidates } from './etcd-api/candidates.js';
 import type { CallMessage } from './etcd-api/messages.js';
@@ -28,9 +27,6 @@ import type { Trace } from './trace.js';
 export type PeerPayload = PeerMessage | Uint8Array;
 
 export type ReplicaMaker = (config: ReplicaConfig, from: RecoveredReplica, ports: Ports) => Replica;
-
-/** `life` counts the starts of the node, from 1. */
-export type ProgramMaker = (node: NodeId, life: number) => Program;
 
 /** A message on a stream. */
 export type WireMessage =
@@ -46,7 +42,6 @@ export type WireMessage =
       readonly recordedAt: number;
       readonly recordedStores: string[];
       readonly origin: number;
-      readonly versions: Versions & { readonly formatLevel: number };
     }
   | { readonly type: 'greeting'; readonly from: 'client' | 'proxy'; readonly name: string }
   | { readonly type: 'welcome'; readonly welcome: Welcome }
@@ -115,8 +110,6 @@ export interface Environment {
   readonly now: number;
   /** `new Replica`, unless a test observes the replicas. */
   readonly makeReplica: ReplicaMaker;
-  /** The release of a node in each of its runs. */
-  readonly programOf: ProgramMaker;
   /** Sends an event to a process later. It is dropped if the process has restarted by then. */
   schedule(process: Addressee, delayMs: number, signal: Signal): void;
   count(what: string): void;

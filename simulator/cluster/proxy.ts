@@ -76,8 +76,7 @@ export class SimulatedProxy extends Process {
   private welcome(): Welcome {
     const { plan, clusterId } = this.world;
     return {
-      protocol: PROGRAM.protocolMax,
-      release: PROGRAM.release,
+      ...PROGRAM,
       clusterId,
       name: this.name,
       nodeId: 0,

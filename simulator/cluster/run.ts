@@ -12,7 +12,7 @@ import { PropertyBroken } from './invariants/index.js';
 import { ROUTER_DEFAULTS, type WorldRules } from './state-machines.js';
 import { drawPlan } from './draw-plan.js';
 import type { Plan, PlanOverrides } from './plan.js';
-import type { ProgramMaker, ReplicaMaker } from './process.js';
+import type { ReplicaMaker } from './process.js';
 import { Trace } from './trace.js';
 import { World } from './world.js';
 
@@ -61,8 +61,6 @@ export interface RunOptions extends PlanOverrides {
   readonly rules?: WorldRules;
   /** Creates the replicas of the nodes, for tests that observe them. */
   readonly makeReplica?: ReplicaMaker;
-  /** The release of each node in each of its runs. Default: this release. */
-  readonly programOf?: ProgramMaker;
 }
 
 /** How long calls continue on the healed cluster, ms. */

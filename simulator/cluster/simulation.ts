@@ -3,7 +3,6 @@
  * clients. The seed determines every step.
  */
 import type { NodeId } from '../../core/raft/index.js';
-import { PROGRAM } from '../../core/session/versions.js';
 import { EventQueue } from './event-queue.js';
 import type { Wire } from './codecs.js';
 import { Replica, type WorldRules } from './state-machines.js';
@@ -19,7 +18,6 @@ import type {
   Addressee,
   WireMessage,
   Process,
-  ProgramMaker,
   ReplicaMaker,
   Signal,
   PeerPayload,
@@ -41,8 +39,6 @@ export interface SimulationOptions {
   /** Default: `new Replica`. Tests can observe the replicas. */
   readonly makeReplica?: ReplicaMaker;
   readonly clusterId?: string;
-  /** Default: this release. Tests can upgrade nodes. */
-  readonly programOf?: ProgramMaker;
 }
 
 /** `Own` is the type of the additional events of the subclass. */
@@ -50,7 +46,6 @@ export abstract class Simulation<Own extends { readonly type: string }> implemen
   readonly rules: WorldRules;
   readonly makeReplica: ReplicaMaker;
   readonly clusterId: string;
-  readonly programOf: ProgramMaker;
   readonly network: Network<WireMessage>;
   readonly counts = new Map<string, number>();
   readonly views = new NodeViews();
@@ -70,7 +65,6 @@ export abstract class Simulation<Own extends { readonly type: string }> implemen
     this.makeReplica =
       options.makeReplica ?? ((config, from, ports) => new Replica(config, from, ports));
     this.clusterId = options.clusterId ?? CLUSTER_ID;
-    this.programOf = options.programOf ?? (() => PROGRAM);
     this.network = new Network<WireMessage>(this.eventQueue, random.fork(), plan.conditions, {
       accept: (process, stream) => this.accept(process, stream),
       opened: (process, stream) => {

@@ -12,7 +12,6 @@ import {
   Store,
 } from '../../core/kv/index.js';
 import { WRITES } from '../../core/kv/operations/table.js';
-import { PROGRAM } from '../../core/session/versions.js';
 import { extractContent, readState } from '../../core/storage/index.js';
 import { snapshotPath } from '../../core/storage/paths.js';
 import { inspectDirectory } from '../../services/client/cli/files/data-directory.js';
@@ -24,8 +23,8 @@ import { FIXTURES, hashFolder, replayLog, withoutComments } from './fixtures.js'
 const RELEASES = [
   {
     release: '1.0.0',
-    sha256: 'c836b74f3fbd46affbe958e291796173d3640a7a81ec7fdee2e5417f7f30eca7',
-    stateHash: '0b0f9fe192c70fa6',
+    sha256: '9971f0beeb9b13e4bc6d5606dc2ddf20600747ca70118cde7512d24819528edc',
+    stateHash: '4faf01140d2ce943',
   },
 ];
 
@@ -74,10 +73,8 @@ test('the newest fixtures have every kind of command and of line', () => {
   const { entries, snapshots } = inspectDirectory(directory, Infinity);
   const starts = [
     ...['no-op', 'snapshot', 'membership'].map((name) => `"${name}":`),
-    ...WRITES.filter(({ formatLevel }) => formatLevel <= PROGRAM.formatWritten).map(
-      ({ kind }) => `"${kind}":`,
-    ),
-    ...Object.values(BOOKKEEPING_CODECS).map(({ name }) => `"${name}":`),
+    ...WRITES.map(({ kind }) => `"${kind}":`),
+    ...Object.keys(BOOKKEEPING_CODECS).map((name) => `"${name}":`),
     ...AUTH_CHANGES.map((change) => `"auth":{"change":"${change}"`),
   ];
   expect(

@@ -17,8 +17,8 @@ describe.each(releases)('the protocol of %s', (release) => {
   });
 
   test.each([
-    ['another number', PEER, 'format_level = 13', 'format_level = 99', 'was deleted'],
-    ['another type', PEER, 'uint32 format_level', 'string format_level', 'changed type'],
+    ['another number', PEER, 'to_node_id = 8', 'to_node_id = 99', 'was deleted'],
+    ['another type', PEER, 'uint32 to_node_id', 'string to_node_id', 'changed type'],
     [
       'another name in JSON',
       'proto/etcd/kv.proto',

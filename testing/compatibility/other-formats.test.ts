@@ -1,6 +1,5 @@
 /** Each reader names a file of another release as such, and changes nothing. `storage-proof flips` tests the opposite case. */
 import {
-  appendFileSync,
   cpSync,
   mkdtempSync,
   readdirSync,
@@ -11,8 +10,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { logIndex, nodeId, term } from '../../core/raft/index.js';
-import { encodeEntries } from '../../core/storage/index.js';
+import { nodeId } from '../../core/raft/index.js';
 import { segmentPath, snapshotPath } from '../../core/storage/paths.js';
 import { seal } from '../../core/storage/sealed-line.js';
 import { lineFile } from '../../core/storage/snapshot/line-file.js';
@@ -27,13 +25,8 @@ const SNAPSHOT = `snapshots/${readdirSync(join(FIXTURE, 'node/snapshots')).sort(
 const BASE = 'archive/life-relevo-0f1c5e7a-1234567890/00000001-00000000.jsonl';
 const CHANGES = 'archive/life-relevo-0f1c5e7a-1234567890/00000001-00000001.jsonl';
 
-/** A development version wrote this line. */
-const CRC_32C_HEADER =
-  '{"snapshot":{"format":1,"clusterId":"relevo-c4987cc7","index":10,"term":1,"chain":"0629bd71","membership":{"voters":[6787,6788,6789],"learners":[]}},"crc":"6e4fef1f"}\n';
-
 const UNCOMPARED = /lock\.json|unfinished-restore\.txt/;
 const NEWER = 'a newer release of Relevo wrote it in format 7';
-const HIGHER_LEVEL = 'a newer release of Relevo wrote it at format level 99';
 
 const FORMATS: readonly (readonly [
   name: string,
@@ -51,7 +44,6 @@ const FORMATS: readonly (readonly [
     NEWER,
     (kind) => Buffer.from(`{"${kind}":{"format":7,"a":1},"xxh":"0"}\n\xff\0`, 'latin1'),
   ],
-  ['a development version', 'a development version', () => `${CRC_32C_HEADER}{}\n`],
 ];
 
 let folder: string;
@@ -122,15 +114,6 @@ async function findWrongAnswers(
     .filter((text) => !text.includes(message) || /damage|BAD|remove/.test(text));
 }
 
-/** Gives a file a higher level and an unknown line, with correct checksums. */
-function raiseLevel(path: string): void {
-  const [header = '', first = '', ...rest] = readFileSync(at(path), 'utf8')
-    .split('\n')
-    .slice(0, -2);
-  const lines = [first.replace('"format":2', '"format":99,"source":"new"'), '{"new":1}', ...rest];
-  writeFileSync(at(path), Buffer.concat([...lineFile(Buffer.from(`${header}\n`), lines)]));
-}
-
 describe.each(FORMATS)('%s', (_name, message, file) => {
   test.each([
     ['node/identity.json', 'identity'],
@@ -158,48 +141,23 @@ describe.each(FORMATS)('%s', (_name, message, file) => {
   });
 });
 
-test('a directory of a development version, with its snapshots in data/', async () => {
+test('a directory with its snapshots in data/', async () => {
   renameSync(at('node/snapshots'), at('node/data'));
   const readers = [...readersOf('node'), ['inspect', '--follow', at('node')]];
-  expect(await findWrongAnswers('node', 'a development version', readers)).toEqual([]);
+  expect(await findWrongAnswers('node', 'keeps its snapshots in snapshots/', readers)).toEqual([]);
 });
 
-test('an archive of a development version with our checksum', async () => {
-  const header = { format: 1, takenAt: '2026-11-26T19:19:48.265Z', previous: null, revision: 1 };
-  writeFileSync(at(BASE), Buffer.concat([...lineFile(seal('backup', header), [])]));
-  expect(await findWrongAnswers(BASE, 'a development version')).toEqual([]);
+test('an intact file of an archive with an unknown line', async () => {
+  const [header = '', ...rest] = readFileSync(at(CHANGES), 'utf8').split('\n').slice(0, -2);
+  const parts = lineFile(Buffer.from(`${header}\n`), ['{"new":1}', ...rest]);
+  writeFileSync(at(CHANGES), Buffer.concat([...parts]));
+  const message = 'it is intact, but this release cannot read its format';
+  expect(await findWrongAnswers(CHANGES, message)).toEqual([]);
 });
 
-describe('a higher format level', () => {
-  test.each([
-    [`node/${SNAPSHOT}`, HIGHER_LEVEL],
-    ['backup.jsonl', HIGHER_LEVEL],
-    [BASE, HIGHER_LEVEL],
-    [CHANGES, 'it is intact, but this release cannot read its format'],
-  ])('in %s', async (path, message) => {
-    raiseLevel(path);
-    expect(await findWrongAnswers(path, message)).toEqual([]);
-  });
-
-  test('in a log with a torn tail', async () => {
-    const { last, entries } = inspectDirectory(at('node'), 1);
-    const entry = {
-      index: logIndex(last + 1),
-      term: term(9),
-      body: { kind: 'command', text: '"format":{"level":99}' } as const,
-    };
-    appendFileSync(
-      at('node', segmentPath(1)),
-      encodeEntries(entries[0]?.chain ?? '', [entry]).bytes,
-    );
-    appendFileSync(at('node', segmentPath(1)), '{"index":');
-    expect(await findWrongAnswers('node', HIGHER_LEVEL)).toEqual([]);
-  });
-});
-
-describe.each(['"format":1', '"format":2'])('a flipped bit in %s is damage', (text) => {
+describe('a flipped bit in the number of the format is damage', () => {
   test.each([`node/${SNAPSHOT}`, 'backup.jsonl', BASE])('in %s', async (path) => {
-    writeFileSync(at(path), readFileSync(at(path), 'utf8').replace(text, '"format":3'));
+    writeFileSync(at(path), readFileSync(at(path), 'utf8').replace('"format":1', '"format":3'));
     const { out, err } = await world.run(...(readersOf(path)[0] ?? []));
     expect(out + err).toMatch(/checksum|is not the header/);
     expect(out + err).not.toContain('newer release');

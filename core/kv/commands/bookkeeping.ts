@@ -58,9 +58,6 @@ export function applyBookkeeping(
       }
       state.epochs = withEpoch(epochs, command.id, keyspace.revision);
       return DONE;
-    case 'raise-format':
-      state.formatLevel = Math.max(state.formatLevel, command.level);
-      return DONE;
   }
 }
 

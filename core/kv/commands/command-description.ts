@@ -31,7 +31,5 @@ export function describeCommand(command: Command): string {
     }
     case 'begin-epoch':
       return `${command.leader ?? 'a node'} leads, and begins epoch ${command.id}`;
-    case 'raise-format':
-      return `raise the format level to ${command.level}`;
   }
 }

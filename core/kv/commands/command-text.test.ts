@@ -78,7 +78,6 @@ const GOLDEN: readonly (readonly [Command, string])[] = [
     '"member":{"node":6787,"store":"","name":"","address":"a:6787/1","capacity":9}',
   ],
   [{ kind: 'begin-epoch', id: 5, clockUs: 17 }, '"begin-epoch":{"id":5,"clock":17}'],
-  [{ kind: 'raise-format', level: 2 }, '"format":{"level":2}'],
 ];
 
 describe('the text of commands', () => {

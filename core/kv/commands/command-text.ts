@@ -7,7 +7,6 @@
  */
 import { flatten } from '../text/conversions.js';
 import { NO_SESSION, type Command, type Write } from './command.js';
-import { INITIAL_FORMAT } from '../format-level.js';
 import {
   readCount,
   Malformed,
@@ -27,9 +26,8 @@ import type { Put } from '../types.js';
 function defineCodec<Kind extends Command['kind']>(
   kind: Kind,
   codecs: fields.FieldCodecs<Omit<Extract<Command, { kind: Kind }>, 'kind'>>,
-  name: string = kind,
 ) {
-  return { name, text: fields.operation<Command>(kind, codecs, name) };
+  return fields.operation<Command>(kind, codecs);
 }
 
 const { optional, positive, requiredCount, requiredInt64, requiredString } = fields;
@@ -42,7 +40,6 @@ export const BOOKKEEPING_CODECS = {
     owner: optional('owner', requiredString),
   }),
   member: defineCodec('member', { node: positive('node'), ...MEMBER_FIELDS }),
-  'raise-format': defineCodec('raise-format', { level: requiredCount('level') }, 'format'),
   'begin-epoch': defineCodec('begin-epoch', {
     leader: optional('leader', requiredString),
     id: requiredCount('id'),
@@ -67,7 +64,7 @@ export const BOOKKEEPING_CODECS = {
 };
 
 export function encodeCommand(command: Command): string {
-  if (command.kind !== 'write') return BOOKKEEPING_CODECS[command.kind].text.write(command);
+  if (command.kind !== 'write') return BOOKKEEPING_CODECS[command.kind].write(command);
   const operation = writeDefinition(command.operation).text.write(command.operation);
   const user = command.user === undefined ? '' : `,"user":${JSON.stringify(command.user)}`;
   const time = command.timeMs === undefined ? '' : `,"time":"${formatTime(command.timeMs)}"`;
@@ -145,8 +142,8 @@ function decodeByKind(json: JsonObject): Command {
   for (const { kind, text } of WRITES) {
     if (json[kind] !== undefined) return decodeWrite(json, text.read(json, 0));
   }
-  for (const { name, text } of Object.values(BOOKKEEPING_CODECS)) {
-    if (json[name] !== undefined) return text.read(json, 0);
+  for (const [kind, codec] of Object.entries(BOOKKEEPING_CODECS)) {
+    if (json[kind] !== undefined) return codec.read(json, 0);
   }
   throw new Malformed('has an unknown kind');
 }
@@ -169,18 +166,4 @@ function decodeSessionFields(json: JsonObject, operation: WriteOperation): Write
   const lowestAwaited = readCount(json, 'low');
   const write = { kind: 'write', session, sequence, lowestAwaited, operation } as const;
   return json['sum'] === undefined ? write : { ...write, sum: readCount(json, 'sum') };
-}
-
-const RAISE_FORMAT_PREFIX = '"format":';
-
-/** Returns the level that the command raises the format to, or `INITIAL_FORMAT` for any other text. */
-export function formatRaisedBy(text: string): number {
-  if (!text.startsWith(RAISE_FORMAT_PREFIX)) return INITIAL_FORMAT;
-  try {
-    const command = decodeCommand(text);
-    return command.kind === 'raise-format' ? command.level : INITIAL_FORMAT;
-  } catch (error) {
-    if (error instanceof CommandMalformed) return INITIAL_FORMAT;
-    throw error;
-  }
 }

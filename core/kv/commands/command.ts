@@ -47,9 +47,7 @@ export type Command =
       readonly leader?: string | undefined;
       readonly id: number;
       readonly clockUs: number;
-    }
-  /** After this entry, the log and the state may use the forms of this format level. The level never decreases. */
-  | { readonly kind: 'raise-format'; readonly level: number };
+    };
 
 /** The result of applying one entry. */
 export type Applied =

@@ -5,7 +5,6 @@
 import { AlarmAction, AlarmType } from '../../../proto/generated/messages.js';
 import { int64Of } from '../../protobuf/index.js';
 import { ALARM_FIELDS, alarmName, ALARMS_MAX, type Alarm } from '../alarms.js';
-import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import * as text from '../text/json-fields.js';
 import { refused } from '../refusal.js';
 import type { WriteDefinition } from './definition.js';
@@ -24,7 +23,6 @@ export interface AlarmResult {
 
 export const alarm: WriteDefinition<AlarmChange, AlarmResult, 'ChangeAlarm'> = {
   kind: 'alarm',
-  formatLevel: FIRST_RELEASE_FORMAT,
   parse: {
     ChangeAlarm({ action, memberID, alarm: type }) {
       const activates = action === AlarmAction.ACTIVATE;

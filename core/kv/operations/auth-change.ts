@@ -7,7 +7,6 @@ import type { Permission as PermissionRequest } from '../../../proto/generated/m
 import { Auth } from '../auth/auth.js';
 import { PERMISSION_CODEC } from '../snapshot/auth-lines.js';
 import { describeForAudit, describeKeys } from '../text/descriptions.js';
-import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import * as text from '../text/json-fields.js';
 import { refused } from '../refusal.js';
 import { checkHeapQuota } from '../state.js';
@@ -31,7 +30,6 @@ const NAME_LENGTH_MAX = 1_024;
 
 export const authChange: WriteDefinition<AuthChange, AuthResult, AuthMethod> = {
   kind: 'auth',
-  formatLevel: FIRST_RELEASE_FORMAT,
   parse: {
     AuthEnable: () => createAuthChange('enable', {}),
     AuthDisable: () => createAuthChange('disable', {}),

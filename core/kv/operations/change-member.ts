@@ -5,7 +5,6 @@
  */
 import type { MemberDescription } from '../../../proto/generated/messages.js';
 import { isRefusalCode } from '../../api/errors.js';
-import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import { MEMBER_FIELDS, mergeMember, type Member } from '../members.js';
 import { refused } from '../refusal.js';
 import type { State } from '../state.js';
@@ -37,7 +36,6 @@ export interface MemberChangeResult {
 
 export const changeMember: WriteDefinition<MemberChange, MemberChangeResult, 'ChangeMember'> = {
   kind: 'change-member',
-  formatLevel: FIRST_RELEASE_FORMAT,
   parse: {
     ChangeMember({ action: given, id: node, name, address, etcd }) {
       const action = ACTIONS.find((each) => each === given);

@@ -6,7 +6,6 @@
 import * as text from '../text/json-fields.js';
 import { revisionCompacted, revisionInFuture } from '../refusal.js';
 import type { WriteDefinition } from './definition.js';
-import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 
 export interface Compact {
   readonly kind: 'compact';
@@ -23,7 +22,6 @@ export interface CompactResult {
 
 export const compact: WriteDefinition<Compact, CompactResult, 'Compact'> = {
   kind: 'compact',
-  formatLevel: FIRST_RELEASE_FORMAT,
   parse: { Compact: ({ revision }) => ({ kind: 'compact', revision }) },
 
   authorize: (_, rights) => rights.requireRoot(),

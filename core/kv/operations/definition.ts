@@ -65,11 +65,6 @@ export interface WriteDefinition<
   Result extends WriteResult,
   Method extends NodeMethodName,
 > extends GuardedDefinition<Operation, Method> {
-  /**
-   * The version of the log format that introduced the operation (docs/releases.md). The leader refuses the operation
-   * until all nodes can read that version. A new operation needs a level that no release has yet.
-   */
-  readonly formatLevel: number;
   /** Writes and reads the JSON fields of the operation in the log (`../text/json-fields.ts`). */
   readonly text: FieldCodec<Operation>;
   /** One line for people, such as `put x = 1`, for `relevo inspect`. */

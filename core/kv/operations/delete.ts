@@ -10,12 +10,10 @@ import { buildOutline } from '../sessions/outline.js';
 import { encodable } from '../data/stored-pair.js';
 import type { Delete, DeleteResult } from '../types.js';
 import type { WriteDefinition } from './definition.js';
-import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import { parseRangeEnd } from '../data/key-range.js';
 
 export const deleteRange: WriteDefinition<Delete, DeleteResult, 'DeleteRange'> = {
   kind: 'delete',
-  formatLevel: FIRST_RELEASE_FORMAT,
   parse: {
     DeleteRange: ({ key, rangeEnd, prevKv }) =>
       checkKey(key) ?? { kind: 'delete', key, end: parseRangeEnd(rangeEnd), prevKv },

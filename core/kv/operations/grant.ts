@@ -3,7 +3,6 @@
  * keys are deleted when the lease ends. `definition.ts` explains the parts of an operation.
  */
 import { deriveId } from '../epoch.js';
-import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import * as text from '../text/json-fields.js';
 import * as refusal from '../refusal.js';
 import { checkHeapQuota } from '../state.js';
@@ -27,7 +26,6 @@ const TTL_MAX = 9_000_000_000;
 
 export const grant: WriteDefinition<Grant, GrantResult, 'LeaseGrant'> = {
   kind: 'grant',
-  formatLevel: FIRST_RELEASE_FORMAT,
   parse: {
     LeaseGrant({ ID: lease, TTL }, { leaseTtlMin = 1 }) {
       if (TTL <= TTL_MAX) return { kind: 'grant', lease, ttl: Math.max(leaseTtlMin, TTL) };

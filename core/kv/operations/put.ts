@@ -16,11 +16,9 @@ import { encodable } from '../data/stored-pair.js';
 import { NO_LEASE, type Put, type PutResult, type Refused } from '../types.js';
 import { validateOperation } from '../validation.js';
 import type { WriteDefinition } from './definition.js';
-import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 
 export const put: WriteDefinition<Put, PutResult, 'Put'> = {
   kind: 'put',
-  formatLevel: FIRST_RELEASE_FORMAT,
   parse: { Put: parsePut },
 
   authorize({ key, lease, prevKv }, rights) {

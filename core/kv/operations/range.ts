@@ -12,7 +12,6 @@ import { refused } from '../refusal.js';
 import { encodable, plainPair } from '../data/stored-pair.js';
 import { NO_LEASE, type Range, type RangeResult, type Refused } from '../types.js';
 import type { WriteDefinition } from './definition.js';
-import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import { parseRangeEnd } from '../data/key-range.js';
 
 /** These lists follow etcd's enums from the number 1 on. The number 0 is the default: no order, and by key. */
@@ -23,7 +22,6 @@ const OMITTED_FIELD = { write: () => '', read: () => undefined };
 
 export const range: WriteDefinition<Range, RangeResult, 'Range' | 'HeldRange'> = {
   kind: 'range',
-  formatLevel: FIRST_RELEASE_FORMAT,
   parse: { Range: parseRange, HeldRange: parseHeldRange },
 
   authorize: (keys, rights) => rights.read(keys),

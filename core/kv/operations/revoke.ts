@@ -3,7 +3,6 @@
  * revision. `definition.ts` explains the parts of an operation.
  */
 import { endLease } from '../execution.js';
-import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import * as text from '../text/json-fields.js';
 import { leaseNotFound } from '../refusal.js';
 import type { LeaseId } from '../types.js';
@@ -21,7 +20,6 @@ export interface RevokeResult {
 
 export const revoke: WriteDefinition<Revoke, RevokeResult, 'LeaseRevoke'> = {
   kind: 'revoke',
-  formatLevel: FIRST_RELEASE_FORMAT,
   parse: { LeaseRevoke: ({ ID }) => ({ kind: 'revoke', lease: ID }) },
 
   authorize: ({ lease }, rights) => rights.writeLease(lease),

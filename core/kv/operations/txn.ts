@@ -18,7 +18,6 @@ import type { AnyWriteDefinition, Response, WriteDefinition } from './definition
 import { deleteRange } from './delete.js';
 import { put } from './put.js';
 import { range } from './range.js';
-import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 
 /** This limits only refused transactions. For an executed one, the audit log lists all ranges. */
 const AUDITED_RANGES_MAX = 10;
@@ -35,7 +34,6 @@ const STEP_CODEC: text.FieldCodec<Operation> = {
 
 export const txn: WriteDefinition<Txn, TxnResult, 'Txn'> = {
   kind: 'txn',
-  formatLevel: FIRST_RELEASE_FORMAT,
   parse: {
     Txn(request, limits) {
       const parsed = parseTxn(request, limits, limits.txnOperationsMax);

@@ -76,7 +76,7 @@ test('of a whole state, history, sessions and members stay behind', () => {
   expect(lines.length).toBeGreaterThan(4);
   const state = restoredState(lines);
   expect(state.lines).toEqual([
-    '{"state":{"revision":3,"compacted":3,"keys":1,"sessions":0,"members":0,"format":2,"source":"restored"}}',
+    '{"state":{"revision":3,"compacted":3,"keys":1,"sessions":0,"members":0,"source":"restored"}}',
     '{"key":"a","value":"2","create":2,"mod":3,"version":2}',
   ]);
 });

@@ -7,7 +7,6 @@ import { Auth } from '../auth/auth.js';
 import { authLineCount, authLines, AuthReader, type AuthLine } from './auth-lines.js';
 import { SnapshotMalformed } from './snapshot-restorer.js';
 import { NO_EPOCHS, RESTORED_REVISION_MAX } from '../epoch.js';
-import { FIRST_RELEASE_FORMAT } from '../format-level.js';
 import { Malformed } from '../text/json-readers.js';
 import { MEMORY_OF_KEY } from '../data/keyspace.js';
 import { MEMORY_OF_ATTACHMENT, MEMORY_OF_LEASE } from '../lease-table.js';
@@ -62,7 +61,6 @@ function createHead(revision: number, keys: number | null, tables: BackupTables)
     revision,
     compacted: revision,
     highestMember: 0,
-    formatLevel: FIRST_RELEASE_FORMAT,
     epochs: NO_EPOCHS,
     alarms: [],
     ...counts,

@@ -4,7 +4,6 @@
  * `Store.restored` takes the result.
  */
 import { AuthReader } from './auth-lines.js';
-import { INITIAL_FORMAT } from '../format-level.js';
 import { isTombstone, Items } from '../data/item.js';
 import { Malformed } from '../text/json-readers.js';
 import { Keyspace } from '../data/keyspace.js';
@@ -64,11 +63,6 @@ export class SnapshotRestorer {
   /** The first line of the state, or null if it was not read. */
   get head(): StateHead | null {
     return this.#builder.head;
-  }
-
-  /** The format level of the snapshot, or the initial level if its first line was not read. */
-  get formatLevel(): number {
-    return this.#builder.head?.formatLevel ?? INITIAL_FORMAT;
   }
 
   /** The first problem that was found in the lines, or null. */
@@ -209,7 +203,6 @@ class StateBuilder {
       auth: auth.auth,
       members,
       alarms: head.alarms,
-      formatLevel: head.formatLevel,
       epochs: head.epochs,
       highestMember: head.highestMember,
       nextCompact: head.nextCompact ?? nextCompactAfter(head.compacted),

@@ -34,7 +34,6 @@ import { OUTSTANDING_MAX, type Session, type SessionState } from '../sessions/se
 import { NO_LEASE, type Pair, type RefusalCode, type LeaseView } from '../types.js';
 import type { Stamp } from '../data/timeline.js';
 import { timeField } from '../text/time.js';
-import { INITIAL_FORMAT } from '../format-level.js';
 
 /** The first line. Its text omits `leases` and all later fields while they have their initial value. */
 export interface StateHead {
@@ -50,7 +49,6 @@ export interface StateHead {
   /** The number of lines about users and roles. */
   readonly auth: number;
   readonly alarms: readonly Alarm[];
-  readonly formatLevel: number;
   readonly epochs: Epochs;
   readonly highestMember: number;
 }
@@ -81,7 +79,6 @@ const HEAD_CODEC = fields.record<StateHead>({
   members: fields.requiredCount('members'),
   leases: fields.count('leases'),
   auth: fields.count('auth'),
-  formatLevel: fields.count('format', INITIAL_FORMAT),
   highestMember: fields.count('highestMember'),
   epochs: { write: encodeEpochs, read: decodeEpochs },
   alarms: fields.list('alarms', fields.record(ALARM_FIELDS)),

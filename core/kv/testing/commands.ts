@@ -83,7 +83,6 @@ export function someCommand(choices: Choices, context: CommandContext): Command 
     return { kind: 'expire-session', session, lastActivity };
   }
   if (roll === 23) {
-    if (choices.below(8) === 0) return { kind: 'raise-format', level: choices.below(4) };
     const storeId = choices.one('s1', 's2');
     const name = choices.one('ada', 'böb');
     const address = name === 'ada' ? '' : 'b:2';

@@ -61,7 +61,6 @@ export class ModelStore {
   /** The last revision that a client has compacted, or -1 if there is none. */
   compactedByClient = -1;
   index = 0;
-  formatLevel = 1;
   readonly sessions = new Map<number, ModelSession>();
   readonly members = new Map<number, string>();
   /** The time to live of each lease, and the entry that granted it. */
@@ -116,9 +115,6 @@ export class ModelStore {
       }
       case 'begin-epoch':
         // The model is never restored.
-        return { kind: 'done' };
-      case 'raise-format':
-        this.formatLevel = Math.max(this.formatLevel, command.level);
         return { kind: 'done' };
       // The model has no users.
       case 'login':

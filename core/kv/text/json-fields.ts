@@ -64,17 +64,16 @@ export function record<Value extends object>(fields: FieldCodecs<Value>): FieldC
   };
 }
 
-/** Creates the codec of an operation or a command. By default its kind names the field: `"put":{...}`. */
+/** Creates the codec of an operation or a command. Its kind names the field: `"put":{...}`. */
 export function operation<Value extends { readonly kind: string }>(
   kind: Value['kind'],
   fields: FieldCodecs<Omit<Value, 'kind'>>,
-  name: string = kind,
 ): FieldCodec<Value> {
   const kindCodec: FieldCodec<string> = { write: () => '', read: () => kind };
   const body = record({ kind: kindCodec, ...fields } as FieldCodecs<Value>);
   return {
-    write: (value) => `"${name}":{${body.write(value)}}`,
-    read: (json, depth) => body.read(asObject(json[name], `"${name}"`), depth),
+    write: (value) => `"${kind}":{${body.write(value)}}`,
+    read: (json, depth) => body.read(asObject(json[kind], `"${kind}"`), depth),
   };
 }
 

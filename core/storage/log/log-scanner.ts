@@ -21,7 +21,7 @@ import {
 } from '../sealed-line.js';
 import type { StorageRules } from '../rules.js';
 import type { StateReader } from '../types.js';
-import { checkFormat, refuseFormat } from '../other-format.js';
+import { checkFormat } from '../other-format.js';
 import { createLazyEntry, StoredEntry, withLazyText } from './stored-entry.js';
 
 export interface SegmentFile {
@@ -131,7 +131,6 @@ export class LogScanner {
     if (this.scan.bad === null || this.#startsReplacementLog(file)) this.#readSegment(file);
     // The notes after an interrupted truncation describe removed entries, so they do not count.
     else if (!this.scan.bad.isCut) this.#scanForSyncedIndex(file.bytes, 0);
-    refuseFormat(segmentPath(file.first), this.#stateReader?.formatProblem);
   }
 
   /**

@@ -223,8 +223,7 @@ export class LineFileReader<Header> {
     const footer = decodeUtf8(concatenate(this.#heldBack));
     if (footer !== decodeUtf8(encodeFooter(this.#lineCount, this.#crc)))
       return describeBadFooter(footer, this.#lineCount, this.#crc);
-    this.#formatProblem = this.#stateReader.formatProblem ?? null;
-    return this.#formatProblem ?? { header: this.#header, size: this.#bytesRead, crc: this.#crc };
+    return { header: this.#header, size: this.#bytesRead, crc: this.#crc };
   }
 }
 

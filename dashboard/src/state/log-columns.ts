@@ -18,7 +18,6 @@ const HOUSEKEEPING = new Set([
   'expire-lease',
   'compact',
   'member',
-  'format',
   'begin-epoch',
   'probe',
 ]);

@@ -3,7 +3,7 @@
  * run this check, so that a node with the wrong cluster, id or protocol version never takes part in Raft.
  */
 import type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
-import { nodesProblem } from '../../../core/session/versions.js';
+import { protocolProblem } from '../../../core/session/versions.js';
 import { shortenNodeList } from '../../config/node-list.js';
 import { escapeControl } from '../../../core/text/safe-text.js';
 
@@ -14,10 +14,7 @@ import { escapeControl } from '../../../core/text/safe-text.js';
 export function greetingMismatch(received: PeerGreeting, ours: PeerGreeting): string | null {
   const theirs = sanitize(received);
   const who = `node ${theirs.nodeId} (${theirs.name || 'no name'})`;
-  const versionProblem = nodesProblem(
-    { who, versions: theirs },
-    { who: ours.name, versions: ours },
-  );
+  const versionProblem = protocolProblem(who, theirs, ours.name);
   if (versionProblem !== null) return versionProblem;
   if (theirs.clusterId !== ours.clusterId) {
     const remedy =

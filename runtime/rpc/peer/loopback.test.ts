@@ -169,8 +169,8 @@ describe('greetings that do not match are refused on both sides, with both value
   const cases: [string, Partial<PeerGreeting>, RegExp][] = [
     [
       'protocol',
-      { protocolMin: 2, protocolMax: 3, release: '0.9.0' },
-      /ada\) \(release 0.9.0\) speaks versions 2 to 3 .*bob \(release \S+\) version 1: upgrade by way of/,
+      { protocol: 2, release: '0.9.0' },
+      /ada\) \(release 0.9.0\) speaks version 2 .*bob \(release \S+\) version 1: run the same release/,
     ],
     [
       'cluster',

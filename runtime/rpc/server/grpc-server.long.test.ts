@@ -15,7 +15,7 @@ import {
   type SessionConnection,
 } from '../session/index.js';
 import { emptyReply, Outcome } from '../../../core/session/frames.js';
-import { PROGRAM, greetingVersions } from '../../../core/session/versions.js';
+import { PROGRAM } from '../../../core/session/versions.js';
 import {
   field,
   FLAG,
@@ -95,7 +95,7 @@ function polite({ target }: Served): GrpcConnection {
 async function expectServed({ target }: Served): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     const greeting = {
-      ...greetingVersions(PROGRAM),
+      ...PROGRAM,
       kind: PeerKind.PEER_KIND_CLIENT,
       clusterId: '',
       name: 'test',

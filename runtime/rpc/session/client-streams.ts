@@ -31,7 +31,7 @@ const FRAME_BYTES = 384;
  * The events for the node or proxy. `connectionId` is positive and never reused. `address` is
  * the caller's IP address.
  */
-export interface ClientEvents extends Pick<SessionHandler, 'versions' | 'welcome'> {
+export interface ClientEvents extends Pick<SessionHandler, 'welcome'> {
   /** Clients and proxies were refused: they speak another protocol, or look for another cluster. */
   refused(report: RejectionReport): void;
   opened?(connectionId: number, address: string): void;
@@ -78,7 +78,6 @@ export class ClientStreams {
     this.#pendingBytesMax = Math.min(PENDING_BYTES_MAX, bytesMax * PENDING_FRACTION_MAX);
     const rejectionLog = new RejectionLog((report) => events.refused(report));
     serveSession(server, {
-      versions: events.versions,
       refused: (address, message) => rejectionLog.addOnce(address, message),
       welcome: () => events.welcome(),
       opened: (connection, caller) => this.#open(connection, caller),

@@ -218,8 +218,7 @@ test('what is decoded is no Buffer: a slice of it is a copy', () => {
 test('a greeting of defaults alone is still a greeting, an unreadable one malformed', () => {
   const kind = PeerKind.PEER_KIND_UNSPECIFIED;
   const empty: Greeting = {
-    protocolMin: 0,
-    protocolMax: 0,
+    protocol: 0,
     release: '',
     kind,
     clusterId: '',

@@ -104,7 +104,7 @@ export function dialSession(
     }
     const { welcome, state, replies } = decoded;
     if (welcome !== null && !stream.isGreeted) {
-      const problem = checkProtocol(welcome, greeting);
+      const problem = protocolProblem(welcome.name, welcome, 'this side');
       if (problem !== null) {
         stream.lose({ code: status.FAILED_PRECONDITION, details: problem });
         return;
@@ -131,16 +131,6 @@ export function dialSession(
   // `takesSameData` allows the server to send a payload only once if consecutive replies share it.
   stream.push(encodeGreeting({ ...greeting, takesSameData: true }));
   return stream;
-}
-
-/** Returns an error if the other side chose a protocol version that this side did not offer, else null. */
-function checkProtocol({ protocol, name, release }: Welcome, ours: Greeting): string | null {
-  // `formatMax` is the storage format, which is irrelevant for a session.
-  const versions = { release, protocolMin: protocol, protocolMax: protocol, formatMax: 0 };
-  return protocolProblem(
-    { who: name, versions },
-    { who: 'this side', versions: { ...ours, formatMax: 0 } },
-  );
 }
 
 function tooLargeReply(request: Request, requestBytesMax: number): Reply {

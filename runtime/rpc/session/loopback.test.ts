@@ -65,8 +65,8 @@ test.each([
   ['another cluster', { clusterId: 'beef' }, /cluster beef.*cluster c0ffee.*CLUSTER_NAME/],
   [
     'another protocol',
-    { protocolMin: 8, protocolMax: 9, release: '9.0' },
-    /the caller \(release 9.0\) speaks versions 8 to 9 .*ada \(release \S+\) version 1: upgrade by way/,
+    { protocol: 9, release: '9.0' },
+    /the caller \(release 9.0\) speaks version 9 .*ada \(release \S+\) version 1: run the same release/,
   ],
 ])('a greeting of %s is rejected with both values and the remedy', async (_, change, text) => {
   const { journal, address } = await serve();

@@ -9,12 +9,7 @@ import {
   PeerKind,
   type Welcome,
 } from '../../../proto/generated/relevo/v1/session.js';
-import {
-  commonProtocol,
-  PROGRAM,
-  protocolProblem,
-  type Versions,
-} from '../../../core/session/versions.js';
+import { PROGRAM, protocolProblem } from '../../../core/session/versions.js';
 import { callerOf, certificateUser, type KnownCaller } from '../caller.js';
 import { GREETING_TIMEOUT_MS } from '../transport/channel-options.js';
 import type { MessageStream } from '../transport/message-stream.js';
@@ -44,9 +39,7 @@ import { reserveFor } from '../limits/port-memory.js';
 export type SessionConnection = MessageStream<Reply>;
 
 export interface SessionHandler {
-  /** The protocol versions to offer. The default is those of this release. */
-  readonly versions?: Versions | undefined;
-  /** Returns the answer to a new caller's greeting. The server adds the protocol version that both sides speak. */
+  /** Returns the answer to a new caller's greeting. The server adds its release and protocol version. */
   welcome(): Omit<Welcome, 'protocol' | 'release'>;
   /** Reports a caller that was rejected because of its greeting, so that the process can log it. */
   readonly refused?: ((address: string, message: string) => void) | undefined;
@@ -186,17 +179,11 @@ function acceptGreeting(
     const text = 'a caller that connects as a client cannot be a proxy';
     return refuse(status.PERMISSION_DENIED, `${text}; give the proxy TLS_DIR or PEER_CERT_FILE`);
   }
-  const { versions = PROGRAM } = handler;
   const offered = handler.welcome();
-  // Sessions have no storage format; only nodes compare formats.
-  const theirs = { ...greeting, formatMax: 0 };
   const problem =
-    protocolProblem({ who: 'the caller', versions: theirs }, { who: offered.name, versions }) ??
-    checkCluster(greeting, offered);
+    protocolProblem('the caller', greeting, offered.name) ?? checkCluster(greeting, offered);
   if (problem !== null) return refuse(status.FAILED_PRECONDITION, problem);
-  // The check above guarantees a common version.
-  const protocol = commonProtocol(theirs, versions) ?? 0;
-  const welcome: Welcome = { ...offered, protocol, release: versions.release };
+  const welcome: Welcome = { ...offered, ...PROGRAM };
   connection.greeted(isProxy ? 'proxy' : 'client', greeting.name);
   connection.push(encodeWelcome(welcome));
   return welcome;

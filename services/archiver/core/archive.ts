@@ -1,6 +1,5 @@
 /** Lists an archive, and reads and checks single files. layout.ts explains location, life, series and base. */
 import {
-  FormatLevelCheck,
   formatTime,
   Malformed,
   parseStateLine,
@@ -8,7 +7,6 @@ import {
   type StateLine,
 } from '../../../core/kv/index.js';
 import { concatenate } from '../../../core/collections/concatenate.js';
-import { PROGRAM } from '../../../core/session/versions.js';
 import {
   ARCHIVE_HEADER,
   describeOtherFormat,
@@ -139,8 +137,7 @@ export class Archive {
         parseErrors.push(error.message);
       }
     };
-    const levelCheck = new FormatLevelCheck(PROGRAM.formatMax, { add });
-    const reader = new LineFileReader(ARCHIVE_HEADER, levelCheck);
+    const reader = new LineFileReader(ARCHIVE_HEADER, { add });
     const hash = this.createHash();
     const isBase = file === BASE_FILE;
     yield* this.#readChunks(series, file, isBase ? [] : filesToPrefetch(series, file), (chunk) => {
@@ -151,7 +148,6 @@ export class Archive {
     const result = reader.end();
     this.#refuseFormat(series, file, reader.formatProblem);
     if (typeof result === 'string') throw this.damaged(series, file, result);
-    // Only a base names its format level. In a file of changes, a newer level shows as a line that is not known here.
     if (parseErrors.length > 0) {
       const problem = `it is intact, but this release cannot read its format: a line ${parseErrors[0]}`;
       const remedy = 'Nothing was changed. Use the release that wrote it, or a later one.';

@@ -5,7 +5,6 @@
 import type { Profile } from '../../../runtime/tls/index.js';
 import type { ConnectOptions, RelevoClient } from '../index.js';
 import type { StatusClient } from './cluster/status-client.js';
-import type { Versions } from '../../../core/session/versions.js';
 
 /** Standard output or standard error. */
 export interface Output {
@@ -31,8 +30,6 @@ export interface CliEnvironment {
   readonly command: string;
   /** The output of `--version`, such as `relevo 1.2.3, Node v20.1.0`. */
   readonly version: string;
-  /** The versions of protocol and formats that a node of this release supports. */
-  readonly program: Versions;
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** The directory that may contain a `.env`. */
   readonly directory: string;

@@ -7,7 +7,6 @@ import { isatty } from 'node:tty';
 import { fileURLToPath } from 'node:url';
 import { settingsDirectory, invocationDirectory } from '../../../runtime/config/index.js';
 import { Relevo } from '../index.js';
-import { PROGRAM } from '../../../core/session/versions.js';
 import { StatusClient } from './cluster/status-client.js';
 import { ExitCode } from './exit-code.js';
 import { StandardStream } from './output/standard-stream.js';
@@ -32,7 +31,6 @@ export function terminalEnvironment(): ProcessEnvironment {
     // Hints print the command in the way that the user has started it.
     command: process.env['npm_lifecycle_event'] === 'client' ? 'npm run client --' : 'relevo',
     version: readVersion(),
-    program: PROGRAM,
     environment: process.env,
     directory: settingsDirectory(process.env, process.cwd()),
     userDirectory: invocationDirectory(process.env, process.cwd()),

@@ -8,7 +8,7 @@ import { PeerKind } from '../../../proto/generated/relevo/v1/session.js';
 import { dialSession, type SessionEvents } from '../../../runtime/rpc/session/dial.js';
 import { GREETING_TIMEOUT_MS } from '../../../runtime/rpc/transport/channel-options.js';
 import type { Reply, Request, Welcome } from '../../../core/session/frames.js';
-import { PROGRAM, greetingVersions } from '../../../core/session/versions.js';
+import { PROGRAM } from '../../../core/session/versions.js';
 
 /** The events of a link: replies come between `connected` and `lost`. None is called before `dial` has returned. */
 export interface LinkEvents {
@@ -40,7 +40,7 @@ export function networkTransport(
   identity: TlsIdentity | null,
 ): Transport {
   const kind = PeerKind.PEER_KIND_CLIENT;
-  const greeting = { ...greetingVersions(PROGRAM), kind, clusterId, name };
+  const greeting = { ...PROGRAM, kind, clusterId, name };
   const timeout = new ConnectTimeout(GREETING_TIMEOUT_MS);
   return {
     dial: (endpoint, events) => {

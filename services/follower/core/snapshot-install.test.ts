@@ -1,16 +1,15 @@
 import { SnapshotRestorer, Store } from '../../../core/kv/index.js';
 import { logIndex, type SnapshotMeta } from '../../../core/raft/index.js';
-import { PROGRAM } from '../../../core/session/versions.js';
 import { ReplicaCounters } from '../../node/core/replica-counters.js';
 import { SnapshotInstall } from './snapshot-install.js';
 
 const SNAPSHOT = { index: logIndex(9), size: 100 } as SnapshotMeta;
 
-function newInstall(program = PROGRAM, store = new Store()) {
+function newInstall(store = new Store()) {
   const steps: string[] = [];
   const install = new SnapshotInstall(
     {
-      config: { name: 'ada', program },
+      config: { name: 'ada' },
       ports: { report: () => undefined },
       counters: new ReplicaCounters(),
       stepRaft: ({ type }) => steps.push(type),
@@ -25,14 +24,8 @@ function newInstall(program = PROGRAM, store = new Store()) {
 
 test('the state is replaced before Raft acknowledges the snapshot', () => {
   const { install, steps } = newInstall();
-  expect(install.install(SNAPSHOT)).toBeNull();
+  install.install(SNAPSHOT);
   expect(steps).toEqual(['state-replaced', 'snapshot-installed']);
-});
-
-test('a snapshot that needs a newer release is neither installed nor acknowledged', () => {
-  const { install, steps } = newInstall({ ...PROGRAM, formatMax: 0 });
-  expect(install.install(SNAPSHOT)).toMatchObject({ code: 'failed' });
-  expect(steps).toEqual([]);
 });
 
 test('a damaged snapshot leaves the state as it is', () => {
@@ -42,7 +35,7 @@ test('a damaged snapshot leaves the state as it is', () => {
 });
 
 test('a node that has dropped its keys stops if the snapshot cannot be loaded', () => {
-  const { install, steps } = newInstall(PROGRAM, new Store().withoutKeys());
+  const { install, steps } = newInstall(new Store().withoutKeys());
   expect(install.reject(SNAPSHOT.index, 'wrong checksum')).toMatchObject({ code: 'failed' });
   expect(steps).toEqual([]);
 });

@@ -12,14 +12,14 @@ import {
   type RaftEvent,
   type SnapshotMeta,
 } from '../../../core/raft/index.js';
-import { checkFormatLevel, type Failure } from '../../node/core/health/problems.js';
+import type { Failure } from '../../node/core/health/problems.js';
 import type { Ports } from '../../node/core/ports.js';
 import { memoryOf, type ReplicaConfig } from '../../node/core/replica-config.js';
 import type { ReplicaCounters } from '../../node/core/replica-counters.js';
 import { phrase } from '../../../core/events/phrase.js';
 
 interface InstallDependencies {
-  readonly config: Pick<ReplicaConfig, 'name' | 'program' | 'memory'>;
+  readonly config: Pick<ReplicaConfig, 'name' | 'memory'>;
   readonly ports: Pick<Ports, 'report'>;
   readonly counters: ReplicaCounters;
   readonly stepRaft: (event: RaftEvent) => void;
@@ -67,17 +67,14 @@ export class SnapshotInstall {
     health.completeness.onKeysDropped();
   }
 
-  /** Replaces the state, and lets Raft acknowledge the snapshot. Returns a failure if its format needs a newer release. */
-  install(snapshot: SnapshotMeta): Failure | null {
-    const { config, stepRaft, applier, counters, ports } = this.#dependencies;
-    const failure = checkFormatLevel(config, this.#incoming.formatLevel);
-    if (failure !== null) return failure;
+  /** Replaces the state, and lets Raft acknowledge the snapshot. */
+  install(snapshot: SnapshotMeta): void {
+    const { stepRaft, applier, counters, ports } = this.#dependencies;
     counters.snapshotsInstalled++;
     applier.install(snapshot, this.#incoming);
     stepRaft({ type: 'snapshot-installed', snapshot });
     const { index, size: bytes } = snapshot;
     ports.report({ type: 'snapshot', index, bytes, how: 'installed' });
-    return null;
   }
 
   /** Rejects a snapshot that arrived damaged, so that the leader sends it again. Returns a failure if no state is left. */

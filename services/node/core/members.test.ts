@@ -160,7 +160,7 @@ describe('addresses', () => {
     expect(at()).toEqual(['nodes:2']);
     store.apply(1, encodeCommand({ kind: 'member', node: 2, ...said, address: 'known:2' }));
     expect(at()).toEqual(['known:2', 'nodes:2']);
-    members.onGreeting(TWO, said, 1);
+    members.onGreeting(TWO, said);
     expect(at()).toEqual(['said:2', 'known:2', 'nodes:2']);
   });
 });

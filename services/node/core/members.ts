@@ -24,7 +24,6 @@ import {
   allMembers,
 } from '../../../core/raft/index.js';
 import type { MemberDescription } from '../../../proto/generated/messages.js';
-import type { ConnectedPeer } from '../../leader/core/member-records.js';
 import type { ReplicaConfig } from './replica-config.js';
 import { NODE_RULES, type NodeRules } from './rules.js';
 
@@ -52,7 +51,7 @@ export class Members {
   /** The id of this node's data directory. */
   readonly #storeId: string;
   readonly #greeted = new Map<NodeId, Member>();
-  readonly #connected = new Map<NodeId, ConnectedPeer>();
+  readonly #connected = new Map<NodeId, Member>();
   /** The entries about members, in the order of the log. Only those that are not applied yet matter. */
   #memberEntries: MemberEntry[] = [];
 
@@ -68,14 +67,13 @@ export class Members {
   }
 
   /** The peers whose streams have not broken since their last greeting. */
-  get connected(): ReadonlyMap<NodeId, ConnectedPeer> {
+  get connected(): ReadonlyMap<NodeId, Member> {
     return this.#connected;
   }
 
-  /** `formatMax` is the highest format level that the peer can read. */
-  onGreeting(peer: NodeId, member: Member, formatMax: number): void {
+  onGreeting(peer: NodeId, member: Member): void {
     this.#greeted.set(peer, member);
-    this.#connected.set(peer, { member, formatMax });
+    this.#connected.set(peer, member);
   }
 
   onDisconnected(peer: NodeId): void {

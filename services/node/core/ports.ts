@@ -181,8 +181,6 @@ export type ReplicaEvent =
       DataStatement & {
         readonly type: 'peer-greeted';
         readonly peer: NodeId;
-        /** The highest format level that the peer can read. */
-        readonly formatMax: number;
       })
   /** A peer has answered this node's connection. `refusal` is null if it accepted this node. */
   | { readonly type: 'peer-admission'; readonly peer: NodeId; readonly refusal: PeerRefusal | null }

@@ -1,7 +1,7 @@
 /** What a node is when it starts: by its log first, then by its vote. */
 import { logIndex, nodeId, term, type Vote } from '../../../core/raft/index.js';
-import { encodeCommand, SnapshotRestorer } from '../../../core/kv/index.js';
-import { commandBody, commands, StorageHarness } from '../../../simulator/cluster/index.js';
+import { SnapshotRestorer } from '../../../core/kv/index.js';
+import { commands, StorageHarness } from '../../../simulator/cluster/index.js';
 import { Replica } from './replica.js';
 import type { Ports } from './ports.js';
 import type { ReplicaConfig } from './replica-config.js';
@@ -74,18 +74,12 @@ describe('a blank node', () => {
 test('a start keeps few objects of a long log, and still has every entry', () => {
   const bench = new StorageHarness(3);
   const { identity } = bench.start();
-  const raise = commandBody(encodeCommand({ kind: 'raise-format', level: 9 }));
-  const log = [...commands(1, 60_000), ...commands(60_001, 10_000, 2)].map((entry) =>
-    entry.index === 65_000 ? { ...entry, body: raise } : entry,
-  );
+  const log = [...commands(1, 60_000), ...commands(60_001, 10_000, 2)];
   bench.storage.append(log);
   bench.storage.noteCommit(logIndex(66_000));
   bench.settle();
   bench.kill();
-  const recover = (formatMax: number) =>
-    bench.disk.runStart(Replica.recover(identity, undefined, bench.disk, formatMax));
-  expect(recover(8)).toMatchObject({ code: 'other-format' });
-  const recovered = recover(9);
+  const recovered = bench.disk.runStart(Replica.recover(identity, undefined, bench.disk));
   if ('code' in recovered) throw new Error(recovered.message);
   expect(recovered.entries.length).toBeLessThan(55_000);
   const { raft } = new Replica(configOf(), recovered, ports);

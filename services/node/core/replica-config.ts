@@ -6,7 +6,6 @@
 import type { DetectorRules } from '../../../core/failure-detector/index.js';
 import type { StateRules, RequestLimits } from '../../../core/kv/index.js';
 import type { NodeId, Rules } from '../../../core/raft/index.js';
-import type { Program } from '../../../core/session/versions.js';
 import type { StorageRules } from '../../../core/storage/index.js';
 import type { LeaderConfig } from '../../leader/core/duties.js';
 import type { NodeRules } from './rules.js';
@@ -91,8 +90,6 @@ export interface ReplicaConfig {
   /** Changes younger than this, in ms, stay in memory through a compaction (`Watches.hold`). Default: 0. */
   readonly heldMs?: number;
   readonly rules?: ReplicaRules;
-  /** The protocol versions and format levels of this node. Default: those of this release. */
-  readonly program?: Program;
 }
 
 const DEFAULT_MEMORY = divideMemory(4 * 1024 ** 3, 'node');

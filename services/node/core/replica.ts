@@ -8,12 +8,7 @@
  * replies in batches, and checks the health if that is due.
  */
 import { phrase } from '../../../core/events/phrase.js';
-import {
-  FormatLevelCheck,
-  SnapshotRestorer,
-  type ClusterContext,
-  type Store,
-} from '../../../core/kv/index.js';
+import { SnapshotRestorer, type ClusterContext, type Store } from '../../../core/kv/index.js';
 import type { MemoryBudget } from '../../../core/memory/budget.js';
 import {
   logIndex,
@@ -23,7 +18,6 @@ import {
   type RaftEvent,
 } from '../../../core/raft/index.js';
 import type { NodeState, Request } from '../../../core/session/frames.js';
-import { PROGRAM } from '../../../core/session/versions.js';
 import {
   Storage,
   type Blank,
@@ -204,12 +198,9 @@ export class Replica {
     expect: ExpectedIdentity,
     rules?: StorageRules,
     disk?: LineReader,
-    formatMax = PROGRAM.formatMax,
   ): Steps<RecoveredReplica | Refusal | Blank> {
     const state = new SnapshotRestorer();
-    const { isReadEarly } = state;
-    const reader = Object.assign(new FormatLevelCheck(formatMax, state), { isReadEarly });
-    const found = yield* Storage.recover(expect, rules, reader, disk);
+    const found = yield* Storage.recover(expect, rules, state, disk);
     return 'code' in found ? found : { ...found, state };
   }
 
@@ -459,8 +450,8 @@ export class Replica {
   }
 
   #onGreeting(event: ReplicaEvent & { type: 'peer-greeted' }): void {
-    const { peer, storeId, name, address, capacity, formatMax } = event;
-    this.#members.onGreeting(peer, { storeId, name, address, capacity }, formatMax);
+    const { peer, storeId, name, address, capacity } = event;
+    this.#members.onGreeting(peer, { storeId, name, address, capacity });
     this.#memberRecords.onGreeting();
     this.#catchUpEvents.onGreeting(peer);
     this.#stateCheck.resendTo(peer);
@@ -549,11 +540,9 @@ export class Replica {
       case 'snapshot-saved':
         this.#snapshots.onSaved(event.snapshot, this.#now);
         return;
-      case 'snapshot-installed': {
-        const failure = this.#snapshotInstall.install(event.snapshot);
-        if (failure !== null) this.#fail(failure);
+      case 'snapshot-installed':
+        this.#snapshotInstall.install(event.snapshot);
         return;
-      }
       case 'snapshot-rejected': {
         const failure = this.#snapshotInstall.reject(event.index, event.reason);
         if (failure !== null) this.#fail(failure);

@@ -62,13 +62,6 @@ test('a watch asks the leader first, and goes on where it was left', () => {
   expect(NODE_RULES.servesSlowWatchFrom(left, later)).toBe(left);
 });
 
-test('a format level is written if this program writes it and every other member reads it', () => {
-  expect(NODE_RULES.formatToWrite(2, [2, 3])).toBe(2);
-  expect(NODE_RULES.formatToWrite(3, [2, 3])).toBe(2);
-  expect(NODE_RULES.formatToWrite(2, [2, 0])).toBe(0);
-  expect(NODE_RULES.formatToWrite(2, [])).toBe(2);
-});
-
 test('what clients make a node hold comes to its limit, and no further', () => {
   expect([true, false].map(NODE_RULES.admits)).toEqual([true, false]);
 });

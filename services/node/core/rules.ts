@@ -36,11 +36,6 @@ export interface NodeRules {
   readonly servesSlowWatchFrom: (unsent: HistoryPosition, read: HistoryPosition) => HistoryPosition;
   /** A watch that got a part of a revision gets a message at the end of that revision, even without further changes. */
   readonly endsPartialRevision: () => boolean;
-  /**
-   * The format level that the leader may write: this release writes it, and all members can read it. `read` has the
-   * highest level of each other member, and 0 for one that is not connected, because it may run any release.
-   */
-  readonly formatToWrite: (written: number, read: readonly number[]) => number;
 }
 
 export const NODE_RULES: NodeRules = Object.freeze<NodeRules>({
@@ -57,5 +52,4 @@ export const NODE_RULES: NodeRules = Object.freeze<NodeRules>({
   resumesWatchAt: (resumePosition) => resumePosition,
   servesSlowWatchFrom: (unsent) => unsent,
   endsPartialRevision: () => true,
-  formatToWrite: (written, read) => Math.min(written, ...read),
 });

@@ -6,7 +6,6 @@ import type { Durations } from '../../../core/diagnostics/durations.js';
 import type { DirectoryLease } from '../../../runtime/lifecycle/index.js';
 import type { InflictRequest } from '../../../proto/generated/relevo/v1/observe.js';
 import type { Disk, DiskCompletion, Steps } from '../../../core/storage/index.js';
-import type { Program } from '../../../core/session/versions.js';
 import type { Ports, ReplicaEvent } from '../core/ports.js';
 import type { ReplicaRules } from '../core/replica-config.js';
 import { FileDisk, type DiskWarning } from './files/disk.js';
@@ -53,8 +52,6 @@ export interface Environment {
   ports(ports: Ports): Ports;
   /** Without it, the node rejects requests to inject a fault. */
   readonly faultInjector?: FaultInjector;
-  /** The release that the node behaves like: its protocol versions and format levels. Default: this release. */
-  readonly program?: Program;
   /** Replaces rules of the protocol, for exercises. No setting leads here. */
   readonly rules?: ReplicaRules;
 }

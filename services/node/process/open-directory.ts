@@ -20,7 +20,6 @@ import { createGrpcServers, type Identities } from './grpc-servers.js';
 import { randomBytes } from 'node:crypto';
 import type { TlsIdentity } from '../../../runtime/tls/index.js';
 import { nodeId } from '../../../core/raft/index.js';
-import type { Program } from '../../../core/session/versions.js';
 import { findCluster } from './peers/find-cluster.js';
 import { Replica, type RecoveredReplica } from '../core/replica.js';
 import type { NodeDisk } from './environment.js';
@@ -54,15 +53,13 @@ export async function prepareDirectory(
 export async function recoverDirectory(
   config: NodeConfig,
   disk: NodeDisk,
-  program: Program,
   clientTls: TlsIdentity | null,
   log: Log,
 ): Promise<RecoveredReplica> {
   const { clusterName, name } = config;
   const id = nodeId(config.nodeId);
   const expectedIdentity = { clusterId: clusterName, nodeId: id, name };
-  const recover = () =>
-    disk.runStart(Replica.recover(expectedIdentity, undefined, disk, program.formatMax));
+  const recover = () => disk.runStart(Replica.recover(expectedIdentity, undefined, disk));
   let result = await recover();
   // Only a failed recovery has a `code`. `blank` means that the directory is not initialised yet.
   const isBlank = 'code' in result && result.code === 'blank';

@@ -23,7 +23,6 @@ import {
   logRejections,
   type GrpcServer,
 } from '../../../runtime/rpc/session/index.js';
-import { PROGRAM, type Program } from '../../../core/session/versions.js';
 import { AdminService } from '../../../proto/generated/relevo/v1/admin.js';
 import { ObserverService } from '../../../proto/generated/relevo/v1/observe.js';
 import { Refused } from '../../../core/storage/index.js';
@@ -145,8 +144,8 @@ async function startLocked(
     lock,
     (event, { message, next }) => options.log('warn', event, { message: `${message} · ${next}` }),
   );
-  const { program = PROGRAM, faultInjector = null, rules = {} } = environment;
-  const recovered = await recoverDirectory(settings, disk, program, identities.client, options.log);
+  const { faultInjector = null, rules = {} } = environment;
+  const recovered = await recoverDirectory(settings, disk, identities.client, options.log);
   // No closure below may capture `recovered`, because that would keep the whole recovered log in memory.
   const { vote } = recovered;
   const recorded = await recordAddress(settings, disk, recovered);
@@ -162,7 +161,7 @@ async function startLocked(
     options.log(level, event, { ...data, currentTerm: term() });
   const clientMemory = new ClientMemory(config.memory.clients);
   const servers = createGrpcServers(config, identities, clientMemory, log);
-  const clients = serveClients(servers.clients, config, program, log, handle, lock);
+  const clients = serveClients(servers.clients, config, log, handle, lock);
   const replicaConfig = toReplicaConfig(config, options.asksToLead, incarnation);
   const observation = new Observation(config.nodeId, () => {
     return { replica, disk, peers, faultInjector };
@@ -196,7 +195,7 @@ async function startLocked(
     },
   };
   const replica: Replica = new Replica(
-    { ...replicaConfig, program, rules },
+    { ...replicaConfig, rules },
     { ...recovered, identity },
     environment.ports(ports),
   );
@@ -205,7 +204,7 @@ async function startLocked(
   names = { get: (node) => replica.nameOf(node) ?? `node ${node}` };
 
   const keysFile = new KeysFile(config.dataDirectory, clientAddress(config), replica, lock, log);
-  const peersConfig = { ...config, incarnation, program };
+  const peersConfig = { ...config, incarnation };
   const peers: Peers = new Peers(servers.peers, peersConfig, replica, {
     identity: identities.peerClient,
     names: await openAddressCache(config.dataDirectory, log),
@@ -339,14 +338,12 @@ async function listen(config: NodeConfig, servers: GrpcServers): Promise<void> {
 function serveClients(
   server: GrpcServers['clients'],
   config: NodeConfig,
-  versions: Program,
   log: Log,
   handle: RunningNode['handle'],
   lock: DirectoryLock,
 ): ClientStreams {
   return new ClientStreams(server, {
     proxies: hasClusterTls(config) ? 'proxy' : 'plaintext-proxy',
-    versions,
     refused: logRejections(log, 'client-refused'),
     welcome: () => ({
       clusterId: config.clusterId,

@@ -169,7 +169,7 @@ export class RunningProxy {
         : new OverEtcd(config.backend, handle, this.#log, this.#clientMemory);
     this.#clients = this.#createClientStreams();
     this.#dashboardTransport = new DashboardTransport(
-      () => ({ ...this.#welcome(), protocol: PROGRAM.protocolMax, release: PROGRAM.release }),
+      () => ({ ...this.#welcome(), ...PROGRAM }),
       handle,
     );
     this.#router = this.#createRouter(decorate, rules);

@@ -12,7 +12,6 @@ import { DurableStays } from './durable-stays.js';
 import { ElectionSafety } from './election-safety.js';
 import { EqualState } from './equal-state.js';
 import { FollowerCommit } from './follower-commit.js';
-import { FormatRead } from './format-read.js';
 import { HonestMatch } from './honest-match.js';
 import { LeaderAppendOnly } from './leader-append-only.js';
 import { LeaderCompleteness } from './leader-completeness.js';
@@ -87,7 +86,6 @@ export class Invariants {
       new LogMemory(trailingBytes),
       new HonestMatch(),
       new EqualState(),
-      new FormatRead(),
       new BoundedWork(plan),
       new BoundedLoad(options.sessionsMax),
     ];

@@ -124,8 +124,7 @@ export function welcomeOf(
   node: { readonly id: number; readonly name: string },
 ): Welcome {
   return {
-    protocol: PROGRAM.protocolMax,
-    release: PROGRAM.release,
+    ...PROGRAM,
     clusterId,
     name: node.name,
     nodeId: node.id,

@@ -4,7 +4,6 @@ import { productionRules } from '../../../core/kv/index.js';
 import type { MembershipChange, NodeId } from '../../../core/raft/index.js';
 import type { Refusal } from '../../../core/storage/index.js';
 import type { NodeState } from '../../../core/session/frames.js';
-import { PROGRAM, type Program } from '../../../core/session/versions.js';
 import { SimulatedDisk } from '../disk/disk.js';
 import { describeReport } from '../state-machines.js';
 import type { PeerMessage, RecoveredReplica, Replica, Report } from '../state-machines.js';
@@ -63,7 +62,6 @@ export class SimulatedNode extends Process implements PeersOwner {
   private streams: AdmittedStreams | null = null;
   private starting: NodeStart | null = null;
   /** The release of the current run. */
-  private program: Program = PROGRAM;
   private identity = { clusterId: this.world.clusterId, storeId: '' };
   /** What fails in a crash: only the process, or the power of the host; null: random. */
   private death: 'process' | 'power' | null = null;
@@ -208,14 +206,12 @@ export class SimulatedNode extends Process implements PeersOwner {
 
   protected boot(): void {
     const { rules, clusterId } = this.world;
-    this.program = this.world.programOf(this.id, this.incarnation);
     this.starting = new NodeStart(
       this.disk,
       { clusterId, nodeId: this.id, name: this.name },
       this.voters,
       () => `${this.name}-${String(this.random.bits())}`,
       rules.storage,
-      this.program.formatMax,
       {
         begun: (recovered) => {
           if (this.hasLostUnconfirmed(recovered))
@@ -297,13 +293,6 @@ export class SimulatedNode extends Process implements PeersOwner {
   }
 
   private notStarted(refusal: Refusal): void {
-    if (refusal.code === 'other-format') {
-      this.say(`refuses to start: ${refusal.message}`);
-      this.world.count('format refused at start');
-      this.leaving = true;
-      this.crash('exits');
-      return;
-    }
     if (!this.spoiled) {
       throw new PropertyBroken('recovery', `${this.name} refuses to start: ${refusal.message}`);
     }
@@ -340,8 +329,7 @@ export class SimulatedNode extends Process implements PeersOwner {
       ...(own && { state: { ...productionRules, ...others.state, ...own } }),
     };
     const seed = this.random.bits();
-    const { program } = this;
-    const config = { ...replicaConfigOf(plan, this, seed, this.mustJoin, rules), program };
+    const config = replicaConfigOf(plan, this, seed, this.mustJoin, rules);
     this.replica = this.world.makeReplica(config, recovered, {
       disk: this.disk,
       network: {
@@ -423,7 +411,6 @@ export class SimulatedNode extends Process implements PeersOwner {
       origin: this.replica?.directory.origin ?? 0,
       hasHistory: (raft?.lastIndex ?? 0) > 0,
       mustJoin: this.mustJoin,
-      versions: { ...this.program, formatLevel: this.replica?.store.formatLevel ?? 1 },
     };
   }
 

@@ -1,6 +1,5 @@
 /** A node's peers: their directories, and the messages from and to them. */
 import { nodeId, type NodeId } from '../../../core/raft/index.js';
-import { nodesProblem } from '../../../core/session/versions.js';
 import type { PeerRefusal } from '../../../services/node/core/removal.js';
 import type { PeerMessage, Replica } from '../state-machines.js';
 import type { Side, Stream } from '../network.js';
@@ -101,23 +100,11 @@ export class NodePeers {
     if (replica === null) return null;
     if (greeting.clusterId !== this.owner.greeting().clusterId)
       return { message: 'it belongs to another cluster', isRemoval: false };
-    const problem = this.problemBetween(greeting);
-    if (problem !== null) return { message: problem, isRemoval: false };
     const refusal = replica.peerPolicy.checkGreeting(nodeId(greeting.node), greeting);
     if (refusal === null) return this.owner.greeting();
     this.greetings.set(greeting.node, greeting);
     if (this.isOtherDirectory(greeting.node)) this.watch.refused(greeting.node, refusal.message);
     return refusal;
-  }
-
-  /** Why the releases of the two nodes can't work together; null: they can. */
-  private problemBetween({ name, versions }: Greeting): string | null {
-    const ours = { who: this.owner.name, versions: this.owner.greeting().versions };
-    const problem = nodesProblem({ who: name, versions }, ours);
-    if (problem === null) return null;
-    this.world.count('other release refused');
-    this.detail(() => `refuses ${name}: ${problem}`);
-    return problem;
   }
 
   opened(stream: Stream<WireMessage>, side: Side): void {
@@ -126,8 +113,7 @@ export class NodePeers {
     if (side === 0 && !this.links.opened(stream, greeting)) return;
     if (side === 0) this.admitted(greeting.node, null);
     else this.incoming.set(stream.id, nodeId(greeting.node));
-    const { node, storeId, name, hasHistory, mustJoin, versions } = greeting;
-    const { formatMax } = versions;
+    const { node, storeId, name, hasHistory, mustJoin } = greeting;
     this.greetings.set(node, greeting);
     if (this.isOtherDirectory(node)) return;
     const peer = nodeId(node);
@@ -138,7 +124,6 @@ export class NodePeers {
       capacity: capacityOf(this.world.plan, peer),
       hasHistory,
       mustJoin,
-      formatMax,
     };
     this.owner.step({ type: 'peer-greeted', peer, ...said });
   }

@@ -34,10 +34,9 @@ export class NodeStart {
     private readonly voters: readonly NodeId[],
     private readonly newStoreId: () => string,
     private readonly rules: StorageRules | undefined,
-    private readonly formatMax: number,
     private readonly outcome: StartOutcome,
   ) {
-    this.steps = Replica.recover(expectation, rules, disk, formatMax);
+    this.steps = Replica.recover(expectation, rules, disk);
   }
 
   begin(): void {
@@ -61,7 +60,7 @@ export class NodeStart {
       this.request += 1;
       this.disk.submit({ id: this.request, lane: 'start', ...step.value });
     } else if (step.value === undefined) {
-      this.steps = Replica.recover(this.expectation, this.rules, this.disk, this.formatMax);
+      this.steps = Replica.recover(this.expectation, this.rules, this.disk);
       this.begin();
     } else if (!('code' in step.value)) {
       this.outcome.begun(step.value);

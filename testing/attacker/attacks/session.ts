@@ -19,7 +19,7 @@ const BURSTS = 10;
 /** Few, because an invalid request ends its stream, and those after it are lost. */
 const REQUESTS_PER_BURST = 6;
 const REPLY_MS_MAX = 500;
-const GREETING = { protocol_min: 1n, protocol_max: 99n, kind: 1n };
+const GREETING = { protocol: 1n, kind: 1n };
 
 /** The session of an attacker, which all its streams use. */
 interface Session {

@@ -12,7 +12,6 @@ import {
 } from '../../../core/kv/index.js';
 import { Choices, someCommand } from '../../../core/kv/testing/commands.js';
 import { logIndex, term, type Entry } from '../../../core/raft/index.js';
-import { PROGRAM } from '../../../core/session/versions.js';
 import { parseBody } from '../../../core/storage/index.js';
 import { Random } from '../../../simulator/cluster/random.js';
 import { applyEntry, PASSWORD } from '../fixtures.js';
@@ -44,7 +43,6 @@ export class SampleLog {
       id: 1_234_567_890,
       clockUs: this.#startMs * 1_000,
     });
-    this.#add({ kind: 'raise-format', level: PROGRAM.formatWritten });
     this.#addMembers();
     this.#addRandomCommands();
     this.#addUsers(1);
@@ -148,7 +146,7 @@ export class SampleLog {
         leases: store.leases(),
         sequence: this.#nextIndex,
       });
-      if (command.kind === 'member' || command.kind === 'raise-format') continue;
+      if (command.kind === 'member') continue;
       if (command.kind === 'write' && command.operation.kind === 'grant')
         this.#add({ ...command, operation: { ...command.operation, ttl: TTL_SECONDS } });
       else this.#add(command);

@@ -22,15 +22,10 @@ export function unpack(packageFile: string, parent: string): Build {
 /** A bundle may break its line between any two tokens. */
 const PROGRAM_IN_BUNDLE = /\bPROGRAM\s*=\s*Object\s*\.\s*freeze\(\s*\{[^}]*\}/;
 
-/** Turns a build of this release into a successor: it announces one more protocol version, and reads one more format level. */
+/** Turns a build of this release into a successor, which differs only in the release that it announces. */
 export function makeSuccessor({ programs }: Build): Build {
   const release = `${PROGRAM.release}+next`;
-  const next = {
-    ...PROGRAM,
-    release,
-    protocolMax: PROGRAM.protocolMax + 1,
-    formatMax: PROGRAM.formatMax + 1,
-  };
+  const next = { ...PROGRAM, release };
   for (const name of readdirSync(programs)) {
     const code = readFileSync(join(programs, name), 'utf8');
     writeFileSync(

@@ -24,7 +24,7 @@ const WAIT_MS_MAX = 60_000;
 const { from, rounds, rate } = new Command('npm run proof -- upgrade')
   .option(
     '--from <file>',
-    'upgrade from this older package; default: from this release to a copy with higher versions',
+    'upgrade from this older package; default: from this release to a copy with another version',
   )
   .option('--rounds <count>', 'how often to upgrade and go back', parseWholeNumber, 1)
   .option('--rate <writes>', 'writes per second', parseWholeNumber, 300)

@@ -8,7 +8,6 @@ import { connect as connectHttp2, type ClientHttp2Session } from 'node:http2';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
-import { PROGRAM } from '../../../core/session/versions.js';
 import type { Identity } from '../../../core/storage/index.js';
 import { cleanUp, linkTo } from '../../../runtime/rpc/peer/testing/loopback.js';
 import { CLUSTER_SERVER_NAME } from '../../../runtime/tls/index.js';
@@ -177,7 +176,7 @@ describe('the rotation of certificates', () => {
     const identity = identityIn(inTls(cluster, 'nodes/cy'), 'peerClient');
     afterTest(() => identity.close());
     afterTest(cleanUp);
-    const greeting = { ...file.identity, toNodeId: ada.id, formatMax: PROGRAM.formatMax };
+    const greeting = { ...file.identity, toNodeId: ada.id };
     const { link, first } = linkTo(`127.0.0.1:${ada.peerPort}`, greeting, { identity });
     await first('connected');
     const heartbeat = { $case: 'heartbeatRequest', value: { commitIndex: 0, round: 0 } } as const;

@@ -20,7 +20,7 @@ import { SessionRequests } from '../../../proto/generated/relevo/v1/session.js';
 import { Metrics, startHttpPort } from '../../../runtime/telemetry/index.js';
 import { CLUSTER_SERVER_NAME } from '../../../runtime/tls/index.js';
 import type { KeyAndCertificate } from '../../../runtime/tls/authority/index.js';
-import { PROGRAM, greetingVersions } from '../../../core/session/versions.js';
+import { PROGRAM } from '../../../core/session/versions.js';
 import {
   cluster,
   DAY_MS,
@@ -94,7 +94,7 @@ async function clientPort(kind = PeerKind.PEER_KIND_CLIENT): Promise<Port> {
   const port = await server.listen('127.0.0.1', 0);
   cleanups.push(() => identity.close());
   cleanups.push(() => server.forceShutdown());
-  const greeting = { ...greetingVersions(PROGRAM), kind, clusterId: '', name: 'somebody' };
+  const greeting = { ...PROGRAM, kind, clusterId: '', name: 'somebody' };
   const bytes = SessionRequests.encode({ greeting, requests: [] }).finish();
   const address = `127.0.0.1:${port}`;
   return { address, path: SESSION_PATH, greeting: Buffer.from(bytes), opened, refused };
@@ -131,7 +131,6 @@ async function peerPort(): Promise<Port> {
 function greetingOf(nodeId: number, toNodeId: number): PeerGreeting {
   return {
     ...PROGRAM,
-    formatLevel: 1,
     clusterId: 'c',
     nodeId,
     name: SECRET,

@@ -1,7 +1,7 @@
 /** A client that opens sessions as fast as it can, and keeps them. */
 import { dialSession, PeerKind, type DialedSession } from '../../../runtime/rpc/session/index.js';
 import { NO_BYTES, RequestKind, type Request } from '../../../core/session/frames.js';
-import { PROGRAM, greetingVersions } from '../../../core/session/versions.js';
+import { PROGRAM } from '../../../core/session/versions.js';
 
 /** In flight at a time. */
 const BURST = 4_000;
@@ -25,7 +25,7 @@ export function flood(address: string, ms: number): Promise<number> {
         credit: 0,
       }));
     const greeting = {
-      ...greetingVersions(PROGRAM),
+      ...PROGRAM,
       kind: PeerKind.PEER_KIND_CLIENT,
       clusterId: '',
       name: 'flood',

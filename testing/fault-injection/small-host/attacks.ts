@@ -86,11 +86,9 @@ export async function hoardMemory({ scene, isOver }: Activity): Promise<string> 
 
 /** The messages of a session whose reads wait for a revision that never comes. */
 function waitingReads(scene: Scene, name: string, request: object, count: number): Buffer {
-  const { protocolMin, protocolMax } = PROGRAM;
   const greeting = {
     kind: 'PEER_KIND_CLIENT',
-    protocol_min: protocolMin,
-    protocol_max: protocolMax,
+    protocol: PROGRAM.protocol,
   };
   const read = {
     kind: 'REQUEST_KIND_READ',

@@ -58,7 +58,6 @@ export const peerMessages: Target<Uint8Array> = {
 
 const OURS: PeerGreeting = {
   ...PROGRAM,
-  formatLevel: 1,
   clusterId: 'a1b2c3d4',
   nodeId: 1,
   name: 'ada',

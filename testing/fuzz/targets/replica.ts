@@ -107,7 +107,7 @@ class ReplicaHarness {
     // The peers say that they are empty. Otherwise the node would neither vote nor campaign.
     for (const peer of ids.slice(1)) {
       const member = { storeId: `store-${peer}`, name: `node-${peer}`, address: '', capacity: 0 };
-      const data = { hasHistory: false, mustJoin: false, formatMax: 1 };
+      const data = { hasHistory: false, mustJoin: false };
       this.handle({ type: 'peer-greeted', peer, ...member, ...data });
     }
     this.pass(voters === 1 ? 100 : 0);

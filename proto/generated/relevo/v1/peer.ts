@@ -25,11 +25,8 @@ export const protobufFileName = 'relevo/v1/peer.proto';
 
 /** Both sides send a greeting. If the values do not match, the connection is rejected. */
 export interface PeerGreeting {
-  /**
-   * The lowest and the highest protocol version that the node supports. Both sides use the highest version
-   * that both support.
-   */
-  protocolMin: number;
+  /** The version of the protocol. Both nodes must have the same. */
+  protocol: number;
   clusterId: string;
   nodeId: number;
   name: string;
@@ -44,12 +41,8 @@ export interface PeerGreeting {
   toNodeId: number;
   /** The value of NODES, as `id=host:port`, sorted by id. Only for the log: lists may differ. */
   nodeList: string;
-  protocolMax: number;
   /** The release of the program, such as `1.0.0`. */
   release: string;
-  /** The highest format level that the node can read, and the current format level of its replicated state. */
-  formatMax: number;
-  formatLevel: number;
   /** Where the node answers, as in NODES: `host:port`, or `host:port/peerPort`. The cluster remembers it. */
   address: string;
   /** How much data the node can hold, in bytes of memory, or 0 if it is unknown. */
@@ -256,7 +249,7 @@ export interface ForwardReply {
 
 function createBasePeerGreeting(): PeerGreeting {
   return {
-    protocolMin: 0,
+    protocol: 0,
     clusterId: '',
     nodeId: 0,
     name: '',
@@ -266,10 +259,7 @@ function createBasePeerGreeting(): PeerGreeting {
     mustJoin: false,
     toNodeId: 0,
     nodeList: '',
-    protocolMax: 0,
     release: '',
-    formatMax: 0,
-    formatLevel: 0,
     address: '',
     capacity: 0,
     recordedAt: 0,
@@ -280,8 +270,8 @@ function createBasePeerGreeting(): PeerGreeting {
 
 export const PeerGreeting: MessageFns<PeerGreeting> = {
   encode(message: PeerGreeting, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.protocolMin !== 0) {
-      writer.uint32(8).uint32(message.protocolMin);
+    if (message.protocol !== 0) {
+      writer.uint32(8).uint32(message.protocol);
     }
     if (message.clusterId !== '') {
       writer.uint32(18).string(message.clusterId);
@@ -310,17 +300,8 @@ export const PeerGreeting: MessageFns<PeerGreeting> = {
     if (message.nodeList !== '') {
       writer.uint32(74).string(message.nodeList);
     }
-    if (message.protocolMax !== 0) {
-      writer.uint32(80).uint32(message.protocolMax);
-    }
     if (message.release !== '') {
       writer.uint32(90).string(message.release);
-    }
-    if (message.formatMax !== 0) {
-      writer.uint32(96).uint32(message.formatMax);
-    }
-    if (message.formatLevel !== 0) {
-      writer.uint32(104).uint32(message.formatLevel);
     }
     if (message.address !== '') {
       writer.uint32(114).string(message.address);
@@ -358,7 +339,7 @@ export const PeerGreeting: MessageFns<PeerGreeting> = {
               break;
             }
 
-            message.protocolMin = reader.uint32();
+            message.protocol = reader.uint32();
             continue;
           }
           case 2: {
@@ -433,36 +414,12 @@ export const PeerGreeting: MessageFns<PeerGreeting> = {
             message.nodeList = reader.string();
             continue;
           }
-          case 10: {
-            if (tag !== 80) {
-              break;
-            }
-
-            message.protocolMax = reader.uint32();
-            continue;
-          }
           case 11: {
             if (tag !== 90) {
               break;
             }
 
             message.release = reader.string();
-            continue;
-          }
-          case 12: {
-            if (tag !== 96) {
-              break;
-            }
-
-            message.formatMax = reader.uint32();
-            continue;
-          }
-          case 13: {
-            if (tag !== 104) {
-              break;
-            }
-
-            message.formatLevel = reader.uint32();
             continue;
           }
           case 14: {

@@ -114,15 +114,13 @@ export interface SessionRequests {
 }
 
 export interface Greeting {
-  /** The lowest protocol version that the caller supports. */
-  protocolMin: number;
+  /** The version of the protocol. Both sides must have the same. */
+  protocol: number;
   kind: PeerKind;
   /** The id of the cluster that the caller expects. If it is empty, any cluster is accepted. */
   clusterId: string;
   /** A name for logs. */
   name: string;
-  /** The highest protocol version that the caller supports. Both sides use the highest version that both support. */
-  protocolMax: number;
   /** The release of the caller's program, such as `1.0.0`, or empty if it is unknown. */
   release: string;
   /** The caller understands `Reply.same_data`. */
@@ -196,7 +194,7 @@ export interface SessionReplies {
 }
 
 export interface Welcome {
-  /** The protocol version of this stream. */
+  /** The version of the protocol. */
   protocol: number;
   clusterId: string;
   /** The name of the node or proxy that answers. */
@@ -288,13 +286,8 @@ export interface NodeState {
   dataDirectory: string;
   processId: number;
   voters: number;
-  /** The release of the node's program, and the protocol versions that it supports. */
+  /** The release of the node's program. */
   release: string;
-  protocolMin: number;
-  protocolMax: number;
-  /** The highest format level that the node can read, and the current format level of its replicated state. */
-  formatMax: number;
-  formatLevel: number;
   /** Describes the problem, and what to do. */
   problemText: string;
   /**
@@ -407,21 +400,13 @@ export const SessionRequests: MessageFns<SessionRequests> = {
 };
 
 function createBaseGreeting(): Greeting {
-  return {
-    protocolMin: 0,
-    kind: 0,
-    clusterId: '',
-    name: '',
-    protocolMax: 0,
-    release: '',
-    takesSameData: undefined,
-  };
+  return { protocol: 0, kind: 0, clusterId: '', name: '', release: '', takesSameData: undefined };
 }
 
 export const Greeting: MessageFns<Greeting> = {
   encode(message: Greeting, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.protocolMin !== 0) {
-      writer.uint32(8).uint32(message.protocolMin);
+    if (message.protocol !== 0) {
+      writer.uint32(8).uint32(message.protocol);
     }
     if (message.kind !== 0) {
       writer.uint32(16).int32(message.kind);
@@ -431,9 +416,6 @@ export const Greeting: MessageFns<Greeting> = {
     }
     if (message.name !== '') {
       writer.uint32(34).string(message.name);
-    }
-    if (message.protocolMax !== 0) {
-      writer.uint32(40).uint32(message.protocolMax);
     }
     if (message.release !== '') {
       writer.uint32(50).string(message.release);
@@ -462,7 +444,7 @@ export const Greeting: MessageFns<Greeting> = {
               break;
             }
 
-            message.protocolMin = reader.uint32();
+            message.protocol = reader.uint32();
             continue;
           }
           case 2: {
@@ -487,14 +469,6 @@ export const Greeting: MessageFns<Greeting> = {
             }
 
             message.name = reader.string();
-            continue;
-          }
-          case 5: {
-            if (tag !== 40) {
-              break;
-            }
-
-            message.protocolMax = reader.uint32();
             continue;
           }
           case 6: {
@@ -1245,10 +1219,6 @@ function createBaseNodeState(): NodeState {
     processId: 0,
     voters: 0,
     release: '',
-    protocolMin: 0,
-    protocolMax: 0,
-    formatMax: 0,
-    formatLevel: 0,
     problemText: '',
     members: '',
     dataBytes: 0,
@@ -1319,18 +1289,6 @@ export const NodeState: MessageFns<NodeState> = {
     }
     if (message.release !== '') {
       writer.uint32(138).string(message.release);
-    }
-    if (message.protocolMin !== 0) {
-      writer.uint32(144).uint32(message.protocolMin);
-    }
-    if (message.protocolMax !== 0) {
-      writer.uint32(152).uint32(message.protocolMax);
-    }
-    if (message.formatMax !== 0) {
-      writer.uint32(160).uint32(message.formatMax);
-    }
-    if (message.formatLevel !== 0) {
-      writer.uint32(168).uint32(message.formatLevel);
     }
     if (message.problemText !== '') {
       writer.uint32(178).string(message.problemText);
@@ -1527,38 +1485,6 @@ export const NodeState: MessageFns<NodeState> = {
             }
 
             message.release = reader.string();
-            continue;
-          }
-          case 18: {
-            if (tag !== 144) {
-              break;
-            }
-
-            message.protocolMin = reader.uint32();
-            continue;
-          }
-          case 19: {
-            if (tag !== 152) {
-              break;
-            }
-
-            message.protocolMax = reader.uint32();
-            continue;
-          }
-          case 20: {
-            if (tag !== 160) {
-              break;
-            }
-
-            message.formatMax = reader.uint32();
-            continue;
-          }
-          case 21: {
-            if (tag !== 168) {
-              break;
-            }
-
-            message.formatLevel = reader.uint32();
             continue;
           }
           case 22: {

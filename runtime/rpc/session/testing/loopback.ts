@@ -5,7 +5,7 @@ import { SERVER_OPTIONS, SESSION_LIMITS } from '../../server/port-options.js';
 import type { StreamEnd } from '../../transport/stream-end.js';
 import { GrpcServer } from '../../server/grpc-server.js';
 import { PeerKind } from '../../../../proto/generated/relevo/v1/session.js';
-import { PROGRAM, greetingVersions } from '../../../../core/session/versions.js';
+import { PROGRAM } from '../../../../core/session/versions.js';
 import { type DialedSession, dialSession } from '../dial.js';
 import {
   emptyReply,
@@ -32,7 +32,7 @@ export const WELCOME: Welcome = {
 };
 
 export const GREETING = {
-  ...greetingVersions(PROGRAM),
+  ...PROGRAM,
   kind: PeerKind.PEER_KIND_CLIENT,
   clusterId: '',
   name: 'test',
@@ -58,10 +58,6 @@ export const STATE: NodeState = {
   voters: 3,
   members: '1=a:1',
   release: PROGRAM.release,
-  protocolMin: 1,
-  protocolMax: 1,
-  formatMax: 1,
-  formatLevel: 1,
   dataBytes: 0,
   dataLimitBytes: 0,
   authEnabled: false,

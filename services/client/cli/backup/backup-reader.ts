@@ -6,12 +6,10 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import {
   tableLines,
   BackupCheck,
-  FormatLevelCheck,
   SnapshotMalformed,
   restoredLine,
   type RestorePlan,
 } from '../../../../core/kv/index.js';
-import { PROGRAM } from '../../../../core/session/versions.js';
 import {
   backupReader,
   type BackupHeader,
@@ -39,7 +37,7 @@ export class BackupReader {
    */
   check(): RestorePlan {
     const check = new BackupCheck();
-    const reader = backupReader(new FormatLevelCheck(PROGRAM.formatMax, check));
+    const reader = backupReader(check);
     for (const chunk of this.#readChunks('checked')) reader.feed(chunk);
     this.#finishPass(reader);
     try {

@@ -105,7 +105,6 @@ const KEYLESS_COMMANDS: ReadonlySet<Command['kind']> = new Set<Command['kind']>(
   'open-session',
   'close-session',
   'member',
-  'raise-format',
   'begin-epoch',
 ]);
 

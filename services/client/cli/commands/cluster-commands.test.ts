@@ -48,10 +48,6 @@ function view(id: number, name: string, role: NodeRole, applied: number): Report
       voters: 3,
       members: '',
       release: '0.1.0',
-      protocolMin: 1,
-      protocolMax: 1,
-      formatMax: 1,
-      formatLevel: 1,
       dataBytes: 0,
       dataLimitBytes: 0,
       authEnabled: false,
@@ -82,9 +78,9 @@ describe('cluster', () => {
 
     expect(exit).toBe(6);
     expect(out.trim().split('\n')).toEqual([
-      'ada\tleader ★\tyes\t3\t12\t12\t12\t0\t4\t150\t0\t127.0.0.1:6787\t4121\t0.1.0\t1\t1 of 1',
-      'bob\tfollower\tyes\t3\t12\t10\t10\t2\t4\t150\t0\t127.0.0.1:6788\t4121\t0.1.0\t1\t1 of 1',
-      '?\tunreachable\tno\t-\t-\t-\t-\t-\t-\t-\t-\t127.0.0.1:6789\t-\t-\t-\t-',
+      'ada\tleader ★\tyes\t3\t12\t12\t12\t0\t4\t150\t0\t127.0.0.1:6787\t4121\t0.1.0',
+      'bob\tfollower\tyes\t3\t12\t10\t10\t2\t4\t150\t0\t127.0.0.1:6788\t4121\t0.1.0',
+      '?\tunreachable\tno\t-\t-\t-\t-\t-\t-\t-\t-\t127.0.0.1:6789\t-\t-',
     ]);
   });
 
@@ -192,9 +188,9 @@ describe('cluster', () => {
     const { out } = await world.run('cluster', '--node', '6787');
 
     expect(out.trim().split('\n').slice(1)).toEqual([
-      'bob\tfollower\tyes\t3\t11\t-\t-\t-\t-\t-\t-\t127.0.0.1:6788\t-\t-\t-\t-',
-      'cy\treachable\tyes\t3\t-\t-\t-\t-\t-\t-\t-\t127.0.0.1:6788\t-\t-\t-\t-',
-      'cy\tunreachable\tno\t3\t-\t-\t-\t-\t-\t-\t-\t127.0.0.1:6789\t-\t-\t-\t-',
+      'bob\tfollower\tyes\t3\t11\t-\t-\t-\t-\t-\t-\t127.0.0.1:6788\t-\t-',
+      'cy\treachable\tyes\t3\t-\t-\t-\t-\t-\t-\t-\t127.0.0.1:6788\t-\t-',
+      'cy\tunreachable\tno\t3\t-\t-\t-\t-\t-\t-\t-\t127.0.0.1:6789\t-\t-',
     ]);
   });
 
@@ -219,7 +215,7 @@ describe('cluster', () => {
       world.columns = columns;
       return (await world.run('cluster')).out.trimEnd().split('\n');
     };
-    expect((await linesAt(150))[0]).toMatch(/ADDRESS +PID +RELEASE +PROTOCOL +FORMAT$/);
+    expect((await linesAt(150))[0]).toMatch(/ADDRESS +PID +RELEASE$/);
     expect((await linesAt(118))[0]).toMatch(/SNAPSHOT +READS +WRITES +ADDRESS +PID$/);
     for (const columns of [80, 60]) {
       const all = await linesAt(columns);
@@ -228,7 +224,7 @@ describe('cluster', () => {
       expect(lines.every((line) => line.length < columns)).toBe(true);
       expect(lines[0]).toMatch(/^NAME +ROLE +HEALTHY +TERM .*LAG +READS +WRITES/);
       expect(lines.at(-1)).toMatch(
-        /^not shown: FORMAT, PROTOCOL(, RELEASE, SNAPSHOT, PID| and \d+ more \(see -o json\))/,
+        /^not shown: RELEASE, SNAPSHOT(, PID| and \d+ more \(see -o json\))/,
       );
     }
   });

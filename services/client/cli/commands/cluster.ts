@@ -19,15 +19,13 @@ const REDRAW_MS = 500;
 
 const COLUMNS = [
   'NAME', 'ROLE', 'HEALTHY', 'TERM', 'LAST', 'COMMITTED', 'APPLIED', 'LAG', 'SNAPSHOT', 'READS', 'WRITES',
-  'ADDRESS', 'PID', 'RELEASE', 'PROTOCOL', 'FORMAT',
+  'ADDRESS', 'PID', 'RELEASE',
 ]; // prettier-ignore
 
 const LEADER: number = NodeRole.NODE_ROLE_LEADER;
 
 /** The columns that are left out on a narrow terminal, in this order. */
 const OPTIONAL_COLUMNS = [
-  'FORMAT',
-  'PROTOCOL',
   'RELEASE',
   'SNAPSHOT',
   'PID',
@@ -126,20 +124,8 @@ function formatRow(view: NodeView, commitMax: number): readonly string[] {
     ...[state.snapshotIndex, view.reads, view.writes].map(String),
     address,
     state.processId === 0 ? '-' : String(state.processId),
-    ...versionCells(state),
+    printableRelease(state) || '-',
   ];
-}
-
-/**
- * Returns the cells RELEASE, PROTOCOL and FORMAT, for example `1.0.0`, `1-2`, `1 of 2`. FORMAT is the version of the
- * data format in use, and the highest that the node supports. An etcd member has neither, and reports protocol 0.
- */
-function versionCells(state: NodeState): readonly string[] {
-  const { protocolMin, protocolMax, formatLevel, formatMax } = state;
-  const release = printableRelease(state);
-  if (protocolMax === 0) return [release || '-', '-', '-'];
-  const protocol = protocolMin === protocolMax ? `${protocolMin}` : `${protocolMin}-${protocolMax}`;
-  return [release, protocol, `${formatLevel} of ${formatMax}`];
 }
 
 /** The row of a node that is unreachable, or that is known only from the report of another node. */

@@ -9,7 +9,6 @@ import { healthText } from '../../../../runtime/rpc/admin/admin.js';
 import { ANY_NODE, type Invocation } from '../invocation.js';
 import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
 import { parseDurationMs, parseWholeNumber } from '../option-values.js';
-import { findVersionConflict, findUpgradeConflict } from '../cluster/compatibility.js';
 import type { Command } from '../command.js';
 
 const DEFAULT_WAIT_MS = 120_000;
@@ -30,8 +29,7 @@ const LEADER = NodeRole.NODE_ROLE_LEADER;
 export const rolling: Command<[], RollingOptions> = {
   name: 'rolling',
   usage: '',
-  summary:
-    'run a command for one node at a time, followers first, so that no request fails; for an upgrade, use the relevo command of the new release',
+  summary: 'run a command for one node at a time, followers first, so that no request fails',
   options(parser) {
     parser
       .requiredOption(
@@ -56,7 +54,6 @@ export const rolling: Command<[], RollingOptions> = {
     const states = await readStates(invocation);
     if (states.some(({ incarnation }) => incarnation === ''))
       throw new PreconditionFailed('only a proxy sees restarts; give its address with --endpoints');
-    refuseIncompatible(invocation, states);
     // An unsafe name or host is refused before the first node is changed.
     for (const node of states) expandTemplate(options.run, node);
     const finishedIds = new Set<number>();
@@ -76,16 +73,6 @@ interface RollingOptions {
   readonly maxLag: number;
   /** How long a node may take to become healthy, in milliseconds. */
   readonly wait: number;
-}
-
-/** Throws if the nodes are incompatible with the release of this program, which is assumed to be the new release. */
-function refuseIncompatible(invocation: Invocation, states: readonly NodeState[]): void {
-  const problem = findUpgradeConflict(invocation.cli.program, 'the new release', states);
-  if (problem === null) return;
-  throw new PreconditionFailed(
-    `the releases are not compatible, so no node was changed: ${problem}. This command assumes that the nodes will ` +
-      'run its own release; use the relevo command of the release that you install',
-  );
 }
 
 /** Chooses the followers in the order of their ids, and then the leader. Returns null when all are done. */
@@ -212,8 +199,6 @@ async function findProblem(invocation: Invocation, maxLag: number): Promise<stri
     return `${unhealthy.state?.name || unhealthy.address} is not healthy: ${unhealthy.problemText}`;
   if (!health.serves) return healthText(health);
   const states = nodes.flatMap(({ state }) => state ?? []);
-  const conflict = findVersionConflict(states);
-  if (conflict !== null) return `two nodes have incompatible releases: ${conflict}`;
   const committed = Math.max(...states.map(({ commitIndex }) => commitIndex));
   const behind = states.find(({ appliedIndex }) => committed - appliedIndex > maxLag);
   return behind === undefined

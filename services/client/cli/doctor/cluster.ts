@@ -24,7 +24,6 @@ import { describeRelease, printableRelease } from '../../../../core/session/vers
 import { adviseOnOutage, describeConflict } from '../cluster/outage-advice.js';
 import { describeQuotaUsage } from '../cluster/quota-usage.js';
 import { ExitCode, exitCodeForHealth } from '../exit-code.js';
-import { findVersionConflict } from '../cluster/compatibility.js';
 import type { StatusReader } from '../environment.js';
 import { badFinding, warnFinding, okFinding, type Finding } from './finding.js';
 import { checkHistory } from './history.js';
@@ -202,8 +201,6 @@ function checkQuota(view: ClusterView): Finding[] {
 /** Checks that the nodes that have reported their state run the same release. */
 function checkReleases(states: readonly NodeState[]): Finding {
   const detail = states.map((state) => `${state.name} ${printableRelease(state)}`).join(', ');
-  const conflict = findVersionConflict(states);
-  if (conflict !== null) return badFinding('releases', detail, conflict);
   const releases = new Set(states.map(({ release }) => release));
   if (releases.size > 1) {
     return warnFinding(
@@ -213,9 +210,7 @@ function checkReleases(states: readonly NodeState[]): Finding {
     );
   }
   const [first] = states;
-  // The format level is the version of the data format. It is 0 for a member of etcd.
-  const format = first?.formatLevel ? `, format level ${first.formatLevel}` : '';
   return first === undefined
     ? warnFinding('releases', 'no node reports its release', 'check the logs of the nodes')
-    : okFinding('releases', describeRelease(first) + format);
+    : okFinding('releases', describeRelease(first));
 }

@@ -5,12 +5,11 @@
 import { closeSync, existsSync, openSync, readdirSync, readSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import process from 'node:process';
-import { FormatLevelCheck } from '../../../../core/kv/index.js';
-import { PROGRAM } from '../../../../core/session/versions.js';
 import {
   SNAPSHOTS,
   IDENTITY,
   inspect as inspectSteps,
+  type StateReader,
   KEYS,
   LOG,
   readEntries,
@@ -103,7 +102,7 @@ export function explainReadError(directory: string, error: unknown): unknown {
 export function inspectDirectory(
   directory: string,
   entriesMax: number,
-  reader = new FormatLevelCheck(PROGRAM.formatMax),
+  reader?: StateReader,
 ): Inspection {
   for (let attempt = 1; ; attempt++) {
     checkReadable(directory);

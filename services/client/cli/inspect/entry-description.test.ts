@@ -34,7 +34,6 @@ test.each([
   ['"expire-login":{"login":8}', 'expire the login of entry 8'],
   ['"member":{"node":1,"store":"ab","name":"ada","address":"a:1"}', 'member 1 is ada at a:1'],
   ['"begin-epoch":{"leader":"bob","id":7,"clock":5}', 'bob leads, and begins epoch 7'],
-  ['"format":{"level":2}', 'raise the format level to 2'],
   [auth('"change":"enable"'), 'enable authentication'],
   [auth('"change":"set-password","user":"ada","verifier":"secret"'), 'set the password of ada'],
   [auth('"change":"add-user","user":"a\\n\\u001b[2J"'), 'add user a\\n\\x1b[2J'],

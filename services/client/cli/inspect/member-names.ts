@@ -2,19 +2,14 @@
 import {
   CommandMalformed,
   decodeCommand,
-  FormatLevelCheck,
   Malformed,
   parseStateLine,
 } from '../../../../core/kv/index.js';
-import { PROGRAM } from '../../../../core/session/versions.js';
+import type { StateReader } from '../../../../core/storage/index.js';
 import { printableLine } from '../../../../core/text/safe-text.js';
 
-export class MemberNames extends FormatLevelCheck {
+export class MemberNames implements StateReader {
   readonly #names = new Map<number, string>();
-
-  constructor() {
-    super(PROGRAM.formatMax);
-  }
 
   readonly nameOf = (id: number): string => this.#names.get(id) ?? `node ${id}`;
 
@@ -22,14 +17,12 @@ export class MemberNames extends FormatLevelCheck {
     if (name !== '') this.#names.set(id, printableLine(name));
   }
 
-  override add(text: string): void {
-    super.add(text);
+  add(text: string): void {
     const line = text.startsWith('{"member":') ? unlessMalformed(parseStateLine, text) : null;
     if (line?.kind === 'member') this.set(line.node, line.member.name);
   }
 
-  override addCommand(text: string): void {
-    super.addCommand(text);
+  addCommand(text: string): void {
     const command = text.startsWith('"member":') ? unlessMalformed(decodeCommand, text) : null;
     if (command?.kind === 'member') this.set(command.node, command.name);
   }

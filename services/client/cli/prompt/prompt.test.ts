@@ -35,12 +35,11 @@ class Desk {
       this.#screen += Buffer.from(data as string).toString('utf8');
     };
     const shown = { write: show, isTerminal: true, columns: 80 };
-    const { command, version, program, environment, directory, userDirectory: stood } = this.world;
+    const { command, version, environment, directory, userDirectory: stood } = this.world;
     const { connect, openStatus } = this.world;
     const world = {
       command,
       version,
-      program,
       environment,
       directory,
       userDirectory: stood,
@@ -223,10 +222,6 @@ function leader(name: string, term: number) {
       voters: 1,
       members: '',
       release: '0.1.0',
-      protocolMin: 1,
-      protocolMax: 1,
-      formatMax: 1,
-      formatLevel: 1,
       dataBytes: 0,
       dataLimitBytes: 0,
       authEnabled: false,

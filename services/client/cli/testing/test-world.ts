@@ -14,7 +14,6 @@ import type {
   HashKeysResponse,
   MemberList,
 } from '../../../../proto/generated/relevo/v1/admin.js';
-import { PROGRAM } from '../../../../core/session/versions.js';
 import type { ExitCode } from '../exit-code.js';
 import { StatusUnavailable } from '../cluster/status-client.js';
 import type { Output, CliEnvironment } from '../environment.js';
@@ -40,7 +39,6 @@ export class TestWorld implements CliEnvironment {
   readonly node = new MemoryNode();
   readonly command = 'relevo';
   readonly version = 'relevo 0.0.0';
-  readonly program = PROGRAM;
   environment: Record<string, string> = {};
   /** This folder has no `.env`. */
   directory = '/nowhere';

@@ -25,7 +25,7 @@ import { entryBytes } from './event-work.js';
 import { memoryOf, unitsPerSlice, type ReplicaConfig } from '../replica-config.js';
 import type { LeaderDuties } from '../../../leader/core/duties.js';
 import type { Writes } from '../../../leader/core/writes.js';
-import { checkFormatLevel, type Failure } from '../health/problems.js';
+import type { Failure } from '../health/problems.js';
 import type { ReplicaCounters } from '../replica-counters.js';
 import { NODE_RULES } from '../rules.js';
 import type { EntryEvents } from '../status/entry-events.js';
@@ -145,9 +145,6 @@ export class Applier {
         // Frees the entry's text. If a follower still needs the entry, Raft reads it from the storage.
         if (entry.body.kind === 'command') raft.releaseEntry(entry.index, storage.sourceOf(entry));
       }
-      // The entry may have raised the version of the log's format. An older release would misread the next entries.
-      const failure = checkFormatLevel(config, store.formatLevel);
-      if (failure !== null) return failure;
       workBudget -= store.workDone - workBefore + unitsOf(entryBytes(entry));
       if (workBudget <= 0 || store.isApplying) break;
     }

@@ -1,6 +1,4 @@
 /** The problems that a node can have. `NodeHealth` decides which one applies, and proxies and operators see its code. */
-import { formatProblem, PROGRAM } from '../../../../core/session/versions.js';
-import type { ReplicaConfig } from '../replica-config.js';
 
 /**
  * All problems that a node can have. `NodeHealth.problem` ranks them. The proxy sends no linearizable reads to a node with a
@@ -41,13 +39,4 @@ export interface Problem {
 /** A problem after which the node can't write any more. */
 export interface Failure extends Problem {
   readonly code: 'disk-full' | 'failed' | 'unreadable-entry';
-}
-
-/** Returns a failure if this release cannot read this version of the data format, and otherwise null. */
-export function checkFormatLevel(
-  { name, program = PROGRAM }: Pick<ReplicaConfig, 'name' | 'program'>,
-  level: number,
-): Failure | null {
-  if (level <= program.formatMax) return null;
-  return { code: 'failed', message: formatProblem({ who: name, versions: program }, level) ?? '' };
 }

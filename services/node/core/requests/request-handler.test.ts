@@ -419,7 +419,7 @@ test('what the leader applies is what its entry says, whatever numbers a client 
 test('a command whose text does not read back is refused, reported and counted, and enters no log', () => {
   const bench = new Bench({}, { role: 'leader', leader: nodeId(1) });
   bench.ask(RequestKind.closeSession, 1, { session: 2 ** 53 });
-  bench.handler.writes.proposals.addOwnCommand({ kind: 'raise-format', level: -1 });
+  bench.handler.writes.proposals.addOwnCommand({ kind: 'expire-login', login: -1 });
   bench.settle(0);
   expect(bench.handler.writes.proposals.queued).toEqual([]);
   expect(bench.replies).toMatchObject([{ id: 1, outcome: Outcome.refused, code: 'invalid' }]);

@@ -18,7 +18,7 @@ import { nameOperation } from './request-events.js';
 type Kind = 'entry' | 'routine';
 type Topic = Kind | 'late';
 
-const ROUTINE_OPERATIONS = /^(snapshot|member|format|begin-epoch|compact)$|session|login/;
+const ROUTINE_OPERATIONS = /^(snapshot|member|begin-epoch|compact)$|session|login/;
 /** The text of a put or a delete, up to the end of its keys. */
 const KEYS = /^"(?:put|delete)":\{(?:,?"(?:key|end)(?:64)?":"(?:[^"\\]|\\.)*")+/;
 const KEYS_CHARS_MAX = 4_096;

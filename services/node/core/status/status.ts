@@ -52,7 +52,6 @@ export interface StatusView {
 export function buildState(view: StatusView): NodeState {
   const { config, raft, store, health, difference } = view;
   const { nodeId, name, incarnation, address, dataDirectory, processId } = config;
-  const { release, protocolMin, protocolMax, formatMax } = config.program ?? PROGRAM;
   const { voters, learners } = raft.membership;
   const { problem } = health;
   return {
@@ -69,17 +68,13 @@ export function buildState(view: StatusView): NodeState {
     processId,
     voters: voters.length,
     members: formatMembers(view),
-    release,
-    protocolMin,
-    protocolMax,
-    formatMax,
+    release: PROGRAM.release,
     problem: problem?.code ?? '',
     problemText: problem?.message ?? '',
     appliedIndex: store.appliedIndex,
     snapshotIndex: raft.snapshot?.index ?? 0,
     revision: store.revision,
     origin: store.epochs.origin,
-    formatLevel: store.formatLevel,
     dataBytes: store.memory,
     historyBytes: store.sizes.historyBytes + store.sizes.compactedBytes,
     historyStartMs: store.compactedTimeMs ?? undefined,

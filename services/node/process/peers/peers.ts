@@ -8,11 +8,7 @@
  */
 import { isMember, nodeId, type NodeId, allMembers } from '../../../../core/raft/index.js';
 import type { NodeState } from '../../../../core/session/frames.js';
-import {
-  commonProtocol,
-  describeRelease,
-  type Program,
-} from '../../../../core/session/versions.js';
+import { describeRelease, PROGRAM } from '../../../../core/session/versions.js';
 import {
   endpointText,
   listsConflict,
@@ -54,7 +50,6 @@ export interface PeersConfig extends Pick<
 > {
   readonly capacity: number;
   readonly incarnation: string;
-  readonly program: Program;
 }
 
 export interface PeersDependencies {
@@ -255,7 +250,6 @@ export class Peers {
     let wasLost = false;
     const events: PeerLinkEvents = {
       connected: (greeting) => {
-        const protocol = commonProtocol(greeting, this.#config.program);
         const of = describeRelease(greeting);
         event({ type: 'peer-admission', peer: nodeId(peer), refusal: null });
         const { name, address, nodeList: theirs } = greeting;
@@ -263,7 +257,6 @@ export class Peers {
           message: `is connected to ${name} (${of})`,
           peer: name,
           address,
-          protocol,
         });
         const ours = this.#config.nodeList;
         const isConflict = listsConflict(parseNodeList(theirs) ?? [], this.#config.nodes);
@@ -313,13 +306,8 @@ export class Peers {
 
   #createGreeting(toNodeId: number): PeerGreeting {
     const { nodeId: id, name, clusterId, incarnation, nodeList } = this.#config;
-    const { release, protocolMin, protocolMax, formatMax } = this.#config.program;
     return {
-      release,
-      protocolMin,
-      protocolMax,
-      formatMax,
-      formatLevel: this.#replica.store.formatLevel,
+      ...PROGRAM,
       clusterId,
       nodeId: id,
       name,

@@ -14,7 +14,7 @@ import { dialFastStream } from '../../../../runtime/rpc/http2/dial-fast-stream.j
 import { GREETING_TIMEOUT_MS } from '../../../../runtime/rpc/transport/channel-options.js';
 import type { NodeState, Welcome } from '../../../../core/session/frames.js';
 import type { DialFailure } from '../../../../core/diagnostics/outage.js';
-import { PROGRAM, greetingVersions } from '../../../../core/session/versions.js';
+import { PROGRAM } from '../../../../core/session/versions.js';
 import { shortenNodeList, type ProxyConfig } from '../../../../runtime/config/index.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { Log } from '../../../../runtime/telemetry/index.js';
@@ -94,7 +94,7 @@ export class NodeDialer {
     const failures = this.#failure?.count ?? 0;
     this.#address = candidates[failures % candidates.length] ?? '';
     const kind = PeerKind.PEER_KIND_PROXY;
-    const greeting = { ...greetingVersions(PROGRAM), kind, name, clusterId: clusterName };
+    const greeting = { ...PROGRAM, kind, name, clusterId: clusterName };
     const options = { identity, names, dial: dialFastStream, timeout: this.#timeout };
     this.stream = dialSession(this.#address, greeting, events, options);
   }

@@ -4,7 +4,7 @@ groups:
   - name: relevo
     rules:
       - alert: RelevoNoLeader
-        expr: max by (job) (relevo_raft_is_leader) == 0
+        expr: max by (job) (etcd_server_is_leader) == 0
         for: 10s
         labels: { severity: page }
         annotations:
@@ -25,7 +25,7 @@ groups:
           summary: 'Node {{ $labels.id }} ({{ $labels.node }}) of {{ $labels.job }} is not healthy: {{ $labels.problem }}'
           action: 'Run `relevo cluster`. It shows what to do.'
       - alert: RelevoTwoLeadersInOneTerm
-        expr: count_values by (job) ("term", relevo_raft_term and relevo_raft_is_leader == 1) > 1
+        expr: count_values by (job) ("term", relevo_raft_term and on (job, instance) etcd_server_is_leader == 1) > 1
         labels: { severity: page }
         annotations:
           summary: 'Two nodes of {{ $labels.job }} both lead in term {{ $labels.term }}. This is a bug, and data may be lost'
@@ -47,7 +47,7 @@ groups:
         labels: { severity: warn }
         annotations:
           summary: '{{ $labels.job }} had {{ printf "%.0f" $value }} elections in ten minutes'
-          action: 'Check for slow disks (relevo_log_sync_seconds), lost packets and paused machines.'
+          action: 'Check for slow disks (etcd_disk_wal_fsync_duration_seconds), lost packets and paused machines.'
       - alert: RelevoNodeDown
         expr: up{job=~"relevo.*"} == 0
         for: 30s
@@ -70,11 +70,11 @@ groups:
           summary: '{{ $labels.node }} is {{ $value }} entries behind, so proxies send it no reads'
           action: 'Check its disk and processor. They are too slow for the current writes.'
       - alert: RelevoSlowDisk
-        expr: histogram_quantile(0.99, sum by (job, node, le) (rate(relevo_log_sync_seconds_bucket[5m]))) > 0.1
+        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m]))) > 0.1
         for: 5m
         labels: { severity: warn }
         annotations:
-          summary: '1 % of the log syncs on {{ $labels.node }} take more than 100 ms'
+          summary: '1 % of the log syncs on {{ $labels.instance }} take more than 100 ms'
           action: 'Use a faster disk for the data directory. Every write waits for the disks of a majority.'
       - alert: RelevoDiskLow
         expr: relevo_disk_free_bytes < 1e9
@@ -84,17 +84,17 @@ groups:
           summary: '{{ $labels.node }} has only {{ $value | humanize1024 }}B of free disk space'
           action: 'Make the volume larger. With a full disk, the node takes no part.'
       - alert: RelevoDataNearLimit
-        expr: relevo_data_bytes / relevo_data_limit_bytes > 0.8
+        expr: max by (job) (etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes) > 0.8
         for: 5m
         labels: { severity: warn }
         annotations:
-          summary: 'the data on {{ $labels.node }} takes {{ $value | humanizePercentage }} of the memory that it may take'
+          summary: 'the data of {{ $labels.job }} takes {{ $value | humanizePercentage }} of the memory that it may take'
           action: 'Delete keys, or give every node more memory. Deleted keys count until writes need their room. At 100 %, writes that add data are refused.'
       - alert: RelevoDataLimitReached
-        expr: relevo_data_bytes >= relevo_data_limit_bytes
+        expr: max by (job) (etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes) >= 1
         labels: { severity: page }
         annotations:
-          summary: '{{ $labels.node }} refuses writes that add data, because the data has reached its limit'
+          summary: '{{ $labels.job }} refuses writes that add data, because the data has reached its limit'
           action: 'Delete keys, or give every node more memory (docs/runbooks/data-full.md). Reads and deletes work.'
       - alert: RelevoMemoryLow
         expr: min_over_time(relevo_heap_used_bytes[10m]) / relevo_heap_limit_bytes > 0.8

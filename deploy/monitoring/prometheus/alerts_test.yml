@@ -5,8 +5,14 @@ tests:
   - name: nobody leads for ten seconds
     interval: 5s
     input_series:
-      - { series: 'relevo_raft_is_leader{job="relevo",node="ada"}', values: '1 1 0 0 0 0 0 1 1' }
-      - { series: 'relevo_raft_is_leader{job="relevo",node="bob"}', values: '0 0 0 0 0 0 0 0 0' }
+      - {
+          series: 'etcd_server_is_leader{job="relevo",instance="ada"}',
+          values: '1 1 0 0 0 0 0 1 1',
+        }
+      - {
+          series: 'etcd_server_is_leader{job="relevo",instance="bob"}',
+          values: '0 0 0 0 0 0 0 0 0',
+        }
     alert_rule_test:
       - { eval_time: 15s, alertname: RelevoNoLeader, exp_alerts: [] }
       - eval_time: 25s
@@ -53,10 +59,10 @@ tests:
   - name: two leaders, in different terms and in one
     interval: 5s
     input_series:
-      - { series: 'relevo_raft_is_leader{job="relevo",node="ada"}', values: '1 1 1' }
-      - { series: 'relevo_raft_is_leader{job="relevo",node="bob"}', values: '0 1 1' }
-      - { series: 'relevo_raft_term{job="relevo",node="ada"}', values: '3 3 4' }
-      - { series: 'relevo_raft_term{job="relevo",node="bob"}', values: '3 4 4' }
+      - { series: 'etcd_server_is_leader{job="relevo",instance="ada"}', values: '1 1 1' }
+      - { series: 'etcd_server_is_leader{job="relevo",instance="bob"}', values: '0 1 1' }
+      - { series: 'relevo_raft_term{job="relevo",instance="ada",node="ada"}', values: '3 3 4' }
+      - { series: 'relevo_raft_term{job="relevo",instance="bob",node="bob"}', values: '3 4 4' }
     alert_rule_test:
       - { eval_time: 0s, alertname: RelevoTwoLeadersInOneTerm, exp_alerts: [] }
       - { eval_time: 5s, alertname: RelevoTwoLeadersInOneTerm, exp_alerts: [] }
@@ -79,7 +85,7 @@ tests:
           - exp_labels: { severity: warn, job: relevo }
             exp_annotations:
               summary: 'relevo had 10 elections in ten minutes'
-              action: 'Check for slow disks (relevo_log_sync_seconds), lost packets and paused machines.'
+              action: 'Check for slow disks (etcd_disk_wal_fsync_duration_seconds), lost packets and paused machines.'
   - name: a node that does not answer
     interval: 10s
     input_series:
@@ -146,26 +152,28 @@ tests:
   - name: data that nears its limit, and reaches it
     interval: 1m
     input_series:
-      - { series: 'relevo_data_bytes{job="relevo",node="bob"}', values: '70x5 85x10 100x10' }
-      - { series: 'relevo_data_limit_bytes{job="relevo",node="bob"}', values: '100x30' }
-      - { series: 'relevo_data_bytes{job="relevo",node="cy"}', values: '70x30' }
-      - { series: 'relevo_data_limit_bytes{job="relevo",node="cy"}', values: '+Inf _x30' }
+      - {
+          series: 'etcd_mvcc_db_total_size_in_bytes{job="relevo",instance="bob"}',
+          values: '70x5 85x10 100x10',
+        }
+      - { series: 'etcd_server_quota_backend_bytes{job="relevo",instance="bob"}', values: '100x30' }
+      - { series: 'etcd_mvcc_db_total_size_in_bytes{job="relevo",instance="cy"}', values: '70x30' }
     alert_rule_test:
       - { eval_time: 5m, alertname: RelevoDataNearLimit }
       - eval_time: 13m
         alertname: RelevoDataNearLimit
         exp_alerts:
-          - exp_labels: { severity: warn, job: relevo, node: bob }
+          - exp_labels: { severity: warn, job: relevo }
             exp_annotations:
-              summary: 'the data on bob takes 85% of the memory that it may take'
+              summary: 'the data of relevo takes 85% of the memory that it may take'
               action: 'Delete keys, or give every node more memory. Deleted keys count until writes need their room. At 100 %, writes that add data are refused.'
       - { eval_time: 13m, alertname: RelevoDataLimitReached }
       - eval_time: 20m
         alertname: RelevoDataLimitReached
         exp_alerts:
-          - exp_labels: { severity: page, job: relevo, node: bob }
+          - exp_labels: { severity: page, job: relevo }
             exp_annotations:
-              summary: 'bob refuses writes that add data, because the data has reached its limit'
+              summary: 'relevo refuses writes that add data, because the data has reached its limit'
               action: 'Delete keys, or give every node more memory (docs/runbooks/data-full.md). Reads and deletes work.'
   - name: a node whose data differs, until it is replaced
     interval: 1m
@@ -205,30 +213,30 @@ tests:
     interval: 1m
     input_series:
       - {
-          series: 'relevo_log_sync_seconds_bucket{job="relevo",node="ada",le="0.05"}',
+          series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="relevo",instance="ada",le="0.05"}',
           values: '0+90x20',
         }
       - {
-          series: 'relevo_log_sync_seconds_bucket{job="relevo",node="ada",le="0.5"}',
+          series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="relevo",instance="ada",le="0.5"}',
           values: '0+100x20',
         }
       - {
-          series: 'relevo_log_sync_seconds_bucket{job="relevo",node="ada",le="+Inf"}',
+          series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="relevo",instance="ada",le="+Inf"}',
           values: '0+100x20',
         }
       - {
-          series: 'relevo_log_sync_seconds_bucket{job="relevo",node="bob",le="0.05"}',
+          series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="relevo",instance="bob",le="0.05"}',
           values: '0+100x20',
         }
       - {
-          series: 'relevo_log_sync_seconds_bucket{job="relevo",node="bob",le="+Inf"}',
+          series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="relevo",instance="bob",le="+Inf"}',
           values: '0+100x20',
         }
     alert_rule_test:
       - eval_time: 15m
         alertname: RelevoSlowDisk
         exp_alerts:
-          - exp_labels: { severity: warn, job: relevo, node: ada }
+          - exp_labels: { severity: warn, job: relevo, instance: ada }
             exp_annotations:
               summary: '1 % of the log syncs on ada take more than 100 ms'
               action: 'Use a faster disk for the data directory. Every write waits for the disks of a majority.'

@@ -181,7 +181,6 @@ export class RaftDriver {
   #changeRole({ role, term, leader }: EffectOf<'role-changed'>, now: number): void {
     const { requests, counters, health, leadership, ports } = this.#dependencies;
     if (role === 'candidate') counters.elections++;
-    if (leader !== health.contact.leader) counters.leaderChanges++;
     if (leader !== health.contact.leader && leader !== null) counters.leadersSeen++;
     if (health.contact.follow(leader, term, now)) {
       requests.forwarding.abandonAll('the leader changed before the answer came.');

@@ -3,8 +3,7 @@
 /** The counts since the start. `process/telemetry/` exports them, each with a help text. */
 export class ReplicaCounters {
   elections = 0;
-  leaderChanges = 0;
-  /** Like `leaderChanges`, but the loss of a leader does not count. */
+  /** Changes of the leader. The loss of a leader does not count. */
   leadersSeen = 0;
   proposed = 0;
   /** Proposals for clients that Raft refused, or whose leader was replaced before their commit. */

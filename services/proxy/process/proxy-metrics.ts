@@ -17,7 +17,6 @@ const ROUTER_METRICS = [
   ['queue_requests', 'queued', 'Number of requests that wait for a node, or for their turn.'],
   ['queue_bytes', 'queuedBytes', 'Size of the waiting requests, in bytes.'],
   ['in_flight', 'inFlight', 'Number of requests that were sent to nodes and have no answer yet.'],
-  ['watches', 'watches', 'Number of open watches.'],
   ['resends_total', 'resends', 'Number of retries, at another node or a new leader.'],
   ['overloaded_total', 'overloaded', 'Number of requests that were rejected because of a limit.'],
   ['timeouts_total', 'timedOut', 'Number of requests that timed out in the proxy.'],
@@ -63,11 +62,6 @@ export function addProxyMetrics(
   for (const [name, field, help] of ROUTER_METRICS) {
     metrics[metricTypeOf(name)](`relevo_proxy_${name}`, help, () => routerView()[field]);
   }
-  metrics.gauge(
-    'relevo_proxy_has_leader',
-    '1 if the proxy knows a leader to which it can send writes, otherwise 0.',
-    () => (routerView().leader === 0 ? 0 : 1),
-  );
   // etcd has this metric on its client port, so the proxy has it too. The nodes count the same watches.
   metrics.gauge('etcd_debugging_mvcc_watcher_total', 'Open watches.', () => routerView().watches);
 }

@@ -10,8 +10,8 @@ const ROOT = join(import.meta.dirname, '../../..');
 const ALERTS = readFileSync(join(ROOT, 'deploy/monitoring/prometheus/alerts.yml'), 'utf8');
 const TESTS = readFileSync(join(ROOT, 'deploy/monitoring/prometheus/alerts_test.yml'), 'utf8');
 const DASHBOARD = readFileSync(join(ROOT, 'deploy/monitoring/grafana/relevo.json'), 'utf8');
-/** The default metrics of prom-client, which every process has. */
-const NAME = /\b(?:relevo|process)_[a-z_]+[a-z]\b/g;
+/** `process_` begins the default metrics of prom-client, which every process has. */
+const NAME = /\b(?:relevo|etcd|process)_[a-z_]+[a-z]\b/g;
 
 /** Some metrics appear with the first request. */
 async function usedCluster(): Promise<Cluster> {

@@ -77,7 +77,7 @@ needs('prometheus', isInstalled)('Prometheus', () => {
     const load = new Load({ clients, callers: 2, writesPerSecond: 20, prefix });
     afterTest(() => load.stop());
     load.start();
-    const leaders = async (): Promise<number> => (await query('relevo_raft_is_leader == 1')).length;
+    const leaders = async (): Promise<number> => (await query('etcd_server_is_leader == 1')).length;
     await until('a leader is shown', async () => (await leaders()) === 1);
     await cluster.kill(await leaderOf(cluster));
     await until('the next leader is shown', async () => (await leaders()) === 2);

@@ -63,6 +63,6 @@ describe('the example', () => {
     const ask = (path: string): Promise<string> =>
       scrape(example, join(folder, 'clients/me'), port + HTTP_PORT_OFFSET, path);
     await until('it is ready', async () => (await ask('/readyz').catch(String)).startsWith('200'));
-    expect(await ask('/metrics')).toMatch(/^200 [^]*\nrelevo_raft_is_leader{[^}]*} 1\n/);
+    expect(await ask('/metrics')).toMatch(/^200 [^]*\netcd_server_is_leader 1\n/);
   });
 });

@@ -149,9 +149,7 @@ describe('R4 the artefact, unpacked in an empty directory', () => {
 
   test('shows metrics of node and proxy', async () => {
     const [ofNode, ofProxy] = [await metricsOf(node), await metricsOf(proxy)];
-    expect(ofNode + (await metricsOf(otherNode))).toMatch(
-      /^relevo_raft_is_leader\{node=".*"\} 1$/m,
-    );
+    expect(ofNode + (await metricsOf(otherNode))).toMatch(/^etcd_server_is_leader 1$/m);
     expect(ofProxy).toContain('relevo_proxy_requests_total');
     // Outside a repository, the commit is not known.
     const build = /^relevo_build_info\{release="\d[^"]+",commit="([\da-f]{12}\+?)?",nodejs="\d/m;

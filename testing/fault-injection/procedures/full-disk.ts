@@ -34,7 +34,7 @@ async function fillDisk(role: Role, { system, problems }: World): Promise<string
   await pause(HOLDS_MS);
   if ((await cluster.leader()) === name) problems.push(`${name} leads with a full disk`);
   const metrics = await fetch(`http://127.0.0.1:${cluster.node(name).httpPort}/metrics`);
-  if (!/^relevo_raft_is_leader\S* 0$/m.test(await metrics.text())) {
+  if (!/^etcd_server_is_leader 0$/m.test(await metrics.text())) {
     problems.push(`the metrics of ${name} say that it leads`);
   }
   await disk?.volume.empty();

@@ -7,7 +7,7 @@ const SAMPLE_MS = 50;
 const SCRAPE_MS = 2_000;
 const MIB = 1024 * 1024;
 const PART =
-  /^relevo_(memory_budget|memory_used|client_memory|data|data_limit|history|heap_used|heap_live)_bytes(\S*) (\S+)$/gm;
+  /^(?:relevo|etcd_mvcc|etcd_server)_(memory_budget|memory_used|client_memory|db_total_size|quota_backend|history|heap_used|heap_live)(?:_in)?_bytes(\S*) (\S+)$/gm;
 const TOTAL = 'all anonymous memory';
 
 export class MemoryMonitor {

@@ -125,8 +125,8 @@ export class Scene {
   async #bytesToFill(): Promise<number> {
     const leader = await this.cluster.leader().catch(() => null);
     const nodes = leader === null ? this.cluster.nodes.slice(0, 1) : [this.cluster.node(leader)];
-    const quota = await sumOfMetric(nodes, 'relevo_data_limit_bytes');
-    return KEPT_SHARE * quota - (await sumOfMetric(nodes, 'relevo_data_bytes'));
+    const quota = await sumOfMetric(nodes, 'etcd_server_quota_backend_bytes');
+    return KEPT_SHARE * quota - (await sumOfMetric(nodes, 'etcd_mvcc_db_total_size_in_bytes'));
   }
 }
 

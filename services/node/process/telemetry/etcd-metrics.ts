@@ -1,6 +1,6 @@
 /**
  * Exports the metrics of a node that have etcd's names, labels and buckets, so that dashboards and alerts for etcd
- * work with Relevo. `addNodeMetrics` adds them beside Relevo's own.
+ * work with Relevo. None of them has a second name in `node-metrics.ts`.
  */
 import { bucketReading } from '../../../../runtime/lifecycle/index.js';
 import { isHalted } from '../../../../runtime/rpc/admin/cluster-health.js';

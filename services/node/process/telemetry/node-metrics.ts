@@ -2,7 +2,6 @@
  * Exports the Prometheus metrics of a node, for `runNode`. Each metric is a function that reads the replica when
  * the metrics are scraped, so a request costs at most the increment of a counter.
  */
-import { isHalted } from '../../../../runtime/rpc/admin/cluster-health.js';
 import { statfsSync } from 'node:fs';
 import type { LeaderTimeout } from '../../../../core/session/frames.js';
 import type { NodeConfig } from '../../../../runtime/config/index.js';
@@ -10,7 +9,6 @@ import {
   addClientMemoryMetric,
   addMemoryMetrics,
   addProcessMetrics,
-  bucketReading,
 } from '../../../../runtime/lifecycle/index.js';
 import type { TlsIdentity } from '../../../../runtime/tls/index.js';
 import type { Metrics } from '../../../../runtime/telemetry/index.js';
@@ -56,15 +54,6 @@ export function addNodeMetrics(
         .map((peer) => ({ labels: { peer }, value: node.peers.connectedTo(peer) ? 1 : 0 })),
     ['peer'],
   );
-  const { syncs } = node.disk;
-  const bounds = syncs.boundsMs.map((ms) => ms / 1_000);
-  metrics.bucketed(
-    'relevo_log_sync_seconds',
-    'Duration of one write and sync of the log.',
-    bounds,
-    [],
-    () => [bucketReading(syncs)],
-  );
 }
 
 function addThrottleMetrics(metrics: Metrics, { replica }: RunningNode): void {
@@ -92,8 +81,6 @@ function addThrottleMetrics(metrics: Metrics, { replica }: RunningNode): void {
 
 function addRaftMetrics(metrics: Metrics, { replica }: RunningNode): void {
   const { raft } = replica;
-  // A halted node, for example one with a full disk, may still have its last role and leader in Raft.
-  const isActive = (): boolean => !isHalted(replica.state());
   metrics.gauge(
     'relevo_state_differs',
     '1 while the data of this node differs from that of another one, and no majority agrees with this node.',
@@ -105,24 +92,11 @@ function addRaftMetrics(metrics: Metrics, { replica }: RunningNode): void {
     () => replica.stateCheck.agreedIndex,
   );
   metrics.gauge('relevo_raft_term', 'The current term.', () => raft.term);
-  metrics.gauge('relevo_raft_is_leader', '1 while this node leads.', () =>
-    raft.role === 'leader' && isActive() ? 1 : 0,
-  );
   metrics.gauge('relevo_raft_last_index', 'Index of the last entry.', () => raft.lastIndex);
-  metrics.gauge(
-    'relevo_raft_commit_index',
-    'The highest index that this node knows to be committed.',
-    () => raft.commitIndex,
-  );
   metrics.gauge(
     'relevo_raft_durable_index',
     'The highest index that is on the disk of this node.',
     () => raft.durableIndex,
-  );
-  metrics.gauge(
-    'relevo_applied_index',
-    'The highest index that this node has applied.',
-    () => replica.store.appliedIndex,
   );
   metrics.gauge(
     'relevo_lag_entries',
@@ -171,11 +145,6 @@ function addWorkMetrics(metrics: Metrics, node: RunningNode): void {
   const { counters } = replica;
   const counterTable = [
     ['relevo_elections_total', 'Elections in which this node was a candidate.', 'elections'],
-    [
-      'relevo_leader_changes_total',
-      'How often this node saw the leader change or disappear.',
-      'leaderChanges',
-    ],
     ['relevo_proposals_total', 'Entries proposed as the leader.', 'proposed'],
     ['relevo_commits_measured_total', 'Entries whose commit time was measured.', 'commits'],
     ['relevo_applied_total', 'Entries applied.', 'applied'],
@@ -183,7 +152,6 @@ function addWorkMetrics(metrics: Metrics, node: RunningNode): void {
     ['relevo_stale_reads_total', 'Stale reads answered by this node.', 'staleReadsServed'],
     ['relevo_forwarded_total', 'Requests forwarded to the leader.', 'forwarded'],
     ['relevo_sessions_expired_total', 'Sessions expired as the leader.', 'sessionsExpired'],
-    ['relevo_leases_expired_total', 'Leases expired as the leader.', 'leasesExpired'],
     ['relevo_snapshots_saved_total', 'Snapshots written.', 'snapshotsSaved'],
     ['relevo_snapshots_installed_total', 'Snapshots received.', 'snapshotsInstalled'],
     [
@@ -224,20 +192,8 @@ function addWorkMetrics(metrics: Metrics, node: RunningNode): void {
 
 function addStateMetrics(metrics: Metrics, { replica }: RunningNode): void {
   const { counters } = replica;
-  metrics.gauge('relevo_revision', "The state's revision.", () => replica.store.revision);
-  metrics.gauge(
-    'relevo_data_bytes',
-    'Memory that the data takes, approximately.',
-    () => replica.store.memory,
-  );
-  metrics.gauge(
-    'relevo_data_limit_bytes',
-    'The limit of the data size. Above it, writes that add data are refused.',
-    () => replica.store.quota,
-  );
   metrics.gauge('relevo_sessions', 'Open client sessions.', () => replica.store.sessionCount);
   metrics.gauge('relevo_leases', 'Leases that exist.', () => replica.store.leaseCount);
-  metrics.gauge('relevo_keys', 'Current keys.', () => replica.store.keyCount);
   metrics.gauge(
     'relevo_history_bytes',
     'Older versions of keys, which a compaction removes.',

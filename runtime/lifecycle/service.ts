@@ -114,7 +114,7 @@ async function tryStart<Config extends ServiceConfig>(
   process.on('uncaughtException', onUncaught);
   requestErrors.logTo((report) =>
     log('error', 'request-failed', {
-      message: `request failed in ${report.during} (${report.count} since the last report)`,
+      message: `request failed in ${report.during}`,
       ...report,
     }),
   );

@@ -7,11 +7,11 @@ function logged() {
   return { errors, lines };
 }
 
-test('every error is counted, and a flood of them makes one line a second', () => {
+test('every error is counted and logged', () => {
   const { errors, lines } = logged();
-  for (let now = 0; now <= 2_000; now += 10) errors.add('grpc', '/a', new Error('a bug'), now);
-  expect(errors.counts).toEqual({ grpc: 201, http: 0, node: 0 });
-  expect(lines.map(({ count }) => count)).toEqual([1, 100, 100]);
+  for (const path of ['/a', '/b']) errors.add('grpc', path, new Error('a bug'));
+  expect(errors.counts).toEqual({ grpc: 2, http: 0, node: 0 });
+  expect(lines.map(({ during }) => during)).toEqual(['/a', '/b']);
 });
 
 test('a line has the stack, and only the beginning of a text that quotes a request', () => {

@@ -14,14 +14,11 @@ export interface RequestErrorReport {
   readonly during: string;
   /** The beginning of the error's text, and its stack. */
   readonly error: string;
-  /** Number of errors since the last report, including this one. */
-  readonly count: number;
 }
 
 /** The caller gets only this text, because the error itself may quote data of other clients. */
 export const INTERNAL_ERROR = 'the server failed to handle this request; its log has the error';
 
-const LOG_INTERVAL_MS = 1_000;
 /** The log has only this many characters of an error's text, because the text may quote a request. */
 const TEXT_LENGTH_MAX = 120;
 
@@ -29,23 +26,16 @@ export class RequestErrors {
   /** The number of errors since the start of the process. */
   readonly counts: Record<ErrorSource, number> = { grpc: 0, http: 0, node: 0 };
   #log: (report: RequestErrorReport) => void = () => undefined;
-  #countSinceLog = 0;
-  #loggedAt = -Infinity;
 
-  /** Sets the function that logs the errors. It is called at most once a second. */
+  /** Sets the function that logs the errors. */
   logTo(log: (report: RequestErrorReport) => void): void {
     this.#log = log;
   }
 
-  /** Records an error, which is a thrown value or a text. `now` is in ms, from a monotonic clock. */
-  add(source: ErrorSource, during: string, error: unknown, now = performance.now()): void {
+  /** Records an error, which is a thrown value or a text. */
+  add(source: ErrorSource, during: string, error: unknown): void {
     this.counts[source] += 1;
-    this.#countSinceLog += 1;
-    if (now < this.#loggedAt + LOG_INTERVAL_MS) return;
-    const count = this.#countSinceLog;
-    this.#countSinceLog = 0;
-    this.#loggedAt = now;
-    this.#log({ source, during, error: describe(error), count });
+    this.#log({ source, during, error: describe(error) });
   }
 }
 

@@ -3,7 +3,7 @@
  * (`PeerLink`) and sends only on that one. It receives on the streams that the peers open (`servePeers`).
  */
 export { PEER_PORT_LIMITS, PeerPort } from './port.js';
-export { logRejections, RejectionLog } from '../server/rejection-log.js';
+export { logRejections } from '../server/rejection-log.js';
 export { HostNames } from '../transport/host-names.js';
 export { PeerLink, type PeerLinkEvents, type PeerLinkOptions, type PeerLoss } from './link.js';
 export { servePeers, type PeerServerHandler } from './server.js';

@@ -11,7 +11,7 @@ import { findSlot, type ConnectionLimits } from '../limits/connection-limit.js';
 import { peerOf } from '../limits/port-memory.js';
 import { ConnectionGate } from '../server/connection-gate.js';
 import { SERVER_OPTIONS } from '../server/port-options.js';
-import { RejectionLog, type RejectionReport } from '../server/rejection-log.js';
+import type { RejectionListener } from '../server/rejection-log.js';
 import { SERVER_MESSAGE_BYTES_MAX, WINDOW_BYTES } from '../transport/channel-options.js';
 
 /** Each peer needs one connection, and more only while it replaces one. */
@@ -42,8 +42,8 @@ export interface PeerPortOptions {
   readonly limits: ConnectionLimits;
   /** The TLS identity of this node. Without one, connections are plaintext. */
   readonly identity?: TlsIdentity | null;
-  /** Reports rejected connections, at most once a second. */
-  readonly connectionRejected?: (report: RejectionReport) => void;
+  /** Reports rejected connections. */
+  readonly connectionRejected?: RejectionListener;
 }
 
 /** Its methods identify a connection by `peer`, the `host:port` that `getPeer()` of a call returns. */
@@ -56,10 +56,9 @@ export class PeerPort {
   readonly #progressTimer = setInterval(() => this.#pollProgress(), PROGRESS_POLL_MS).unref();
 
   constructor({ limits, identity = null, connectionRejected = () => undefined }: PeerPortOptions) {
-    const rejectionLog = new RejectionLog(connectionRejected);
     const events = {
       accepted: (socket: Socket) => this.#serve(socket),
-      connectionRejected: (address: string, reason: string) => rejectionLog.add(address, reason),
+      connectionRejected,
     };
     this.#gate = new ConnectionGate(limits, events, /* queue */ null, identity);
     subscribe(NEW_STREAM_CHANNEL, this.#widenWindow);

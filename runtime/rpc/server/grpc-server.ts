@@ -18,7 +18,7 @@ import type { ConnectionLimits } from '../limits/connection-limit.js';
 import { ReconnectDelay } from './reconnect-delay.js';
 import type { SessionLimits } from '../limits/session-limits.js';
 import type { PortOptions } from './port-options.js';
-import { RejectionLog, type RejectionReport } from './rejection-log.js';
+import type { RejectionListener } from './rejection-log.js';
 import { admitHandler, guardHandler, type Handler } from './call-boundary.js';
 import { HttpBridge } from './http-bridge.js';
 import { requestErrors } from '../request-errors.js';
@@ -45,8 +45,8 @@ export interface GrpcServerOptions {
   readonly acceptsForwarded?: boolean;
   /** Serves HTTP/1.1 connections, and HTTP/2 requests that are not gRPC. Without this handler, both are rejected. */
   readonly http1?: (socket: Socket) => void;
-  /** Reports rejected and closed connections, at most once a second. */
-  readonly connectionRejected?: (report: RejectionReport) => void;
+  /** Reports rejected and closed connections. */
+  readonly connectionRejected?: RejectionListener;
 }
 
 /** The arguments of `register` in grpc-js. `type` is `unary`, `clientStream`, `serverStream` or `bidi`. */
@@ -71,7 +71,7 @@ export class GrpcServer {
   readonly #methods = new Map<string, Method>();
   readonly #gate: ConnectionGate;
   readonly #bridge: HttpBridge | null;
-  readonly #rejectionLog: RejectionLog;
+  readonly #connectionRejected: RejectionListener;
   readonly #reconnectDelay = new ReconnectDelay();
   readonly #stopMemoryTicks: () => void;
   readonly #connections = new Map<ServerConnection, Socket>();
@@ -98,7 +98,7 @@ export class GrpcServer {
     this.#services = { methods: this.#methods, responseBytesMax, explain, requests };
     this.#acceptsForwarded = acceptsForwarded;
     this.#bridge = http1 === undefined ? null : new HttpBridge(http1, limits);
-    this.#rejectionLog = new RejectionLog(connectionRejected);
+    this.#connectionRejected = connectionRejected;
     this.#stopMemoryTicks = startPolling(MEMORY_TICK_MS, () => memory.tick());
     const events: ConnectionGateEvents = {
       admitted: (socket) => countConnection(memory, socket, identity !== null),
@@ -110,7 +110,7 @@ export class GrpcServer {
           socket.destroy();
         }
       },
-      connectionRejected: (address, reason) => this.#rejectionLog.add(address, reason),
+      connectionRejected,
       http1,
     };
     this.#gate = new ConnectionGate(
@@ -132,7 +132,7 @@ export class GrpcServer {
     const bridge = this.#bridge;
     const connection = new ServerConnection(socket, this.#limits, this.#services, {
       memory: this.requestLimits.memory,
-      reportAbuse: (reason) => this.#rejectionLog.add(remoteAddress, reason),
+      reportAbuse: (reason) => this.#connectionRejected(remoteAddress, reason),
       sanitizeMetadata: (metadata) => sanitizeMetadata(metadata, names, this.#acceptsForwarded),
       http: bridge === null ? undefined : (exchange) => bridge.answer(exchange, socket),
       sentAway: () => this.#reconnectDelay.add(socket),
@@ -148,7 +148,7 @@ export class GrpcServer {
   closeConnection(peer: string, reason: string): void {
     for (const [connection, socket] of this.#connections) {
       if (connection.peer !== peer) continue;
-      this.#rejectionLog.add(hostOf(peer), reason);
+      this.#connectionRejected(hostOf(peer), reason);
       socket.pause();
       setTimeout(() => socket.destroy(), CLOSE_DELAY_MS).unref();
     }

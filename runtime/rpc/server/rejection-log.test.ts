@@ -1,32 +1,26 @@
-import { jest } from '@jest/globals';
-import { RejectionLog, type RejectionReport } from './rejection-log.js';
+import { PassThrough } from 'node:stream';
+import { Logger } from '../../telemetry/logger.js';
+import { logRejections } from './rejection-log.js';
 
-beforeEach(() => jest.useFakeTimers());
-afterEach(() => jest.useRealTimers());
+/** Rejects 10,000 callers, and returns the lines of the log. */
+function flood(addressOf: (at: number) => string): string[] {
+  const stream = new PassThrough({ highWaterMark: 16 * 1024 * 1024 });
+  const logger = new Logger({ name: 'ada', level: 'info', format: 'json', stream });
+  const reject = logRejections(logger.log, 'client-refused');
+  for (let at = 0; at < 10_000; at += 1) reject(addressOf(at), 'another cluster');
+  logger.flush();
+  return String(stream.read()).trimEnd().split('\n');
+}
 
-test('the first is told at once, a flood once a second, and nothing when it is quiet', () => {
-  const told: RejectionReport[] = [];
-  const refusals = new RejectionLog((report) => told.push(report));
-  for (let at = 0; at < 1_000; at += 1) refusals.add(`10.0.0.${at}`, 'too many');
-  expect(told).toEqual([{ address: '10.0.0.0', why: 'too many', count: 1 }]);
-  jest.advanceTimersByTime(1_000);
-  expect(told[1]).toEqual({ address: '10.0.0.999', why: 'too many', count: 999 });
-  jest.advanceTimersByTime(60_000);
-  expect(told).toHaveLength(2);
-  refusals.add('10.0.0.1', 'again');
-  expect(told[2]).toEqual({ address: '10.0.0.1', why: 'again', count: 1 });
+test('a caller that retries from ever new ports makes a few lines and a summary', () => {
+  const lines = flood((at) => `10.0.0.1:${10_000 + at}`);
+  expect(lines[0]).toContain('client refused (from 10.0.0.1): another cluster');
+  expect(lines.at(-1)).toContain('"event":"repeated"');
+  expect(lines.length).toBeLessThan(20);
 });
 
-test('a peer that is rejected for an hour makes few lines, and another reason is logged within a second', () => {
-  const reports: RejectionReport[] = [];
-  const refusals = new RejectionLog((report) => reports.push(report));
-  for (let at = 0; at < 7_200; at += 1) {
-    refusals.add('10.0.0.1', 'it spoke TLS');
-    jest.advanceTimersByTime(500);
-  }
-  expect(reports.length).toBeLessThan(12);
-  refusals.add('10.0.0.2', 'too many');
-  jest.advanceTimersByTime(1_000);
-  expect(reports.at(-1)?.why).toBe('too many');
-  expect(reports.reduce((sum, { count }) => sum + count, 0)).toBe(7_201);
+test('a flood from many addresses is limited too', () => {
+  const lines = flood((at) => `10.0.${at >> 8}.${at & 255}`);
+  expect(lines.at(-1)).toContain('"event":"omitted"');
+  expect(lines.length).toBeLessThan(300);
 });

@@ -13,7 +13,7 @@ import type { Reservation } from '../../../core/memory/client-memory.js';
 import type { Caller, NodeState, Reply, Request } from '../../../core/session/frames.js';
 import { CALL_BYTES, reserveFor } from '../limits/port-memory.js';
 import { internalError } from '../server/call-boundary.js';
-import { RejectionLog, type RejectionReport } from '../server/rejection-log.js';
+import type { RejectionListener } from '../server/rejection-log.js';
 import { hostOf } from '../caller.js';
 import { encodeState } from './codec.js';
 import { sanitizeCallers, type Sender } from './envelope.js';
@@ -33,7 +33,7 @@ const FRAME_BYTES = 384;
  */
 export interface ClientEvents extends Pick<SessionHandler, 'welcome'> {
   /** Clients and proxies were refused: they speak another protocol, or look for another cluster. */
-  refused(report: RejectionReport): void;
+  readonly refused: RejectionListener;
   opened?(connectionId: number, address: string): void;
   requests(
     connectionId: number,
@@ -76,9 +76,8 @@ export class ClientStreams {
     this.#server = server;
     this.#events = events;
     this.#pendingBytesMax = Math.min(PENDING_BYTES_MAX, bytesMax * PENDING_FRACTION_MAX);
-    const rejectionLog = new RejectionLog((report) => events.refused(report));
     serveSession(server, {
-      refused: (address, message) => rejectionLog.addOnce(address, message),
+      refused: events.refused,
       welcome: () => events.welcome(),
       opened: (connection, caller) => this.#open(connection, caller),
       // A message may also open calls and cancel them.

@@ -44,7 +44,7 @@ export function createGrpcServers(
   const limits = connectionLimits(config);
   if (limits.warning !== null)
     log('warn', 'few-open-files', { message: `few open files: ${limits.warning}` });
-  const connectionRejected = (port: number) => logRejections(log, 'connections-rejected', port);
+  const connectionRejected = (port: number) => logRejections(log, 'connection-rejected', port);
   const clients = new GrpcServer(clientPortOptions(config.requestBytesMax), {
     limits: { ...SESSION_LIMITS, ...limits.clients },
     identity: identities.server ?? identities.cluster,

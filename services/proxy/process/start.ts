@@ -313,7 +313,7 @@ export class RunningProxy {
       requestBytesMax,
       shapeOf: requestShape,
       explain: (refusal) => explainRefusal(refusal, requestBytesMax),
-      connectionRejected: logRejections(this.#log, 'connections-rejected', port),
+      connectionRejected: logRejections(this.#log, 'connection-rejected', port),
     });
   }
 

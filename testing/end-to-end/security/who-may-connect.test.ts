@@ -76,7 +76,7 @@ async function clientPort(kind = PeerKind.PEER_KIND_CLIENT): Promise<Port> {
     identity,
     clusterIdentity,
     acceptsForwarded: true,
-    connectionRejected: ({ why }) => refused.push(why),
+    connectionRejected: (_address, why) => refused.push(why),
   });
   serveSession(server, {
     welcome: () => ({
@@ -106,7 +106,7 @@ async function peerPort(): Promise<Port> {
   const server = new PeerPort({
     limits: PEER_PORT_LIMITS,
     identity,
-    connectionRejected: ({ why }) => refused.push(why),
+    connectionRejected: (_address, why) => refused.push(why),
   });
   servePeers(
     server,

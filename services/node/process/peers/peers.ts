@@ -28,7 +28,6 @@ import {
   type PeerServerHandler,
   servePeers,
   logRejections,
-  RejectionLog,
   type PeerGreeting,
 } from '../../../../runtime/rpc/peer/index.js';
 import {
@@ -79,7 +78,6 @@ export class Peers {
   /** The address of this node in the setting NODES, or empty if it is not listed. */
   readonly #ownAddress: string;
   readonly #closeIncomingStream: (peer: number) => void;
-  readonly #malformedMessageLog: RejectionLog;
   readonly #incomingPeers = new Set<number>();
   readonly #traffic = new Map<number, PeerTraffic>();
   readonly #connectionWatch: ConnectionWatch;
@@ -99,13 +97,10 @@ export class Peers {
     this.#ownAddress = own === undefined ? '' : formatNodeAddress(own);
     const { identity, names, event, log } = dependencies;
     this.#connectionWatch = new ConnectionWatch(() => this.#findMissingConnections(), names, log);
-    this.#malformedMessageLog = new RejectionLog(logRejections(log, 'malformed-peer-message'));
-    const refusals = new RejectionLog(logRejections(log, 'peer-refused'));
     const handler: PeerServerHandler = {
       greeting: () => this.#createGreeting(NO_ADDRESSEE),
       refusal: (greeting) => replica.peerPolicy.checkGreeting(nodeId(greeting.nodeId), greeting),
       opened: (greeting) => {
-        refusals.forget();
         this.#incomingPeers.add(greeting.nodeId);
         this.trafficOf(greeting.nodeId).cancelTiming();
         this.#receiveGreeting(greeting);
@@ -124,7 +119,7 @@ export class Peers {
         // `connect` also closes the outgoing link if this peer is not a member.
         if (this.#links.has(from) && !this.#isClosed) this.connect();
       },
-      refused: (address, message) => refusals.addOnce(address, message),
+      refused: logRejections(log, 'peer-refused'),
     };
     const certified = { certifiedNode: (peer: string) => server.certifiedNode(peer) };
     this.#closeIncomingStream = servePeers(server, handler, identity === null ? {} : certified);
@@ -350,7 +345,8 @@ export class Peers {
     try {
       messages = batch.map(fromWire);
     } catch (error) {
-      this.#malformedMessageLog.add(this.#greetings.get(from)?.address ?? '', String(error));
+      const logMalformed = logRejections(this.#dependencies.log, 'malformed-peer-message');
+      logMalformed(this.#greetings.get(from)?.address ?? '', String(error));
       return;
     }
     const traffic = this.trafficOf(from);

@@ -6,7 +6,7 @@ import { attackFiles } from './attacks/files.js';
 import { attackRepeats } from './attacks/repeats.js';
 import { Round, type Arsenal } from './attacks/round.js';
 import { attackSession } from './attacks/session.js';
-import { Inspector } from './checks/inspector.js';
+import { Inspector, type Attacker } from './checks/inspector.js';
 import { Secrets } from './checks/secrets.js';
 import { Violation, violationOf } from './checks/violation.js';
 import { Deployment, type DeploymentOptions, type Port } from './deployment.js';
@@ -21,6 +21,7 @@ export interface SceneOptions extends DeploymentOptions {
 }
 
 interface CampaignOptions extends SceneOptions {
+  readonly seed: number;
   readonly seconds: number;
   /** No attacker has a login. */
   readonly isAnonymous: boolean;
@@ -39,10 +40,13 @@ const REJOIN_EVERY_MS = 120_000;
 /** A flood lasts for this time, plus twice the time until its last sign of harm. */
 const FLOOD_MS = 1_200;
 const FLOOD_MS_MAX = 60_000;
-/** The signs of harm: the memory of the processes has grown by so much, or a polite call has waited for this part of its time. */
+/** The signs of harm: the memory of the processes has grown by so much, or a polite call has waited for so long. */
 const GROWTH_MIB = 32;
-const PATIENCE_PART = 0.1;
+const SLOW_CALL_MS = 1_000;
 const SAMPLE_MS = 100;
+/** This part of the cells is played by callers without a login, from so many addresses. */
+const STRANGERS_CHANCE = 0.25;
+const STRANGERS = 8;
 
 export async function setScene(options: SceneOptions, schema: Schema): Promise<Scene> {
   const secrets = new Secrets();
@@ -126,11 +130,18 @@ export class Campaign {
     this.#scene = null;
   }
 
-  /** Each round has another address, because the limits for one address would soon block the attackers. */
-  #attackers({ inspector }: Scene) {
+  /**
+   * The promise names two opponents: one address, and callers without a login. Each cell has other addresses, because wrong
+   * passwords slow down further guesses.
+   */
+  #attackers({ inspector }: Scene, needsUsers: boolean): readonly Attacker[] {
     const { random } = this.#arsenal;
-    const all = inspector.attackers(`127.0.0.${random.integer(2, 200)}`, random.chance(0.3));
-    return all.filter(({ user }) => user === null || !this.#options.isAnonymous);
+    const first = random.integer(2, 200);
+    if (this.#options.isAnonymous || (!needsUsers && random.chance(STRANGERS_CHANCE)))
+      return inspector.strangers(
+        Array.from({ length: STRANGERS }, (_, at) => `127.0.0.${first + at}`),
+      );
+    return inspector.attackers(`127.0.0.${first}`, random.chance(0.3));
   }
 
   async #play({ name, port: kind, play, isBasic = false }: Cell): Promise<void> {
@@ -140,11 +151,14 @@ export class Campaign {
       (port) => new Round(port, scene.secrets),
     );
     const goesOn = this.#whileHarmful(scene);
+    const attackers = this.#attackers(scene, /* needsUsers */ isBasic);
     const attack = () =>
-      Promise.all(
-        rounds.map((round) => play(round, this.#attackers(scene), this.#arsenal, goesOn)),
-      );
-    await this.#judge(name, rounds, ({ inspector }) => inspector.checkDuring(attack));
+      Promise.all(rounds.map((round) => play(round, attackers, this.#arsenal, goesOn)));
+    await this.#judge(name, rounds, async ({ inspector }) => {
+      await inspector.checkDuring(attack);
+      for (const round of rounds) round.close();
+      await inspector.checkRecovery(attackers.slice(0, 1).map(({ origin }) => origin.address));
+    });
   }
 
   /** Most floods do nothing, and a few need many seconds. So the time goes to those that show an effect. */
@@ -158,7 +172,7 @@ export class Campaign {
       if (now < sampledAt + SAMPLE_MS) return true;
       const mib = memoryMiB();
       if (mib > highestMiB + GROWTH_MIB) [harmedAt, highestMiB] = [now, mib];
-      if (inspector.politeUser.waitingMs > this.#options.patienceMs * PATIENCE_PART) harmedAt = now;
+      if (inspector.politeUser.waitingMs > SLOW_CALL_MS) harmedAt = now;
       if (now - began > Math.min(FLOOD_MS + 2 * (harmedAt - began), FLOOD_MS_MAX)) return false;
       if (this.#isOver() || deployment.death() !== null) return false;
       sampledAt = now;
@@ -178,18 +192,18 @@ export class Campaign {
     };
     const round = new Round(port, scene.secrets);
     const play = together([attackFiles, attackCalls, attackSession]);
-    const attack = () => play(round, this.#attackers(scene), this.#arsenal, () => false);
+    const attack = () =>
+      play(round, this.#attackers(scene, /* needsUsers */ true), this.#arsenal, () => false);
     await this.#judge('rejoin', [round], async ({ deployment, inspector }) => {
       await repeatDuring(deployment.restart([node.process]), attack);
       await repeatDuring(deployment.wipe(node), attack);
       await attack();
       await repeatDuring(deployment.replace(node), attack);
-      inspector.forgetLostLinks();
       await inspector.check();
     });
   }
 
-  /** The connections of the rounds stay open until `check` ends. */
+  /** Closes the connections of the rounds when `check` ends. */
   async #judge(
     name: string,
     rounds: readonly Round[],

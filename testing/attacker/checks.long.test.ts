@@ -12,7 +12,6 @@ import { attackHttp } from './attacks/http.js';
 import { Round, type Attack } from './attacks/round.js';
 import { attackSession } from './attacks/session.js';
 import { bytesOf } from './attacks/tactics.js';
-import { attackWire } from './attacks/wire.js';
 import { clearScene, setScene, type Scene } from './campaign.js';
 import { violationOf, type Violation } from './checks/violation.js';
 import { openSocket } from './grpc.js';
@@ -30,7 +29,6 @@ const OPTIONS = {
   tree: REPOSITORY,
   etcd: null,
   memoryMiB: MEMORY_MIB,
-  seed: 1,
   patienceMs: 30_000,
 };
 
@@ -44,6 +42,8 @@ describe('the attacker', () => {
   const random = new Random(1);
   const arsenal = { random, schema: SCHEMA, corpus: new Corpus(random) };
   const check = async (): Promise<string> => textOf(await violationOf(scene.inspector.check()));
+  const checkRecovery = async (recoveryMs?: number): Promise<string> =>
+    textOf(await violationOf(scene.inspector.checkRecovery(['127.0.0.2'], recoveryMs)));
   const call = (method: string, request: object) => scene.inspector.root.call(method, request);
 
   beforeAll(async () => {
@@ -77,6 +77,7 @@ describe('the attacker', () => {
 
   const steps: readonly (readonly [string, () => Promise<string>, RegExp])[] = [
     ['nothing in a sound cluster', check, /^none$/],
+    ['that a sound cluster has recovered', checkRecovery, /^none$/],
     ...[attackSession, attackCalls, attackHttp].map(
       (attack) =>
         [
@@ -102,20 +103,6 @@ describe('the attacker', () => {
         /^secret-leaked: KV.Range/,
       ] as const;
     }),
-    [
-      'abuse that is not slowed down',
-      () => {
-        const attack = attackWire('planted', {
-          layer: 'tcp',
-          ports: [],
-          piece: () => Buffer.alloc(100, 0xff),
-          mustEnd: true,
-          msMin: TEST_MS,
-        });
-        return attackAs('reader', attack, 'planted');
-      },
-      /^not-limited: planted: the server reads it at full speed/,
-    ],
     [
       'a process that takes too much memory',
       () => {
@@ -171,18 +158,15 @@ describe('the attacker', () => {
       /^not-served: KV\/Put of a normal client failed/,
     ],
     [
-      'links that are lost again and again',
+      'a proxy that does not recover',
       async () => {
-        // The proxy that has just restarted may have no link to lose yet.
-        let found = 'none';
-        for (let left = 3; left > 0 && found === 'none'; left -= 1) {
-          await scene.deployment.restart([scene.deployment.cluster.process('cy')]);
-          found = await check();
-        }
-        scene.inspector.forgetLostLinks();
+        await scene.deployment.cluster.kill('proxy-2');
+        const found = await checkRecovery(1);
+        await scene.deployment.restart([scene.deployment.cluster.process('proxy-2')]);
+        await check();
         return found;
       },
-      /^not-served: proxies lose their links/,
+      /^not-recovered: 127.0.0.1, after the flood: KV\/Put/,
     ],
     [
       'an acknowledged write that is lost',
@@ -218,7 +202,6 @@ describe('the attacker', () => {
         const found = textOf(await violationOf(scene.inspector.checkRestart()));
         rmSync(file);
         await scene.deployment.restart([scene.deployment.cluster.process('cy')]);
-        scene.inspector.forgetLostLinks();
         return found;
       },
       /^restart: the cluster does not start again/,

@@ -1,4 +1,4 @@
-/** The processes under attack: two proxies with TLS, in front of three nodes or three members of etcd. Every second process has `FAST_HTTP2=false`. */
+/** The processes under attack: two proxies with TLS, in front of three nodes or three members of etcd. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -21,8 +21,6 @@ import type { Schema } from './inputs/schema.js';
 export interface DeploymentOptions {
   /** The built checkout whose programs run. */
   readonly tree: string;
-  /** Decides which processes use the fast path. */
-  readonly seed: number;
   /** For each node and proxy. */
   readonly memoryMiB: number;
   /** Null: the back end is Relevo's nodes. */
@@ -34,8 +32,6 @@ export interface Port {
   readonly name: string;
   readonly kind: 'proxy' | 'proxy-http' | 'node' | 'node-http' | 'peer';
   readonly number: number;
-  /** Passes the handshake of a port that takes no client's certificate. */
-  readonly certificate?: SecureContext;
 }
 
 /** The names of the client certificates. `stranger` is not a user. */
@@ -69,9 +65,8 @@ export class Deployment {
     this.#nodes = options.etcd === null ? cluster.nodes : [];
     this.cluster = cluster;
     const port = (process: ClusterProcess, kind: Port['kind'], number: number): Port => {
-      const path = process.settings.environment['FAST_HTTP2'] === 'true' ? 'fast path' : 'grpc-js';
-      const use = kind.endsWith('http') ? 'HTTP port' : `client port (${path})`;
-      return { name: `${process.name}, ${kind === 'peer' ? 'peer port' : use}`, kind, number };
+      const use = kind.endsWith('http') ? 'HTTP' : 'client';
+      return { name: `${process.name}, ${kind === 'peer' ? kind : use} port`, kind, number };
     };
     this.ports = [
       ...cluster.proxies.flatMap((proxy) => [
@@ -80,13 +75,7 @@ export class Deployment {
       ]),
       ...this.#nodes.flatMap((node) => [
         port(node.process, 'node', node.port),
-        {
-          ...port(node.process, 'peer', node.peerPort),
-          certificate: readCertificate(
-            certificateDirectory(cluster.dataDirectory, 'node', node.name),
-            'peer',
-          ),
-        },
+        port(node.process, 'peer', node.peerPort),
         port(node.process, 'node-http', node.httpPort),
       ]),
     ];
@@ -94,7 +83,7 @@ export class Deployment {
 
   /** Chooses the ports, and makes the certificates. Call `remove` at the end. */
   static async create(options: DeploymentOptions, dashboardToken: string): Promise<Deployment> {
-    const { tree, seed, memoryMiB } = options;
+    const { tree, memoryMiB } = options;
     const cluster = await Cluster.create({
       dataDirectory: mkdtempSync(join(tmpdir(), 'relevo-attack-')),
       proxies: 2,
@@ -104,7 +93,7 @@ export class Deployment {
       electionTimeout: '3000-5000ms',
       environment: { ...SETTINGS, DASHBOARD_TOKEN: dashboardToken },
     });
-    for (const [at, { process }] of [...cluster.nodes, ...cluster.proxies].entries()) {
+    for (const { process } of [...cluster.nodes, ...cluster.proxies]) {
       const { program, environment } = process.settings;
       process.settings = {
         ...process.settings,
@@ -112,7 +101,6 @@ export class Deployment {
         program: join(tree, 'dist', program.slice(program.lastIndexOf('services'))),
         environment: {
           ...environment,
-          FAST_HTTP2: String((at + seed) % 2 === 0),
           // As on a small host, so that a request that takes too much memory ends the process.
           NODE_OPTIONS: `--max-old-space-size=${Math.round((memoryMiB * 2) / 3)}`,
           MAX_MEMORY: `${memoryMiB}MiB`,
@@ -208,7 +196,7 @@ export class Deployment {
 
   certificate(name: ClientName): SecureContext {
     const context =
-      this.#certificates.get(name) ?? readCertificate(this.certificateDirectory(name), 'client');
+      this.#certificates.get(name) ?? readCertificate(this.certificateDirectory(name));
     this.#certificates.set(name, context);
     return context;
   }
@@ -283,8 +271,8 @@ export class Deployment {
   }
 }
 
-function readCertificate(directory: string, name: string): SecureContext {
-  const read = (suffix: string): Buffer => readFileSync(join(directory, `${name}.${suffix}`));
+function readCertificate(directory: string): SecureContext {
+  const read = (suffix: string): Buffer => readFileSync(join(directory, `client.${suffix}`));
   return createSecureContext({ cert: read('pem'), key: read('key') });
 }
 

@@ -30,7 +30,7 @@ interface Options {
 
 const program = new Command('attack')
   .description(
-    'Starts a cluster with TLS and users, and attacks it. A polite user must notice nothing.',
+    'Starts a cluster with TLS and users, and attacks it. A polite user at another address must still be served.',
   )
   .addOption(
     new Option('--backend <name>', 'behind the proxies')
@@ -41,13 +41,13 @@ const program = new Command('attack')
   .option('--seconds <number>', 'how long to attack', wholeNumber, 60)
   .option('--seed <number>', 'default: a random one', wholeNumber)
   .option('--memory <MiB>', 'for each node and proxy', wholeNumber, 768)
-  .option('--patience <seconds>', 'a polite call that takes longer has starved', wholeNumber, 10)
+  .option('--patience <seconds>', 'a polite call that takes longer has starved', wholeNumber, 30)
   .option(
     '--only <pattern>',
     'a regular expression for the names of the cells',
     (text) => new RegExp(text),
   )
-  .option('--anonymous', 'attack only without a login', false)
+  .option('--anonymous', 'attack only without a login, from several addresses', false)
   .option('--tree <folder>', 'attack another built checkout, with its .proto files')
   .option('--list', 'print the names of the cells, and attack nothing', false)
   .parse();

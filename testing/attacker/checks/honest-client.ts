@@ -1,8 +1,12 @@
 /** A client that uses etcd's API correctly. */
 import type { ClientHttp2Session, OutgoingHttpHeaders } from 'node:http2';
+import { setTimeout as pause } from 'node:timers/promises';
+import { RelevoError } from '../../../services/client/index.js';
 import { frame, openCall, openConnection, statusIn, type Origin } from '../grpc.js';
 import type { Schema } from '../inputs/schema.js';
 import { Violation } from './violation.js';
+
+const RETRY_MS = 250;
 
 /** The server answered with an error, or not at all. */
 export class CallFailed extends Violation {
@@ -14,6 +18,27 @@ export class CallFailed extends Violation {
   ) {
     super('not-served', `${method} of a normal client failed: ${text}`);
   }
+}
+
+/** A flood may cause the error `overloaded`, so this retries a call after it, for up to `patienceMs`. */
+export async function retryIfOverloaded<Result>(
+  call: () => Promise<Result>,
+  patienceMs: number,
+): Promise<Result> {
+  const deadline = performance.now() + patienceMs;
+  for (;;) {
+    try {
+      return await call();
+    } catch (error) {
+      if (!isOverloaded(error) || performance.now() > deadline) throw error;
+    }
+    await pause(RETRY_MS);
+  }
+}
+
+function isOverloaded(error: unknown): boolean {
+  if (error instanceof RelevoError) return error.code === 'overloaded';
+  return error instanceof CallFailed && error.message.includes('too many requests');
 }
 
 export class HonestClient {
@@ -29,14 +54,28 @@ export class HonestClient {
   }
 
   /**
-   * Sends the request once. `name`: such as `KV/Put`. In the response, bytes are base64, and 64-bit numbers are strings.
-   * Rejects with `CallFailed`.
+   * Sends the request, and again only after `overloaded`. `name`: such as `KV/Put`. In the response, bytes are base64, and
+   * 64-bit numbers are strings. Rejects with `CallFailed`.
    */
-  async call<Response = object>(
+  call<Response = object>(
     name: string,
     request: object,
     token = '',
     metadata: OutgoingHttpHeaders = {},
+  ): Promise<Response> {
+    const send = () => this.#send<Response>(name, request, token, metadata);
+    return retryIfOverloaded(send, this.#patienceMs);
+  }
+
+  close(): void {
+    this.#connection?.destroy();
+  }
+
+  async #send<Response>(
+    name: string,
+    request: object,
+    token: string,
+    metadata: OutgoingHttpHeaders,
   ): Promise<Response> {
     const { path, request: requestType, response: responseType } = this.#schema.method(name);
     const body = Buffer.from(requestType.encode(requestType.fromObject(request)).finish());
@@ -63,9 +102,5 @@ export class HonestClient {
     }).finally(() => clearTimeout(timer));
     const options = { longs: String, bytes: String, arrays: true };
     return responseType.toObject(responseType.decode(answer), options) as Response;
-  }
-
-  close(): void {
-    this.#connection?.destroy();
   }
 }

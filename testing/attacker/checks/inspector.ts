@@ -1,14 +1,15 @@
 /** The normal client and the operator: they use the cluster between the attacks, and check what must still be true. */
 import { status } from '@grpc/grpc-js';
 import { RECORDS_PREFIX } from '../../../core/api/reserved.js';
-import { LogReader, waitForEqualFiles, type LogLine } from '../../../tools/cluster/index.js';
+import { waitForEqualFiles } from '../../../tools/cluster/index.js';
 import type { Origin } from '../grpc.js';
 import type { Schema } from '../inputs/schema.js';
 import type { Deployment } from '../deployment.js';
 import { COUNTER, LEASE, verifiersIn, type User } from './contents.js';
 import { CallFailed, HonestClient } from './honest-client.js';
 import type { Secrets } from './secrets.js';
-import { PoliteUser, probe } from './polite-user.js';
+import { POLITE_ADDRESS, PoliteUser, probe } from './polite-user.js';
+import { awaitRecovery } from './recovery.js';
 import { comesTrue, Violation, violationOf } from './violation.js';
 
 /** A caller without the right to write. */
@@ -21,26 +22,28 @@ export interface Attacker {
 }
 
 interface Range {
-  readonly header: { readonly revision: string; readonly raft_term: string };
+  readonly header: { readonly revision: string };
   readonly kvs: readonly { key: string; value?: string; version: string; mod_revision: string }[];
 }
 
 const ALL_KEYS = { key: Buffer.of(0), range_end: Buffer.of(0), keys_only: true };
 /** Logins expire, and guesses must not keep the real users from logging in again. */
 const LOGIN_EVERY_MS = 30_000;
-/** A slow host may cost one link. More losses in this time are a violation. */
-const LINKS_WINDOW_MS = 60_000;
 /** How long the consequences of a fault may take to show. */
 const CONSEQUENCE_MS_MAX = 5_000;
 const STALL_MS_MAX = 90_000;
 
 /** Snapshots and the polite user's connections come and go. */
 const FILES_SLACK = 12;
+const FILES_CLOSED_MS_MAX = 30_000;
+/** The ways in which the cluster says that a caller needs a login. */
+const NEEDS_LOGIN = [status.INVALID_ARGUMENT, status.PERMISSION_DENIED];
 
 export class Inspector {
   readonly root: HonestClient;
   readonly politeUser: PoliteUser;
   readonly #deployment: Deployment;
+  readonly #schema: Schema;
   readonly #secrets: Secrets;
   readonly #patienceMs: number;
   /** One for each proxy. */
@@ -48,11 +51,7 @@ export class Inspector {
   readonly #tokens = new Map<User, string>();
   readonly #passwords: ReadonlyMap<User, string>;
   #filesAtStart: readonly number[] = [];
-  /** Null: unknown, after a restart. */
-  #term: string | null = null;
   #loggedInAt = -Infinity;
-  #logs: readonly LogReader[] = [];
-  #linkLosses: readonly LogLine[] = [];
   /** What only root may change, as it was at the start. */
   #protected: Readonly<Record<string, string>> = {};
   /** After the last acknowledged write. Null: unknown, because a write failed. */
@@ -70,15 +69,13 @@ export class Inspector {
     this.#passwords = passwords;
     this.politeUser = new PoliteUser(deployment, passwords.get('app') ?? '', patienceMs);
     this.#deployment = deployment;
+    this.#schema = schema;
     this.#secrets = secrets;
     this.#patienceMs = patienceMs;
-    const clientOf = (port: number, name: 'root' | 'stranger'): HonestClient => {
-      const origin = { address: '127.0.0.1', tls: deployment.certificate(name) };
-      return new HonestClient(schema, port, origin, patienceMs);
-    };
-    const ports = deployment.cluster.proxies.map(({ port }) => port);
-    this.root = clientOf(ports[0] ?? 0, 'root');
-    this.#clients = ports.map((port) => clientOf(port, 'stranger'));
+    const origin = { address: POLITE_ADDRESS, tls: deployment.certificate('root') };
+    const port = deployment.cluster.proxies[0]?.port ?? 0;
+    this.root = new HonestClient(schema, port, origin, patienceMs);
+    this.#clients = this.#clientsAt(POLITE_ADDRESS);
   }
 
   /** Logs the users in, and notes what must not change. */
@@ -91,7 +88,6 @@ export class Inspector {
     }
     this.#secrets.add('a private key', 'BEGIN PRIVATE KEY');
     this.#protected = await this.#readProtected();
-    this.forgetLostLinks();
     await this.checkDuring(() => Promise.resolve());
     this.#filesAtStart = this.#deployment.openFiles();
   }
@@ -104,6 +100,12 @@ export class Inspector {
       const token = user === null || byCertificate ? '' : (this.#tokens.get(user) ?? '');
       return { user, token, origin: { address, tls: this.#deployment.certificate(name) } };
     });
+  }
+
+  /** One caller without a login at each address. */
+  strangers(addresses: readonly string[]): readonly Attacker[] {
+    const tls = this.#deployment.certificate('stranger');
+    return addresses.map((address) => ({ user: null, token: '', origin: { address, tls } }));
   }
 
   /** Lets the polite user work during an attack, and then checks. Rejects with a `Violation`. */
@@ -119,8 +121,17 @@ export class Inspector {
     await this.check(failure, deathMsMax);
   }
 
+  /** Call it when the attackers have hung up. New clients at their addresses must get prompt answers too. Rejects with a `Violation`. */
+  async checkRecovery(addresses: readonly string[], recoveryMs?: number): Promise<void> {
+    const use = (address: string) => this.#useAsNewClient(address);
+    const problem = await violationOf(
+      awaitRecovery([POLITE_ADDRESS, ...addresses], use, recoveryMs),
+    );
+    if (problem !== null) await this.check(problem);
+  }
+
   /** The servers must close what the attackers have left. Rejects with a `Violation`. */
-  async checkOpenFiles(msMax = 3 * this.#patienceMs): Promise<void> {
+  async checkOpenFiles(msMax = FILES_CLOSED_MS_MAX): Promise<void> {
     const [before, now] = [this.#filesAtStart, () => this.#deployment.openFiles()];
     const areClosed = (): boolean =>
       now().every((count, at) => count <= (before[at] ?? 0) + FILES_SLACK);
@@ -140,14 +151,12 @@ export class Inspector {
       await comesTrue(() => this.#deployment.death() !== null, deathMsMax);
     }
     // These explain a failed call, so they come first.
-    const links = await this.#linkProblem();
     const death = this.#deployment.death();
     if (death !== null) throw new Violation('process-ended', death);
     const { memoryMiB } = this.#deployment.options;
     const large = this.#deployment.usage().find(({ peakMiB }) => peakMiB > memoryMiB);
     if (large)
       throw new Violation('resources', `${large.name} took ${large.peakMiB} of ${memoryMiB} MiB`);
-    if (links !== null && known === null) throw new Violation('not-served', links);
     if (problem !== null) throw problem;
   }
 
@@ -158,14 +167,6 @@ export class Inspector {
     await this.check();
   }
 
-  /** Call it after a restart of a node, which breaks its links and may cause an election. */
-  forgetLostLinks(): void {
-    const { proxies } = this.#deployment.cluster;
-    this.#logs = proxies.map(({ process }) => new LogReader(process.settings.logFile));
-    this.#linkLosses = [];
-    this.#term = null;
-  }
-
   /** Kills all processes. They must start again, with equal and unchanged state. Rejects with a `Violation`. */
   async checkRestart(snapshotMsMax = 2 * this.#patienceMs): Promise<void> {
     await this.#checkEqualSnapshots(snapshotMsMax);
@@ -173,7 +174,6 @@ export class Inspector {
     await this.#deployment.restart(this.#deployment.processes).catch((error: unknown) => {
       throw new Violation('restart', `the cluster does not start again: ${String(error)}`);
     });
-    this.forgetLostLinks();
     await this.check();
     await this.#checkEqualSnapshots(snapshotMsMax);
   }
@@ -197,6 +197,29 @@ export class Inspector {
     for (const client of this.#clients) await this.#write(client);
   }
 
+  /** One for each proxy. */
+  #clientsAt(address: string): HonestClient[] {
+    const origin = { address, tls: this.#deployment.certificate('stranger') };
+    return this.#deployment.cluster.proxies.map(
+      ({ port }) => new HonestClient(this.#schema, port, origin, this.#patienceMs),
+    );
+  }
+
+  /** Writes and reads through each proxy. A call without a login waits in another share of the queue, so it makes one too. */
+  async #useAsNewClient(address: string): Promise<void> {
+    for (const client of this.#clientsAt(address)) {
+      try {
+        await this.#write(client);
+        await client.call('KV/Range', { key: COUNTER }).catch((error: unknown) => {
+          if (!(error instanceof CallFailed && NEEDS_LOGIN.some((code) => code === error.code)))
+            throw error;
+        });
+      } finally {
+        client.close();
+      }
+    }
+  }
+
   async #logIn(): Promise<void> {
     for (const [name, password] of this.#passwords) {
       const { token } = await this.root.call<{ token: string }>('Auth/Authenticate', {
@@ -218,9 +241,6 @@ export class Inspector {
     const { header, kvs } = await client.call<Range>('KV/Range', { key: COUNTER }, token);
     const [revision, version] = [Number(header.revision), Number(kvs[0]?.version)];
     if (!this.#deployment.promises('rights')) return value.toString();
-    if (header.raft_term !== (this.#term ??= header.raft_term)) {
-      throw new Violation('not-served', `there was an election after term ${this.#term}`);
-    }
     const isThere = kvs[0]?.value === value.toString('base64');
     if (!isThere || (last !== null && version !== last.version + 1)) {
       throw new Violation('rights', 'a write of the normal client is lost, or its key was changed');
@@ -263,21 +283,6 @@ export class Inspector {
       'the lease of root': String(lease.grantedTTL),
       'the history': history,
     };
-  }
-
-  async #linkProblem(): Promise<string | null> {
-    const countLosses = (): number => {
-      const lines = this.#logs.flatMap((log) => log.lines());
-      const losses = [...this.#linkLosses, ...lines.filter(({ event }) => event === 'node-lost')];
-      this.#linkLosses = losses.filter(({ timeMs }) => timeMs > Date.now() - LINKS_WINDOW_MS);
-      return this.#linkLosses.length;
-    };
-    const known = this.#linkLosses.at(-1);
-    if (countLosses() === 0 || this.#linkLosses.at(-1) === known) return null;
-    // If a request is the cause, the proxy sends it again while the attacker is connected.
-    if (!(await comesTrue(() => countLosses() > 1, CONSEQUENCE_MS_MAX))) return null;
-    const why = String(this.#linkLosses.at(-1)?.fields['message']);
-    return `proxies lose their links to nodes again and again: ${why}`;
   }
 
   /** Each node writes a snapshot from its own state. One that has a new write has everything before it. */

@@ -1,12 +1,15 @@
-/** A user who is logged in, and works through each proxy during an attack: with etcd's API, and with our library. */
+/** A user who is logged in, has another address than the attackers, and works through each proxy during an attack: with etcd's API, and with our library. */
 import { once } from 'node:events';
 import { get } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Relevo } from '../../../services/client/index.js';
 import type { Deployment, Port } from '../deployment.js';
 import { COUNTER } from './contents.js';
-import type { HonestClient } from './honest-client.js';
+import { retryIfOverloaded, type HonestClient } from './honest-client.js';
 import { Violation } from './violation.js';
+
+/** Linux chooses this address for a client on loopback that names none, such as our library. */
+export const POLITE_ADDRESS = '127.0.0.1';
 
 const CALL_EVERY_MS = 300;
 /** A new client needs a handshake and a login, which are expensive. */
@@ -120,11 +123,14 @@ export class PoliteUser {
     const old = this.#libraries.get(port);
     if (old !== undefined && performance.now() < this.#newcomerAt + NEWCOMER_EVERY_MS) return old;
     this.#newcomerAt = performance.now();
-    const library = await Relevo.connect(`127.0.0.1:${port}`, {
+    const options = {
       tls: { directory: this.#deployment.certificateDirectory('stranger') },
       user: { name: 'app', password: this.#password },
       timeoutMs: this.#patienceMs,
-    });
+    };
+    // The library retries all calls but a login by itself.
+    const connect = () => Relevo.connect(`127.0.0.1:${port}`, options);
+    const library = await retryIfOverloaded(connect, this.#patienceMs);
     this.#libraries.set(port, library);
     await old?.close();
     return library;

@@ -5,7 +5,7 @@ export type Check =
   | 'process-ended'
   | 'resources'
   | 'not-served'
-  | 'not-limited'
+  | 'not-recovered'
   | 'secret-leaked'
   | 'rights'
   | 'repeat'

@@ -1,4 +1,4 @@
-/** A TCP relay in front of one address. A test uses it to cut or slow down a single route. */
+/** A TCP relay in front of one address. A test uses it to cut or slow down a single route, or to give a client another address. */
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { pipeline, Transform } from 'node:stream';
@@ -15,6 +15,8 @@ export class Relay {
   bytesPerSecond: number | null = null;
   /** Called with the bytes of a client, after they were passed on. */
   onRequestBytes: ((bytes: Buffer) => void) | null = null;
+  /** The address of this machine from which it connects to the target. Undefined: the system chooses. */
+  localAddress: string | undefined;
   readonly #server = createServer({ noDelay: true });
   /** The socket of each client, with its socket to the target. */
   readonly #sockets = new Map<Socket, Socket>();
@@ -25,6 +27,13 @@ export class Relay {
     const server = relay.#server.on('connection', (socket) => relay.#pass(socket, target));
     await once(server.listen(port, '127.0.0.1'), 'listening');
     relay.address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+    return relay;
+  }
+
+  /** The target sees the clients of this relay at `localAddress`, such as 127.0.0.2. */
+  static async from(localAddress: string, target: string): Promise<Relay> {
+    const relay = await Relay.open(target);
+    relay.localAddress = localAddress;
     return relay;
   }
 
@@ -52,7 +61,12 @@ export class Relay {
 
   #pass(socket: Socket, target: string): void {
     const [host = '', port] = target.split(':');
-    const onward = connect({ host, port: Number(port), noDelay: true });
+    const onward = connect({
+      host,
+      port: Number(port),
+      noDelay: true,
+      localAddress: this.localAddress,
+    });
     this.#sockets.set(socket, onward);
     const { roundTripMs, silenceMs } = this;
     const route =

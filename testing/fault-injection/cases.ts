@@ -236,7 +236,7 @@ export const CASES = {
   'small-host': {
     ...DEFAULTS,
     about:
-      'overload with little memory: no process is killed, and polite clients are always served',
+      'overload with little memory: no process is killed, other addresses are served, and all is normal 10 s later',
     needs: ['limits'],
     isSecure: true,
     clients: ['relevo', 'etcd-api'],
@@ -245,7 +245,7 @@ export const CASES = {
     faults: Object.keys(OVERLOADS) as FaultName[],
     lanes: 3,
     needsEveryFault: true,
-    lastFaults: ['restart-full-nodes'],
+    lastFaults: ['recover', 'restart-full-nodes'],
     seconds: 1_200,
     checks: [...CORRECT, 'revisions', 'no-other-keys', 'always-served', 'within-limits'],
   },

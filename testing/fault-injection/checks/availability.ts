@@ -9,6 +9,8 @@ import type { Evidence } from './evidence.js';
 const PAUSE_MS_MAX = 3_000;
 /** In this time, an overloaded cluster deletes what filled its quota, and compacts its history. */
 const FULL_MS_MAX = 60_000;
+/** In a flood, a polite client may get `overloaded` for this part of its calls. */
+const OVERLOADED_SHARE_MAX = 0.1;
 
 /** A client without an acknowledged write would pass all other checks. */
 export function everyClientWrote({ row, calls }: Pick<Evidence, 'row' | 'calls'>): string[] {
@@ -49,8 +51,8 @@ export function failedFirstCalls(evidence: Run & Pick<Evidence, 'calls'>): strin
 }
 
 /**
- * No call fails, except for writes at the quota. That refusal is the right answer only for a while: each client must have
- * an acknowledged write at least once in `FULL_MS_MAX`.
+ * No call fails, except for writes at the quota, and an occasional `overloaded`. These are the right answers only for a while:
+ * each client must have an acknowledged write at least once in `FULL_MS_MAX`.
  */
 export function unservedCalls(evidence: Run & Pick<Evidence, 'calls'>): string[] {
   const { row, calls } = evidence;
@@ -59,11 +61,14 @@ export function unservedCalls(evidence: Run & Pick<Evidence, 'calls'>): string[]
     const fromMs = own.reduce((first, call) => Math.min(first, call.invokedAt), Infinity);
     const toMs = own.reduce((last, call) => Math.max(last, call.returnedAt), 0);
     const [ms = 0] = longestPausesMs(own, [{ fromMs, toMs }]);
-    return ms > FULL_MS_MAX
-      ? [`${kind}: no write for ${Math.round(ms)} ms (limit ${FULL_MS_MAX})`]
+    if (ms > FULL_MS_MAX)
+      return [`${kind}: no write for ${Math.round(ms)} ms (limit ${FULL_MS_MAX})`];
+    const refused = own.filter(({ code }) => code === 'overloaded').length;
+    return refused > OVERLOADED_SHARE_MAX * own.length
+      ? [`${kind}: ${refused} of ${own.length} calls got overloaded`]
       : [];
   });
-  const others = calls.filter(({ code }) => code !== 'no-space');
+  const others = calls.filter(({ code }) => code !== 'no-space' && code !== 'overloaded');
   return [...starved, ...failedCalls({ ...evidence, calls: others })];
 }
 

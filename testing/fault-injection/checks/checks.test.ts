@@ -91,7 +91,8 @@ test.each<[CheckName, string, Partial<Evidence>]>([
     'a long pause',
     { calls: CALLS.with(3, call(put('b'), 3_200, { revision: 3 })) },
   ],
-  ['always-served', 'a call that is refused for overload', failed('RESOURCE_EXHAUSTED', 600)],
+  ['always-served', 'a call without an answer', failed('DEADLINE_EXCEEDED', 600)],
+  ['always-served', 'one of five calls that gets overloaded', failed('overloaded', 600)],
   ['always-served', 'a quota that stays full', failed('no-space', 70_000)],
   ['within-limits', 'a kill for memory', withGroup(1, 0.5)],
   ['within-limits', 'a process outside of its group', withGroup(0, NaN)],
@@ -104,6 +105,11 @@ test.each<[CheckName, string, Partial<Evidence>]>([
 
 test('a write may be refused while the quota is full', async () => {
   expect(await check('always-served', failed('no-space', 600))).toEqual([]);
+});
+
+test('an occasional call may get overloaded', async () => {
+  const { calls = [] } = failed('overloaded', 600);
+  expect(await check('always-served', { calls: [...CALLS, ...CALLS, ...calls] })).toEqual([]);
 });
 
 test('a call may lose its connection to a killed proxy', async () => {

@@ -36,6 +36,8 @@ export class EtcdStore implements Store {
       const { code, details = '' } = error as Partial<ServiceError>;
       if (code === undefined) throw error;
       if (isNoSpace(error)) throw new CallFailed('no-space', 'none', '', details);
+      if (details.includes('too many requests'))
+        throw new CallFailed('overloaded', 'unknown', '', details);
       // After any other error, a write may have been proposed.
       throw new CallFailed(
         BROKEN.test(details) ? CONNECTION_LOST : status[code],

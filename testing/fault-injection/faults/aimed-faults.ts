@@ -6,7 +6,6 @@ import { NodeObserver } from '../../../runtime/rpc/admin/observer.js';
 import type { Machine } from '../hosts/machine.js';
 import { inside, isolate } from '../hosts/switch.js';
 import { nodeThatIs, procedure, victims, type Fault, type Role, type World } from './fault.js';
-import { flood } from './flood.js';
 
 type Breakage = InflictRequest['fault'];
 
@@ -30,7 +29,6 @@ export const AIMED_FAULTS = {
       return Promise.resolve();
     });
   }),
-  flood: procedure(floodWithSessions),
   'older-follower-disk': procedure(restoreOlderDisk),
   'hang-leader-disk': broken('leader', HANGING_DISK),
   'hang-follower-disk': broken('follower', HANGING_DISK),
@@ -106,14 +104,6 @@ function broken(role: Role, breakage: Breakage): Fault {
     };
   });
   return { ...fault, needs: ['breakable'] };
-}
-
-async function floodWithSessions({ system, problems }: World): Promise<string> {
-  const { name } = await nodeThatIs('leader', system);
-  const targets = [system.endpoints[0] ?? '', system.cluster.node(name).address];
-  const answered = await Promise.all(targets.map((address) => flood(address, LASTS_MS)));
-  if (answered.includes(0)) problems.push('the flood did not reach the cluster');
-  return `a proxy and ${name}`;
 }
 
 /** As after the restore of a volume: the follower no longer has the entries that it confirmed in the last second. */

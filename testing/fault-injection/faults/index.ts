@@ -10,7 +10,7 @@ import { liveLong } from '../procedures/long-life.js';
 import { loseMajority } from '../procedures/majority-lost.js';
 import { grow, moveNodes, replaceWipedNode, shrink } from '../procedures/members.js';
 import { fillQuota } from '../procedures/quota.js';
-import { OVERLOADS, restartFullNodes } from '../small-host/index.js';
+import { OVERLOADS, recover, restartFullNodes } from '../small-host/index.js';
 import { AIMED_FAULTS, isolateLeader, resetEtcd } from './aimed-faults.js';
 import { clockJump } from './clock-faults.js';
 import { failingDisk, fullDisk, slowDisk, stalledDisk } from './disk-faults.js';
@@ -46,6 +46,7 @@ const ALL = {
   ...AIMED_FAULTS,
   ...VANISHING,
   ...OVERLOADS,
+  recover,
   'restart-full-nodes': restartFullNodes,
   busy: busyProcessors,
   'cut-off-proxy': cutOffProxy,

@@ -8,7 +8,7 @@ import { ClusterProcess, until } from '../../../tools/cluster/index.js';
 import type { Case } from '../case.js';
 import { REPOSITORY } from '../repository.js';
 import type { System } from '../systems/system.js';
-import { tlsDirectoryOf } from '../systems/users.js';
+import { POLITE_ADDRESS, tlsDirectoryOf } from '../systems/users.js';
 import { PLAN, REST_SIGNAL, type ClientPlan } from './plan.js';
 import { FLUSH_MS, isAcknowledgedWrite, monotonicMs, type RecordedCall } from './record.js';
 
@@ -48,6 +48,7 @@ export class Load {
         // Our client prefers its first endpoint. Every second pair of clients begins at the other end.
         endpoints: at % 4 < 2 ? endpoints : endpoints.toReversed(),
         tlsDirectory: isSecure ? tlsDirectoryOf(system.cluster, 'polite') : undefined,
+        address: isSecure ? POLITE_ADDRESS : undefined,
         mix,
         turnMs,
         seed: random.bits(),

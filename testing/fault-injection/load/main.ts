@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { appendFileSync } from 'node:fs';
 import process from 'node:process';
 import { Random } from '../../../simulator/cluster/random.js';
+import { Relay } from '../../etcd/relay.js';
 import { EtcdStore } from '../clients/etcd-store.js';
 import { GoStore } from '../clients/go-store.js';
 import { RelevoStore } from '../clients/relevo-store.js';
@@ -22,6 +23,7 @@ process.on(REST_SIGNAL, () => {
 // The pipe closes when the harness has ended.
 process.stdin.on('end', () => process.exit(1)).resume();
 
+const routes = await Promise.all(plan.endpoints.map(routeTo));
 const stores = await Promise.all(
   Array.from({ length: plan.mix.connections }, (_, at) => connect(at)),
 );
@@ -39,9 +41,14 @@ flush();
 await Promise.all(stores.map((store) => store.close()));
 process.exit(0);
 
+/** grpc-js cannot choose the address from which it connects, so a relay does that. */
+async function routeTo(endpoint: string): Promise<string> {
+  return plan.address === undefined ? endpoint : (await Relay.from(plan.address, endpoint)).address;
+}
+
 /** Our client prefers its first endpoint, so every second connection begins at the other end. */
 async function connect(at: number): Promise<Store> {
-  const endpoints = at % 2 === 0 ? plan.endpoints : plan.endpoints.toReversed();
+  const endpoints = at % 2 === 0 ? routes : routes.toReversed();
   if (plan.kind === 'relevo') return RelevoStore.connect(endpoints, plan.name, plan.tlsDirectory);
   if (plan.kind === 'etcd-go') return new GoStore(endpoints);
   return new EtcdStore(endpoints, plan.kind === 'etcd-serializable', plan.tlsDirectory);

@@ -46,6 +46,8 @@ export interface ClientPlan {
   readonly endpoints: readonly string[];
   /** The folder with the certificate that logs the client in; undefined: no TLS. */
   readonly tlsDirectory: string | undefined;
+  /** The address from which the client connects; undefined: the system chooses. */
+  readonly address: string | undefined;
   readonly mix: Mix;
   /** The mean time from the start of one call of a caller to the start of its next. */
   readonly turnMs: number;

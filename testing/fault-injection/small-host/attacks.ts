@@ -14,9 +14,7 @@ import type { Port } from '../../attacker/deployment.js';
 import { PASSWORD } from '../systems/users.js';
 import type { Activity } from './activity.js';
 import { IGNORE_RESPONSES } from './reads.js';
-import { LARGE_VALUE, STEP_MS_MAX, TINY_VALUE, type Scene } from './scene.js';
-
-const ATTACKER_ADDRESS = '127.0.0.66';
+import { ATTACKER_ADDRESS, LARGE_VALUE, STEP_MS_MAX, TINY_VALUE, type Scene } from './scene.js';
 
 /** The random requests of the hostile client, to the proxy and to a node. */
 export async function sendHostileRequests({ scene, world, isOver }: Activity): Promise<string> {

@@ -6,6 +6,7 @@ import { Activity } from './activity.js';
 import { hoardMemory, sendHostileRequests } from './attacks.js';
 import { killAndRestart, replace, restartAll } from './outages.js';
 import { backUp, listEverything, readSlowly, saveEtcdSnapshot } from './reads.js';
+import { checkRecovery } from './recovery.js';
 import { Scene } from './scene.js';
 import { overwriteHotKey, writeLargeValues, writeTinyValues } from './writes.js';
 
@@ -30,6 +31,9 @@ export const OVERLOADS = {
   'kill-busy-leader': outageOf('leader', killAndRestart),
   'replace-busy-node': outageOf('follower', replace),
 };
+
+/** It must follow the overloads at once. */
+export const recover = faultOf(checkRecovery);
 
 /** It ends the recorded load and the leases, so it must be the last fault. */
 export const restartFullNodes = faultOf(async (activity) => {

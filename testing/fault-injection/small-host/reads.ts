@@ -9,7 +9,15 @@ import { OPERATOR } from '../hosts/hardware.js';
 import { connectionOf, relevo } from '../procedures/operator.js';
 import { tlsDirectoryOf } from '../systems/users.js';
 import type { Activity } from './activity.js';
-import { connectAs, KEPT, LARGE_VALUE, rangeOf, STEP_MS_MAX, TINY_VALUE } from './scene.js';
+import {
+  connectAs,
+  KEPT,
+  LARGE_VALUE,
+  rangeOf,
+  SLOW_ADDRESS,
+  STEP_MS_MAX,
+  TINY_VALUE,
+} from './scene.js';
 import { HOT, overwriteHotKey } from './writes.js';
 
 const SLOW_CONNECTIONS = 8;
@@ -52,7 +60,7 @@ export async function listEverything(activity: Activity): Promise<string> {
 export async function readSlowly(activity: Activity): Promise<string> {
   const { scene } = activity;
   const connections = Array.from({ length: SLOW_CONNECTIONS }, () =>
-    openConnection(scene.proxyPort, scene.originOf('bulk', '127.0.0.3')),
+    openConnection(scene.proxyPort, scene.originOf('bulk', SLOW_ADDRESS)),
   );
   const streams = connections.flatMap((connection) => {
     const [list, watch] = ['KV/Range', 'Watch/Watch'].map((name) =>

@@ -3,18 +3,24 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { createSecureContext } from 'node:tls';
-import type { Relevo } from '../../../services/client/index.js';
+import { Relevo } from '../../../services/client/index.js';
 import { sumOfMetric } from '../../../tools/bench/metrics.js';
 import type { Cluster } from '../../../tools/cluster/index.js';
 import { HonestClient } from '../../attacker/checks/honest-client.js';
 import { frame, type Origin } from '../../attacker/grpc.js';
 import { Schema } from '../../attacker/inputs/schema.js';
+import { Relay } from '../../etcd/relay.js';
 import { REPOSITORY } from '../repository.js';
 import { BALLAST } from '../systems/system.js';
-import { PASSWORD, tlsDirectoryOf, type UserName } from '../systems/users.js';
+import { PASSWORD, POLITE_ADDRESS, tlsDirectoryOf, type UserName } from '../systems/users.js';
 
 /** Overload may make everything slow. Only a step that takes longer than this is a failure. */
 export const STEP_MS_MAX = 240_000;
+
+/** The heavy users connect from `BULK_ADDRESS`, which the system chooses. */
+export const BULK_ADDRESS = '127.0.0.1';
+export const SLOW_ADDRESS = '127.0.0.3';
+export const ATTACKER_ADDRESS = '127.0.0.66';
 
 /** These keys are written once, and stay. */
 export const KEPT = `${BALLAST}kept/`;
@@ -71,7 +77,7 @@ export class Scene {
     return this.writer.txn({ success });
   }
 
-  originOf(name: UserName, address = '127.0.0.1'): Origin {
+  originOf(name: UserName, address = BULK_ADDRESS): Origin {
     const read = (file: string): Buffer =>
       readFileSync(join(tlsDirectoryOf(this.cluster, name), file));
     const tls = createSecureContext({ cert: read('client.pem'), key: read('client.key') });
@@ -91,10 +97,11 @@ export class Scene {
   /** Keeps one lease alive with our library, and one with etcd's API. The returned function ends that, and lists the failures. */
   async holdLeases(): Promise<() => Promise<string[]>> {
     const failures: string[] = [];
-    const ours = await connectAs(this.cluster, 'polite');
+    const relay = await Relay.from(POLITE_ADDRESS, `127.0.0.1:${this.proxyPort}`);
+    const ours = await connectAs(this.cluster, 'polite', [relay.address]);
     const { lease } = await ours.lease.grant(LEASE_SECONDS);
     const kept = ours.lease.keepAlive(lease);
-    const origin = this.originOf('polite');
+    const origin = this.originOf('polite', POLITE_ADDRESS);
     const etcd = new HonestClient(this.schema, this.proxyPort, origin, LEASE_SECONDS * 1_000);
     const { ID } = await etcd.call<{ ID: string }>('Lease/LeaseGrant', { TTL: LEASE_SECONDS });
     // As in etcd, every user may revoke a lease without keys, and the hostile client tries that.
@@ -118,6 +125,7 @@ export class Scene {
       if (loss !== null) failures.push(`the lease of our library: ${loss.message}`);
       etcd.close();
       await ours.close();
+      relay.close();
       return failures;
     };
   }
@@ -131,8 +139,12 @@ export class Scene {
 }
 
 /** Logs in with the password. */
-export function connectAs(cluster: Cluster, name: 'polite' | 'bulk'): Promise<Relevo> {
-  return cluster.connect({
+export function connectAs(
+  cluster: Cluster,
+  name: 'polite' | 'bulk',
+  endpoints = cluster.endpoints,
+): Promise<Relevo> {
+  return Relevo.connect(endpoints, {
     tls: { directory: tlsDirectoryOf(cluster, 'stranger') },
     user: { name, password: PASSWORD },
     timeoutMs: STEP_MS_MAX,

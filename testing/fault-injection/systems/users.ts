@@ -8,6 +8,9 @@ import type { Cluster } from '../../../tools/cluster/index.js';
 const NAMES = ['root', 'polite', 'bulk', 'reader', 'stranger'] as const;
 export type UserName = (typeof NAMES)[number];
 
+/** `polite` connects from here. The heavy users have 127.0.0.1, and Relevo is fair only between addresses. */
+export const POLITE_ADDRESS = '127.0.0.2';
+
 export const PASSWORD = 'only for this harness';
 
 export const tlsDirectoryOf = ({ dataDirectory }: Cluster, name: UserName): string =>

@@ -121,7 +121,7 @@ const BESIDE_ETCD = [
     ),
   ),
   needing(API_SERVER, program('etcd-move', `--mib 128 --kubernetes ${API_SERVER}`)),
-  stage('bench', 'npm run -s bench -- . etcd --cases event --rounds 2 --seconds 1 --warm-up 1'),
+  stage('bench', 'npm run -s bench -- --cases event,node-get --rounds 2 --seconds 1 --warm-up 1'),
 ];
 
 const FAULTS = [

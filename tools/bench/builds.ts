@@ -1,6 +1,6 @@
 /** Builds what a benchmark runs, and keeps it in results/bench. */
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -41,6 +41,14 @@ export function buildCallers(): string {
     './callers',
   );
   return program;
+}
+
+/** Returns a folder with npm's `etcd3`. It is that of the tests of etcd's clients, so the project itself does not depend on the package. */
+export function installEtcd3(): string {
+  const directory = join(REPOSITORY, 'results/etcd-clients/javascript');
+  cpSync(join(REPOSITORY, 'testing/etcd/clients/javascript'), directory, { recursive: true });
+  run(directory, 'npm', 'install', '--loglevel=error', '--no-audit', '--no-fund');
+  return directory;
 }
 
 function resolveCommit(revision: string): string {

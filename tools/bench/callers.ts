@@ -1,4 +1,4 @@
-/** The load generator: etcd's Go client in a process of its own (testing/etcd/clients/go/callers). */
+/** The load generator, in a process of its own: etcd's Go client (testing/etcd/clients/go/callers), or a Node program (node-callers/). */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 
@@ -15,7 +15,10 @@ export type Load = {
 /** Each caller sends a request when it has its last response. With an interval, requests do not wait for responses. */
 type Pace = { readonly callers: number } | { readonly intervalMs: number };
 
-interface LoadResult {
+/** A program with its arguments. */
+export type CommandLine = readonly [program: string, ...args: string[]];
+
+export interface LoadResult {
   /** All operations that succeeded, including those of the ramp. */
   readonly operations: number;
   readonly failed: number;
@@ -34,8 +37,8 @@ export class Callers {
   readonly #lines;
   readonly #task;
 
-  constructor(program: string, endpoints: readonly string[], load: Load) {
-    this.#child = spawn(program, { stdio: ['pipe', 'pipe', 'inherit'] });
+  constructor([program, ...args]: CommandLine, endpoints: readonly string[], load: Load) {
+    this.#child = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] });
     // `run` reports the end of the process.
     this.#child.stdin.on('error', () => undefined);
     this.#lines = createInterface(this.#child.stdout)[Symbol.asyncIterator]();

@@ -5,6 +5,8 @@ export interface Case {
   readonly name: string;
   readonly title: string;
   readonly load: Load;
+  /** A Node program makes the calls, with our library or with `etcd3`. Default: etcd's Go client. */
+  readonly isNodeProgram?: true;
   /** Each turn injects this fault, and measures the pause instead of a rate. */
   readonly fault?: 'kill' | 'freeze' | 'restart';
   /** The length of a turn, if the usual one is too short. */
@@ -19,7 +21,7 @@ const LEASES = { keys: 100_000, valueBytes: 0 };
 /** A light load with few keys to prepare, because the failure detector waits longer after an overload. */
 const STEADY_PUTS = { kind: 'put', keys: 10, valueBytes: 100, intervalMs: 5 };
 
-export const DEFAULT_CASES = 'kill,put1,get1,put,get';
+export const DEFAULT_CASES = 'kill,put1,get1,put,get,node-put,node-get';
 
 export const CASES: readonly Case[] = [
   {
@@ -58,6 +60,35 @@ export const CASES: readonly Case[] = [
     name: 'get',
     title: 'get of 100 bytes, 100 callers',
     load: { kind: 'get', ...SMALL, callers: 100 },
+  },
+  {
+    name: 'stm',
+    title: 'STM that reads and writes two of 100 keys, 8 callers',
+    load: { kind: 'stm', ...SMALL, keys: 100, callers: 8 },
+  },
+  {
+    name: 'node-put1',
+    title: 'put of 100 bytes from a Node program, 1 caller',
+    load: { kind: 'put', ...SMALL, callers: 1 },
+    isNodeProgram: true,
+  },
+  {
+    name: 'node-get1',
+    title: 'get of 100 bytes from a Node program, 1 caller',
+    load: { kind: 'get', ...SMALL, callers: 1 },
+    isNodeProgram: true,
+  },
+  {
+    name: 'node-put',
+    title: 'put of 100 bytes from a Node program, 100 callers',
+    load: { kind: 'put', ...SMALL, callers: 100 },
+    isNodeProgram: true,
+  },
+  {
+    name: 'node-get',
+    title: 'get of 100 bytes from a Node program, 100 callers',
+    load: { kind: 'get', ...SMALL, callers: 100 },
+    isNodeProgram: true,
   },
   {
     name: 'guarded',

@@ -4,13 +4,15 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
-import { buildCallers, RESULTS } from './builds.js';
+import { fileURLToPath } from 'node:url';
+import { buildCallers, installEtcd3, RESULTS } from './builds.js';
+import type { CommandLine } from './callers.js';
 import { CASES, DEFAULT_CASES, type Case } from './cases.js';
 import { EtcdCluster } from './etcd/etcd-cluster.js';
 import { HOW_TO_BUILD, NEWEST_ETCD } from './etcd/go-programs.js';
 import { measureCase } from './measurement.js';
 import { formatReport } from './report.js';
-import { isOnlyEtcd, needsEtcd, prepareSystem } from './systems.js';
+import { isOnlyEtcd, needsEtcd, prepareSystem, type System } from './systems.js';
 
 interface Options {
   readonly cases: readonly Case[];
@@ -20,6 +22,7 @@ interface Options {
   readonly etcd: string;
 }
 
+const NODE_CALLERS = fileURLToPath(new URL('node-callers/main.js', import.meta.url));
 const TURN_SECONDS = 1.5;
 /** The exit status if a tool is missing. */
 const NOT_RUN = 77;
@@ -33,14 +36,19 @@ Systems:
   proxy:COMMIT  the proxy of a commit, or of ".", in front of etcd
 Settings follow a commit after commas: HEAD,LOG_LEVEL=debug
 
+The load comes from etcd's Go client. In the cases node-*, it comes from a Node program,
+which uses the commit's library, or npm's etcd3 for etcd and grpc-proxy.
+
 Cases:
 ${CASES.map(({ name, title }) => `  ${name.padEnd(14)}${title}`).join('\n')}
 
 docs/performance.md explains the method.`;
 
 const command: Command = new Command('npm run bench --')
-  .description('Compares systems in short turns. Ratios refer to the first system, and to etcd.')
-  .argument('[systems...]', 'the systems to compare', ['.', 'etcd'])
+  .description(
+    'Compares systems in short turns. Ratios refer to the first system, to etcd and to its proxy.',
+  )
+  .argument('[systems...]', 'the systems to compare', ['.', 'etcd', 'grpc-proxy'])
   .addOption(
     new Option('--cases <names>', 'a list, or "all"')
       .argParser(parseCases)
@@ -63,7 +71,14 @@ async function compare(names: readonly string[], options: Options): Promise<void
   const { cases, rounds, seconds, warmUp, etcd } = options;
   const versions = checkTools(names.some(needsEtcd) ? etcd : null);
   const systems = names.map((name) => prepareSystem(name, etcd));
-  const callersProgram = buildCallers();
+  const goProgram = buildCallers();
+  const needsEtcd3 = names.some(isOnlyEtcd) && cases.some(({ isNodeProgram }) => isNodeProgram);
+  const etcd3 = needsEtcd3 ? installEtcd3() : '';
+  const goCallers = (): CommandLine => [goProgram];
+  const nodeCallers = ({ build }: System): CommandLine =>
+    build === null
+      ? [process.execPath, NODE_CALLERS, 'etcd3', etcd3]
+      : [process.execPath, NODE_CALLERS, 'relevo', build];
   console.log(`${cpus().length} x ${cpus()[0]?.model ?? 'unknown processor'}, ${versions}`);
   console.log(`Medians of ${rounds} rounds. The middle half of the ratios is in brackets.`);
   for (const each of cases) {
@@ -72,7 +87,7 @@ async function compare(names: readonly string[], options: Options): Promise<void
     const directory = mkdtempSync(join(RESULTS, 'data-'));
     const samples = await measureCase(each, {
       systems,
-      callersProgram,
+      callersFor: each.isNodeProgram === true ? nodeCallers : goCallers,
       directory,
       rounds,
       turnMs: 1_000 * (seconds ?? each.seconds ?? TURN_SECONDS),

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { poll, until, type ClusterProcess } from '../cluster/index.js';
-import { Callers } from './callers.js';
+import { Callers, type CommandLine } from './callers.js';
 import type { Case } from './cases.js';
 import { answers } from './etcd/etcd-cluster.js';
 import { usageOf, type Usage } from './process-usage.js';
@@ -12,7 +12,8 @@ import { takeTurns } from './turns.js';
 
 export interface Plan {
   readonly systems: readonly StartSystem[];
-  readonly callersProgram: string;
+  /** Returns the load generator for a system. */
+  readonly callersFor: (system: System) => CommandLine;
   /** An empty directory on a real disk. */
   readonly directory: string;
   readonly rounds: number;
@@ -34,7 +35,10 @@ export async function measureCase({ load, fault }: Case, plan: Plan): Promise<Sa
   try {
     for (const start of plan.systems) {
       const system = await start(join(plan.directory, String(started.length + 1)));
-      started.push({ system, callers: new Callers(plan.callersProgram, system.endpoints, load) });
+      started.push({
+        system,
+        callers: new Callers(plan.callersFor(system), system.endpoints, load),
+      });
     }
     const watchCosts: Partial<Sample>[] = [];
     for (const { system, callers } of started) {

@@ -17,3 +17,11 @@ test('the report compares with the first system and with etcd, and omits what wa
     '| failed requests | 0 | 0 | 3 |',
   ]);
 });
+
+test('the report also compares with etcd behind its own proxy', () => {
+  const samples = [300, 200, 100].map((rate) => [{ rate, failed: 0 }]);
+
+  expect(formatReport(['.', 'etcd', 'grpc-proxy'], samples).replaceAll(/ +/g, ' ')).toContain(
+    '| multiple of grpc-proxy | 3.00 (3.00 to 3.00) | 2.00 (2.00 to 2.00) | |',
+  );
+});

@@ -1,4 +1,5 @@
 /** Formats the samples of a case as a Markdown table, with one column for each system. */
+import { isOnlyEtcd } from './systems.js';
 import { compareRounds, quartiles, type Quartiles } from './turns.js';
 
 const METRICS = [
@@ -23,12 +24,12 @@ export type Sample = { readonly failed: number } & Partial<
   Record<(typeof METRICS)[number]['name'], number | undefined>
 >;
 
-/** `samples` has the rounds of each system in `names`. The ratios refer to the first system, and to etcd. */
+/** `samples` has the rounds of each system in `names`. The ratios refer to the first system, to etcd and to its proxy. */
 export function formatReport(
   names: readonly string[],
   samples: readonly (readonly Sample[])[],
 ): string {
-  const baselines = [...names.entries()].filter(([at, name]) => at === 0 || name === 'etcd');
+  const baselines = [...names.entries()].filter(([at, name]) => at === 0 || isOnlyEtcd(name));
   const rows: string[][] = [];
   for (const { name, label, isCompared } of METRICS) {
     const columns = samples.map((rounds) => rounds.map((sample) => sample[name] ?? NaN));

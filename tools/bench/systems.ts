@@ -10,6 +10,8 @@ import { sumOfMetric } from './metrics.js';
 
 export interface System {
   readonly endpoints: readonly string[];
+  /** The built commit whose library a Node program uses. Null: the system is only etcd, so it uses `etcd3`. */
+  readonly build: string | null;
   readonly nodes: readonly ClusterProcess[];
   readonly proxies: readonly ClusterProcess[];
   leader(): Promise<ClusterProcess | null>;
@@ -65,6 +67,7 @@ async function startRelevo(
   const nodes = cluster.nodes.map(({ process }) => process);
   return {
     endpoints: cluster.endpoints,
+    build,
     nodes,
     proxies: cluster.proxies.map(({ process }) => process),
     leader: async () => {
@@ -84,6 +87,7 @@ function etcdSystem(etcd: EtcdCluster): System {
   const ports = etcd.addresses.map((address) => ({ httpPort: Number(address.split(':')[1]) }));
   return {
     endpoints: etcd.addresses,
+    build: null,
     nodes: etcd.members,
     proxies: [],
     leader: async () => {
@@ -101,7 +105,7 @@ function etcdSystem(etcd: EtcdCluster): System {
 async function startProxy(build: string, settings: Settings, etcd: EtcdCluster): Promise<System> {
   const { address, process: proxy } = await proxyFor(etcd, 'proxy', settings);
   proxy.settings = { ...proxy.settings, program: join(build, 'dist/services/proxy/main.js') };
-  return startInFront(etcd, proxy, address);
+  return { ...(await startInFront(etcd, proxy, address)), build };
 }
 
 async function startGrpcProxy(etcd: EtcdCluster): Promise<System> {

@@ -5,11 +5,13 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	mathrand "math/rand/v2"
 	"sync"
 	"sync/atomic"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
 )
 
 const (
@@ -29,6 +31,7 @@ var (
 var kinds = map[string]func(*store) load{
 	"put":        func(s *store) load { s.fill(); return load{measured: s.put} },
 	"get":        func(s *store) load { s.fill(); return load{measured: s.get} },
+	"stm":        func(s *store) load { s.fill(); return load{measured: s.swap} },
 	"list":       func(s *store) load { s.fill(); return load{measured: s.list} },
 	"pages":      func(s *store) load { s.fill(); return load{measured: s.pages} },
 	"stream":     func(s *store) load { s.fill(); return load{measured: s.stream} },
@@ -68,6 +71,19 @@ func (s *store) get(ctx context.Context, _, n int) error {
 	if err == nil && (len(got.Kvs) != 1 || len(got.Kvs[0].Value) != s.ValueBytes) {
 		return errors.New("a value is missing")
 	}
+	return err
+}
+
+// Reads two random keys and writes both, with concurrency.NewSTM. It repeats the transaction after a conflict.
+func (s *store) swap(ctx context.Context, _, _ int) error {
+	first := mathrand.N(s.Keys)
+	one, other := s.key(first), s.key(first+1+mathrand.N(s.Keys-1))
+	_, err := concurrency.NewSTM(s.Client, func(stm concurrency.STM) error {
+		oneValue, otherValue := stm.Get(one), stm.Get(other)
+		stm.Put(one, otherValue)
+		stm.Put(other, oneValue)
+		return nil
+	}, concurrency.WithAbortContext(ctx))
 	return err
 }
 

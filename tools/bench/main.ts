@@ -96,7 +96,8 @@ async function compare(names: readonly string[], options: Options): Promise<void
     console.log(formatReport(names, samples));
     rmSync(directory, { recursive: true, maxRetries: 3 });
     // During a fault, etcd is expected to fail requests. Its proxy also refuses each RangeStream.
-    const mayEtcdFail = each.fault !== undefined || each.load.kind === 'stream';
+    // And STM fails if its second read reaches a member that does not have the revision of the first yet.
+    const mayEtcdFail = each.fault !== undefined || ['stream', 'stm'].includes(each.load.kind);
     const checked = samples.filter((_, at) => !mayEtcdFail || !isOnlyEtcd(names[at] ?? ''));
     if (checked.flat().some(({ failed }) => failed > 0)) process.exitCode = 1;
   }

@@ -2,14 +2,12 @@
  * Computes the limits that have no setting of their own. They become part of the configuration of a node or a proxy. Most follow
  * from a related setting, so an operator changes one value, and the limits stay in proportion.
  */
+import { WINDOW_BYTES, WINDOW_REQUESTS } from '../../core/api/sizes.js';
 import type { MemoryBudget } from '../../core/memory/budget.js';
 import type { ValuesOf } from './setting.js';
 import type { NODE_SETTINGS } from './settings/index.js';
 import { MIB } from './settings/units.js';
 
-/** The flow-control window of a session. The client library holds further requests back, so no user needs to raise it. */
-const WINDOW_REQUESTS = 8_192;
-const WINDOW_BYTES = 16 * MIB;
 /** On a small node the window shrinks, so that a client rather waits than exceeds its share of the pool for clients. */
 const WINDOW_FRACTION_OF_POOL = 1 / 8;
 const WINDOW_BYTES_MIN = 8 * MIB;

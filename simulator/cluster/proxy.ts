@@ -1,4 +1,5 @@
 /** A proxy process: runs the production router with its sessions to the nodes and the streams of its clients. */
+import { WINDOW_BYTES } from '../../core/api/sizes.js';
 import { AdmittedStreams } from './admitted-streams.js';
 import type { Welcome } from '../../core/session/frames.js';
 import { ApiServer } from './etcd-api/server.js';
@@ -81,7 +82,7 @@ export class SimulatedProxy extends Process {
       name: this.name,
       nodeId: 0,
       requestsMax: requestsMaxOf(plan),
-      bytesMax: ROUTER_DEFAULTS.bytesPerConnection,
+      bytesMax: WINDOW_BYTES,
       sessionTimeoutMs: plan.sessionTimeoutMs,
     };
   }
@@ -94,7 +95,6 @@ export class SimulatedProxy extends Process {
       {
         ...ROUTER_DEFAULTS,
         queueRequestsAtOnce: QUEUE_REQUESTS_AT_ONCE,
-        requestsPerConnection: requestsMaxOf(plan),
         ...(plan.adaptive === true && { nodeSilenceMs: 'auto' }),
         nodes: this.nodeIds,
         queueTimeoutMs: plan.queueTimeoutMs,

@@ -26,7 +26,7 @@ import type {
   ServerStreamHandler,
   UnaryHandler,
 } from './handler.js';
-import type { UnreadResponses } from './limits/unread-responses.js';
+import type { UnreadResponses } from './unread-responses.js';
 import { REQUEST_ID } from './open-call.js';
 import { enterQueue, runInTurn, waitForTurn } from './queueing.js';
 

@@ -3,7 +3,7 @@ import { METHODS } from '../../../core/api/methods.js';
 import { ClientMemory } from '../../../core/memory/client-memory.js';
 import { NO_BYTES, Outcome, RequestKind, type Request } from '../../../core/session/frames.js';
 import { reply } from '../testing/bench.js';
-import { UnreadResponses } from './limits/unread-responses.js';
+import { UnreadResponses } from './unread-responses.js';
 import { OpenCall } from './open-call.js';
 import { createEnvelope, Upstream } from './upstream.js';
 

@@ -22,7 +22,7 @@ import { detached } from '../../../runtime/rpc/transport/encoded-message.js';
 import { RelevoError, type EncodedRequest, type OpenWatch } from '../../client/index.js';
 import { RouterCalls } from './core/index.js';
 import { apiError } from './errors.js';
-import type { ReserveMemory, UnreadResponses } from './limits/unread-responses.js';
+import type { ReserveMemory, UnreadResponses } from './unread-responses.js';
 import type { ApiCall, Cluster } from './handler.js';
 import { timeLeftMs } from './open-call.js';
 

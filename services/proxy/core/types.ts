@@ -37,9 +37,6 @@ export interface RouterConfig {
   /** One event sends waiting requests until it reaches one of these limits. The next event continues immediately. */
   readonly queueRequestsAtOnce: number;
   readonly queueBytesAtOnce: number;
-  /** What each client may have in flight and in the queue. The handshake tells the client these limits. */
-  readonly requestsPerConnection: number;
-  readonly bytesPerConnection: number;
   /** How many sessions each connection may have open. An address may have 100 times as many. */
   readonly sessionsPerConnection: number;
   /** The estimated memory of one watch in this process, without its keys. */
@@ -64,8 +61,6 @@ export const ROUTER_DEFAULTS: Omit<RouterConfig, 'nodes'> = Object.freeze({
   queueTimeoutMs: 15_000,
   queueRequestsAtOnce: 1_024,
   queueBytesAtOnce: 4 * 1024 * 1024,
-  requestsPerConnection: 8192,
-  bytesPerConnection: 16 * 1024 * 1024,
   sessionsPerConnection: 100,
   watchBytes: 2.5 * 1024,
   requestTimeoutMs: 30_000,

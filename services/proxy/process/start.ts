@@ -65,7 +65,7 @@ import type {
   BackendStatus,
   SessionFilter,
 } from '../backends/backend.js';
-import { UnreadResponses } from '../api/limits/unread-responses.js';
+import { UnreadResponses } from '../api/unread-responses.js';
 import { createMachineHandlers, WatchStreams } from '../api/machines.js';
 import { Nodes } from '../backends/nodes/nodes.js';
 import { OverEtcd } from '../backends/etcd/index.js';

@@ -8,7 +8,7 @@ import { CallMetrics } from '../api/call-metrics.js';
 import { CutOffCalls } from '../api/cut-off-calls.js';
 import { createEndpoints } from '../api/dispatch.js';
 import type { AnyHandler, Cluster } from '../api/handler.js';
-import { UnreadResponses } from '../api/limits/unread-responses.js';
+import { UnreadResponses } from '../api/unread-responses.js';
 
 /** Returns a function that finds the endpoint of a method. `handlerFor` gives the handler of each. */
 export function serveWith(

@@ -2,6 +2,7 @@
  * Measures what callers notice of one fault. A healthy cluster runs under load, then the fault begins. From then on,
  * every call must be answered in time.
  */
+import { WINDOW_REQUESTS } from '../../../core/api/sizes.js';
 import type { Store } from '../../../core/kv/index.js';
 import type { SimulatedNode } from '../node/node.js';
 import type { HistoryCall } from '../oracle/history.js';
@@ -10,7 +11,6 @@ import { drawPlan } from '../draw-plan.js';
 import type { Parameters, Plan } from '../plan.js';
 import { finalStatuses } from '../run.js';
 import type { SimulationOptions } from '../simulation.js';
-import { ROUTER_DEFAULTS } from '../state-machines.js';
 import { Trace } from '../trace.js';
 import { World } from '../world.js';
 
@@ -63,7 +63,7 @@ const QUIET: Partial<Parameters> = {
   readerThinkMs: 0,
   watchers: 0,
   leaseHolders: 0,
-  requestsMax: ROUTER_DEFAULTS.requestsPerConnection,
+  requestsMax: WINDOW_REQUESTS,
 };
 
 export interface FaultImpact {

@@ -2,7 +2,8 @@
  * One event of a proxy handles a bounded number of requests and bytes: those that arrived, which are limited, and a
  * small part of the queue.
  */
-import { ROUTER_DEFAULTS, type Router } from '../state-machines.js';
+import { WINDOW_REQUESTS } from '../../../core/api/sizes.js';
+import { type Router } from '../state-machines.js';
 import { MESSAGE_BYTES_MAX } from '../node/sessions.js';
 import { PropertyBroken } from './broken.js';
 
@@ -21,7 +22,7 @@ export function checkRouting(name: string, { received, sent, bytes }: Work): voi
     const text = `${name} ${what} in one event: ${String(count)}, the most is ${String(max)}`;
     throw new PropertyBroken('bounded routing', text);
   };
-  check(received, 'received requests or answers', ROUTER_DEFAULTS.requestsPerConnection);
+  check(received, 'received requests or answers', WINDOW_REQUESTS);
   check(sent, 'sent requests and answers', received + OTHERS_MAX);
   check(bytes, 'handled bytes', BYTES_MAX);
 }

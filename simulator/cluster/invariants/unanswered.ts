@@ -2,13 +2,13 @@
  * No process has more unanswered requests than the other side allowed in its Welcome. Otherwise the connection would be
  * closed.
  */
+import { WINDOW_REQUESTS } from '../../../core/api/sizes.js';
 import { countsTowardRequestsMax, type Request } from '../../../core/session/frames.js';
-import { ROUTER_DEFAULTS } from '../state-machines.js';
 import type { Plan } from '../plan.js';
 import { PropertyBroken } from './broken.js';
 
 export function requestsMaxOf({ requestsMax }: Plan): number {
-  return requestsMax ?? ROUTER_DEFAULTS.requestsPerConnection;
+  return requestsMax ?? WINDOW_REQUESTS;
 }
 
 export function checkUnanswered(plan: Plan, name: string, requests: readonly Request[]): void {

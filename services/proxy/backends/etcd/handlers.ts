@@ -20,7 +20,7 @@ import { RangePages } from './core/range-pages.js';
 import { relayRange } from './long-ranges.js';
 import { createOperatorHandlers } from './operator-handlers.js';
 import type { EtcdMembers } from './members.js';
-import type { UnreadResponses } from '../../api/limits/unread-responses.js';
+import type { UnreadResponses } from '../../api/unread-responses.js';
 
 /** The methods of etcd that have no route in the table of methods. The compiler demands a handler for each. */
 type UnroutedMethodName = {

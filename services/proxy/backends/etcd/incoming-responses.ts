@@ -8,7 +8,7 @@ import type { KnownCaller } from '../../../../runtime/rpc/caller.js';
 import { SMALL_BYTES_MAX } from '../../api/core/index.js';
 import { apiError } from '../../api/errors.js';
 import { PAGE_BYTES_MAX } from './core/range-pages.js';
-import { responseDroppedError, type ReserveMemory } from '../../api/limits/unread-responses.js';
+import { responseDroppedError, type ReserveMemory } from '../../api/unread-responses.js';
 import { collectGarbage } from '../../../../runtime/lifecycle/heap-growth.js';
 
 /** Makes a call. `tryReserve` gets the size of the arriving response, and cancels the call by returning false. */

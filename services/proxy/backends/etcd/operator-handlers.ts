@@ -22,7 +22,7 @@ import type {
   ServerStreamHandler,
   UnaryHandler,
 } from '../../api/handler.js';
-import type { UnreadResponses } from '../../api/limits/unread-responses.js';
+import type { UnreadResponses } from '../../api/unread-responses.js';
 import { timeLeftMs } from '../../api/open-call.js';
 import { findMemberPosition, replaceClientUrls } from './core/member-list.js';
 import { toClientError } from './failures.js';

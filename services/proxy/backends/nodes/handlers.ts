@@ -15,7 +15,7 @@ import { RelevoError } from '../../../client/index.js';
 import { withDecoding } from '../../api/dispatch.js';
 import { apiError } from '../../api/errors.js';
 import type { Handlers, ServerStreamHandler, UnaryHandler } from '../../api/handler.js';
-import type { ReserveMemory } from '../../api/limits/unread-responses.js';
+import type { ReserveMemory } from '../../api/unread-responses.js';
 import { checkRangeStream, splitPairs } from '../../api/range-stream.js';
 import type { ProxyContext } from '../backend.js';
 import type { MachineMethodName } from '../../api/core/index.js';

@@ -24,7 +24,7 @@ import {
 } from '../../../client/index.js';
 import { statusError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';
-import type { ReserveMemory } from '../../api/limits/unread-responses.js';
+import type { ReserveMemory } from '../../api/unread-responses.js';
 import { createEnvelope, type Upstream } from '../../api/upstream.js';
 import { SMALL_BYTES_MAX } from '../../api/core/index.js';
 import {

@@ -1,8 +1,8 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import fc from 'fast-check';
-import { ClientMemory } from '../../../../core/memory/client-memory.js';
-import { LongMessage } from '../../../../runtime/rpc/transport/encoded-message.js';
-import { OpenCall } from '../open-call.js';
+import { ClientMemory } from '../../../core/memory/client-memory.js';
+import { LongMessage } from '../../../runtime/rpc/transport/encoded-message.js';
+import { OpenCall } from './open-call.js';
 import { UnreadResponses } from './unread-responses.js';
 
 const PART = new Uint8Array(2 ** 20);

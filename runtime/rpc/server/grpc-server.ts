@@ -22,7 +22,7 @@ import type { RejectionListener } from './rejection-log.js';
 import { admitHandler, guardHandler, type Handler } from './call-boundary.js';
 import { HttpBridge } from './http-bridge.js';
 import { requestErrors } from '../request-errors.js';
-import { countConnection, peerOf } from '../limits/port-memory.js';
+import { countConnection } from '../limits/port-memory.js';
 import { startPolling } from '../../lifecycle/polling.js';
 
 export type GrpcServerLimits = ConnectionLimits & SessionLimits;

@@ -13,8 +13,6 @@ export const UNCHECKED_BYTES_MAX = 256;
 /** About the memory of a decoded field, and of a nested message. */
 const FIELD_BYTES = 128;
 const OBJECT_BYTES = 4 * FIELD_BYTES;
-/** Decoding and checking this much takes about one unit of work. */
-const DECODED_BYTES_PER_UNIT = 768;
 /**
  * Enough for a transaction of 10,000 puts, the highest MAX_TXN_OPS. A node can't divide the work for one request, and
  * must finish it long before its heartbeat is missed.
@@ -74,22 +72,6 @@ export function decodedBytes(
 /** The same for a request of the gRPC method `path`. It is 0 for a short one. */
 export function requestMemory(path: string, payload: Uint8Array): number {
   return payload.length <= UNCHECKED_BYTES_MAX ? 0 : decodedBytes(requestShape(path), payload);
-}
-
-/**
- * The work to decode the structure of a request for the gRPC method `path`. One unit is about one step of a transaction.
- * Returns Infinity if that is more than `unitsMax`, and `unitsMax` for a malformed request, which costs no more to refuse.
- */
-export function unitsToDecode(path: string, payload: Uint8Array, unitsMax: number): number {
-  if (payload.length <= UNCHECKED_BYTES_MAX) return 0;
-  try {
-    const bytes = decodedBytes(requestShape(path), payload, unitsMax * DECODED_BYTES_PER_UNIT);
-    return Math.floor(bytes / DECODED_BYTES_PER_UNIT);
-  } catch (error) {
-    if (error instanceof TooComplex) return Infinity;
-    if (error instanceof MalformedMessage) return unitsMax;
-    throw error;
-  }
 }
 
 const shapes = new Map<string, Shape>();

@@ -82,7 +82,6 @@ export class PasswordChecks {
     else if (!auth.enabled) replies.refused(origin, authDisabled());
     else if (login.user === '')
       this.#refuseLogin(origin, '', request.caller?.address, loginFailed());
-    else if (!replies.open.countDecoded(origin, login)) replies.overloaded(origin);
     else this.#enqueue(origin, request, { ...login, write: null }, auth, now);
   }
 

@@ -298,9 +298,7 @@ export class Writes {
       // A refusal is not final yet (see above). All writes that expect one share a flow, so they take only one share.
       const flow = store.authorizeWrite(write) === null ? flowOf(origin, request) : 'forbidden';
       this.#postpone(origin, request, now, flow);
-    } else if (this.#replies.open.countDecoded(origin, operation)) {
-      this.proposals.add(write, origin, caller?.address);
-    } else this.#replies.overloaded(origin);
+    } else this.proposals.add(write, origin, caller?.address);
   }
 
   #mustWait(request: Request, context: RequestContext): boolean {

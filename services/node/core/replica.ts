@@ -17,7 +17,7 @@ import {
   type Raft,
   type RaftEvent,
 } from '../../../core/raft/index.js';
-import type { NodeState, Request } from '../../../core/session/frames.js';
+import { RequestKind, type NodeState, type Request } from '../../../core/session/frames.js';
 import {
   Storage,
   type Blank,
@@ -69,6 +69,7 @@ import {
 } from './replica-config.js';
 import { ReplicaCounters, type ReplicaLoad } from './replica-counters.js';
 import { Backlog, type Sender } from './requests/backlog.js';
+import { NEW_WATCH_UNITS } from './requests/replies.js';
 import type { RequestContext } from './requests/request-context.js';
 import { RequestHandler } from './requests/request-handler.js';
 import { Shutdown } from './shutdown.js';
@@ -209,7 +210,8 @@ export class Replica {
     this.#beginEvent(now);
     if (this.#health.failure === null || HANDLED_AFTER_FAILURE.has(event.type))
       this.#dispatch(event);
-    if (now >= this.#backlog.deadline) this.#drainBacklog();
+    if (event.type === 'tick') this.#backlog.onTick();
+    if (this.#backlog.isDue) this.#drainBacklog();
     this.#work.countAs('received');
     if (this.#health.failure === null) this.#advance();
     else this.#advanceAfterFailure();
@@ -218,13 +220,11 @@ export class Replica {
 
   /** Returns when the next `tick` is due, in ms. That time has already come if work is pending. */
   deadline(): number {
-    const backlogAt = this.#backlog.deadline;
-    if (backlogAt <= this.#now) return this.#now;
+    if (!this.#backlog.isEmpty) return this.#now;
     if (this.#health.failure !== null)
-      return Math.min(backlogAt, this.#health.checkAt, this.#requests.deadline);
+      return Math.min(this.#health.checkAt, this.#requests.deadline);
     if (this.#hasMoreWork) return this.#now;
     return Math.min(
-      backlogAt,
       this.raft.deadline(),
       this.storage.deadline(),
       this.#leadership.deadline,
@@ -403,13 +403,14 @@ export class Replica {
     const context = this.#requestContext();
     const { store } = context;
     const workLimit = store.workDone + clientUnitsPerEvent(this.#config);
+    const { replies } = this.#requests;
     let parseUnits = 0;
-    const isBudgetSpent = (): boolean =>
-      store.workDone + this.#requests.replies.units + parseUnits >= workLimit;
-    this.#backlog.drain(this.#now, isBudgetSpent, (batch, request, units) => {
-      parseUnits += units;
+    const isBudgetSpent = (): boolean => store.workDone + replies.units + parseUnits >= workLimit;
+    this.#backlog.drain(isBudgetSpent, (sender, request) => {
+      parseUnits += replies.open.unitsOf(sender.connection, request.id);
+      if (request.kind === RequestKind.watch) parseUnits += NEW_WATCH_UNITS;
       this.#work.countBytes(request.payload.length);
-      this.#requests.handleFromClient(batch, request, context, this.#now);
+      this.#requests.handleFromClient(sender, request, context, this.#now);
     });
   }
 

@@ -24,9 +24,8 @@ import {
   type TxnPart,
 } from '../../../../core/kv/index.js';
 import { ClientMemory, type Reservation } from '../../../../core/memory/client-memory.js';
-import { RequestKind } from '../../../../core/session/frames.js';
 import type { ConnectionId } from '../ports.js';
-import { ownerOf } from '../requests/open-requests.js';
+import { addressOf } from '../requests/open-requests.js';
 import { type WaitingRead, hasCredit } from './pending-reads.js';
 
 /** If no range could continue, the next attempt comes after this time. */
@@ -76,7 +75,9 @@ class RangeQueue {
 
   constructor(
     readonly connection: ConnectionId,
-    readonly owner: ReturnType<typeof ownerOf>,
+    readonly address: string,
+    /** Its key in `#queues`. */
+    readonly key: string,
   ) {}
 
   listRanges(): Pick<OpenRange, 'read'>[] {
@@ -142,12 +143,13 @@ export class LongRanges {
 
   add(read: LongRead): void {
     const { connection, id, dueAt } = read;
-    const owner = ownerOf(connection, RequestKind.read, read.caller);
-    const queue = this.#queues.get(owner.connection) ?? new RangeQueue(connection, owner);
+    const address = addressOf(connection, read.caller);
+    const key = [connection, address, read.caller.certificate, read.caller.token].join();
+    const queue = this.#queues.get(key) ?? new RangeQueue(connection, address, key);
     queue.waiting.set(id, read);
     this.#queueOfRead.set(readKey(connection, id), queue);
     queue.expiresAt = Math.min(queue.expiresAt, dueAt);
-    this.#queues.set(owner.connection, queue);
+    this.#queues.set(key, queue);
     this.#nextSliceAt = -Infinity;
   }
 
@@ -227,8 +229,8 @@ export class LongRanges {
     if (newRange === null && openIndex < 0) return null;
     queue.isWaitingRangesTurn = newRange === null;
     // A Map keeps the order of insertion, so this moves the caller to the end of the round.
-    this.#queues.delete(queue.owner.connection);
-    this.#queues.set(queue.owner.connection, queue);
+    this.#queues.delete(queue.key);
+    this.#queues.set(queue.key, queue);
     const part =
       newRange === null
         ? this.#readPart(queue, openIndex, now)
@@ -238,12 +240,12 @@ export class LongRanges {
   }
 
   /** Reserves the memory for the oldest waiting range. Returns null if there is none, or if it must wait. */
-  #reserveNextRange({ waiting, open, owner }: RangeQueue): ReservedRange | null {
+  #reserveNextRange({ waiting, open, address }: RangeQueue): ReservedRange | null {
     const [read] = waiting.values();
     if (read === undefined || open.length >= OPEN_PER_CALLER_MAX) return null;
     const { operation } = read;
     const bytes = OPEN_RANGE_BYTES + (operation.kind === 'range' ? bytesToSelect(operation) : 0);
-    const reservation = this.#memory.open(owner, 'responses');
+    const reservation = this.#memory.open({ address }, 'responses');
     return reservation.tryGrow(bytes) ? { read, reservation } : null;
   }
 
@@ -287,7 +289,7 @@ export class LongRanges {
 
   /** Removes a waiting or open range of the queue, and frees what it holds. Returns its read. */
   #remove(queue: RangeQueue, id: number): LongRead {
-    const { connection, open, waiting, owner } = queue;
+    const { connection, open, waiting, key } = queue;
     let read = waiting.get(id);
     if (read === undefined) {
       const index = open.findIndex((range) => range.read.id === id);
@@ -299,7 +301,7 @@ export class LongRanges {
     }
     waiting.delete(id);
     this.#queueOfRead.delete(readKey(connection, id));
-    if (open.length === 0 && waiting.size === 0) this.#queues.delete(owner.connection);
+    if (open.length === 0 && waiting.size === 0) this.#queues.delete(key);
     return read;
   }
 }

@@ -48,7 +48,6 @@ import { Watches } from '../watches/watches.js';
 import { bytesOfPairs, isRange, LongRanges, stallTimeoutMs, type LongRead } from './long-ranges.js';
 import { PendingReads, type WaitingRead } from './pending-reads.js';
 import { encodePosition, isFromOtherHistory, resume, seenAt } from './positions.js';
-import { SIMPLE_UNITS_MAX } from '../requests/complex-requests.js';
 
 const RETRY_MS = 20;
 /** A larger answer is sent in parts, in turn with others. */
@@ -122,14 +121,6 @@ export class ReadHandler {
     now: number,
   ): void {
     const { store, failure } = context;
-    // A large transaction may have waited long for its turn, and is expensive to decode.
-    if (
-      request.payload.length > SIMPLE_UNITS_MAX &&
-      this.#replies.open.isCancelled({ connection, id: request.id })
-    ) {
-      this.#replies.cancelled({ connection, id: request.id });
-      return;
-    }
     const operation = resume(validateRequest(request, this.#config.limits), request.position);
     if (!isRead(operation)) {
       this.#replies.refused({ connection, id: request.id }, wrongKindRefusal(operation));
@@ -139,7 +130,6 @@ export class ReadHandler {
     const progress = operation.kind === 'range' ? operation.progress : undefined;
     const minRevision = Math.max(request.minRevision, progress?.revision ?? 0);
     const read = this.#createRead(connection, request, operation, now, linearizable, minRevision);
-    if (!this.#countDecoded(read)) return;
     const hasRevision = this.#rules.hasRevision(read.minRevision, store.revision);
     // A login that this node does not know may be newer than its state, so even a stale read then asks the leader.
     const isUserUnknown = this.#isUserUnknown(read, store);
@@ -163,8 +153,7 @@ export class ReadHandler {
       this.#replies.refused({ connection, id: request.id }, wrongKindRefusal(operation));
       return;
     }
-    const read = this.#createRead(connection, request, operation, now);
-    if (this.#countDecoded(read)) this.#pending.collect(read);
+    this.#pending.collect(this.#createRead(connection, request, operation, now));
   }
 
   /**
@@ -211,13 +200,6 @@ export class ReadHandler {
     const { id, credit, caller = ANONYMOUS } = request;
     const dueAt = now + effectiveTimeoutMs(request, this.#config.readTimeoutMs);
     return { connection, id, operation, caller, linearizable, minRevision, dueAt, credit };
-  }
-
-  /** Counts the read in its decoded size. If its caller has no room for that, it rejects the read and returns false. */
-  #countDecoded(read: WaitingRead): boolean {
-    const hasRoom = this.#replies.open.countDecoded(read, read.operation);
-    if (!hasRoom) this.#replies.overloaded(read);
-    return hasRoom;
   }
 
   /** The client chooses how long this wait is, so the permissions must have been checked. */

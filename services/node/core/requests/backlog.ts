@@ -1,17 +1,13 @@
 /**
- * Keeps the requests that `Replica` has received and not handled yet, because one event may handle only a limited
- * number. Connections take turns, so a burst from one client delays neither other clients nor heartbeats.
+ * Keeps the requests that `Replica` has received and not handled yet, first in, first out. One event handles them only
+ * up to a budget. When that is spent, the others wait for the next tick, so the process sends heartbeats in between.
  */
-import { RequestKind, type Request } from '../../../../core/session/frames.js';
-import { BYTES_OF_UNIT } from '../../../../core/kv/index.js';
+import type { Request } from '../../../../core/session/frames.js';
 import type { ConnectionId } from '../ports.js';
-import { ComplexRequests, SIMPLE_UNITS_MAX, unitsToParse } from './complex-requests.js';
 import { detachRequest } from './open-requests.js';
-import { NEW_WATCH_UNITS } from './replies.js';
 
-/** The most requests that one event handles (a few ms of work), and the most from one connection while others wait. */
+/** The most requests that one event handles. That is a few ms of work, if they are small. */
 const REQUESTS_MAX = 1_024;
-const REQUESTS_PER_TURN = 256;
 
 /** Where requests come from. The event `requests` describes the fields. */
 export interface Sender {
@@ -20,82 +16,52 @@ export interface Sender {
   readonly address?: string | undefined;
 }
 
-/** The waiting requests of one connection. */
-export interface RequestBatch extends Sender {
-  readonly requests: Request[];
-}
-
-/** Gets a request with the work to parse it, in units (`work.ts`). `REQUESTS_MAX` limits tiny ones, which have 0. */
-type Handler = (sender: Sender, request: Request, units: number) => void;
-
-interface Complex {
-  readonly sender: RequestBatch;
-  readonly request: Request;
+/** Requests that have arrived together. */
+interface RequestBatch extends Sender {
+  readonly requests: readonly Request[];
 }
 
 export class Backlog {
-  /** The waiting requests of each connection, in the order of their turns. */
-  readonly #batches = new Map<ConnectionId, RequestBatch>();
-  readonly #complex = new ComplexRequests<Complex>();
+  #batches: RequestBatch[] = [];
+  /** How many requests of the first batch are handled. */
+  #handledCount = 0;
+  #awaitsTick = false;
 
   get isEmpty(): boolean {
-    return this.deadline === Infinity;
+    return this.#batches.length === 0;
   }
 
-  /** When `drain` is due, in ms. */
-  get deadline(): number {
-    return this.#batches.size > 0 ? -Infinity : this.#complex.deadline;
+  /** Whether this event should call `drain`. */
+  get isDue(): boolean {
+    return !this.isEmpty && !this.#awaitsTick;
   }
 
   add(batch: RequestBatch): void {
     if (batch.requests.length === 0) return;
-    const earlier = this.#batches.get(batch.connection);
-    if (earlier === undefined) this.#batches.set(batch.connection, batch);
-    else for (const request of batch.requests) earlier.requests.push(detachRequest(request));
+    if (this.isEmpty) this.#batches.push(batch);
+    else this.#batches.push({ ...batch, requests: batch.requests.map(detachRequest) });
   }
 
   forget(connection: ConnectionId): void {
-    this.#batches.delete(connection);
-    this.#complex.removeIf(({ sender }) => sender.connection === connection);
+    if (this.#batches[0]?.connection === connection) this.#handledCount = 0;
+    this.#batches = this.#batches.filter((batch) => batch.connection !== connection);
   }
 
-  /** Passes requests to `handle` until `isFull` returns true, or the maximum for one event is reached. */
-  drain(now: number, isFull: () => boolean, handle: Handler): void {
-    this.#passComplex(now, handle);
-    const batches = this.#batches;
-    for (let remaining = REQUESTS_MAX; remaining > 0 && !isFull();) {
-      const [batch] = batches.values();
-      if (batch === undefined) return;
-      const { connection, requests } = batch;
-      const turnMax = batches.size === 1 ? remaining : Math.min(remaining, REQUESTS_PER_TURN);
-      const end = Math.min(requests.length, turnMax);
-      let handledCount = 0;
-      while (handledCount < end && !isFull())
-        this.#pass(batch, requests[handledCount++] as Request, now, handle);
-      remaining -= handledCount;
-      // A Map keeps the order of insertion, so the remaining requests of this connection move to the end.
-      batches.delete(connection);
-      if (handledCount < requests.length) {
-        batches.set(connection, { ...batch, requests: requests.slice(handledCount) });
+  onTick(): void {
+    this.#awaitsTick = false;
+  }
+
+  /** Passes requests to `handle` until none is left, or the budget is spent. The last one may exceed the budget. */
+  drain(isBudgetSpent: () => boolean, handle: (sender: Sender, request: Request) => void): void {
+    for (let count = 1; this.isDue; count++) {
+      const batch = this.#batches[0] as RequestBatch;
+      const request = batch.requests[this.#handledCount++] as Request;
+      if (this.#handledCount === batch.requests.length) {
+        this.#batches.shift();
+        this.#handledCount = 0;
       }
+      handle(batch, request);
+      this.#awaitsTick = count === REQUESTS_MAX || isBudgetSpent();
     }
-  }
-
-  #pass(batch: RequestBatch, request: Request, now: number, handle: Handler): void {
-    const units = unitsToParse(request);
-    if (units <= SIMPLE_UNITS_MAX) {
-      const extraUnits = request.kind === RequestKind.watch ? NEW_WATCH_UNITS : units;
-      handle(batch, request, Math.floor(request.payload.length / BYTES_OF_UNIT) + extraUnits);
-      return;
-    }
-    const caller = request.caller?.address ?? String(batch.connection);
-    const sender = { ...batch, requests: [] };
-    this.#complex.add(caller, { sender, request: detachRequest(request) });
-    this.#passComplex(now, handle);
-  }
-
-  #passComplex(now: number, handle: Handler): void {
-    const next = this.#complex.take(now);
-    if (next !== null) handle(next.sender, next.request, SIMPLE_UNITS_MAX);
   }
 }

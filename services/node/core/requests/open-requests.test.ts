@@ -1,4 +1,5 @@
 /** Attacks on the memory of a node. All callers are behind one proxy. */
+import { SHARE_BYTES } from '../../../../core/admission/fair-queue.js';
 import { Driver, put } from '../../../../core/kv/testing/driver.js';
 import { divideMemory } from '../../../../core/memory/budget.js';
 import { ClientMemory } from '../../../../core/memory/client-memory.js';
@@ -13,6 +14,7 @@ import {
 import { TxnResponse } from '../../../../proto/generated/messages.js';
 import { encodeRequest } from '../../../client/core/encoded-request.js';
 import { encodePosition, positionOfWatch } from '../reads/positions.js';
+import { clientUnitsPerEvent, type ReplicaConfig } from '../replica-config.js';
 import { LoneLeader } from '../testing/leader.js';
 import { detachRequest, OpenRequests } from './open-requests.js';
 
@@ -60,17 +62,13 @@ function start() {
 const errorsOf = (replies: Reply[]): string[] => replies.flatMap(({ code }) => code || []);
 
 describe.each(LONG_WAITS)('%s that stays', (_, request) => {
-  test('takes only the share of its caller, until the connection ends', () => {
+  test('takes only the share of its address, until the connection ends', () => {
     const { memory, leader, send, held } = start();
-    const rejected = send({ ...request, caller: STRANGER }, 400).find(({ code }) => code !== '');
+    const rejected = send({ ...request, caller: STRANGER }, 800).find(({ code }) => code !== '');
     expect(rejected).toMatchObject({ outcome: Outcome.notDone, code: 'overloaded' });
     expect(rejected?.message).toContain('MAX_MEMORY');
-    expect(memory.bytes).toBeLessThan(
-      POOL_BYTES * (request.kind === RequestKind.watch ? 0.51 : 0.25),
-    );
-    for (const caller of [{ address: '10.0.0.3' }, { ...STRANGER, token: 'other' }]) {
-      expect(errorsOf(send({ ...request, caller }, 2))).toEqual([]);
-    }
+    expect(memory.bytes).toBeLessThan(POOL_BYTES * 0.51);
+    expect(errorsOf(send({ ...request, caller: { address: '10.0.0.3' } }, 2))).toEqual([]);
     leader.handler.onConnectionClosed(PROXY);
     expect(held()).toBe(0);
   });
@@ -118,14 +116,29 @@ test('rule 30: a least revision is waited for as well', () => {
   expect(held()).toBe(0);
 });
 
-test('writes count until their answer, and leave room for the keep-alives of their caller', () => {
-  const { leader, send, held } = start();
-  const session = leader.open();
-  for (let count = 0; count < 400; count++) leader.send(PUT.kind, PUT);
-  const replies = send({ kind: RequestKind.keepAlive, id: 999, session });
-  expect(errorsOf(replies)).toContain('overloaded');
-  expect(replies.find(({ id }) => id === 999)?.outcome).toBe(Outcome.ok);
+test('writes count until their answer', () => {
+  const { leader, held } = start();
+  for (let count = 0; count < 800; count++) leader.send(PUT.kind, PUT);
+  expect(errorsOf(leader.settle())).toContain('overloaded');
   expect(held()).toBe(0);
+});
+
+test('a node with 384 MiB has room for all that the fair queue lets one address begin', () => {
+  const open = new OpenRequests(new ClientMemory(divideMemory(384 * 2 ** 20, 'node').clients));
+  let id = 0;
+  for (const { kind, method } of [PUT, GET]) {
+    const sizes = [...Array<number>(SHARE_BYTES / 4_096 - 1).fill(4_096), 1.5 * 2 ** 20];
+    const requests = sizes.map((bytes) => ({ method, payload: new Uint8Array(bytes) }));
+    const hasRoom = (each: object) => open.add(PROXY, { ...emptyRequest(++id, kind), ...each });
+    expect(requests.every(hasRoom)).toBe(true);
+  }
+});
+
+test('the most complex request uses up the budget of an event', () => {
+  const open = new OpenRequests(new ClientMemory(Infinity));
+  const success = Array.from({ length: 10_000 }, () => ({ requestPut: { key: 'a' } }));
+  open.add(PROXY, { ...emptyRequest(1, PUT.kind), ...encodeRequest('Txn', { success }) });
+  expect(open.unitsOf(PROXY, 1)).toBeGreaterThan(clientUnitsPerEvent({} as ReplicaConfig));
 });
 
 test.each([WATCH, { kind: RequestKind.ping }])(
@@ -159,14 +172,10 @@ test.each([RequestKind.read, RequestKind.write])(
   },
 );
 
-test('a login waits without its padding, and can be cancelled', () => {
-  const { memory, leader, send, held } = start();
+test('a login that waits can be cancelled', () => {
+  const { leader, send, held } = start();
   leader.addUsers();
-  send({ ...LOGIN, id: 98 });
-  const { bytes } = memory;
-  const unknownFields = Array.from({ length: 400 }, () => [9 << 3, 0]).flat();
-  send({ ...LOGIN, id: 99, payload: Uint8Array.of(...LOGIN.payload, ...unknownFields) });
-  expect(memory.bytes).toBe(2 * bytes);
+  for (const id of [98, 99]) send({ ...LOGIN, id });
   for (const id of [98, 99]) send({ kind: RequestKind.cancel, id });
   const { passwords } = leader.handler.writes;
   passwords.tick(leader.store.auth, passwords.deadline);

@@ -3,20 +3,17 @@
  * (docs/decisions/limits-by-memory.md). A request is open from its arrival until its last reply, or until its
  * connection ends. So the queues in which it waits meanwhile need no limits of their own.
  *
- * A request above its caller's share is rejected before it is decoded. Proxies and the client library retry it. It
- * cannot wait here, because its bytes have arrived already.
+ * A request above the share of its client's address is rejected before it is decoded. It cannot wait here, because its
+ * bytes have arrived already. The fair queue keeps an ordinary load far below that share.
  */
-import type { AnyOperation } from '../../../../core/kv/index.js';
-import type {
-  ClientMemory,
-  MemoryOwner,
-  Reservation,
-} from '../../../../core/memory/client-memory.js';
+import { decodedBytes, requestShape, TooComplex } from '../../../../core/admission/message-cost.js';
+import { pathOf } from '../../../../core/admission/session-admission.js';
+import { unitsOf } from '../../../../core/kv/index.js';
+import type { ClientMemory, Reservation } from '../../../../core/memory/client-memory.js';
+import { MalformedMessage } from '../../../../core/protobuf/index.js';
 import {
   copyRequest,
-  ANONYMOUS,
   countedRequestBytes,
-  isSameCaller,
   RequestKind,
   type Caller,
   type Request,
@@ -33,22 +30,14 @@ export interface Requester {
 export const REQUEST_BYTES = 768;
 /** The same for an open watch that has a topic of its own. */
 const WATCH_BYTES = 1_408;
-/** The memory of a decoded object or list, and of each of its fields. */
-const OBJECT_BYTES = 64;
-const FIELD_BYTES = 16;
-const LARGE_WRITE_BYTES = 4 * 1024;
 
 interface OpenRequest {
   readonly reservation: Reservation;
-  /** The part of the reservation that does not depend on the payload. */
-  readonly envelopeBytes: number;
   isCancelled: boolean;
 }
 
 export class OpenRequests {
   readonly #byConnection = new Map<ConnectionId, Map<number, OpenRequest>>();
-  /** Consecutive requests usually have the same owner, whose name is then built only once. */
-  #last = { connection: 0, kind: 0, caller: ANONYMOUS, owner: { address: '', connection: '' } };
 
   constructor(readonly memory: ClientMemory) {}
 
@@ -61,48 +50,20 @@ export class OpenRequests {
    * both cases, and needs a reply.
    */
   add(connection: ConnectionId, request: Request): boolean {
-    const { id, kind, payload, caller = ANONYMOUS } = request;
-    // Large writes may wait long for their turn. The small ones of etcd's clients may overtake them, and need room.
-    const isLarge = request.inProxySession === true && payload.length > LARGE_WRITE_BYTES;
-    let last = this.#last;
-    if (
-      last.connection !== connection ||
-      last.kind !== kind ||
-      !isSameCaller(last.caller, caller)
-    ) {
-      last = this.#last = { connection, kind, caller, owner: ownerOf(connection, kind, caller) };
-    }
-    const isWatch = kind === RequestKind.watch;
-    const owner = isLarge
-      ? { ...last.owner, connection: `large ${last.owner.connection}` }
-      : last.owner;
-    const reservation = this.memory.open(owner, isWatch ? 'watches' : 'waiting');
-    // A watch has its keys a second time, in its topic.
-    const bytes = isWatch
-      ? WATCH_BYTES + 2 * countedRequestBytes(request)
-      : REQUEST_BYTES + countedRequestBytes(request);
+    const { id, kind, caller } = request;
+    const owner = { address: addressOf(connection, caller) };
+    const reservation = this.memory.open(owner, kind === RequestKind.watch ? 'watches' : 'waiting');
     let requests = this.#byConnection.get(connection);
     if (requests === undefined)
       this.#byConnection.set(connection, (requests = new Map<number, OpenRequest>()));
-    requests.set(id, { reservation, envelopeBytes: bytes - payload.length, isCancelled: false });
+    requests.set(id, { reservation, isCancelled: false });
     // A ping is answered at once, so it needs no memory.
-    return kind === RequestKind.ping || reservation.tryGrow(bytes);
+    return kind === RequestKind.ping || reservation.tryGrow(memoryOfRequest(request));
   }
 
-  /**
-   * Counts the decoded operation instead of the payload, which must not be kept. Returns false if the caller has no
-   * room for it. A few bytes of a transaction can become hundreds, and unknown fields become nothing.
-   */
-  countDecoded({ connection, id }: Requester, operation: AnyOperation): boolean {
-    // The most frequent operations have no lists, so their reservation is large enough.
-    if (operation.kind === 'put' || operation.kind === 'range' || operation.kind === 'watch')
-      return true;
-    const request = this.#find(connection, id);
-    if (request === undefined) return true;
-    const bytes = request.envelopeBytes + estimateMemory(operation);
-    if (!request.reservation.tryGrow(bytes)) return false;
-    request.reservation.resize(bytes);
-    return true;
+  /** Returns the work to decode and check an open request, in units (`core/kv/work.ts`). It follows its memory. */
+  unitsOf(connection: ConnectionId, id: number): number {
+    return unitsOf(this.#find(connection, id)?.reservation.bytes ?? 0);
   }
 
   /** Marks a request whose caller no longer waits. The queue that has it ends it at the next opportunity. */
@@ -137,18 +98,9 @@ export class OpenRequests {
   }
 }
 
-/**
- * Returns the original client of a request, also behind a proxy or a follower. Within the share of an address, each
- * login or certificate has a share for each kind of request. So waiting writes leave room for keep-alives.
- */
-export function ownerOf(
-  connection: ConnectionId,
-  kind: RequestKind,
-  { address = `connection ${connection}`, certificate = '', token = '' }: Caller,
-): MemoryOwner & { readonly connection: string } {
-  // Nobody checks the token of a login request, so a client could invent one for each.
-  const login = kind === RequestKind.login ? '' : token;
-  return { address, connection: `${connection} ${kind} ${address} ${certificate} ${login}` };
+/** Returns the address of the original client of a request, also behind a proxy or a follower. */
+export function addressOf(connection: ConnectionId, caller: Caller | undefined): string {
+  return caller?.address ?? `connection ${connection}`;
 }
 
 /** Returns a request that may wait. A small view would keep its whole network buffer in memory, so it is copied. */
@@ -159,11 +111,22 @@ export function detachRequest(request: Request): Request {
   return copyRequest(request);
 }
 
-/** Estimates the memory of plain data, in bytes. */
-function estimateMemory(value: unknown): number {
-  if (typeof value === 'string') return value.length;
-  if (typeof value !== 'object' || value === null) return 0;
-  let bytes = OBJECT_BYTES;
-  for (const field of Object.values(value)) bytes += FIELD_BYTES + estimateMemory(field);
-  return bytes;
+/** Estimates the memory of a request while it is open, in bytes. */
+function memoryOfRequest(request: Request): number {
+  const bytes = countedRequestBytes(request);
+  // A watch has its keys a second time, in its topic.
+  if (request.kind === RequestKind.watch) return WATCH_BYTES + 2 * bytes;
+  return REQUEST_BYTES + bytes + memoryOfStructure(request);
+}
+
+/** A few bytes of a transaction can become hundreds. A message without nested ones, such as a put, does not grow. */
+function memoryOfStructure(request: Request): number {
+  const shape = requestShape(pathOf(request));
+  try {
+    return shape.size === 0 ? 0 : decodedBytes(shape, request.payload);
+  } catch (error) {
+    // The admission lets only a short one of these pass, and its handler refuses it at once.
+    if (error instanceof MalformedMessage || error instanceof TooComplex) return 0;
+    throw error;
+  }
 }

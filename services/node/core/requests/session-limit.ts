@@ -6,7 +6,7 @@
 import { RequestKind, type Reply, type Request } from '../../../../core/session/frames.js';
 import { OpenSessions, ConnectionSessions } from '../../../../core/session/open-sessions.js';
 import type { ConnectionId } from '../ports.js';
-import type { RequestBatch } from './backlog.js';
+import type { Sender } from './backlog.js';
 
 export class SessionLimit {
   readonly #sessionsMax: number;
@@ -20,10 +20,7 @@ export class SessionLimit {
 
   /** Returns a message if the request would open one session too many, and otherwise null. */
   check(
-    {
-      connection,
-      address = `connection ${connection}`,
-    }: Pick<RequestBatch, 'connection' | 'address'>,
+    { connection, address = `connection ${connection}` }: Sender,
     request: Request,
     now: number,
   ): string | null {

@@ -4,51 +4,58 @@ import { rateForDebt, WriteThrottle } from './write-throttle.js';
 function newThrottle(bytesPerSecond: number) {
   const throttle = new WriteThrottle();
   throttle.setRate('snapshot', bytesPerSecond);
-  const add = (id: number, flow: string, bytes: number, now = 0, expiresAt = Infinity): void => {
+  const add = (id: number, bytes: number, now = 0, expiresAt = Infinity): void => {
     const origin = { connection: 1, id, session: 0, sequence: 0 };
     const request = emptyRequest(id, RequestKind.write);
-    throttle.add({ origin, request, flow, bytes, expiresAt }, now);
+    throttle.add({ origin, request, bytes, expiresAt }, now);
   };
   /** Returns `id@time` for each write. */
   const drain = (): string[] =>
     Array.from({ length: throttle.size }, () => {
       const now = throttle.nextTurnAt;
-      return `${throttle.take(now)?.origin.id ?? 'none'}@${now}`;
+      return `${throttle.take(now, false)?.origin.id ?? 'none'}@${now}`;
     });
   return { throttle, add, drain };
 }
 
-test('a small write passes the large ones of others, but not those of its own flow', () => {
+test('writes leave in the order of their arrival, each when the rate has paid for it', () => {
   const { throttle, add, drain } = newThrottle(1_000);
-  add(1, 'busy', 1_000);
-  add(2, 'busy', 10);
-  add(3, 'polite', 10, 500);
-  expect(throttle.take(519)).toBeNull();
-  expect(drain()).toEqual(['3@520', '1@1010', '2@1020']);
+  add(1, 1_000);
+  add(2, 10, 500);
+  expect(throttle.take(999, false)).toBeNull();
+  expect(drain()).toEqual(['1@1000', '2@1010']);
+});
+
+test('a keep-alive passes the writes, the rate and a full window', () => {
+  const { throttle, add } = newThrottle(1_000);
+  add(1, 1_000);
+  add(2, 0);
+  expect(throttle.take(0, true)).toMatchObject({ origin: { id: 2 } });
+  expect(throttle.take(5_000, true)).toBeNull();
 });
 
 test('the lowest rate applies, and without a rate nothing waits', () => {
   const { throttle, add, drain } = newThrottle(2_000);
   throttle.setRate('follower', 1_000);
-  add(1, 'a', 100);
+  add(1, 100);
   expect(throttle.nextTurnAt).toBe(100);
   throttle.setRate('follower', Infinity);
   throttle.setRate('snapshot', Infinity);
   expect([drain(), throttle.isActive]).toEqual([['1@0'], false]);
 });
 
-test('a flow keeps what it has earned when a write times out, so that the next one succeeds', () => {
+test('the queue keeps what it has earned when a write times out, so that the next one succeeds', () => {
   const { throttle, add, drain } = newThrottle(1_000);
-  add(1, 'a', 1_000, 0, 700);
-  add(2, 'a', 1_000, 600, 1_300);
+  add(1, 1_000, 0, 700);
+  add(2, 1_000, 600, 1_300);
   expect(throttle.takeExpired(700)).toMatchObject([{ origin: { id: 1 } }]);
   expect(drain()).toEqual(['2@1000']);
 });
 
 test('a closed window is not followed by a burst', () => {
   const { throttle, add, drain } = newThrottle(1_000);
-  add(1, 'a', 100);
-  add(2, 'a', 100);
+  add(1, 100);
+  add(2, 100);
   throttle.pause(5_000);
   expect(drain()).toEqual(['1@5000', '2@5100']);
 });

@@ -16,7 +16,6 @@ import {
   isWrite,
   LOGIN_ENDED,
   refused,
-  unitsOf,
   type Applied,
   type RequestLimits,
   type Store,
@@ -65,7 +64,7 @@ const WINDOW_FRACTION_OF_LOG = 1 / 8;
 const WINDOW_FRACTION_OF_FREE_QUOTA = 1 / 4;
 /** Even a full store has this window, so that deletes still go out in batches. */
 const FULL_STORE_WINDOW_BYTES = 256 * 1024;
-/** The work for a request without its bytes. With it, one event resumes about as many requests as it accepts. */
+/** The work for a request besides decoding it. With it, one event resumes no more requests than it accepts. */
 const UNITS_PER_RESUMED_REQUEST = 8;
 /** As in etcd, a lease lasts at least this many election timeouts. A shorter one would not survive a failover. */
 const LEASE_ELECTION_TIMEOUTS_MIN = 1.5;
@@ -222,16 +221,19 @@ export class Writes {
       const message = `${this.#config.name} slows writes down until its background work has caught up, and this one has timed out; write less, or use larger hosts.`;
       this.#replies.notDone(origin, 'overloaded', message);
     }
-    for (let units = clientUnitsPerEvent(this.#config); units > 0;) {
-      this.#isBlocked = !context.caughtUp || this.#isWindowFull(context);
-      const write = this.#isBlocked ? null : throttle.take(now);
+    this.#isBlocked = !context.caughtUp;
+    if (this.#isBlocked) throttle.pause(now);
+    for (let units = clientUnitsPerEvent(this.#config); units > 0 && context.caughtUp;) {
+      const isWindowFull = this.#isWindowFull(context);
+      const write = throttle.take(now, isWindowFull);
+      this.#isBlocked = isWindowFull && write === null;
       if (write === null) break;
-      units -= UNITS_PER_RESUMED_REQUEST + unitsOf(write.bytes);
+      const { connection, id } = write.origin;
+      units -= UNITS_PER_RESUMED_REQUEST + this.#replies.open.unitsOf(connection, id);
       this.#resumed = write.request;
       handle(write);
       this.#resumed = null;
     }
-    if (this.#isBlocked) throttle.pause(now);
   }
 
   #acceptWrite(origin: Origin, request: Request, context: RequestContext, now: number): void {
@@ -295,9 +297,7 @@ export class Writes {
       this.passwords.hash(origin, detachRequest(request), password, store.auth, now);
     } else if (password === null && this.#mustWait(request, context)) {
       this.#counters.writesThrottled += 1;
-      // A refusal is not final yet (see above). All writes that expect one share a flow, so they take only one share.
-      const flow = store.authorizeWrite(write) === null ? flowOf(origin, request) : 'forbidden';
-      this.#postpone(origin, request, now, flow);
+      this.#postpone(origin, request, now);
     } else this.proposals.add(write, origin, caller?.address);
   }
 
@@ -332,11 +332,13 @@ export class Writes {
     return bytes >= (store.quota - store.memory) * WINDOW_FRACTION_OF_FREE_QUOTA;
   }
 
-  #postpone(origin: Origin, request: Request, now: number, flow = flowOf(origin, request)): void {
+  #postpone(origin: Origin, request: Request, now: number): void {
     const { kind, payload } = request;
-    const bytes = kind === RequestKind.write ? payload.length + PROPOSAL_OVERHEAD_BYTES : 0;
+    // The end of a session must not overtake its writes.
+    const keepsOrder = kind === RequestKind.write || kind === RequestKind.closeSession;
+    const bytes = keepsOrder ? payload.length + PROPOSAL_OVERHEAD_BYTES : 0;
     const expiresAt = now + effectiveTimeoutMs(request, this.#config.readTimeoutMs);
-    this.throttle.add({ origin, request: detachRequest(request), flow, bytes, expiresAt }, now);
+    this.throttle.add({ origin, request: detachRequest(request), bytes, expiresAt }, now);
   }
 
   #takeUnproposed(): Origin[] {
@@ -344,18 +346,6 @@ export class Writes {
     this.memberChanges.clear();
     return [...waiting.map(({ origin }) => origin), ...this.passwords.takeAll()];
   }
-}
-
-/**
- * Names the flow of a request in the throttle. The writes of a client's own session keep their order. The calls of
- * etcd's clients have no order, and many programs may share one address, so they also form a flow for each size.
- */
-function flowOf({ connection }: Origin, request: Request): string {
-  const { kind, session, inProxySession, payload, caller = ANONYMOUS } = request;
-  if (kind === RequestKind.keepAlive) return 'keep-alive';
-  // Four more leading zero bits make the next class, so each class spans a factor of 16.
-  const sizeClass = inProxySession === true ? Math.clz32(payload.length) >> 2 : 0;
-  return [connection, session, caller.address, caller.certificate, sizeClass].join();
 }
 
 /** In the log, a long read would delay the writes on all nodes, although it needs only the permission to read. */

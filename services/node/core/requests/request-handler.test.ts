@@ -380,7 +380,7 @@ describe('a new leader that does not know yet who is logged in', () => {
     const { writes } = bench.handler;
     for (let id = 3; id <= 5_000; id += 1) bench.ask(RequestKind.write, id, { ...message, caller });
     bench.catchUp();
-    expect(writes.proposals.queued.length).toBeLessThan(1_000);
+    expect(writes.proposals.queued.length).toBeLessThanOrEqual(1_000);
     while (writes.deadline <= 0) bench.catchUp();
     bench.settle(0);
     expect([writes.proposals.queued.length, bench.refused]).toEqual([5_000, []]);

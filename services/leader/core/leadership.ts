@@ -152,9 +152,9 @@ export class Leadership {
   }
 
   /** Call it when Raft has refused the queued proposals. The clients and the leader then retry. */
-  onProposalsRefused({ reason, leader }: EffectOf<'proposal-refused'>): void {
+  onProposalsRefused({ leader }: EffectOf<'proposal-refused'>): void {
     const { writes, records } = this.#dependencies;
-    writes.onProposalsRefused(reason, leader);
+    writes.onProposalsRefused(leader);
     this.#duties?.onProposalsRefused();
     records.proposeAgain();
   }

@@ -65,14 +65,13 @@ test('after a step down the outcome is unknown, and another entry at that index 
   expect(answers()).toMatchObject([{ id: 1, outcome: Outcome.unknown }]);
 });
 
-test.each([
-  ['too-many-uncommitted', { code: 'overloaded' }],
-  ['transferring', { code: 'not-leader', leader: 2 }],
-])('a write that Raft refuses is not done: %s', (reason, reply) => {
+test('a write that Raft refuses is not done', () => {
   const { writes, put, answers } = newLeader();
   put(1);
-  writes.onProposalsRefused(reason, nodeId(2));
-  expect(answers()).toMatchObject([{ id: 1, outcome: Outcome.notDone, ...reply }]);
+  writes.onProposalsRefused(nodeId(2));
+  expect(answers()).toMatchObject([
+    { id: 1, outcome: Outcome.notDone, code: 'not-leader', leader: 2 },
+  ]);
   expect(writes.size).toBe(0);
 });
 

@@ -180,16 +180,11 @@ export class Writes {
   }
 
   /** Rejects the queued proposals, because Raft did not append them. `leader` is the node to try instead. */
-  onProposalsRefused(reason: string, leader: NodeId | null): void {
+  onProposalsRefused(leader: NodeId | null): void {
+    const message = `${this.#config.name} is transferring the leadership; send it again.`;
     for (const origin of this.proposals.takeQueued()) {
       this.#counters.proposalsFailed++;
-      if (reason === 'too-many-uncommitted') {
-        const message = 'too many writes already wait for a majority; send it again in a moment.';
-        this.#replies.notDone(origin, 'overloaded', message);
-      } else {
-        const message = `${this.#config.name} is transferring the leadership; send it again.`;
-        this.#replies.notDone(origin, 'not-leader', message, leader ?? 0);
-      }
+      this.#replies.notDone(origin, 'not-leader', message, leader ?? 0);
     }
   }
 

@@ -81,6 +81,8 @@ function toRaftConfig(config: ReplicaConfig): ConstructorParameters<typeof Raft>
     hints: config.electionTimeoutMsMin !== config.electionTimeoutMsMax,
     adaptive: config.adaptive ?? false,
     commitDelayMs: COMMIT_DELAY_MS,
+    // The leader's window makes writes wait long before they fill the memory, so Raft need not refuse any.
+    maxUncommittedBytes: Number.MAX_SAFE_INTEGER,
     maxInflightBytes: replicationLimits(config).inflightBytes,
     ...(config.chunkBytes === undefined ? {} : { chunkBytes: config.chunkBytes }),
     ...(config.hintPauses === undefined ? {} : { hintPauses: config.hintPauses }),

@@ -419,17 +419,17 @@ export class Replica {
   }
 
   #requestContext(): RequestContext {
-    const { store } = this;
+    const { store, caughtUp } = this;
     return {
       role: this.raft.role,
       leader: this.raft.leader,
       store,
       duties: this.#leadership.duties,
-      caughtUp: this.caughtUp,
+      caughtUp,
       completeness: this.completeness,
       unapplied: this.raft.lastIndex - store.appliedIndex,
       isDiskBehind:
-        this.raft.durableIndex < store.appliedIndex &&
+        (this.raft.durableIndex < store.appliedIndex || !caughtUp) &&
         this.storage.cachedLogBytes > memoryOf(this.#config).log / 2,
       stopping: this.#health.isStopping,
       failure: this.#health.failure,

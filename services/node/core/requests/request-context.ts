@@ -19,7 +19,10 @@ export interface RequestContext {
   readonly caughtUp: boolean;
   /** The number of entries in the log that are not applied yet. */
   readonly unapplied: number;
-  /** Whether the entries that wait for this node's disk fill their part of the memory. */
+  /**
+   * Whether the log fills its part of the memory with entries that the leader's window does not count: applied ones
+   * that wait for this node's disk, or those of earlier terms that wait for a majority.
+   */
   readonly isDiskBehind?: boolean;
   readonly stopping: boolean;
   /** Why this node can no longer write, or null. */

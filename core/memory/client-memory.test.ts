@@ -2,12 +2,12 @@ import fc from 'fast-check';
 import { sized } from '../../testing/jest/size.js';
 import { ClientMemory, type MemoryUse, type Reservation } from './client-memory.js';
 
-/** An owner is written as `address:connection`. */
+/** The first letter of an owner is its address. */
 function pool(bytesMax: number) {
   const memory = new ClientMemory(bytesMax);
   const evicted: string[] = [];
   const open = (owner: string, use: MemoryUse = 'waiting', name = owner): Reservation =>
-    memory.open({ address: owner.charAt(0), connection: owner }, use, () => evicted.push(name));
+    memory.open({ address: owner.charAt(0) }, use, () => evicted.push(name));
   const takeShare = (owner: string, use?: MemoryUse): number => {
     let bytes = 0;
     while (open(owner, use).tryGrow(10)) bytes += 10;
@@ -16,27 +16,25 @@ function pool(bytesMax: number) {
   return { memory, evicted, open, takeShare };
 }
 
-test('greedy connections leave memory to their address, to other addresses, and to other uses', () => {
+test('a greedy address gets half of the pool, and leaves memory to others and to its other uses', () => {
   const { takeShare } = pool(1_000);
-  expect(['a:1', 'a:2', 'a:3', 'b:1'].map((owner) => takeShare(owner))).toEqual([
-    200, 140, 10, 130,
-  ]);
-  expect(['c:1', 'd:1'].map((owner) => takeShare(owner))).toEqual([30, 20]);
-  expect(takeShare('a:1', 'responses')).toBe(100);
+  expect(['a', 'a', 'b'].map((owner) => takeShare(owner, 'watches'))).toEqual([500, 0, 170]);
+  expect([takeShare('a'), takeShare('a', 'responses')]).toEqual([60, 140]);
+  expect(takeShare('c')).toBeGreaterThan(0);
 });
 
-test('the watches of one connection get half of the pool, and leave room for others', () => {
-  const { takeShare } = pool(1_000);
-  expect(['a:1', 'a:2', 'b:1'].map((owner) => takeShare(owner, 'watches'))).toEqual([500, 60, 40]);
-  expect(takeShare('a:1', 'responses')).toBe(80);
+test('the requests of any number of addresses leave memory for responses', () => {
+  const { open, takeShare } = pool(1_000);
+  for (const owner of 'abcdefghijklmnop') takeShare(owner, 'requests');
+  expect(open('a', 'responses').tryGrow(240)).toBe(true);
 });
 
-test('waiting connections take turns, and a caller that has left gets nothing', () => {
+test('waiting addresses take turns, and a caller that has left gets nothing', () => {
   const { memory, open } = pool(100);
   const first = open('a:0');
   first.tryGrow(80);
   const order: string[] = [];
-  const waiters = ['a:1', 'a:1', 'a:2', 'a:3'].map((owner) => {
+  const waiters = ['a:1', 'a:2', 'b:1', 'c:1'].map((owner) => {
     const reservation = open(owner);
     reservation.wait(80, () => {
       order.push(owner);
@@ -48,13 +46,13 @@ test('waiting connections take turns, and a caller that has left gets nothing', 
   for (let count = 0; count < 3; count += 1) memory.tick();
   expect([memory.isShortOf('waiting'), memory.isShortOf('responses')]).toEqual([true, false]);
   first.release();
-  expect(order).toEqual(['a:1', 'a:2', 'a:1']);
+  expect(order).toEqual(['a:1', 'b:1', 'a:2']);
   memory.tick();
   memory.tick();
   expect(memory.isShortOf('waiting')).toBe(false);
 });
 
-test('the address that holds the most loses its oldest calls, however small each is', () => {
+test('the address that holds the most loses its calls, however small each is', () => {
   const { memory, evicted, open } = pool(100);
   open('y:1').resize(20);
   for (const name of 'abcdefgh') open('x:1', 'waiting', name).resize(10);
@@ -63,14 +61,13 @@ test('the address that holds the most loses its oldest calls, however small each
   expect([evicted, memory.bytes]).toEqual([['a', 'b'], 95]);
 });
 
-test('a waiting call is evicted first, and a running call last', () => {
+test('a waiting call is evicted first, and then the largest', () => {
   const { evicted, open } = pool(100);
   const calls = ['running', 'arriving', 'waiting'].map((name) => open('x:1', 'requests', name));
   calls.forEach((call, at) => call.resize(at === 0 ? 90 : 5));
-  calls[0]?.evictLast();
   calls[2]?.wait(50, () => undefined);
   open('x:2').resize(20);
-  expect(evicted).toEqual(['waiting', 'arriving', 'running']);
+  expect(evicted).toEqual(['waiting', 'running']);
 });
 
 test('a burst of requests loses some that wait, and not the connection with all its calls', () => {

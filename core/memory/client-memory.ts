@@ -2,24 +2,21 @@
  * The one pool for all memory that clients make a process hold (docs/decisions/limits-by-memory.md). Each holder has a
  * `Reservation`, which grows in one of two ways:
  *
- * - It asks first, with `tryGrow` or `wait`. The pool grants memory within the caller's fair share. A share is a
- *   fraction of the memory that is still free, so some memory always remains for other callers and for other uses
- *   (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998).
+ * - It asks first, with `tryGrow` or `wait`. For each use, an address may hold as much as is still free. So it gets at
+ *   most half of the pool, and some memory always remains for other addresses (Choudhury and Hahne, "Dynamic queue
+ *   length thresholds for shared-memory packet switches", 1998).
  * - It reports memory that is small or exists already, with `resize`. That never waits. If the pool overflows, the
- *   caller that holds the most is evicted.
+ *   address that holds the most loses a reservation.
  */
 
-/** What memory is held for. Each use has its own shares and queues, so a response never waits behind a request. */
+/** What memory is held for. An address has a share for each use, so a response never waits for its own request. */
 export const MEMORY_USES = [
   'connections',
   'calls',
   'requests',
   'waiting',
-  'responses',
-  'bulk',
-  'downloads',
   'watches',
-  'events',
+  'responses',
   'prefetched',
 ] as const;
 export type MemoryUse = (typeof MEMORY_USES)[number];
@@ -28,8 +25,6 @@ export type MemoryUse = (typeof MEMORY_USES)[number];
 export interface MemoryOwner {
   /** The IP address. */
   readonly address: string;
-  /** Identifies a connection of that address. Without it, only the share of the address applies. */
-  readonly connection?: string | number | undefined;
 }
 
 /**
@@ -44,73 +39,51 @@ export interface Reservation {
   wait(bytes: number, granted: () => void): void;
   /** Sets the size without asking. Growth may evict any reservation, also this one. */
   resize(bytes: number): void;
-  /** Makes the pool evict the other reservations of this connection and use first. */
-  evictLast(): void;
   /** Frees the memory and ends a wait. The reservation then ignores all calls, and `tryGrow` returns false. */
   release(): void;
 }
 
-/**
- * The shares, as multiples of the free memory. A share limits what was granted before, so one grant may be larger. In
- * an otherwise empty pool, a use gets a half, an address a third, and a connection a fifth. `newcomer` is the share of
- * an address for a connection without a grant, so that busy connections cannot block their neighbours.
- */
-const SHARES = { use: 1, newcomer: 2 / 3, address: 1 / 2, connection: 1 / 4 };
-/**
- * A watch cannot wait for its turn, and one honest connection often has nearly all of them. So a connection gets half
- * of an empty pool, and all watches together get three fifths.
- */
-const WATCH_SHARES = { use: 3 / 2, newcomer: 4 / 3, address: 5 / 4, connection: 1 };
-/** An address may have this much even if others have taken the whole share of the use. */
-const LIGHT_SHARE = 1 / 16;
-/** Requests have smaller shares: they are copied on their way, and those that will wait behind them need room too. */
-const REQUESTS_FACTOR = 1 / 3;
+/** Requests and watches need memory for their responses. So all of them together get only this fraction of the pool. */
+const INPUT_FRACTION = 3 / 4;
+const isInput = (use: MemoryUse): boolean =>
+  use === 'waiting' || use === 'requests' || use === 'watches';
 /** One grant leaves this fraction of the pool to the others, and `tick` evicts to free at most as much. */
 const HEADROOM = 1 / 8;
 /** Freed memory is offered to this many queues, so that thousands of ending calls do not block the process. */
 const QUEUES_SCANNED_MAX = 64;
 
-/** The totals of the pool, of an address, or of a connection. The accounts form a tree in that order. */
+/** The totals of one address. It exists while the address holds memory or waits for it. */
 class Account {
-  readonly children = new Map<string | number, Account>();
+  bytes = 0;
+  waiterCount = 0;
   readonly grantedBytes: Partial<Record<MemoryUse, number>> = {};
-  evictableBytes = 0;
-  /** The entries that hold memory or wait for it. The account is removed with the last one. */
-  entryCount = 0;
-  /** Only the account of a connection has these. Each set has its oldest entry first. */
-  readonly evictable: Partial<Record<MemoryUse, { bytes: number; entries: Set<Entry> }>> = {};
+  /** The entries that wait, the oldest first. */
   readonly queues: Partial<Record<MemoryUse, Set<Entry>>> = {};
-  /** All entries of a connection share this list. */
-  path: Entry['accounts'] = null;
-
-  child(key: string | number): Account {
-    let child = this.children.get(key);
-    if (child === undefined) this.children.set(key, (child = new Account()));
-    return child;
-  }
+  readonly evictable = new Set<Entry>();
+  evictableBytes = 0;
 }
 
 /** What the pool knows about a reservation. */
 interface Entry {
-  readonly owner: MemoryOwner;
+  readonly address: string;
   readonly use: MemoryUse;
   readonly evict: ((reason: string) => void) | undefined;
   bytes: number;
-  /** The part of `bytes` that counts against the shares. It is 0 during a wait, so waiters never block each other. */
+  /** The part of `bytes` that counts against the share. It is 0 during a wait, so waiters never block each other. */
   grantedBytes: number;
   waiter: { readonly bytes: number; readonly granted: () => void } | null;
-  accounts: readonly [pool: Account, address: Account, connection: Account] | null;
-  isEvictedLast: boolean;
   isReleased: boolean;
 }
 
 export class ClientMemory {
   readonly bytesMax: number;
-  readonly #root = new Account();
+  readonly #accounts = new Map<string, Account>();
   readonly #bytesByUse: Partial<Record<MemoryUse, number>> = {};
   /** The queues that are not empty, in round-robin order. */
   readonly #queues = new Set<Set<Entry>>();
   #bytes = 0;
+  #grantedBytes = 0;
+  #grantedInputBytes = 0;
   /** The largest growth that was refused since the last tick, among those that fit into the headroom. */
   #refusedBytes = 0;
   #tickCount = 0;
@@ -157,18 +130,14 @@ export class ClientMemory {
    * Without `evict`, the pool cannot take the memory back, so the holder must ask before it grows.
    */
   open(owner: MemoryOwner, use: MemoryUse, evict?: (reason: string) => void): Reservation {
-    return new ClientMemory.#Reservation(this, owner, use, evict);
+    return new ClientMemory.#Reservation(this, owner.address, use, evict);
   }
 
   /** Call it about once a second. It makes room if callers were refused because others have filled the pool without asking. */
   tick(): void {
     this.#grantWaiting(Infinity);
-    const grantedBytes = Object.values(this.#root.grantedBytes).reduce(
-      (sum, bytes) => sum + bytes,
-      0,
-    );
     // If grants fill the pool, evictions would only hit the small holders beside them.
-    const isFullOfGrants = this.#bytes - grantedBytes < 2 * this.bytesMax * HEADROOM;
+    const isFullOfGrants = this.#bytes - this.#grantedBytes < 2 * this.bytesMax * HEADROOM;
     const wantedBytes = isFullOfGrants ? 0 : this.#refusedBytes;
     this.#tickCount += 1;
     this.#refusedBytes = 0;
@@ -180,13 +149,11 @@ export class ClientMemory {
     bytes = 0;
     grantedBytes = 0;
     waiter: Entry['waiter'] = null;
-    accounts: Entry['accounts'] = null;
-    isEvictedLast = false;
     isReleased = false;
 
     constructor(
       readonly pool: ClientMemory,
-      readonly owner: MemoryOwner,
+      readonly address: string,
       readonly use: MemoryUse,
       readonly evict: Entry['evict'],
     ) {}
@@ -204,34 +171,27 @@ export class ClientMemory {
       if (!this.isReleased && bytes !== this.bytes) this.pool.#resize(this, bytes);
     }
 
-    evictLast(): void {
-      this.isEvictedLast = true;
-    }
-
     release(): void {
       this.isReleased = true;
-      if (this.accounts !== null) this.pool.#resize(this, 0);
+      if (this.bytes > 0 || this.waiter !== null) this.pool.#resize(this, 0);
     }
   };
 
   #tryGrant(entry: Entry, bytes: number): boolean {
-    const { owner, use, grantedBytes } = entry;
-    const address = this.#root.children.get(owner.address);
-    const connection = address?.children.get(owner.connection ?? '');
-    const [oldestWaiter = entry] = connection?.queues[use] ?? [];
+    const { address, use, grantedBytes } = entry;
+    const account = this.#accounts.get(address);
+    const [oldestWaiter = entry] = account?.queues[use] ?? [];
     if (oldestWaiter !== entry && grantedBytes === 0) return false;
     const growth = bytes - entry.bytes;
-    const freeBytes =
-      (this.bytesMax - this.#bytes - growth) * (use === 'requests' ? REQUESTS_FACTOR : 1);
-    const others = (account?: Account): number => (account?.grantedBytes[use] ?? 0) - grantedBytes;
-    const ofConnection = owner.connection === undefined ? 0 : others(connection);
-    const isLight = others(address) + bytes <= freeBytes * LIGHT_SHARE;
-    const shares = use === 'watches' ? WATCH_SHARES : SHARES;
+    const freeBytes = this.bytesMax - this.#bytes - growth;
+    // The share limits what the address was granted before, so one grant may be larger.
+    const heldBytes = (account?.grantedBytes[use] ?? 0) - grantedBytes;
+    const freeInputBytes = this.bytesMax * INPUT_FRACTION - this.#grantedInputBytes + grantedBytes;
     const fits =
       bytes <= this.grantBytesMax &&
-      (isLight || others(this.#root) <= freeBytes * shares.use) &&
-      others(address) <= freeBytes * (ofConnection === 0 ? shares.newcomer : shares.address) &&
-      ofConnection <= freeBytes * shares.connection;
+      heldBytes <= freeBytes &&
+      // With this factor, the watches or requests of one address still get half of an empty pool.
+      (!isInput(use) || heldBytes <= 2 * freeInputBytes);
     if (fits) {
       this.#dequeue(entry);
       this.#record(entry, bytes, bytes);
@@ -247,7 +207,7 @@ export class ClientMemory {
     const isGrowth = bytes > entry.bytes;
     // The end of a wait frees nothing, and lets only the next one of its own queue go on.
     const queuesMax = entry.bytes === 0 ? 1 : QUEUES_SCANNED_MAX;
-    const ownQueue = entry.accounts?.[2].queues[entry.use];
+    const ownQueue = this.#accounts.get(entry.address)?.queues[entry.use];
     if (entry.isReleased) this.#dequeue(entry);
     this.#record(entry, bytes, entry.grantedBytes > 0 ? bytes : 0);
     if (isGrowth) this.#evictDownTo(this.bytesMax);
@@ -256,15 +216,19 @@ export class ClientMemory {
 
   #enqueue(entry: Entry, waiter: Entry['waiter']): void {
     const hadGrant = entry.grantedBytes > 0;
-    const [, , connection] = this.#accountsOf(entry);
+    const account = this.#accountOf(entry);
+    if (entry.waiter === null) account.waiterCount += 1;
     entry.waiter = waiter;
     this.#record(entry, entry.bytes, 0);
-    this.#queues.add((connection.queues[entry.use] ??= new Set()).add(entry));
+    this.#queues.add((account.queues[entry.use] ??= new Set()).add(entry));
     if (hadGrant) this.#grantWaiting(QUEUES_SCANNED_MAX);
   }
 
   #dequeue(entry: Entry): void {
-    const queue = entry.accounts?.[2].queues[entry.use];
+    if (entry.waiter === null) return;
+    const account = this.#accountOf(entry);
+    const queue = account.queues[entry.use];
+    account.waiterCount -= 1;
     entry.waiter = null;
     if (queue?.delete(entry) === true && queue.size === 0) this.#queues.delete(queue);
   }
@@ -299,14 +263,11 @@ export class ClientMemory {
     return true;
   }
 
-  /** Each victim is from the largest connection of the largest address. */
   #evictDownTo(bytesMax: number): void {
     if (this.#bytes <= bytesMax) return;
-    const largestChild = (account?: Account): Account | undefined =>
-      findLargest(account?.children.values() ?? [], (child) => child.evictableBytes);
     while (this.#bytes > bytesMax) {
-      const connection = largestChild(largestChild(this.#root));
-      const victim = connection && chooseVictim(connection);
+      const account = findLargest(this.#accounts.values(), (each) => each.evictableBytes);
+      const victim = account && chooseVictim(account);
       if (victim === undefined) break;
       victim.isReleased = true;
       this.#dequeue(victim);
@@ -318,61 +279,44 @@ export class ClientMemory {
 
   /** This is the only place that changes a total. */
   #record(entry: Entry, bytes: number, grantedBytes: number): void {
-    const { owner, use, evict } = entry;
+    const { address, use, evict } = entry;
     const growth = bytes - entry.bytes;
     const grantedGrowth = grantedBytes - entry.grantedBytes;
-    const accounts = this.#accountsOf(entry);
-    const [pool, address, connection] = accounts;
-    const isUnused = bytes === 0 && entry.waiter === null;
+    const account = this.#accountOf(entry);
     entry.bytes = bytes;
     entry.grantedBytes = grantedBytes;
     this.#bytes += growth;
     this.#bytesByUse[use] = this.bytesOf(use) + growth;
-    for (const account of accounts) {
-      account.grantedBytes[use] = (account.grantedBytes[use] ?? 0) + grantedGrowth;
-      if (evict !== undefined) account.evictableBytes += growth;
-      if (isUnused) account.entryCount -= 1;
-    }
-    if (evict !== undefined) {
-      const evictable = (connection.evictable[use] ??= { bytes: 0, entries: new Set() });
-      evictable.bytes += growth;
-      if (bytes > 0) evictable.entries.add(entry);
-      else evictable.entries.delete(entry);
-    }
-    if (isUnused) entry.accounts = null;
-    if (connection.entryCount === 0) address.children.delete(owner.connection ?? '');
-    if (address.entryCount === 0) pool.children.delete(owner.address);
+    this.#grantedBytes += grantedGrowth;
+    if (isInput(use)) this.#grantedInputBytes += grantedGrowth;
+    account.bytes += growth;
+    account.grantedBytes[use] = (account.grantedBytes[use] ?? 0) + grantedGrowth;
+    if (evict !== undefined) account.evictableBytes += growth;
+    if (evict !== undefined && bytes > 0) account.evictable.add(entry);
+    else account.evictable.delete(entry);
+    if (account.bytes === 0 && account.waiterCount === 0) this.#accounts.delete(address);
   }
 
-  #accountsOf(entry: Entry): NonNullable<Entry['accounts']> {
-    if (entry.accounts !== null) return entry.accounts;
-    const address = this.#root.child(entry.owner.address);
-    const connection = address.child(entry.owner.connection ?? '');
-    entry.accounts = connection.path ??= [this.#root, address, connection];
-    for (const account of entry.accounts) account.entryCount += 1;
-    return entry.accounts;
+  #accountOf({ address }: Entry): Account {
+    let account = this.#accounts.get(address);
+    if (account === undefined) this.#accounts.set(address, (account = new Account()));
+    return account;
   }
 }
 
-/**
- * Returns a request that has only waited so far, because its loss does the least harm. Without one, it returns the oldest
- * entry of the largest use, and prefers one that may go first.
- */
+/** Returns a request that has only waited so far, because its loss does the least harm, or else the largest entry. */
 function chooseVictim({ queues, evictable }: Account): Entry | undefined {
-  for (const waiter of queues.requests ?? [])
-    if (waiter.evict !== undefined && waiter.bytes > 0) return waiter;
-  const entries = findLargest(Object.values(evictable), ({ bytes }) => bytes)?.entries ?? [];
-  for (const entry of entries) if (!entry.isEvictedLast) return entry;
-  const [oldest] = entries;
-  return oldest;
+  for (const waiter of queues.requests ?? []) if (evictable.has(waiter)) return waiter;
+  return findLargest(evictable, ({ bytes }) => bytes);
 }
 
+/** Returns the first of the largest items, or undefined if all have the size 0. */
 function findLargest<Item>(
   items: Iterable<Item>,
   sizeOf: (item: Item) => number,
 ): Item | undefined {
   let largest: Item | undefined;
   for (const item of items)
-    if (largest === undefined || sizeOf(item) > sizeOf(largest)) largest = item;
+    if (sizeOf(item) > (largest === undefined ? 0 : sizeOf(largest))) largest = item;
   return largest;
 }

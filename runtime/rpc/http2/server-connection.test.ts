@@ -103,7 +103,7 @@ describe('large requests', () => {
 
   /** The share of one connection is two such requests. */
   function serveUploads() {
-    const memory = new ClientMemory(16 * MIB);
+    const memory = new ClientMemory(4 * MIB);
     const served = serve(echo, { keepaliveMs: Infinity }, { memory });
     const streamsOf = (type: number) =>
       served.socket.frames(type).flatMap(({ stream }) => stream || []);
@@ -187,7 +187,7 @@ test.each([
       { keepaliveMs: Infinity, keepsStalledReaders: true, stallTimeoutMs: 5_000 },
       { memory },
     );
-    memory.open({ address: 'other' }, 'bulk').tryGrow(memory.bytesMax);
+    memory.open({ address: 'other' }, 'responses').tryGrow(memory.bytesMax);
     await send(call(1));
     for (let second = 0; second < 12; second += 1) {
       await send(...[0, 1].map((id) => frame(FrameType.windowUpdate, 0, id, uint32(bytes))));

@@ -113,7 +113,6 @@ export class CallMemory {
     this.#isRunning = true;
     this.#grantedBytes = 0;
     clearInterval(this.#stallTimer);
-    this.#reservation.evictLast();
     this.#report();
   }
 

@@ -34,7 +34,7 @@ export function reserveFor(
   use: MemoryUse,
   evict: (reason: string) => void,
 ): Reservation {
-  const owner = { address: hostOf(peer), connection: peer };
+  const owner = { address: hostOf(peer) };
   return memory.open(owner, use, (reason) => queueMicrotask(() => evict(reason)));
 }
 
@@ -50,9 +50,7 @@ export function countConnection(memory: ClientMemory, socket: Socket, hasTls: bo
 
 /** A client that is only paused also looks stalled. So it keeps its calls until other readers need the memory. */
 export function mustEndStalledReaders(memory: ClientMemory): boolean {
-  return (['responses', 'bulk', 'downloads', 'events'] as const).some((use) =>
-    memory.isShortOf(use),
-  );
+  return memory.isShortOf('responses');
 }
 
 /** Counts bytes that wait for a reader of HTTP/1.1, until the returned function is called. It may close the socket. */

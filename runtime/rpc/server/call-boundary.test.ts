@@ -172,16 +172,11 @@ describe('a client port', () => {
   test.each([
     ['compressed messages', prefixed(gzipSync(Buffer.alloc(3 * MIB)), true)],
     ['incomplete messages', prefixed(Buffer.alloc(3 * MIB)).subarray(0, -1)],
-  ])('unfinished calls with %s do not keep an honest call out', async (_, body) => {
-    const unfinished = [0, 1, 2].map(() => begin('/echo', body, GZIP));
-    // The port admits one after the other.
-    await until(() => memory.bytesOf('requests') >= 3 * MIB);
-    const other = connect(`http://${echo.address}`);
-    const honest = begin('/echo', prefixed(Buffer.alloc(1.5 * MIB)), {}, other);
-    honest.stream.end().resume();
-    expect((await honest.ended).code).toBe(status.OK);
-    other.destroy();
-    expect(memory.bytesOf('requests')).toBeLessThan(4 * MIB);
+  ])('unfinished calls with %s take only the share of their address', async (_, body) => {
+    const unfinished = Array.from({ length: 7 }, () => begin('/echo', body, GZIP));
+    await until(() => memory.bytesOf('requests') >= 9 * MIB && memory.isShortOf('requests'));
+    expect((await call('/echo', prefixed(Buffer.from('small')))).code).toBe(status.OK);
+    expect(memory.bytesOf('requests')).toBeLessThan(16 * MIB);
     for (const { stream } of unfinished) stream.destroy();
     await until(() => memory.bytesOf('requests') === 0);
   });

@@ -165,7 +165,7 @@ export class ClientStreams {
       admission: new SessionAdmission(server.admission, { connection: peer, isProxy }, ports),
       held: [],
       heldBytes: 0,
-      memory: reserveFor(server.requestLimits.memory, peer, 'waiting', end),
+      memory: reserveFor(server.requestLimits.memory, peer, 'requests', end),
       isAboveShare: false,
       isPaused: false,
     };

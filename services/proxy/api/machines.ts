@@ -74,8 +74,7 @@ export function createMachineHandlers(
     send: (method, request, call) =>
       runInTurn(admission, method, request, call, () => cluster.send(method, request, call)),
   };
-  const openMemory = (client: MemoryOwner): OutputMemory =>
-    new OutputMemory(pool, client, 'events');
+  const openMemory = (client: MemoryOwner): OutputMemory => new OutputMemory(pool, client);
   const dependencies = { config, headers: cluster, updates, openMemory, hasExtensions };
   const factoryFor = (method: MachineMethodName): MachineFactory => {
     return (ports, { caller }) => createMachine(method, ports, dependencies, caller);

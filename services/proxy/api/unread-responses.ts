@@ -48,7 +48,7 @@ export class UnreadResponses {
     call: ApiCall,
     attempt: (reserve: ReserveMemory) => Promise<Response>,
   ): Promise<Response> {
-    const memory = new OutputMemory(this.pool, call.caller, 'responses');
+    const memory = new OutputMemory(this.pool, call.caller);
     const reserve: ReserveMemory = (bytes, isComplete) => growOrThrow(memory, bytes, isComplete);
     try {
       for (;;) {
@@ -64,7 +64,7 @@ export class UnreadResponses {
 
   /** Runs a download, which is a stream of messages such as a snapshot, when there is room for those in flight. */
   async download<Result>(call: ApiCall, run: () => Promise<Result>): Promise<Result> {
-    const memory = this.pool.open(call.caller, 'downloads');
+    const memory = this.pool.open(call.caller, 'responses');
     try {
       await waitForMemory(memory, DOWNLOAD_BYTES, call);
       return await run();
@@ -76,8 +76,7 @@ export class UnreadResponses {
   /** Counts a response until its call ends. Throws a RelevoError if it does not come from `read`, and has no room. */
   hold(response: EncodedMessage, { caller, signal }: ApiCall): void {
     if (response.length <= SMALL_BYTES_MAX || signal.aborted) return;
-    const memory =
-      this.#awaitingHold.get(response) ?? new OutputMemory(this.pool, caller, 'responses');
+    const memory = this.#awaitingHold.get(response) ?? new OutputMemory(this.pool, caller);
     signal.addEventListener('abort', () => memory.release());
     if (this.#awaitingHold.delete(response) || memory.tryGrow(response.length)) return;
     // The response of a write cannot be made again, so it may exceed the share of its client.

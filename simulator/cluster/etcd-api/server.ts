@@ -131,7 +131,7 @@ export class ApiServer {
         },
       },
       updates: new WatchUpdates((one, other) => one.every((byte, at) => byte === other[at])),
-      openMemory: (client) => new OutputMemory(this.eventMemory, client, 'events'),
+      openMemory: (client) => new OutputMemory(this.eventMemory, client),
     };
   }
 }

@@ -153,10 +153,10 @@ describe('LongRanges', () => {
     for (; now < 5_000; now += 4) {
       for (const { read } of ranges.next(store, now)) served.add(read.connection);
     }
-    // They take about half of the pool.
+    // Six addresses take about six sevenths of the pool.
     const { open } = ranges;
-    expect(open).toBeGreaterThan(48);
-    expect(open).toBeLessThan(80);
+    expect(open).toBeGreaterThan(100);
+    expect(open).toBeLessThan(120);
     expect(served.size).toBe(connections.length);
     // They are ended, and others follow.
     expect(ranges.expire(now + STALLED_MS)).toHaveLength(open);
@@ -165,7 +165,7 @@ describe('LongRanges', () => {
 
   test.each([
     ['plain', ALL, OPEN_PER_CALLER_MAX],
-    ['sorted', { ...ALL, sortOrder: 'descend' }, 6],
+    ['sorted', { ...ALL, sortOrder: 'descend' }, 14],
   ] as const)(
     'stalled %s ranges do not block another client of the same proxy',
     (_, operation, openMax) => {

@@ -1,9 +1,4 @@
-/**
- * The memory for what one call will send to its client: a response, or the events of a watch stream.
- *
- * One list, or the events of one large delete, may need most of the pool. That would use up the share of all responses
- * or events, for as long as its client reads. So output above a certain size counts as *bulk*, which has its own share.
- */
+/** The memory for what one call will send to its client: a response, or the events of a watch stream. */
 import type {
   ClientMemory,
   MemoryOwner,
@@ -12,24 +7,23 @@ import type {
 
 /** Output up to this size never waits. The port counts it while it is unsent. */
 export const SMALL_BYTES_MAX = 32 * 1024;
-/** Output above this fraction of the pool is bulk. */
-const BULK_FRACTION = 1 / 32;
+const UNREAD_FRACTION = 1 / 32;
 /** Output may always wait for this fraction of the pool, however much watches and connections hold. */
 const WAITABLE_FRACTION_MIN = 1 / 4;
 
 /** The methods are those of a `Reservation`. */
 export class OutputMemory {
-  /** Larger output is bulk. */
-  readonly ordinaryBytesMax: number;
   readonly #pool: ClientMemory;
-  readonly #ordinary: Reservation;
-  readonly #bulk: Reservation;
+  readonly #reservation: Reservation;
 
-  constructor(pool: ClientMemory, owner: MemoryOwner, use: 'responses' | 'events') {
+  constructor(pool: ClientMemory, owner: MemoryOwner) {
     this.#pool = pool;
-    this.ordinaryBytesMax = pool.bytesMax * BULK_FRACTION;
-    this.#ordinary = pool.open(owner, use);
-    this.#bulk = pool.open(owner, 'bulk');
+    this.#reservation = pool.open(owner, 'responses');
+  }
+
+  /** The most that a stream keeps for a client that does not read. */
+  get unreadBytesMax(): number {
+    return this.#pool.bytesMax * UNREAD_FRACTION;
   }
 
   /** The largest size that is worth waiting for. Watches and connections may keep their memory for ever. */
@@ -41,31 +35,20 @@ export class OutputMemory {
   }
 
   tryGrow(bytes: number): boolean {
-    if (bytes <= this.#bulk.bytes) return true;
-    if (!this.#choose(bytes).tryGrow(bytes)) return false;
-    if (this.#bulk.bytes > 0) this.#ordinary.resize(0);
-    return true;
+    return this.#reservation.tryGrow(bytes);
   }
 
   /** Frees all memory before it waits, so that waiting calls cannot deadlock. */
   wait(bytes: number, granted: () => void): void {
-    this.resize(0);
-    this.#choose(bytes).wait(bytes, granted);
+    this.#reservation.resize(0);
+    this.#reservation.wait(bytes, granted);
   }
 
   resize(bytes: number): void {
-    const chosen = this.#choose(bytes);
-    const other = chosen === this.#bulk ? this.#ordinary : this.#bulk;
-    other.resize(0);
-    chosen.resize(bytes);
+    this.#reservation.resize(bytes);
   }
 
   release(): void {
-    this.#ordinary.release();
-    this.#bulk.release();
-  }
-
-  #choose(bytes: number): Reservation {
-    return bytes > this.ordinaryBytesMax ? this.#bulk : this.#ordinary;
+    this.#reservation.release();
   }
 }

@@ -76,8 +76,8 @@ export class ClientCalls {
   /** Reserves the memory for a new watch. Returns an error reply if its client has used up its share, or else null. */
   reserveWatch(watch: PendingRequest): Reply | null {
     const { client, request } = watch;
-    const { address = client.address, connection = client.connection } = request.caller ?? {};
-    watch.memory = this.#memory.open({ address, connection }, 'watches');
+    const { address = client.address } = request.caller ?? {};
+    watch.memory = this.#memory.open({ address }, 'watches');
     return this.#resizeMemory(watch, 0);
   }
 

@@ -31,7 +31,7 @@ export class WatchBacklog<Item extends { readonly update: WatchUpdate }> {
 
   /** Whether it holds at least half of what a client may leave unread. */
   get isLong(): boolean {
-    return this.#bytes >= this.#memory.ordinaryBytesMax / 2;
+    return this.#bytes >= this.#memory.unreadBytesMax / 2;
   }
 
   /** Counts an update until `markWritten`. Returns false, and counts nothing, if there is no memory for it. */
@@ -88,7 +88,7 @@ export class WatchBacklog<Item extends { readonly update: WatchUpdate }> {
 
   /** Only a client that reads gets the memory for a large revision. */
   #tryReserve(bytes: number, isOutputFull: boolean): boolean {
-    if (isOutputFull) return bytes <= this.#memory.ordinaryBytesMax && this.#memory.tryGrow(bytes);
+    if (isOutputFull) return bytes <= this.#memory.unreadBytesMax && this.#memory.tryGrow(bytes);
     return bytes <= SMALL_BYTES_MAX || this.#memory.tryGrow(bytes);
   }
 }

@@ -22,7 +22,7 @@ function openStream(memoryBytes = Infinity) {
       header: (revision: number) => ({ clusterId: 1, memberId: 1, revision, raftTerm: proxy.term }),
     },
     updates: new WatchUpdates((one, other) => Buffer.compare(one, other) === 0),
-    openMemory: (client: MemoryOwner) => new OutputMemory(proxy.memory, client, 'events'),
+    openMemory: (client: MemoryOwner) => new OutputMemory(proxy.memory, client),
   };
   const call = new RecordedCall(
     (ports) => new WatchStream(ports, dependencies, { address: '10.0.0.1' }),

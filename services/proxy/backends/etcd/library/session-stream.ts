@@ -197,8 +197,7 @@ export class SessionStream implements SessionFilter {
     const { id, kind, credit, payload } = request;
     const { members, requestTimeoutMs } = this.#shared;
     const { address, connection } = this.#ports;
-    // Each kind has its own share, so that a client's writes leave room for the keep-alives of its leases.
-    const memory = members.memory.open({ address, connection: `${connection}/${kind}` }, 'waiting');
+    const memory = members.memory.open({ address }, 'waiting');
     const bytes =
       REQUEST_COPIES * countedRequestBytes(request) + requestMemory(pathOf(request), payload);
     if (!memory.tryGrow(CALL_BYTES + bytes)) {

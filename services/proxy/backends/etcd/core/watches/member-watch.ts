@@ -116,7 +116,7 @@ export class MemberWatch {
     else {
       const isFull =
         this.#queue.length >= QUEUED_MESSAGES_MAX || this.#queuedBytes >= QUEUED_BYTES_MAX;
-      if (isFull || !message.tryHold(this.#ports.pool, this.connection)) return false;
+      if (isFull || !message.tryHold(this.#ports.pool)) return false;
       this.#queue.push(message);
       this.#queuedBytes += message.payload.length;
     }

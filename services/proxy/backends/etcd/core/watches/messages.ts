@@ -56,11 +56,11 @@ export class EventMessage extends WatchMessage {
       events.length === 1 ? lastRevision : readEventRevision(events[0] ?? NO_BYTES);
   }
 
-  /** Counts the message until `release`. Returns false, and counts nothing, if this connection gets no more memory. */
-  tryHold(pool: ClientMemory, connection: string): boolean {
+  /** Counts the message until `release`. Returns false, and counts nothing, if there is no memory for it. */
+  tryHold(pool: ClientMemory): boolean {
     if (this.#holderCount === 0) {
       // All queues together have the share of one address, so slow clients leave memory for the streams.
-      this.#memory = pool.open({ address: 'queued events', connection }, 'prefetched');
+      this.#memory = pool.open({ address: 'queued events' }, 'prefetched');
       if (!this.#memory.tryGrow(OVERHEAD_BYTES + this.payload.length)) return false;
     }
     this.#holderCount += 1;

@@ -13,7 +13,15 @@ export {
   type BackupTables,
   type RestorePlan,
 } from './snapshot/backup.js';
-export { Auth, LOGIN_ENDED, ROOT, type User } from './auth/auth.js';
+export {
+  Auth,
+  isLoggedIn,
+  LOGIN_ENDED,
+  NO_LOGIN,
+  ROOT,
+  type RequestUser,
+  type User,
+} from './auth/auth.js';
 export type { Login, LoginTable } from './auth/login-table.js';
 export * from './auth/verifier.js';
 export { fromBase64, toBase64 } from './text/base64.js';
@@ -23,6 +31,7 @@ export type { SnapshotCursor } from './snapshot/snapshot-cursor.js';
 export { SnapshotMalformed, SnapshotRestorer } from './snapshot/snapshot-restorer.js';
 export { checkedText } from './commands/checked-command.js';
 export type * from './commands/command.js';
+export { isCommand } from './commands/command-names.js';
 export {
   CommandMalformed,
   decodeCommand,

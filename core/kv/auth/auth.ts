@@ -15,8 +15,16 @@ import { exclusiveEnd } from '../data/key-range.js';
 /** The name of the user and of the role that may do everything. */
 export const ROOT = 'root';
 
-/** Stands in place of the user's name if the login of a request has ended. */
+/** The request has neither a token nor the certificate of a user. */
+export const NO_LOGIN = undefined;
+/** The request has a token that is not valid, or no longer. No user can have this name. */
 export const LOGIN_ENDED = '';
+
+/** Who sends a request: the name of a user, `NO_LOGIN`, or `LOGIN_ENDED`. The log stores it in this form. */
+export type RequestUser = string | typeof NO_LOGIN;
+
+export const isLoggedIn = (user: RequestUser): user is string =>
+  user !== NO_LOGIN && user !== LOGIN_ENDED;
 
 export interface User {
   /** The bcrypt hash of the password, or `LOCKED` or `NO_PASSWORD`, which match no password. */

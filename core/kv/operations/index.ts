@@ -5,7 +5,7 @@
 import { METHODS, type Method, type NodeMethodName } from '../../api/methods.js';
 import { countedBytesOfWrite, receivedBytesMax } from '../../api/sizes.js';
 import { decode, encode, MalformedMessage, type MessageType } from '../../protobuf/index.js';
-import { LOGIN_ENDED } from '../auth/auth.js';
+import { LOGIN_ENDED, NO_LOGIN, type RequestUser } from '../auth/auth.js';
 import type { RequestLimits } from './limits.js';
 import { loginExpired, notAuthenticated, refused } from '../refusal.js';
 import { Rights } from '../auth/rights.js';
@@ -133,15 +133,15 @@ export function guardedDefinition({ kind }: Guarded): GuardedDefinition<Guarded,
 export const needsLeader = ({ kind }: Query): boolean =>
   METHOD_BY_KIND.get(kind)?.route === 'leaderRead';
 
-/** Returns the refusal, or null if permitted. `user` is undefined without a login, and `LOGIN_ENDED` after its end. */
+/** Returns the refusal, or null if permitted. */
 export function checkPermission(
   operation: Guarded,
-  user: string | undefined,
+  user: RequestUser,
   state: State,
 ): Refused | null {
   if (!state.auth.enabled) return null;
   if (user === LOGIN_ENDED) return loginExpired();
-  if (user === undefined)
+  if (user === NO_LOGIN)
     return QUERIES_BY_KIND.get(operation.kind)?.isPublic ? null : notAuthenticated();
   if (state.auth.isRoot(user)) return null;
   return guardedDefinition(operation).authorize(operation, new Rights(user, state));

@@ -7,7 +7,7 @@
  */
 import type { NodeId } from '../../../core/raft/index.js';
 import { effectiveTimeoutMs, type Reply, type Request } from '../../../core/session/frames.js';
-import { isFromPeer, type ConnectionId, type Network } from '../../node/core/ports.js';
+import { forwarderOf, type ConnectionId, type Network } from '../../node/core/ports.js';
 import type { ReplicaConfig } from '../../node/core/replica-config.js';
 import type { Origin, Replies } from '../../node/core/requests/replies.js';
 
@@ -55,7 +55,7 @@ export class Forwarding {
       return false;
     }
     // A request is forwarded only once. Otherwise it could circle between nodes that disagree about the leader.
-    if (isFromPeer(origin.connection)) {
+    if (forwarderOf(origin.connection) !== null) {
       const message = `${name} is no longer the leader; node ${leader} is.`;
       this.#replies.notDone(origin, 'not-leader', message, leader);
       return false;

@@ -5,7 +5,14 @@
  * The first command of each leader begins an epoch: a random id for the revisions of its term. With it, clients notice
  * that a cluster was restored or replaced (`core/kv/epoch.ts`).
  */
-import { clampTime, encodeCommand, epochIdFrom, ROOT, type Store } from '../../../core/kv/index.js';
+import {
+  clampTime,
+  encodeCommand,
+  epochIdFrom,
+  isCommand,
+  ROOT,
+  type Store,
+} from '../../../core/kv/index.js';
 import type { Raft, NodeId, EffectOf } from '../../../core/raft/index.js';
 import type { Ports } from '../../node/core/ports.js';
 import type { ReplicaConfig } from '../../node/core/replica-config.js';
@@ -136,7 +143,7 @@ export class Leadership {
     const { config, writes, ports } = this.#dependencies;
     const { proposals } = writes;
     const [first] = proposals.queued;
-    if (first?.kind === 'command' && first.text.startsWith('"begin-epoch"')) return;
+    if (first?.kind === 'command' && isCommand(first, 'begin-epoch')) return;
     const id = epochIdFrom(ports.secret?.() ?? 0);
     const clockUs = Math.max(0, ports.wallClockMs?.() ?? 0) * 1_000;
     const text = encodeCommand({ kind: 'begin-epoch', leader: config.name, id, clockUs });

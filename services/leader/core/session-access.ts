@@ -7,13 +7,16 @@
  * to be a proxy, so only the secret id protects a proxy's session. Without authentication, ids are predictable.
  */
 import {
+  isLoggedIn,
   LOGIN_ENDED,
   loginExpired,
+  NO_LOGIN,
   notAuthenticated,
   PROXY_OWNER,
   sessionEnded,
   type Command,
   type Refused,
+  type RequestUser,
   type Store,
   type WriteOperation,
 } from '../../../core/kv/index.js';
@@ -23,19 +26,17 @@ import { crc32 } from '../../../core/storage/index.js';
 import type { Ports } from '../../node/core/ports.js';
 
 type RandomSource = Pick<Ports, 'secret'>;
-/** The name of a user, undefined for an anonymous caller, or `LOGIN_ENDED` for an invalid token. */
-type User = string | undefined;
 
 /** Returns the owner of the sessions that this request may open and use, or undefined if it has no user. */
-export function identifyOwner({ inProxySession }: Request, user: User): string | undefined {
+export function identifyOwner({ inProxySession }: Request, user: RequestUser): string | undefined {
   if (inProxySession === true) return PROXY_OWNER;
-  return user === undefined || user === LOGIN_ENDED ? undefined : `user:${user}`;
+  return isLoggedIn(user) ? `user:${user}` : undefined;
 }
 
 /** Returns a refusal if the caller must log in before it opens or uses a session, and otherwise null. */
-export function checkLogin(request: Request, user: User, { auth }: Store): Refused | null {
+export function checkLogin(request: Request, user: RequestUser, { auth }: Store): Refused | null {
   if (!auth.enabled || request.inProxySession === true) return null;
-  if (user === undefined) return notAuthenticated();
+  if (user === NO_LOGIN) return notAuthenticated();
   return user === LOGIN_ENDED ? loginExpired() : null;
 }
 
@@ -45,7 +46,7 @@ export function checkLogin(request: Request, user: User, { auth }: Store): Refus
  */
 export function checkSessionAccess(
   request: Request,
-  user: User,
+  user: RequestUser,
   store: Store,
   { secret }: RandomSource,
 ): Refused | null {

@@ -3,7 +3,7 @@
  * so that the cluster can deduplicate retries (Raft dissertation, section 6.3). Sessions are part of the
  * replicated state, so their number is limited, and idle ones expire (`expiry.ts`).
  */
-import { sessionEnded } from '../../../core/kv/index.js';
+import { sessionEnded, type RequestUser } from '../../../core/kv/index.js';
 import { RequestKind, type Request } from '../../../core/session/frames.js';
 import type { Ports } from '../../node/core/ports.js';
 import { CLIENT_BOUNDS, type ReplicaConfig } from '../../node/core/replica-config.js';
@@ -33,13 +33,12 @@ export class Sessions {
 
   /**
    * Opens a session, closes it, or keeps it alive. Returns false if the caller must retry later: the session is
-   * unknown, but this new leader has not applied all entries of earlier terms yet (`caughtUp`). `user` is undefined for
-   * an anonymous caller, and `LOGIN_ENDED` for an invalid token.
+   * unknown, but this new leader has not applied all entries of earlier terms yet (`caughtUp`).
    */
   handle(
     origin: Origin,
     request: Request,
-    user: string | undefined,
+    user: RequestUser,
     context: RequestContext,
     now: number,
   ): boolean {
@@ -66,7 +65,7 @@ export class Sessions {
     duties?.sessions.renew(session, this.#dependencies.config.leader.sessionTimeoutMs, now);
   }
 
-  #open(origin: Origin, request: Request, user: string | undefined, context: RequestContext): void {
+  #open(origin: Origin, request: Request, user: RequestUser, context: RequestContext): void {
     const { ports, replies, proposals } = this.#dependencies;
     const refused = checkLogin(request, user, context.store);
     if (refused !== null) {

@@ -12,12 +12,16 @@
  */
 import {
   clampTime,
+  isLoggedIn,
   isReadOnly,
   isWrite,
-  LOGIN_ENDED,
+  NO_LOGIN,
   refused,
+  type AnyOperation,
   type Applied,
+  type Refused,
   type RequestLimits,
+  type RequestUser,
   type Store,
   type Write,
   type WriteOperation,
@@ -30,7 +34,7 @@ import {
   type Request,
 } from '../../../core/session/frames.js';
 import { auditWrite } from '../../node/core/auth/audit.js';
-import { findUser } from '../../node/core/auth/users.js';
+import { identifyUser } from '../../node/core/auth/users.js';
 import type { Ports } from '../../node/core/ports.js';
 import {
   clientUnitsPerEvent,
@@ -123,28 +127,31 @@ export class Writes {
 
   /** Handles a write, a login, or a request about a session. This node must be the leader. */
   accept(origin: Origin, request: Request, context: RequestContext, now: number): void {
-    switch (request.kind) {
-      case RequestKind.write:
-        this.#acceptWrite(origin, request, context, now);
-        return;
-      case RequestKind.openSession:
-      case RequestKind.closeSession:
-      case RequestKind.keepAlive: {
-        const user = this.#identifyUser(request, context);
-        const isHandled =
-          user !== null && this.#sessions.handle(origin, request, user, context, now);
-        if (!isHandled) this.#postpone(origin, request, now);
-        return;
-      }
-      case RequestKind.login:
-        if (context.caughtUp) this.passwords.logIn(origin, request, context.store.auth, now);
-        else this.#postpone(origin, request, now);
-        return;
-      default: {
-        const message = `request kind ${request.kind} is not known here; is the client newer than this node?`;
-        this.#replies.refused(origin, { code: 'unimplemented', message });
-      }
-    }
+    if (!context.caughtUp && dependsOnLogins(request, context))
+      this.#postpone(origin, request, now);
+    else if (request.kind === RequestKind.write) this.#acceptWrite(origin, request, context, now);
+    else this.#acceptOther(origin, request, context, now);
+  }
+
+  #acceptWrite(origin: Origin, request: Request, context: RequestContext, now: number): void {
+    const operation = validateRequest(request, this.#limits);
+    if (isOrdinaryWrite(operation)) this.#propose(origin, request, operation, context, now);
+    else this.#acceptSpecialWrite(origin, request, operation, context, now);
+  }
+
+  #propose(
+    origin: Origin,
+    request: Request,
+    operation: WriteOperation,
+    context: RequestContext,
+    now: number,
+  ): void {
+    const write = this.#authorize(origin, request, operation, context, now);
+    if (write === null) return;
+    if (this.#mustWait(request, context)) {
+      this.#counters.writesThrottled += 1;
+      this.#postpone(origin, request, now);
+    } else this.proposals.add(write, origin, request.caller?.address);
   }
 
   /**
@@ -231,89 +238,135 @@ export class Writes {
     }
   }
 
-  #acceptWrite(origin: Origin, request: Request, context: RequestContext, now: number): void {
-    const parsed = validateRequest(request, this.#limits);
-    if (parsed.kind === 'refused' || !(parsed.kind === 'new-password' || isWrite(parsed))) {
-      const refusal = wrongKindRefusal(parsed);
+  /** Handles a login, or a request about a session. */
+  #acceptOther(origin: Origin, request: Request, context: RequestContext, now: number): void {
+    const { auth } = context.store;
+    switch (request.kind) {
+      case RequestKind.login:
+        this.passwords.logIn(origin, request, auth, now);
+        return;
+      case RequestKind.openSession:
+      case RequestKind.closeSession:
+      case RequestKind.keepAlive: {
+        const user = identifyUser(request.caller ?? ANONYMOUS, auth, this.#ports);
+        const isHandled = this.#sessions.handle(origin, request, user, context, now);
+        if (!isHandled) this.#postpone(origin, request, now);
+        return;
+      }
+      default: {
+        const message = `request kind ${request.kind} is not known here; is the client newer than this node?`;
+        this.#replies.refused(origin, { code: 'unimplemented', message });
+      }
+    }
+  }
+
+  /** New passwords and changes of members have queues of their own. Anything else here is not a valid write. */
+  #acceptSpecialWrite(
+    origin: Origin,
+    request: Request,
+    operation: AnyOperation | Refused,
+    context: RequestContext,
+    now: number,
+  ): void {
+    if (operation.kind === 'new-password')
+      this.#setPassword(origin, request, operation, context, now);
+    else if (operation.kind === 'change-member')
+      this.#changeMember(origin, request, operation, context, now);
+    else {
+      const refusal = wrongKindRefusal(operation);
       this.#replies.events.onFailedWrite('refused', origin, refusal.code);
       this.#replies.refused(origin, refusal);
+    }
+  }
+
+  /** A request whose password needs a hash passes here twice: before and after that is computed. */
+  #setPassword(
+    origin: Origin,
+    request: Request,
+    { change, password }: Extract<AnyOperation, { kind: 'new-password' }>,
+    context: RequestContext,
+    now: number,
+  ): void {
+    if (password === null) {
+      this.#propose(origin, request, change, context, now);
       return;
     }
-    if (request.session !== NO_SESSION && request.sequence === 0) {
+    const { store } = context;
+    const hash = this.passwords.verifierOf(request);
+    const operation = { ...change, verifier: hash ?? change.verifier };
+    const write = this.#authorize(origin, request, operation, context, now);
+    if (write === null) return;
+    // It is always checked early: it may wait minutes for its hash, and block the session of a proxy meanwhile.
+    const refusal = store.authorizeWrite(write);
+    if (refusal !== null) this.#deny(origin, request, write, refusal);
+    else if (hash !== undefined) this.proposals.add(write, origin, request.caller?.address);
+    else this.passwords.hash(origin, detachRequest(request), password, store.auth, now);
+  }
+
+  #changeMember(
+    origin: Origin,
+    request: Request,
+    operation: WaitingChange['write']['operation'],
+    context: RequestContext,
+    now: number,
+  ): void {
+    const write = this.#authorize(origin, request, operation, context, now);
+    if (write === null) return;
+    this.memberChanges.add({
+      origin,
+      write: { ...write, operation },
+      address: request.caller?.address,
+      arrivedAt: now,
+      expiresAt: now + effectiveTimeoutMs(request, this.#config.readTimeoutMs),
+    });
+  }
+
+  /** Returns the command for the log. If the caller may not use its session or these keys, it answers, and returns null. */
+  #authorize(
+    origin: Origin,
+    request: Request,
+    operation: WriteOperation,
+    context: RequestContext,
+    now: number,
+  ): Write | null {
+    const { session, sequence, caller = ANONYMOUS } = request;
+    if (session !== NO_SESSION && sequence === 0) {
       const message = 'a write in a session needs a sequence number from 1 on (session.proto).';
       this.#replies.refused(origin, { code: 'malformed', message });
-      return;
+      return null;
     }
-    const user = this.#identifyUser(request, context);
-    if (user === null) {
-      this.#postpone(origin, request, now);
-      return;
-    }
-    // A write with a new password passes here twice: before and after the password is hashed.
-    const password = parsed.kind === 'new-password' ? parsed.password : null;
-    const hash = password === null ? undefined : this.passwords.verifierOf(request);
-    const operation =
-      parsed.kind === 'new-password'
-        ? { ...parsed.change, verifier: hash ?? parsed.change.verifier }
-        : parsed;
-
     const { store } = context;
-    const { session, caller } = request;
+    const user = identifyUser(caller, store.auth, this.#ports);
     const write = createCommand(request, operation, user, this.#ports.wallClockMs?.());
     let refusal =
       session === NO_SESSION ? null : checkSessionAccess(request, user, store, this.#ports);
     if (refusal === null) this.#sessions.renew(session, context, now);
-    // The store checks permissions when it applies the write, so this early check only saves a log entry. It is skipped
-    // while unapplied entries may change the permissions, or contain an earlier attempt of this write. A new password
-    // is always checked early: it may wait minutes for its hash, and block the session of a proxy meanwhile.
-    // So is a write without a user, because unauthenticated callers must not fill the log.
-    const lacksLogin = store.auth.enabled && (user === undefined || user === LOGIN_ENDED);
-    const checksEarly =
-      context.unapplied === 0 ||
-      password !== null ||
-      (lacksLogin && !this.proposals.hasAttempt(origin));
-    if (checksEarly) refusal ??= store.authorizeWrite(write);
+    refusal ??= this.#checkEarly(origin, write, context);
+    if (refusal === null) return write;
+    this.#deny(origin, request, write, refusal);
+    return null;
+  }
+
+  /**
+   * The store checks permissions when it applies the write, so this check only saves a log entry. It is skipped while
+   * unapplied entries may change the permissions, or contain an earlier attempt of this write. But callers without a
+   * login must not fill the log.
+   */
+  #checkEarly(origin: Origin, write: Write, { store, unapplied }: RequestContext): Refused | null {
     // The permissions come first, because the other refusal reveals that a range has many keys.
-    if (isLongRead(operation, store)) refusal ??= store.authorizeWrite(write) ?? LONG_READ_REFUSAL;
-    if (refusal !== null) {
-      auditWrite(this.#ports, write, caller?.address, refusal);
-      this.#replies.refused(origin, refusal);
-    } else if (operation.kind === 'change-member') {
-      const expiresAt = now + effectiveTimeoutMs(request, this.#config.readTimeoutMs);
-      const address = caller?.address;
-      this.memberChanges.add({
-        origin,
-        write: { ...write, operation },
-        address,
-        arrivedAt: now,
-        expiresAt,
-      });
-    } else if (password !== null && hash === undefined) {
-      this.passwords.hash(origin, detachRequest(request), password, store.auth, now);
-    } else if (password === null && this.#mustWait(request, context)) {
-      this.#counters.writesThrottled += 1;
-      this.#postpone(origin, request, now);
-    } else this.proposals.add(write, origin, caller?.address);
+    if (isLongRead(write.operation, store)) return store.authorizeWrite(write) ?? LONG_READ_REFUSAL;
+    const lacksLogin = store.auth.enabled && !isLoggedIn(write.user);
+    const isFinal = unapplied === 0 || (lacksLogin && !this.proposals.hasAttempt(origin));
+    return isFinal ? store.authorizeWrite(write) : null;
+  }
+
+  #deny(origin: Origin, { caller }: Request, write: Write, refusal: Refused): void {
+    auditWrite(this.#ports, write, caller?.address, refusal);
+    this.#replies.refused(origin, refusal);
   }
 
   #mustWait(request: Request, context: RequestContext): boolean {
     return request !== this.#resumed && (this.throttle.isActive || this.#isWindowFull(context));
-  }
-
-  /**
-   * Returns the name of the request's user, undefined for an anonymous caller, or `LOGIN_ENDED` for an invalid token.
-   * Returns null if this leader cannot know the user before it has caught up.
-   */
-  #identifyUser(
-    { caller = ANONYMOUS }: Request,
-    context: RequestContext,
-  ): string | undefined | null {
-    const { auth } = context.store;
-    const hasToken = caller.token !== undefined;
-    if (!hasToken && !auth.enabled && context.completeness.knowsRights) return undefined;
-    if (!context.caughtUp) return null;
-    const userIfUnknown = auth.enabled && hasToken ? LOGIN_ENDED : undefined;
-    return findUser(caller, auth, this.#ports) ?? userIfUnknown;
   }
 
   /**
@@ -343,6 +396,19 @@ export class Writes {
   }
 }
 
+/** Whether the answer depends on users or logins, which entries of earlier terms may change. */
+function dependsOnLogins(
+  { kind, caller }: Request,
+  { store, completeness }: RequestContext,
+): boolean {
+  if (kind === RequestKind.login || caller?.token !== undefined) return true;
+  return store.auth.enabled || !completeness.knowsRights;
+}
+
+function isOrdinaryWrite(operation: AnyOperation | Refused): operation is WriteOperation {
+  return operation.kind !== 'refused' && operation.kind !== 'change-member' && isWrite(operation);
+}
+
 /** In the log, a long read would delay the writes on all nodes, although it needs only the permission to read. */
 function isLongRead(operation: WriteOperation, store: Store): boolean {
   if (operation.kind !== 'range' && operation.kind !== 'txn') return false;
@@ -353,7 +419,7 @@ function isLongRead(operation: WriteOperation, store: Store): boolean {
 function createCommand(
   request: Request,
   operation: WriteOperation,
-  user: string | undefined,
+  user: RequestUser,
   clockMs: number | undefined,
 ): Write {
   const { session, sequence, lowestAwaited } = request;
@@ -366,5 +432,5 @@ function createCommand(
     sum: session === NO_SESSION ? undefined : computeChecksum(operation, request),
     timeMs: clampTime(clockMs),
   } as const;
-  return user === undefined ? write : Object.assign(write, { user });
+  return user === NO_LOGIN ? write : Object.assign(write, { user });
 }

@@ -11,6 +11,7 @@
 import {
   CommandMalformed,
   decodeCommand,
+  isCommand,
   type Command,
   type Member,
   type Store,
@@ -42,8 +43,6 @@ export interface Directory {
   /** The random id that the cluster's first leader gave to the data (`core/kv/epoch.ts`), or 0 if there is none yet. */
   readonly origin: number;
 }
-
-const RECORD_PREFIX = '"member":';
 
 export class Members {
   readonly #config: ReplicaConfig;
@@ -204,7 +203,7 @@ export function checkOrigin({ epochs }: Store, peer: NodeId, { origin }: Directo
 
 function isAboutMembers({ body }: Entry): boolean {
   if (body.kind !== 'command') return body.kind === 'membership';
-  return body.startsWith?.(RECORD_PREFIX) ?? body.text.startsWith(RECORD_PREFIX);
+  return isCommand(body, 'member');
 }
 
 function decodeRecord({ body }: Entry): (Command & { readonly kind: 'member' }) | null {

@@ -15,13 +15,17 @@ import type { PeerRefusal } from './removal.js';
 import type { MemberDescription } from '../../../proto/generated/messages.js';
 
 /**
- * Identifies the source of a request. The streams of clients and proxies have positive ids, which the process
- * never uses twice. A request that node N has forwarded has the id -N.
+ * Identifies the source of a request. That is either the stream of a client or a proxy, with a positive id that the
+ * process never uses twice, or a node that forwards requests. Only the next two functions know how a node is encoded.
  */
 export type ConnectionId = number;
 
-/** Whether the requests of this connection were forwarded by another node. */
-export const isFromPeer = (connection: ConnectionId): boolean => connection < 0;
+/** Returns the connection of the requests that this node has forwarded. */
+export const connectionOfForwarder = (node: NodeId): ConnectionId => 0 - node;
+
+/** Returns the node that has forwarded the requests of this connection, or null for the stream of a client or a proxy. */
+export const forwarderOf = (connection: ConnectionId): NodeId | null =>
+  connection < 0 ? (-connection as NodeId) : null;
 
 /** A message between nodes: a Raft message, a client's request forwarded to the leader, or its reply. */
 export type PeerMessage =

@@ -52,7 +52,7 @@ import { StateCheck } from './health/state-check.js';
 import { Members, type Directory } from './members.js';
 import { PeerPolicy } from './peer-policy.js';
 import { Founding } from './founding.js';
-import type { PeerMessage, Ports, ReplicaEvent } from './ports.js';
+import { connectionOfForwarder, type PeerMessage, type Ports, type ReplicaEvent } from './ports.js';
 import { RaftDriver } from './raft-driver.js';
 import {
   initialMembership,
@@ -474,9 +474,8 @@ export class Replica {
         this.#step({ type: 'message', from, message: message.message });
         return;
       case 'forward-request':
-        // The connection id of a forwarded request is the negated id of its sender (`ConnectionId`). Like a proxy, the
-        // follower has admitted the request, and limits the sessions of its clients.
-        this.#admit({ connection: 0 - from, isProxy: true }, [
+        // Like a proxy, the follower has admitted the request, and limits the sessions of its clients.
+        this.#admit({ connection: connectionOfForwarder(from), isProxy: true }, [
           { ...message.request, id: message.id },
         ]);
         return;

@@ -6,7 +6,7 @@
 import {
   guardedDefinition,
   isWrite,
-  LOGIN_ENDED,
+  isLoggedIn,
   writeDefinition,
   type Command,
   type Guarded,
@@ -37,8 +37,7 @@ export function auditRecord(
   const definition = guardedDefinition(operation);
   const act = definition.action?.(operation) ?? operation.kind;
   const subject = definition.subject?.(operation, refusal) ?? '';
-  // `LOGIN_ENDED` is not a user: it stands for an invalid token.
-  const userName = user === LOGIN_ENDED ? undefined : user;
+  const userName = isLoggedIn(user) ? user : undefined;
   return { act, subject, user: userName, address, refusal: refusal?.code };
 }
 

@@ -5,7 +5,7 @@
  * A node that replays its log, joins, or receives a snapshot passes through old states. These lack keys, and may date
  * from before authentication was enabled, so they would let every caller in. See docs/decisions/incomplete-state.md.
  */
-import type { Store } from '../../../../core/kv/index.js';
+import { isCommand, type Store } from '../../../../core/kv/index.js';
 import type { Entry, NodeId, Raft } from '../../../../core/raft/index.js';
 
 /**
@@ -13,8 +13,6 @@ import type { Entry, NodeId, Raft } from '../../../../core/raft/index.js';
  * election, and shorter than the default timeout of etcdctl.
  */
 export const LEADER_WAIT_MS = 3_000;
-
-const ENABLE_AUTH_PREFIX = '"auth":{"change":"enable"';
 
 /**
  * A node is `current` when it has applied all that its leader had committed, and `behind` before that. `none`
@@ -78,9 +76,7 @@ export class Completeness {
   /** Call it for all entries that are appended to the log. They may replace earlier ones. */
   onAppended(entries: readonly Entry[]): void {
     for (const { index, body } of entries) {
-      const enablesAuth =
-        body.kind === 'command' &&
-        (body.startsWith?.(ENABLE_AUTH_PREFIX) ?? body.text.startsWith(ENABLE_AUTH_PREFIX));
+      const enablesAuth = body.kind === 'command' && isCommand(body, 'enable-auth');
       // An entry at or before `#authEnableIndex` has replaced the entry that enabled authentication.
       this.#authEnableIndex = enablesAuth ? index : Math.min(this.#authEnableIndex, index - 1);
     }

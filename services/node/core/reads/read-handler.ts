@@ -12,7 +12,6 @@
 import { CLUSTER_REPLACED } from '../../../../core/api/errors.js';
 import {
   isQuery,
-  LOGIN_ENDED,
   needsLeader,
   startOf,
   unitsOf,
@@ -35,7 +34,7 @@ import {
 } from '../../../../core/session/frames.js';
 import { leaseDeadlines } from '../../../leader/core/lease-deadlines.js';
 import { auditRecord } from '../auth/audit.js';
-import { findUser } from '../auth/users.js';
+import { findUser, identifyUser } from '../auth/users.js';
 import type { ConnectionId, Ports } from '../ports.js';
 import { clientUnitsPerEvent, type ReplicaConfig } from '../replica-config.js';
 import type { ReplicaCounters } from '../replica-counters.js';
@@ -391,8 +390,7 @@ export class ReadHandler {
   /** Returns a refusal if the caller may not read this, and otherwise null. */
   #checkPermissions({ operation, caller }: WaitingRead, store: Store): Refused | null {
     if (!store.auth.enabled) return null;
-    const unknownUser = caller.token === undefined ? undefined : LOGIN_ENDED;
-    return store.authorizeRead(operation, findUser(caller, store.auth, this.#ports) ?? unknownUser);
+    return store.authorizeRead(operation, identifyUser(caller, store.auth, this.#ports));
   }
 
   #dispatch(read: WaitingRead, context: AnswerContext, now: number): void {

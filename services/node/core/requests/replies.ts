@@ -43,7 +43,7 @@ import {
   WatchDetails,
   WatchResponse,
 } from '../../../../proto/generated/messages.js';
-import { type ConnectionId, type Ports, isFromPeer } from '../ports.js';
+import { type ConnectionId, type Ports, forwarderOf } from '../ports.js';
 import { encodePosition, positionOfWatch } from '../reads/positions.js';
 import { RequestEvents } from '../status/request-events.js';
 import type { WatchMessage } from '../watches/watch-feed.js';
@@ -290,7 +290,7 @@ export class Replies {
   }
 
   isSlowReader({ connection }: Requester): boolean {
-    const unread = isFromPeer(connection) ? 0 : this.#ports.network.unread(connection);
+    const unread = forwarderOf(connection) === null ? this.#ports.network.unread(connection) : 0;
     return unread + this.#units * BYTES_OF_UNIT > SLOW_READER_FACTOR * this.unreadBytesMax;
   }
 

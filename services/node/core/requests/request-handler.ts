@@ -9,7 +9,6 @@
  * An unexpected error ends only its request. That is safe because nothing here changes the replicated state.
  */
 import type { ClusterContext } from '../../../../core/kv/index.js';
-import type { NodeId } from '../../../../core/raft/index.js';
 import {
   awaitsReply,
   countsTowardRequestsMax,
@@ -20,7 +19,7 @@ import {
 import { Forwarding } from '../../../follower/core/forwarding.js';
 import { Writes } from '../../../leader/core/writes.js';
 import { LoginUses, LOGIN_REPORT_ID } from '../auth/login-uses.js';
-import { type ConnectionId, type Ports, isFromPeer, type PasswordResult } from '../ports.js';
+import { type ConnectionId, type Ports, forwarderOf, type PasswordResult } from '../ports.js';
 import { ReadHandler } from '../reads/read-handler.js';
 import { type ReplicaConfig, CLIENT_BOUNDS } from '../replica-config.js';
 import type { ReplicaCounters } from '../replica-counters.js';
@@ -176,12 +175,12 @@ export class RequestHandler {
     const { network } = this.#ports;
     for (const [connection, replies] of this.replies.take()) {
       this.#sessionLimit.onReplies(connection, replies);
-      if (isFromPeer(connection)) {
-        // The connection id of a forwarded request is the negated id of the node that forwarded it.
-        const peer = -connection as NodeId;
+      const forwarder = forwarderOf(connection);
+      if (forwarder === null) network.reply(connection, replies);
+      else {
         for (const reply of replies)
-          network.send(peer, { type: 'forward-reply', id: reply.id, reply });
-      } else network.reply(connection, replies);
+          network.send(forwarder, { type: 'forward-reply', id: reply.id, reply });
+      }
     }
   }
 
@@ -248,5 +247,5 @@ export class RequestHandler {
 
 /** Whether a follower only reports that a token is in use. There is nothing to execute or answer. */
 function isLoginReport(connection: ConnectionId, { id, caller }: Request): boolean {
-  return isFromPeer(connection) && id === LOGIN_REPORT_ID && caller?.token !== undefined;
+  return forwarderOf(connection) !== null && id === LOGIN_REPORT_ID && caller?.token !== undefined;
 }

@@ -7,7 +7,7 @@ import type { ServerUnaryCall } from '@grpc/grpc-js';
 import { asAdmitted } from '../../../../core/admission/admission.js';
 import { METHODS } from '../../../../core/api/methods.js';
 import type { Purpose } from '../../../../core/api/purposes.js';
-import { LOGIN_ENDED, type Refused } from '../../../../core/kv/index.js';
+import type { Refused } from '../../../../core/kv/index.js';
 import {
   emptyRequest,
   RequestKind,
@@ -17,7 +17,7 @@ import {
 import { callerOf } from '../../../../runtime/rpc/caller.js';
 import { unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
 import { auditRecord } from '../../core/auth/audit.js';
-import { findUser } from '../../core/auth/users.js';
+import { findUser, identifyUser } from '../../core/auth/users.js';
 import type { AuditRecord, ReplicaEvent } from '../../core/ports.js';
 import type { Replica } from '../../core/replica.js';
 import { digest } from '../digest.js';
@@ -108,7 +108,6 @@ export function findDenial(
   caller: Caller,
   purpose: Purpose,
 ): Refused | null {
-  const unknownUser = caller.token === undefined ? undefined : LOGIN_ENDED;
-  const user = findUser(caller, store.auth, { digest }) ?? unknownUser;
+  const user = identifyUser(caller, store.auth, { digest });
   return store.authorizeRead({ kind: 'check-rights', purpose }, user);
 }

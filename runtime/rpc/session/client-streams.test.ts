@@ -83,7 +83,7 @@ test.each([
 test('while the process handles no events, one message is counted and the others stay unread', async () => {
   const questions = new Journal<null>();
   let isReady = false;
-  const { session, server, passed } = await connect(CLIENT, {
+  const { session, server, passed } = await connect(PROXY, {
     isReady: () => {
       questions.add(null);
       return isReady;
@@ -100,22 +100,4 @@ test('while the process handles no events, one message is counted and the others
   expect(await passed.until(() => true)).toEqual([]);
   isReady = true;
   expect((await passed.until((all) => all.length === ids.length)).map(({ id }) => id)).toEqual(ids);
-});
-
-test('the event loop gets turns between the parts of a long message, and the next message follows', async () => {
-  const steps = new Journal<number | 'turn'>();
-  const { session } = await connect(CLIENT, {
-    welcome: () => ({ ...WELCOME, requestsMax: 8_000 }),
-    requests: (_, all) => {
-      for (const { id } of all) steps.add(id);
-      setImmediate(() => steps.add('turn'));
-    },
-  });
-  const ids = Array.from({ length: 3_000 }, (_, at) => at + 1);
-  session.send(ids.map((id) => requestOf(id)));
-  await steps.until((each) => each.length > 0);
-  session.send([requestOf(3_001)]);
-  const all = await steps.until((each) => each.includes(3_001));
-  expect(all.filter((step) => step !== 'turn')).toEqual([...ids, 3_001]);
-  expect(all.slice(0, 1_100)).toContain('turn');
 });

@@ -1,6 +1,6 @@
 /**
- * What the simulator and the tests import from a node. `Replica` is the pure state machine,
- * `startNode` gives it a real disk and real connections, and `runNode` makes a program of it.
+ * What the simulator and the tests import from a node. `Replica` is the pure state machine, and
+ * `startNode` gives it a real disk and real connections.
  */
 export { Replica } from './core/replica.js';
 export type { ReplicaConfig } from './core/replica-config.js';
@@ -8,5 +8,4 @@ export type { ConnectionId, Network, PeerMessage, Ports, ReplicaEvent } from './
 export { fromWire, toWire } from './process/peers/peer-codec.js';
 export { decodeEnvelope, encodeEnvelope } from '../../runtime/rpc/peer/codec.js';
 export { startNode, type RunningNode } from './process/start.js';
-export { runNode } from './process/run.js';
 export { type NodeDisk, type Environment } from './process/environment.js';

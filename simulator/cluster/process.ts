@@ -12,7 +12,6 @@ import type {
   ReplicaConfig,
   WorldRules,
 } from './state-machines.js';
-import type { NodeId } from '../../core/raft/index.js';
 import type { NodeState, Reply, Request, Welcome } from '../../core/session/frames.js';
 import type { DiskCompletion } from '../../core/storage/index.js';
 import type { Candidates } from './etcd-api/candidates.js';

@@ -136,7 +136,7 @@ function readRequest(fields: readonly Field[]): RequestHead {
   };
 }
 
-export function isGrpc(contentType = ''): boolean {
+function isGrpc(contentType = ''): boolean {
   return contentType.startsWith('application/grpc');
 }
 

@@ -3,7 +3,7 @@ import { healthText, isHalted, type ClusterView } from '../../../../runtime/rpc/
 import { connectionCauses } from '../../../../runtime/rpc/admin/connection-causes.js';
 import { explainFailover, explainTimeouts } from '../../../../runtime/rpc/admin/failover-text.js';
 import type { NodeView } from '../../../../proto/generated/relevo/v1/admin.js';
-import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
+import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
 import { printableRelease } from '../../../../core/session/versions.js';
 import type { Invocation } from '../invocation.js';
 import { adviseOnOutage, describeConflict } from '../cluster/outage-advice.js';

@@ -13,7 +13,7 @@ import { replicationLimits, unitsPerSlice, type ReplicaConfig } from './replica-
  * How long the leader may wait before it sends a new commit index to idle followers. The next entry often comes sooner,
  * and carries the index for free. Reads (ReadIndex) and followers with watches do not wait for this delay.
  */
-const COMMIT_DELAY_MS = 2;
+const COMMIT_DELAY_MS = 5;
 
 /** The contents of the data directory, with the state of its snapshot. */
 export interface RecoveredReplica extends Recovered {

@@ -97,7 +97,11 @@ export class FileDisk implements Disk {
         await this.#restoreDirectory(directory);
       },
       quarantine: (name, change) => this.#quarantine(name, change),
-      replace: (from, to) => this.#retry('repair', () => replaceFile(from, to)),
+      replace: (from, to) =>
+        this.#retry(
+          () => 'repair',
+          () => replaceFile(from, to),
+        ),
       finish: (name, change, quarantined) => this.#finishRepair(name, change, quarantined),
     };
   }
@@ -167,17 +171,16 @@ export class FileDisk implements Disk {
       queueMicrotask(() => this.#deliver(this.#undelivered.splice(0)));
   }
 
-  async #performWithRetry(operation: DiskOperation): Promise<DiskResult> {
-    const what = `${operation.op} of ${'path' in operation ? operation.path : operation.from}`;
-    try {
-      return await this.#retry(what, () => this.#perform(operation));
-    } catch (error) {
-      return toFailure(what, error);
-    }
+  #performWithRetry(operation: DiskOperation): Promise<DiskResult> {
+    const describe = (): string =>
+      `${operation.op} of ${'path' in operation ? operation.path : operation.from}`;
+    return this.#retry(describe, () => this.#perform(operation)).catch((error: unknown) =>
+      toFailure(describe(), error),
+    );
   }
 
   /** Waits while there is no file descriptor, or the file is busy. Both errors come before any change, so a retry is safe. */
-  async #retry<Result>(what: string, perform: () => Promise<Result>): Promise<Result> {
+  async #retry<Result>(describe: () => string, perform: () => Promise<Result>): Promise<Result> {
     for (let attempt = 1; ; attempt += 1) {
       try {
         if (!this.#lease.isValid()) await this.#lease.waitUntilValid();
@@ -190,13 +193,14 @@ export class FileDisk implements Disk {
               'close the program that uses this file, or make it writable; the node waits',
             ]
           : ['no-file-descriptor', 'the node tries again until a file descriptor is free'];
-        if (attempt === 1) this.#warn(event, { message: toFailure(what, error).message, next });
+        if (attempt === 1)
+          this.#warn(event, { message: toFailure(describe(), error).message, next });
         await pause(NO_DESCRIPTOR_PAUSE_MS);
       }
     }
   }
 
-  async #perform(operation: DiskOperation): Promise<DiskResult> {
+  #perform(operation: DiskOperation): Promise<DiskResult> {
     switch (operation.op) {
       case 'append-sync':
       case 'append':
@@ -206,26 +210,21 @@ export class FileDisk implements Disk {
       case 'write-file':
         return this.#writeFile(operation.path, operation.data);
       case 'sync-directory':
-        await this.#restoreDirectory(operation.path);
-        await syncDirectory(this.#resolve(operation.path));
-        return DONE;
+        return this.#syncDirectory(operation.path);
       case 'rename':
         return this.#rename(operation.from, operation.to);
       case 'remove':
-        await this.#closeFile(operation.path);
-        if (!this.#lease.isValid()) await this.#lease.waitUntilValid();
-        await rm(this.#resolve(operation.path), { force: true });
-        return DONE;
+        return this.#remove(operation.path);
       case 'truncate':
-        await (await this.#openFile(operation.path)).truncate(operation.size);
-        return DONE;
+        return this.#truncate(operation.path, operation.size);
       case 'make-directory':
-        await mkdir(this.#resolve(operation.path), { recursive: true, mode: DIRECTORY_MODE });
-        return DONE;
+        return mkdir(this.#resolve(operation.path), { recursive: true, mode: DIRECTORY_MODE }).then(
+          () => DONE,
+        );
       case 'list':
-        return { ok: true, names: await listDirectory(this.#resolve(operation.path)) };
+        return listDirectory(this.#resolve(operation.path)).then((names) => ({ ok: true, names }));
       case 'read':
-        return { ok: true, data: await this.#read(operation) };
+        return this.#read(operation).then((data) => ({ ok: true, data }));
     }
   }
 
@@ -246,6 +245,24 @@ export class FileDisk implements Disk {
   async #sync(name: string): Promise<DiskResult> {
     await (await this.#openFile(name)).sync();
     if (isUnguarded(name)) await this.#closeFile(name);
+    return DONE;
+  }
+
+  async #syncDirectory(name: string): Promise<DiskResult> {
+    await this.#restoreDirectory(name);
+    await syncDirectory(this.#resolve(name));
+    return DONE;
+  }
+
+  async #remove(name: string): Promise<DiskResult> {
+    await this.#closeFile(name);
+    if (!this.#lease.isValid()) await this.#lease.waitUntilValid();
+    await rm(this.#resolve(name), { force: true });
+    return DONE;
+  }
+
+  async #truncate(name: string, size: number): Promise<DiskResult> {
+    await (await this.#openFile(name)).truncate(size);
     return DONE;
   }
 

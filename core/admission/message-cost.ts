@@ -13,10 +13,7 @@ export const UNCHECKED_BYTES_MAX = 256;
 /** About the memory of a decoded field, and of a nested message. */
 const FIELD_BYTES = 128;
 const OBJECT_BYTES = 4 * FIELD_BYTES;
-/**
- * Enough for a transaction of 10,000 puts, the highest MAX_TXN_OPS. A node can't divide the work for one request, and
- * must finish it long before its heartbeat is missed.
- */
+/** Enough for a transaction of 10,000 puts, the highest MAX_TXN_OPS. With the default, a node accepts far less. */
 const DECODED_BYTES_MAX = 16 * 1024 * 1024;
 /** etcd allows 128 transactions within each other, and each takes two levels. */
 export const DEPTH_MAX = 400;

@@ -14,6 +14,13 @@ export class MalformedMessage extends Error {
   override readonly name = 'MalformedMessage';
 }
 
+/** The message has more fields than the decoder was allowed to read. */
+export class TooManyParts extends MalformedMessage {
+  constructor() {
+    super('it has too many parts; split it');
+  }
+}
+
 /** etcd allows 128 nested transactions, and each takes two levels of messages. */
 const DEPTH_MAX = 400;
 
@@ -103,7 +110,7 @@ export class MessageReader {
   readInto(message: Properties, type: MessageType, end: number, depth: number): void {
     if (depth > DEPTH_MAX) throw new MalformedMessage(`it has more than ${DEPTH_MAX} levels`);
     while (this.at < end) {
-      if (--this.#partsLeft < 0) throw tooManyPartsError();
+      if (--this.#partsLeft < 0) throw new TooManyParts();
       const tag = this.tag();
       const field = type.byNumber[tag >>> 3];
       if (field === undefined) {
@@ -155,7 +162,7 @@ export class MessageReader {
     if (wireType === DELIMITED && isNumeric(field)) {
       const listEnd = this.#readFieldEnd(end);
       while (this.at < listEnd) {
-        if (--this.#partsLeft < 0) throw tooManyPartsError();
+        if (--this.#partsLeft < 0) throw new TooManyParts();
         list.push(this.#readValue(field, VARINT, listEnd, depth, undefined));
       }
       if (this.at > listEnd) throw new MalformedMessage('a list in it ends within a number');
@@ -181,7 +188,7 @@ export class MessageReader {
     const fieldEnd = this.#readFieldEnd(end);
     if (field.type !== null) {
       this.#partsLeft -= PARTS_PER_MESSAGE - 1;
-      if (this.#partsLeft < 0) throw tooManyPartsError();
+      if (this.#partsLeft < 0) throw new TooManyParts();
       const type = field.type();
       const message = earlier ?? type.create(this.#makesViews ? NO_BYTES : '');
       this.readInto(message as Properties, type, fieldEnd, depth + 1);
@@ -222,9 +229,6 @@ export class MessageReader {
     throw new MalformedMessage('a number in it does not end after ten bytes');
   }
 }
-
-const tooManyPartsError = (): MalformedMessage =>
-  new MalformedMessage('it has too many parts; split it');
 
 /** Clears all fields of the oneof before `chosen` is set. Only a numeric field may occur twice. */
 function clearOneof(message: Properties, type: MessageType, chosen: Field): void {

@@ -4,7 +4,13 @@
  */
 import { METHODS, type Method, type NodeMethodName } from '../../api/methods.js';
 import { countedBytesOfWrite, receivedBytesMax } from '../../api/sizes.js';
-import { decode, encode, MalformedMessage, type MessageType } from '../../protobuf/index.js';
+import {
+  decode,
+  encode,
+  MalformedMessage,
+  TooManyParts,
+  type MessageType,
+} from '../../protobuf/index.js';
 import { LOGIN_ENDED, NO_LOGIN, type RequestUser } from '../auth/auth.js';
 import type { RequestLimits } from './limits.js';
 import { loginExpired, notAuthenticated, refused } from '../refusal.js';
@@ -63,8 +69,12 @@ const METHOD_BY_KIND = new Map<string, Method>(
   DEFINITIONS.map(({ kind, parse }) => [kind, METHODS[Object.keys(parse)[0] as NodeMethodName]]),
 );
 
-/** Limits the fields of a decoded request, because each costs memory. The admission has a lower limit for clients. */
-const DECODED_FIELDS_MAX = 262_144;
+/**
+ * A node can't divide the work for one request, and 12,000 nested puts take long enough to cause an election. So a request
+ * may have this many parts (`decode`), which is about 1,600 puts, or three full lists if MAX_TXN_OPS allows more.
+ */
+const PARTS_MIN = 16_384;
+const PARTS_PER_OPERATION = 3 * 16;
 
 /** Returns the operation that a request asks for, or why it is refused. Never throws, whatever the bytes. */
 export function parseRequest(
@@ -79,10 +89,15 @@ export function parseRequest(
       `only a proxy answers ${method.name}; call it there, with gRPC.`,
     );
   }
+  const partsMax = Math.max(PARTS_MIN, PARTS_PER_OPERATION * limits.txnOperationsMax);
   let request: unknown;
   try {
-    request = decode(method.request, payload, DECODED_FIELDS_MAX);
+    request = decode(method.request, payload, partsMax);
   } catch (error) {
+    if (error instanceof TooManyParts && method.name === 'Txn') {
+      const message = `the transaction has too many parts for MAX_TXN_OPS ${limits.txnOperationsMax}. Split it.`;
+      return refused('too-many-operations', message);
+    }
     if (!(error instanceof MalformedMessage)) throw error;
     return refused(
       'malformed',

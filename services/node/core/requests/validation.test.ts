@@ -51,6 +51,12 @@ test.each([
     'too-many-operations',
     'the transaction has 5 operations, the limit is MAX_TXN_OPS 4',
   ],
+  [
+    'more steps than a node can handle between two heartbeats',
+    txn(...Array.from({ length: 2_000 }, () => sized(1, 1))),
+    'too-many-operations',
+    'too many parts for MAX_TXN_OPS 4',
+  ],
   ['an empty key', txn({ value: 'v' }), 'empty-key', 'empty key'],
   [
     'a value that is ignored',
@@ -111,13 +117,13 @@ test.each([
   [
     'very many parts',
     bytesOfTxn(Buffer.alloc(1_000_000, EMPTY_COMPARE)),
-    'malformed',
+    'too-many-operations',
     'too many parts',
   ],
   [
     'one field very many times',
     bytesOfTxn(encode(TxnRequest, { compare: [Buffer.alloc(1_000_000, EMPTY_COMPARE_KEY)] })),
-    'malformed',
+    'too-many-operations',
     'too many parts',
   ],
 ])('the refusal names %s', (_, request, code, text) => {

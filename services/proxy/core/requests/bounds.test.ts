@@ -129,6 +129,14 @@ describe('bounds', () => {
     expect(sequences(bench.takeSent(1))).toEqual([3, 4]);
   });
 
+  test('a read that its client cancels is cancelled at its node, where it may wait behind long ranges', () => {
+    const bench = threeNodes();
+    bench.request(CLIENT, read(1));
+    const [sent] = bench.takeSent(2);
+    bench.request(CLIENT, read(1, { kind: RequestKind.cancel }));
+    expect(bench.takeSent(2)).toMatchObject([{ id: sent?.id, kind: RequestKind.cancel }]);
+  });
+
   test('a write that is too large is refused, and the others pass', () => {
     const bench = threeNodes({ requestBytesMax: 10 });
     bench.request(CLIENT, write(1, 1, { payload: new Uint8Array(11) }), write(3));

@@ -250,6 +250,8 @@ export class Dispatcher {
   #abandon(pending: PendingRequest): void {
     if (pending.node === null) this.#duties.queue.remove(pending);
     else if (pending.isServed || mayWaitLong(pending.request)) pending.node.withdraw(pending);
+    // It has left the fair queue. So its client could fill the node's window with long ranges that wait there.
+    else if (pending.type === 'read') pending.node.calls.cancel(pending.id);
   }
 
   #receiveStreamMessage(

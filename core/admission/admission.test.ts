@@ -15,6 +15,7 @@ import { SessionAdmission } from './session-admission.js';
 const MIB = 2 ** 20;
 const USER = { address: '10.0.0.1', token: 'valid' };
 const STRANGER = { address: '10.0.0.2', token: 'invented' };
+const NO_LOGIN = { outcome: Outcome.refused, code: 'login-expired' };
 const SHARE = SHARE_BYTES / REQUEST_BYTES_MIN;
 
 /** An admission with a clock. The cluster behind it answers no request until a test says so. */
@@ -28,11 +29,11 @@ class Server {
     for (const done of this.#roundEnds.splice(0)) done();
   }
 
-  /** Makes a caller known, by a put that succeeds. */
-  introduce(caller: Caller, outcome: Outcome = Outcome.ok): void {
+  /** Lets the cluster answer one put of this caller. */
+  answerPut(caller: Caller, fields: Partial<Reply> = {}): void {
     const { send, session } = this.connect(caller);
     send(1, { method: METHODS.Put.number });
-    session.onReplies([emptyReply(1, outcome)]);
+    session.onReplies([{ ...emptyReply(1, Outcome.ok), ...fields }]);
     // A share that is left at once ends the round.
     this.#admission.queue.enter('other', '', '', SHARE_BYTES).leave();
     this.endRound();
@@ -118,7 +119,6 @@ describe('the size of a request', () => {
 
 describe('the fair queue', () => {
   test('R50 in an election, one address fills only its share of the queues behind it', () => {
-    server.introduce(USER);
     const clients = Array.from({ length: 8 }, () => server.connect(USER));
     for (const client of clients) client.send(2_000);
     expect(clients.flatMap(({ admitted }) => admitted)).toHaveLength(SHARE);
@@ -126,7 +126,8 @@ describe('the fair queue', () => {
     expect(clients[0]?.session.unansweredBytes).toBeGreaterThan(2_000 * 1_000);
   });
 
-  test('waiting writes go on in batches and in their order, also if their login becomes known', () => {
+  test('waiting writes go on in batches and in their order, also if their login is accepted meanwhile', () => {
+    server.answerPut(USER, NO_LOGIN);
     const client = server.connect(USER);
     const put = { method: METHODS.Put.number };
     const ids: number[] = [];
@@ -141,42 +142,48 @@ describe('the fair queue', () => {
     expect(client.session.unansweredBytes).toBe(0);
   });
 
-  test('callers without a known login have one share for all their addresses, and a user has its own', () => {
-    server.introduce(USER);
-    server.introduce(STRANGER, Outcome.refused);
-    const strangers = Array.from({ length: 8 }, (_, at) =>
-      server.connect({ ...STRANGER, address: `10.0.1.${at}` }),
-    );
-    for (const stranger of strangers) stranger.send(2_000);
-    expect(strangers.flatMap(({ admitted }) => admitted)).toHaveLength(SHARE);
-    const user = server.connect(USER);
-    user.send(SHARE);
-    expect(user.admitted).toHaveLength(SHARE);
+  /** Returns how many requests of two addresses are admitted, when each sends a whole share. */
+  function sendFromTwoAddresses(fields: Partial<Request> = {}): number {
+    const clients = [USER, STRANGER].map((caller) => server.connect(caller));
+    for (const client of clients) client.send(SHARE, fields);
+    const count = clients.flatMap(({ admitted }) => admitted).length;
+    for (const client of clients) client.session.close();
+    server.endRound();
+    return count;
+  }
+
+  test.each([
+    ['our nodes', NO_LOGIN],
+    [
+      'etcd',
+      { outcome: Outcome.refused, code: 'status-3', message: 'etcdserver: user name is empty' },
+    ],
+  ])(
+    'addresses to which %s refused a login have one share, until a user succeeds there',
+    (_, refusal) => {
+      for (const caller of [USER, STRANGER]) server.answerPut(caller, refusal);
+      expect(sendFromTwoAddresses()).toBe(SHARE);
+      server.answerPut(USER);
+      expect(sendFromTwoAddresses()).toBe(2 * SHARE);
+    },
+  );
+
+  test('other errors cost an address nothing', () => {
+    for (const caller of [USER, STRANGER])
+      server.answerPut(caller, { outcome: Outcome.refused, code: 'lease-not-found' });
+    expect(sendFromTwoAddresses()).toBe(2 * SHARE);
   });
 
-  test('a newcomer gets the next turn, however many connections a flood without a login has', () => {
+  test('all logins have one share, in which a newcomer gets the next turn', () => {
+    const login = { kind: RequestKind.login };
+    expect(sendFromTwoAddresses(login)).toBe(SHARE);
     const flood = Array.from({ length: 50 }, () => server.connect(STRANGER));
-    for (const connection of flood) connection.send(100);
+    for (const connection of flood) connection.send(100, login);
     const newcomer = server.connect(USER);
-    newcomer.send(1);
+    newcomer.send(1, login);
     flood[0]?.session.onReplies([1, 2].map((id) => emptyReply(id, Outcome.refused)));
     server.endRound();
     expect(newcomer.admitted).toHaveLength(1);
-  });
-
-  test('callers without a token are known while the cluster has no users, and no longer afterwards', () => {
-    const sendFromTwoAddresses = (): number => {
-      const clients = ['10.0.0.1', '10.0.0.2'].map((address) => server.connect({ address }));
-      for (const client of clients) client.send(SHARE);
-      const count = clients.flatMap(({ admitted }) => admitted).length;
-      for (const client of clients) client.session.close();
-      server.endRound();
-      return count;
-    };
-    server.introduce({ address: '10.0.0.3' });
-    expect(sendFromTwoAddresses()).toBe(2 * SHARE);
-    server.introduce({ address: '10.0.0.3' }, Outcome.refused);
-    expect(sendFromTwoAddresses()).toBe(SHARE);
   });
 
   test('a request that is cancelled or times out while it waits is never passed on, and others keep the time left', () => {

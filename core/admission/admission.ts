@@ -4,7 +4,7 @@
  *
  * Admission grants no right. The replica, or etcd, still checks each request.
  */
-import type { ErrorCode } from '../api/errors.js';
+import { ERRORS, type ErrorCode } from '../api/errors.js';
 import { METHODS, type Method } from '../api/methods.js';
 import { receivedBytesMax } from '../api/sizes.js';
 import { MalformedMessage } from '../protobuf/index.js';
@@ -26,22 +26,23 @@ export interface Refusal {
   readonly message: string;
 }
 
-/** All callers without a known login count as this one address. Their real addresses take turns within it. */
+/** All callers without a login count as this one address. Their real addresses take turns within it. */
 const NO_LOGIN = 'no login';
-const KNOWN_LOGINS_MAX = 10_000;
-/** If the cluster has users, these methods succeed only with a login. */
-const METHODS_ON_KEYS: ReadonlySet<number> = new Set(
-  [METHODS.Range, METHODS.Put, METHODS.DeleteRange, METHODS.Txn].map(({ number }) => number),
+const REFUSED_ADDRESSES_MAX = 10_000;
+/** If the cluster has users, these methods succeed only for one of them. */
+const METHODS_OF_USERS: ReadonlySet<number> = new Set(
+  (['Authenticate', 'Range', 'Put', 'DeleteRange', 'Txn'] as const).map(
+    (name) => METHODS[name].number,
+  ),
 );
+const LOGIN_ERRORS = ['not-authenticated', 'login-expired'] as const;
 
 export class Admission {
   /** The length of the largest request, in bytes. */
   readonly bytesMax: number;
   readonly queue: FairQueue;
-  /** The tokens and the certificates whose last request for keys has succeeded, the oldest first. */
-  readonly #knownTokens = new Set<string>();
-  /** In a cluster without users, this has the empty name, which stands for no certificate. */
-  readonly #knownCertificates = new Set<string>();
+  /** The addresses that were refused for lack of a login, and have not succeeded as a user since. The oldest is first. */
+  readonly #refusedAddresses = new Set<string>();
 
   /** `requestBytesMax` is the setting MAX_REQUEST_BYTES. `FairQueue` describes the other two. */
   constructor(
@@ -68,11 +69,9 @@ export class Admission {
     }
   }
 
-  /** As at the nodes, a token takes precedence over a certificate. */
-  hasKnownLogin({ token, certificate = '' }: Caller): boolean {
-    return token === undefined
-      ? this.#knownCertificates.has(certificate)
-      : this.#knownTokens.has(token);
+  /** The admission checks no login itself. It goes by the last answers of the cluster to this address. */
+  lacksLogin({ address = '' }: Caller): boolean {
+    return this.#refusedAddresses.has(address);
   }
 
   /** Puts a request of this size into the fair queue. */
@@ -81,21 +80,26 @@ export class Admission {
     caller: Caller,
     bytes: number,
     connection = caller.connection ?? '',
-    hasLogin = this.hasKnownLogin(caller),
+    lacksLogin = this.lacksLogin(caller),
   ): Ticket {
     const { address = '' } = caller;
-    return hasLogin
-      ? this.queue.enter(lane, address, connection, bytes)
-      : this.queue.enter(lane, NO_LOGIN, address, bytes);
+    return lacksLogin || lane === 'logins'
+      ? this.queue.enter(lane, NO_LOGIN, address, bytes)
+      : this.queue.enter(lane, address, connection, bytes);
   }
 
-  /** Learns from the answer to a request whether the cluster accepts its caller. `method` is a number. */
-  recordAnswer({ token, certificate = '' }: Caller, method: number, isAccepted: boolean): void {
-    if (!METHODS_ON_KEYS.has(method)) return;
-    const known = token === undefined ? this.#knownCertificates : this.#knownTokens;
-    if (!isAccepted) known.delete(token ?? certificate);
-    else if (known.add(token ?? certificate).size > KNOWN_LOGINS_MAX)
-      known.delete(known.values().next().value as string);
+  /** Call it when the cluster has carried out a request. `method` is a number. */
+  recordSuccess({ address = '' }: Caller, method: number): void {
+    if (METHODS_OF_USERS.has(method)) this.#refusedAddresses.delete(address);
+  }
+
+  /** Call it when a request has failed. An error that etcd has sent is known only by its text. */
+  recordFailure({ address = '' }: Caller, error: { code: string; message: string }): void {
+    const { code, message } = error;
+    if (!LOGIN_ERRORS.some((each) => code === each || message === ERRORS[each].etcdText)) return;
+    const addresses = this.#refusedAddresses.add(address);
+    if (addresses.size > REFUSED_ADDRESSES_MAX)
+      addresses.delete(addresses.values().next().value as string);
   }
 }
 

@@ -75,7 +75,7 @@ export class SessionAdmission {
   readonly #unexplainedFrames: TokenBucket;
   #explainedFrames = 0;
   #waitingCount = 0;
-  #hasLogin = false;
+  #lacksLogin = false;
   /** The frames that will be passed on together. */
   #batch: Request[] = [];
 
@@ -120,9 +120,10 @@ export class SessionAdmission {
   }
 
   onReplies(replies: readonly Reply[]): void {
-    for (const { id, more, outcome } of replies) {
+    for (const reply of replies) {
+      const { id, more } = reply;
       const call = this.#unanswered.get(id);
-      if (call !== undefined) this.#markAnswered(id, call, outcome);
+      if (call !== undefined) this.#markAnswered(id, call, reply);
       if (!more) this.#streaming.delete(id);
       else if (call !== undefined) this.#streaming.add(id);
       if (more) this.#explainFrames();
@@ -131,7 +132,7 @@ export class SessionAdmission {
 
   close(): void {
     this.#batch = [];
-    for (const [id, call] of this.#unanswered) this.#markAnswered(id, call, Outcome.notDone);
+    for (const [id, call] of this.#unanswered) this.#markAnswered(id, call);
   }
 
   /** Opens a call, or refuses it. Returns false if the frame must be counted. */
@@ -163,14 +164,14 @@ export class SessionAdmission {
   #enter(request: Request, size: number): void {
     const { id, kind, method, caller = ANONYMOUS } = request;
     // In another share, a write could overtake an earlier one that waits.
-    if (!this.hasWaiting) this.#hasLogin = this.#admission.hasKnownLogin(caller);
+    if (!this.hasWaiting) this.#lacksLogin = this.#admission.lacksLogin(caller);
     const { connection } = this.#sender;
     const ticket = this.#admission.enter(
       laneOfKind(kind),
       caller,
       size,
       connection,
-      this.#hasLogin,
+      this.#lacksLogin,
     );
     const call = { ticket, caller, method, bytes: REQUEST_OVERHEAD_BYTES + size };
     this.#unanswered.set(id, call);
@@ -193,7 +194,7 @@ export class SessionAdmission {
     const hasTimedOut = timeoutMs > 0 && request.timeoutMs <= 0;
     if (hasTimedOut || call.isCancelled === true) {
       const text = 'the request waited behind others of its address, and was not sent';
-      this.#markAnswered(id, call, Outcome.notDone);
+      this.#markAnswered(id, call);
       this.#ports.refuse(failure(id, Outcome.notDone, hasTimedOut ? 'timeout' : 'cancelled', text));
       return;
     }
@@ -225,14 +226,15 @@ export class SessionAdmission {
       this.#explainedFrames += FRAMES_PER_MESSAGE;
   }
 
-  #markAnswered(id: number, call: UnansweredCall, outcome: Outcome): void {
+  #markAnswered(id: number, call: UnansweredCall, reply?: Reply): void {
     const { ticket, bytes, method, caller = ANONYMOUS } = call;
     this.#unanswered.delete(id);
     this.unansweredBytes -= bytes;
     if (ticket?.isWaiting === true) this.#waitingCount -= 1;
     ticket?.leave();
-    if (outcome === Outcome.ok || outcome === Outcome.refused)
-      this.#admission.recordAnswer(caller, method, outcome === Outcome.ok);
+    if (ticket === null || reply === undefined) return;
+    if (reply.outcome === Outcome.ok) this.#admission.recordSuccess(caller, method);
+    else this.#admission.recordFailure(caller, reply);
   }
 }
 

@@ -7,11 +7,10 @@ import { OpenCall } from './open-call.js';
 
 const SHARE = SHARE_BYTES / REQUEST_BYTES_MIN;
 
-/** The cluster answers ranges at once, and all other calls when the test says so. */
+/** The cluster answers a call when the test says so. */
 function startApi() {
   const begun: { name: MethodName; address: string; answer: () => void }[] = [];
   const endpoint = serveWith((name) => (_request, { caller: { address } }) => {
-    if (name === 'Range') return Promise.resolve(NO_BYTES);
     return new Promise((resolve) => begun.push({ name, address, answer: () => resolve(NO_BYTES) }));
   });
   const send = (name: MethodName, address: string) => {
@@ -23,7 +22,6 @@ function startApi() {
 
 test('puts above the share of an address wait for earlier ones, while other addresses are served', async () => {
   const { begun, send } = startApi();
-  await send('Range', 'flood').response;
   const puts = Array.from({ length: SHARE + 2 }, () => send('Put', 'flood'));
   send('Put', 'polite');
   expect(begun.slice(SHARE)).toMatchObject([{ address: 'polite' }]);

@@ -84,14 +84,13 @@ function serveCall(
       if (cutOff.mustWaitForLeader(call)) await cutOff.waitForLeader(call);
       // 3. The router sends it to a node, holds it during an election, and retries it (`Upstream.send`).
       const response = await (handler as UnaryHandler)(request, call);
-      admission.recordAnswer(call.caller, method.number, true);
+      admission.recordSuccess(call.caller, method.number);
       // 4. A large response counts in the pool until the client has read it.
       unread.hold(response, call);
       counters.countEnd(call, startedAt);
       return counters.countResponse(response);
     } catch (error) {
-      if (error instanceof RelevoError && error.outcome === 'refused')
-        admission.recordAnswer(call.caller, method.number, false);
+      if (error instanceof RelevoError) admission.recordFailure(call.caller, error);
       counters.countEnd(call, startedAt, error);
       throw error;
     } finally {

@@ -50,8 +50,8 @@ export class Upstream {
     ticket.onTurn = () => {
       id = this.start(method, payload, caller, (result) => {
         ticket.leave();
-        if (result.outcome === 'ok' || result.outcome === 'refused')
-          admission.recordAnswer(caller, method.number, result.outcome === 'ok');
+        if (result.outcome === 'ok') admission.recordSuccess(caller, method.number);
+        else admission.recordFailure(caller, result);
         listener(result);
       });
     };

@@ -13,8 +13,8 @@ function startApi() {
   const endpoint = serveWith((name) => (_request, { caller: { address } }) => {
     return new Promise((resolve) => begun.push({ name, address, answer: () => resolve(NO_BYTES) }));
   });
-  const send = (name: MethodName, address: string) => {
-    const call = new OpenCall({ address }, Infinity, []);
+  const send = (name: MethodName, address: string, deadline = Infinity) => {
+    const call = new OpenCall({ address }, deadline, []);
     return { call, response: endpoint(name)(NO_BYTES, call) };
   };
   return { begun, send };
@@ -31,6 +31,14 @@ test('puts above the share of an address wait for earlier ones, while other addr
   for (const { answer } of begun.splice(0)) answer();
   while (begun.length === 0) await nextTurn();
   expect(begun).toMatchObject([{ address: 'flood' }]);
+});
+
+test('a put whose deadline passes while it waits is not done', async () => {
+  const { begun, send } = startApi();
+  for (let i = 0; i < SHARE; i++) send('Put', 'here');
+  const { response } = send('Put', 'here', Date.now() + 5);
+  await expect(response).rejects.toMatchObject({ code: 'timeout', outcome: 'not-done' });
+  expect(begun).toHaveLength(SHARE);
 });
 
 test('calls that wait for a lock keep no place, so they cannot shut out the call that unlocks it', async () => {

@@ -15,6 +15,7 @@ import {
 } from '../../../core/protobuf/index.js';
 import { RelevoError } from '../../client/index.js';
 import type { CallMetrics, MethodCounters } from './call-metrics.js';
+import { isMachineMethod } from './core/index.js';
 import type { CutOffCalls } from './cut-off-calls.js';
 import { apiError } from './errors.js';
 import type {
@@ -71,7 +72,8 @@ function serveCall(
   handler: AnyHandler,
   counters: MethodCounters,
 ): UnaryHandler {
-  const isBlocking = BLOCKING_METHODS.has(method.name);
+  // Each request of a lock or an election enters the queue itself (machines.ts).
+  const hasOwnRequests = isMachineMethod(method.name);
   return async (request, call) => {
     const startedAt = counters.countStart(call);
     let ticket: Ticket | undefined;
@@ -79,10 +81,10 @@ function serveCall(
       // 1. The request waits while its address has used up its share of the fair queue.
       ticket = enterQueue(admission, method, counters.countRequest(request), call);
       if (ticket.isWaiting) await waitForTurn(ticket, call);
-      if (isBlocking) ticket.leave();
+      if (hasOwnRequests) ticket.leave();
       // 2. A client may ask for an error if this proxy has had no leader for too long.
       if (cutOff.mustWaitForLeader(call)) await cutOff.waitForLeader(call);
-      // 3. The router sends it to a node, holds it during an election, and retries it (`Upstream.send`).
+      // 3. The router sends it to a node, holds it during an election, and retries it (backends/nodes/cluster.ts, then upstream.ts).
       const response = await (handler as UnaryHandler)(request, call);
       admission.recordSuccess(call.caller, method.number);
       // 4. A large response counts in the pool until the client has read it.

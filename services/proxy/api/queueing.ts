@@ -3,8 +3,13 @@ import { laneOfMethod, type Admission } from '../../../core/admission/admission.
 import type { Ticket } from '../../../core/admission/fair-queue.js';
 import { Status } from '../../../core/api/errors.js';
 import type { Method } from '../../../core/api/methods.js';
+import { TIMEOUT_MS_MAX } from '../../../core/session/frames.js';
+import type { RelevoError } from '../../client/index.js';
 import { apiError, statusError } from './errors.js';
 import type { ApiCall } from './handler.js';
+import { timeLeftMs } from './open-call.js';
+
+const TIMED_OUT = 'the request waited behind others of its address; nothing happened: try again';
 
 /** The ticket of a request that already has a place in the fair queue. */
 const ADMITTED: Ticket = { isWaiting: false, onTurn: null, leave: () => undefined };
@@ -31,16 +36,24 @@ export function enterQueue(
   return admission.enter(lane, call.caller, bytes + (call.caller.token?.length ?? 0));
 }
 
-/** Resolves in the turn of a waiting ticket. Rejects with a RelevoError if the call ends first. */
-export function waitForTurn(ticket: Ticket, { signal }: ApiCall): Promise<void> {
+/** Resolves in the turn of a waiting ticket. Rejects with a RelevoError if the call ends or times out first. */
+export function waitForTurn(ticket: Ticket, call: ApiCall): Promise<void> {
+  const { signal } = call;
+  if (signal.aborted) return Promise.reject(apiError('cancelled'));
   return new Promise((resolve, reject) => {
-    const cancel = (): void => reject(apiError('cancelled'));
-    if (signal.aborted) cancel();
-    signal.addEventListener('abort', cancel);
-    ticket.onTurn = () => {
+    const end = (error?: RelevoError): void => {
+      clearTimeout(timer);
       signal.removeEventListener('abort', cancel);
-      resolve();
+      if (error === undefined) resolve();
+      else reject(error);
     };
+    const cancel = (): void => end(apiError('cancelled'));
+    // The JSON gateway has no timer of its own. Without a deadline, a call waits for as long as it takes.
+    const leftMs = Math.min(timeLeftMs(call), TIMEOUT_MS_MAX);
+    const timer =
+      leftMs > 0 ? setTimeout(() => end(apiError('timeout', TIMED_OUT)), leftMs) : undefined;
+    signal.addEventListener('abort', cancel);
+    ticket.onTurn = end;
   });
 }
 

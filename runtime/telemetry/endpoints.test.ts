@@ -3,12 +3,11 @@ import {
   Client,
   credentials,
   loadPackageDefinition,
-  Server,
-  ServerCredentials,
   type ServiceClientConstructor,
 } from '@grpc/grpc-js';
 import { loadSync, type MethodDefinition } from '@grpc/proto-loader';
 import { protoPath, service as healthService } from 'grpc-health-check';
+import { clientPortOptions, GrpcServer, SESSION_LIMITS } from '../rpc/session/index.js';
 import { addHealth, addReflection, type HttpPort, Metrics, startHttpPort } from './index.js';
 
 const cleanups: (() => unknown)[] = [];
@@ -126,19 +125,17 @@ describe('HTTP', () => {
   });
 });
 
-async function serve(server: Server): Promise<string> {
-  const port = await new Promise<number>((resolve, reject) => {
-    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) => {
-      if (error) reject(error);
-      else resolve(bound);
-    });
-  });
+const createServer = (): GrpcServer =>
+  new GrpcServer(clientPortOptions(1024), { limits: { ...SESSION_LIMITS, connectionsMax: 8 } });
+
+async function serve(server: GrpcServer): Promise<string> {
+  const port = await server.listen('127.0.0.1', 0);
   cleanups.push(() => server.forceShutdown());
   return `127.0.0.1:${port}`;
 }
 
 test('gRPC health is not serving until told, for the process and each service', async () => {
-  const server = new Server();
+  const server = createServer();
   const setServing = addHealth(server, ['relevo.v1.Extensions']);
   const address = await serve(server);
   const client = new Client(address, credentials.createInsecure());
@@ -167,7 +164,7 @@ test('gRPC health is not serving until told, for the process and each service', 
 });
 
 test('R6 reflection lists the services it is told to show, with their files', async () => {
-  const server = new Server();
+  const server = createServer();
   addReflection(server, ['relevo.v1.Extensions']);
   const address = await serve(server);
   const file = 'reflection/v1/reflection.proto';

@@ -157,7 +157,8 @@ export class GrpcServer {
   /** Registers each method of `service` that has a handler in `handlers`. */
   addService(service: ServiceDefinition, handlers: UntypedServiceImplementation): void {
     for (const [name, method] of Object.entries(service)) {
-      const handler = handlers[name];
+      // As in grpc-js, the handler of `Check` may also be called `check`.
+      const handler = handlers[name] ?? handlers[method.originalName ?? name];
       if (handler === undefined) continue;
       const { path, responseSerialize, requestDeserialize } = method;
       const withOneResponse = method.requestStream ? 'clientStream' : 'unary';

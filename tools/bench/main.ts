@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildCallers, installEtcd3, RESULTS } from './builds.js';
 import type { CommandLine } from './callers.js';
+import wrapAnsi from 'wrap-ansi';
 import { CASES, DEFAULT_CASES, type Case } from './cases.js';
 import { EtcdCluster } from './etcd/etcd-cluster.js';
 import { HOW_TO_BUILD, NEWEST_ETCD } from './etcd/go-programs.js';
@@ -27,6 +28,7 @@ const TURN_SECONDS = 1.5;
 /** The exit status if a tool is missing. */
 const NOT_RUN = 77;
 
+const HELP_COLUMNS = 80;
 const HELP = `
 Systems:
   .             three nodes and a proxy of the working tree
@@ -36,11 +38,9 @@ Systems:
   proxy:COMMIT  the proxy of a commit, or of ".", in front of etcd
 Settings follow a commit after commas: HEAD,LOG_LEVEL=debug
 
-The load comes from etcd's Go client. In the cases node-*, it comes from a Node program,
-which uses the commit's library, or npm's etcd3 for etcd and grpc-proxy.
-
-Cases:
-${CASES.map(({ name, title }) => `  ${name.padEnd(14)}${title}`).join('\n')}
+${wrapAnsi(`Cases: ${CASES.map(({ name }) => name).join(', ')}`, HELP_COLUMNS)}
+The cases node-* use the commit's library, or npm's etcd3. All others use
+etcd's Go client.
 
 docs/performance.md explains the method.`;
 

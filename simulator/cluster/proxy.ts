@@ -125,7 +125,8 @@ export class SimulatedProxy extends Process {
     );
     this.identity = this.createIdentity();
     this.streams = this.createStreams();
-    if (plan.etcdClients !== undefined) this.api = this.makeApi(this.streams);
+    if (plan.etcdClients !== undefined || plan.hasUsers === true)
+      this.api = this.makeApi(this.streams);
     for (const session of this.sessions) this.dial(session);
   }
 

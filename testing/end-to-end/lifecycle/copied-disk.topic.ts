@@ -130,7 +130,7 @@ describe('copied disks', () => {
     const client = await connect();
     const keys = [...numbered('lost/', 600), ...numbered('later/', laterCount)];
     const { pairs } = await client.range({ all: true });
-    expect(pairs.map(({ key, text }) => `${key.toString()}=${text ?? ''}`).sort()).toEqual(
+    expect(pairs.map(({ key, text }) => `${key.toString()}=${text}`).sort()).toEqual(
       keys.map((key) => `${key}=x`).sort(),
     );
   });

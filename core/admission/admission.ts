@@ -48,10 +48,10 @@ export class Admission {
   constructor(
     requestBytesMax: number,
     yieldTurns: (done: () => void) => void,
-    shareBytes?: number,
+    requestBytesMin?: number,
   ) {
     this.bytesMax = receivedBytesMax(requestBytesMax);
-    this.queue = new FairQueue(yieldTurns, shareBytes);
+    this.queue = new FairQueue(yieldTurns, requestBytesMin);
   }
 
   /** Returns the bytes that this request for the gRPC method `path` takes, encoded and decoded. */

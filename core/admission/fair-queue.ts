@@ -57,7 +57,7 @@ class Entry implements Ticket {
 
 export class FairQueue {
   readonly #yieldTurns: (done: () => void) => void;
-  readonly #shareBytes: number;
+  readonly #requestBytesMin: number;
   readonly #shares: Record<Lane, Map<string, Share>> = {
     writes: new Map(),
     reads: new Map(),
@@ -70,9 +70,12 @@ export class FairQueue {
   #isRoundEnding = false;
   readonly #tasksAfterTurns: (() => void)[] = [];
 
-  /** `yieldTurns` must call `done` after several turns of the event loop, and never at once. The simulator has a smaller share. */
-  constructor(yieldTurns: (done: () => void) => void, shareBytes = SHARE_BYTES) {
-    this.#shareBytes = shareBytes;
+  /**
+   * `yieldTurns` must call `done` after several turns of the event loop, and never at once. A process that needs far more time
+   * for a request gives a higher `requestBytesMin`.
+   */
+  constructor(yieldTurns: (done: () => void) => void, requestBytesMin = REQUEST_BYTES_MIN) {
+    this.#requestBytesMin = requestBytesMin;
     this.#yieldTurns = yieldTurns;
   }
 
@@ -80,8 +83,8 @@ export class FairQueue {
   enter(lane: Lane, address: string, connection: string, bytes: number): Ticket {
     let share = this.#shares[lane].get(address);
     if (share === undefined) this.#shares[lane].set(address, (share = new Share(lane, address)));
-    const entry = new Entry(share, connection, Math.max(bytes, REQUEST_BYTES_MIN), this.#leave);
-    if (share.lines.size === 0 && share.usedBytes < this.#shareBytes) {
+    const entry = new Entry(share, connection, Math.max(bytes, this.#requestBytesMin), this.#leave);
+    if (share.lines.size === 0 && share.usedBytes < SHARE_BYTES) {
       share.usedBytes += entry.bytes;
       return entry;
     }
@@ -106,7 +109,7 @@ export class FairQueue {
     share.finishedBytes += bytes;
     this.#finishedBytes += bytes;
     // A round also ends early, so that an ordinary load has new room before it would have to wait.
-    if (share.lines.size > 0 || this.#finishedBytes >= this.#shareBytes / 2) this.#endRound();
+    if (share.lines.size > 0 || this.#finishedBytes >= SHARE_BYTES / 2) this.#endRound();
   };
 
   #endRound(): void {
@@ -125,7 +128,7 @@ export class FairQueue {
       share.finishedBytes = 0;
     }
     for (const share of shares) {
-      giveTurns(share, this.#shareBytes);
+      giveTurns(share);
       if (share.usedBytes === 0) this.#shares[share.lane].delete(share.address);
     }
     for (const task of this.#tasksAfterTurns.splice(0)) task();
@@ -133,10 +136,10 @@ export class FairQueue {
 }
 
 /** Lets the oldest request of each connection begin, round-robin, until the share is used up. */
-function giveTurns(share: Share, shareBytes: number): void {
+function giveTurns(share: Share): void {
   const { lines } = share;
   for (const [connection, line] of lines) {
-    if (share.usedBytes >= shareBytes) return;
+    if (share.usedBytes >= SHARE_BYTES) return;
     const entry = line.values().next().value as Entry;
     stopWaiting(entry);
     // The connection moves behind all others, where this loop finds it again.

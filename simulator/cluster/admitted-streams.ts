@@ -1,12 +1,13 @@
 /** Runs the production admission for the session streams of a simulated node or proxy. */
 import { Admission, type Admitted } from '../../core/admission/admission.js';
+import { SHARE_BYTES } from '../../core/admission/fair-queue.js';
 import { SessionAdmission } from '../../core/admission/session-admission.js';
 import { REQUEST_BYTES_CEILING } from '../../core/api/sizes.js';
 import type { Reply, Request } from '../../core/session/frames.js';
 import { PropertyBroken } from './invariants/broken.js';
 
-/** The share has room for only eight small requests, so that ordinary clients must also wait for their turn. */
-const SHARE_BYTES = 32 * 1024;
+/** A share then has room for only eight requests, so that ordinary clients must also wait for their turn. */
+const COSTLY_REQUEST_BYTES = SHARE_BYTES / 8;
 
 interface Host {
   now(): number;
@@ -24,8 +25,8 @@ export class AdmittedStreams {
     private readonly host: Host,
     hasSmallShare = false,
   ) {
-    const shareBytes = hasSmallShare ? SHARE_BYTES : undefined;
-    this.admission = new Admission(REQUEST_BYTES_CEILING, (done) => host.soon(done), shareBytes);
+    const bytesMin = hasSmallShare ? COSTLY_REQUEST_BYTES : undefined;
+    this.admission = new Admission(REQUEST_BYTES_CEILING, (done) => host.soon(done), bytesMin);
   }
 
   receive(connection: number, frames: readonly Request[], isProxy = false): void {

@@ -35,6 +35,8 @@ export interface GrpcServerOptions {
   readonly shapeOf?: RequestLimits['shapeOf'];
   /** The setting MAX_REQUEST_BYTES. */
   readonly requestBytesMax?: number;
+  /** What a small request counts in the fair queue, if not `REQUEST_BYTES_MIN`. */
+  readonly requestBytesMin?: number | undefined;
   /** The pool for the callers of this port. By default the port has its own. */
   readonly memory?: ClientMemory;
   /** The TLS identity of this server. Without one, connections are plaintext. */
@@ -93,7 +95,7 @@ export class GrpcServer {
     const requests = { shapeOf, memory, stallTimeoutMs: limits.stallTimeoutMs };
     this.requestLimits = requests;
     this.messageBytesMax = http2Limits.messageBytesMax;
-    this.admission = new Admission(requestBytesMax, yieldTurns);
+    this.admission = new Admission(requestBytesMax, yieldTurns, options.requestBytesMin);
     this.#limits = { ...limits, ...http2Limits };
     this.#services = { methods: this.#methods, responseBytesMax, explain, requests };
     this.#acceptsForwarded = acceptsForwarded;

@@ -90,6 +90,8 @@ const OTHER_SERVICES = ['relevo.v1.Session', 'relevo.v1.Admin', 'relevo.v1.Archi
 const DRAIN_TIMEOUT_MS = 3_000;
 /** How long clients with a session in this process get to leave. Closing their streams makes their writes `unknown`. */
 const LEAVE_TIMEOUT_MS = 500;
+/** In front of etcd, each request becomes a call of its own, which takes far more time. So a share has only 128. */
+const ETCD_REQUEST_BYTES_MIN = 32 * 1024;
 const ANY_PORT = 0;
 const STOP_POLL_MS = 5;
 const SERVER_SHUTDOWN_TIMEOUT_MS = 500;
@@ -311,6 +313,7 @@ export class RunningProxy {
       http1: (socket) => this.#serveHttp1(socket),
       memory: this.#clientMemory,
       requestBytesMax,
+      requestBytesMin: this.#config.backend === null ? undefined : ETCD_REQUEST_BYTES_MIN,
       shapeOf: requestShape,
       explain: (refusal) => explainRefusal(refusal, requestBytesMax),
       connectionRejected: logRejections(this.#log, 'connection-rejected', port),

@@ -6,6 +6,7 @@
 import {
   compaction,
   type Command,
+  type LeaseDeadlines,
   type LeaseView,
   type Login,
   type SessionView,
@@ -96,6 +97,24 @@ export class LeaderDuties {
 
   get deadline(): number {
     return this.#nextCheckAt;
+  }
+
+  /**
+   * Lets the queries about leases read and renew the deadlines, so that keep-alives and TimeToLive need no log entry.
+   * Use the result only if a majority has confirmed this leader since the request arrived. Otherwise another leader
+   * might end a lease that was kept alive here. `mayRenew` is the rule `NodeRules.mayRenewLease`.
+   */
+  leaseDeadlines(mayRenew: (isEnding: boolean) => boolean, now: number): LeaseDeadlines {
+    const { leases } = this;
+    return {
+      renew({ lease, ttl }) {
+        if (!mayRenew(leases.isEnding(lease))) return false;
+        leases.renew(lease, ttl * 1_000, now);
+        return true;
+      },
+      // Until the next check, the timer may be that of an earlier lease with this id.
+      leftMs: ({ lease, ttl }) => Math.min(ttl * 1_000, leases.leftMs(lease, now) ?? Infinity),
+    };
   }
 
   /**

@@ -3,11 +3,15 @@ import { encodeCommand, isQuery, parseRequest, Store } from '../../../core/kv/in
 import { decode, encode, type MessageType } from '../../../core/protobuf/index.js';
 import { encodeRequest } from '../../client/core/encoded-request.js';
 import { LoneLeader } from '../../node/core/testing/leader.js';
-import { Expiry, leaseExpiry } from './expiry.js';
-import { leaseDeadlines } from './lease-deadlines.js';
+import { LeaderDuties, type LeaderConfig } from './duties.js';
 
 const WRITE = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
 const LIMITS = { requestBytesMax: 9_999, txnOperationsMax: 9 };
+const CONFIG: LeaderConfig = {
+  snapshot: { entriesMax: 1_000_000, bytesMax: 1_000_000_000, quietMs: 1_000_000 },
+  history: { revisions: 1_000, bytesMax: 1_000_000, exemptFromCountMs: 0, exemptFromSizeMs: 0 },
+  sessionTimeoutMs: 1_000,
+};
 
 /** Lease 7 has 10 seconds, and two keys. */
 function leaderWithLease() {
@@ -20,7 +24,7 @@ function leaderWithLease() {
   ];
   for (const operation of operations)
     store.apply(store.appliedIndex + 1, encodeCommand({ ...WRITE, operation }));
-  const leases = new Expiry(leaseExpiry((ttlMs) => ttlMs));
+  const duties = new LeaderDuties(CONFIG, 0);
   /** Null: the request waits. */
   function ask<Name extends 'LeaseKeepAlive' | 'RenewLeases' | 'LeaseTimeToLive' | 'ListLeases'>(
     name: Name,
@@ -30,7 +34,7 @@ function leaderWithLease() {
     const method = METHODS[name];
     const query = parseRequest(method, encode(method.request as MessageType, request), LIMITS);
     if (query.kind === 'refused' || !isQuery(query)) throw new Error('it is no query');
-    const deadlines = leaseDeadlines(leases, (isEnding) => !isEnding, now);
+    const deadlines = duties.leaseDeadlines((isEnding) => !isEnding, now);
     const answer = store.answer(query, {
       user: undefined,
       deadlines,
@@ -40,7 +44,7 @@ function leaderWithLease() {
       answer && (decode(method.response as MessageType, answer as Uint8Array) as ResponseOf<Name>)
     );
   }
-  return { store, leases, ask };
+  return { store, leases: duties.leases, ask };
 }
 
 test('a keep-alive restores the full TTL, and TimeToLive returns the remaining time', () => {

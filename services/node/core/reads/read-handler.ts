@@ -32,7 +32,6 @@ import {
   effectiveTimeoutMs,
   type Request,
 } from '../../../../core/session/frames.js';
-import { leaseDeadlines } from '../../../leader/core/lease-deadlines.js';
 import { auditRecord } from '../auth/audit.js';
 import { findUser, identifyUser } from '../auth/users.js';
 import type { ConnectionId, Ports } from '../ports.js';
@@ -337,7 +336,7 @@ export class ReadHandler {
       return;
     }
     const user = store.auth.enabled ? findUser(read.caller, store.auth, this.#ports) : undefined;
-    const deadlines = duties ? leaseDeadlines(duties.leases, this.#rules.mayRenewLease, now) : null;
+    const deadlines = duties?.leaseDeadlines(this.#rules.mayRenewLease, now) ?? null;
     const audit = (): void => this.#audit(read, null, store);
     // An entry of an earlier term that a new leader has not applied yet may end a lease. null means "retry later".
     const answer =

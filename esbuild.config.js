@@ -1,6 +1,6 @@
 // `npm run build`: writes dist/ with esbuild. It only removes the types; `npm run typecheck` checks them.
 import { build } from 'esbuild';
-import { cpSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { buildDashboard } from './dashboard/build.js';
 import { BUNDLED_PROTOS, PROGRAM_OPTIONS } from './scripts/package/bundle.js';
 import { BUILD, sources } from './scripts/sources.js';
@@ -20,6 +20,10 @@ await build({
   sourcemap: true,
   logLevel: 'warning',
 });
+
+// Node resolves `#core/...` from the nearest package.json, so this one leads to the built files.
+const { version, type, imports } = JSON.parse(readFileSync('package.json', 'utf8'));
+writeFileSync('dist/package.json', JSON.stringify({ version, type, imports }));
 
 // The main file of each service is a bundle. A node has 700 modules, so a bundle starts in half the time.
 await build({

@@ -63,6 +63,10 @@ const OURS = {
     { argsIgnorePattern: '^_', varsIgnorePattern: '^_', ignoreRestSiblings: true },
   ],
   '@typescript-eslint/ban-ts-comment': ['error', { 'ts-expect-error': true }],
+  'no-restricted-imports': [
+    'error',
+    { patterns: [{ regex: '^(\\.\\./){3}', message: 'Use a subpath import, such as #core/raft/index.js.' }] },
+  ],
   'no-debugger': 'error',
   'no-warning-comments': 'error',
   eqeqeq: 'error',

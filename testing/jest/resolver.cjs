@@ -6,8 +6,9 @@ module.exports = (name, options) => {
   if (name === 'fast-check' && options.basedir !== __dirname)
     return join(__dirname, 'seeded-fast-check.js');
   // Imports use the name of the built .js file.
-  if (name.startsWith('.') && name.endsWith('.js')) {
-    const source = join(options.basedir, name.replace(/js$/, 'ts'));
+  if (/^[.#].*[.]js$/.test(name)) {
+    const path = name.replace(/js$/, 'ts');
+    const source = name.startsWith('#') ? join(options.rootDir, path.slice(1)) : join(options.basedir, path);
     if (existsSync(source)) return source;
   }
   return options.defaultResolver(name, options);

@@ -1,4 +1,4 @@
-import { TxnRequest, WatchRequest, type RequestOp } from '../../testing/generated/etcd/rpc.js';
+import { TxnRequest, WatchRequest, type RequestOp } from '#testing/generated/etcd/rpc.js';
 import { decodedBytes, requestShape, TooComplex } from './message-cost.js';
 import { MalformedMessage } from '../protobuf/index.js';
 

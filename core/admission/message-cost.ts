@@ -2,7 +2,7 @@
  * Finds what a request would cost before it is decoded. Two bytes of Protocol Buffers can become an object of several hundred
  * bytes, and a few thousand can be nested more deeply than the stack allows.
  */
-import { NESTED_FIELDS, REQUEST_TYPES } from '../../proto/generated/shapes.js';
+import { NESTED_FIELDS, REQUEST_TYPES } from '#proto/generated/shapes.js';
 import { DELIMITED, MalformedMessage, MessageReader } from '../protobuf/index.js';
 
 /** The fields of a message that hold more than one value, by number: nested messages, and packed numbers. */

@@ -2,7 +2,7 @@
  * The table of methods, with one row for each method in proto/etcd and in extensions.proto. The library, the proxy and
  * the nodes all read it, so they agree on the number of a method and on where its requests go.
  */
-import { RPCS, type RangeRequest } from '../../proto/generated/messages.js';
+import { RPCS, type RangeRequest } from '#proto/generated/messages.js';
 import type { Encodable, Rpc, StringsOf, ViewsOf } from '../protobuf/index.js';
 
 export type MethodName = keyof typeof RPCS;

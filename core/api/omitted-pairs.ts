@@ -17,7 +17,7 @@ import {
   TxnResponse,
   type RequestOp,
   type ResponseOp,
-} from '../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import {
   copies,
   decode,

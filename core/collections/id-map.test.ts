@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { IdMap } from './id-map.js';
-import { sized } from '../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 
 /** Neighbours, ids far apart, and the largest there are. */
 const id = fc.oneof(

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { formatKey } from './key-text.js';
 import { named } from './phrase.js';
-import { anyCharacter } from '../../testing/jest/any-character.js';
+import { anyCharacter } from '#testing/jest/any-character.js';
 
 const bytesOf = (text: string): string => String.fromCharCode(...new TextEncoder().encode(text));
 

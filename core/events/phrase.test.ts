@@ -1,4 +1,4 @@
-import { Phrase } from '../../proto/generated/relevo/v1/status.js';
+import { Phrase } from '#proto/generated/relevo/v1/status.js';
 import { describeViolation, phrase, toEnglish } from './phrase.js';
 
 const REFUSAL = phrase('vote-refused', {

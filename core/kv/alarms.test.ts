@@ -1,4 +1,4 @@
-import { AlarmResponse, AlarmType } from '../../proto/generated/messages.js';
+import { AlarmResponse, AlarmType } from '#proto/generated/messages.js';
 import { decode } from '../protobuf/index.js';
 import { ALARMS_MAX } from './alarms.js';
 import type { Applied } from './commands/command.js';

@@ -2,7 +2,7 @@
  * etcd's alarms, NOSPACE and CORRUPT, which operators activate with `operations/alarm.ts`. Active alarms are part of
  * the replicated state, and refuse the same writes as in etcd.
  */
-import { AlarmType } from '../../proto/generated/messages.js';
+import { AlarmType } from '#proto/generated/messages.js';
 import { Malformed, readString } from './text/json-readers.js';
 import * as text from './text/json-fields.js';
 import { refused } from './refusal.js';

@@ -7,7 +7,7 @@ import { put, remove, storeFrom, txn, leaseKeys } from './testing/driver.js';
 import type { Applied, Command } from './commands/command.js';
 import type { Operation } from './types.js';
 import { isReadOnly } from './validation.js';
-import { sized } from '../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 
 /** Refusals are compared by code: their words are for people. */
 function plain(applied: Applied): Outcome {

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { sized } from '../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 import { ClientMemory, type MemoryUse, type Reservation } from './client-memory.js';
 
 /** The first letter of an owner is its address. */

@@ -1,14 +1,14 @@
 /** Compares the codec with the one that ts-proto generates, for every message of the API. */
 import type { BinaryWriter } from '@bufbuild/protobuf/wire';
 import fc from 'fast-check';
-import * as auth from '../../testing/generated/etcd/auth.js';
-import * as election from '../../testing/generated/etcd/election.js';
-import * as kv from '../../testing/generated/etcd/kv.js';
-import * as lock from '../../testing/generated/etcd/lock.js';
-import * as rpc from '../../testing/generated/etcd/rpc.js';
-import * as storage from '../../testing/generated/etcd/storage.js';
-import * as messages from '../../proto/generated/messages.js';
-import * as extensions from '../../testing/generated/relevo/v1/extensions.js';
+import * as auth from '#testing/generated/etcd/auth.js';
+import * as election from '#testing/generated/etcd/election.js';
+import * as kv from '#testing/generated/etcd/kv.js';
+import * as lock from '#testing/generated/etcd/lock.js';
+import * as rpc from '#testing/generated/etcd/rpc.js';
+import * as storage from '#testing/generated/etcd/storage.js';
+import * as messages from '#proto/generated/messages.js';
+import * as extensions from '#testing/generated/relevo/v1/extensions.js';
 import { decode, decodeViews, encode, splitFields, MalformedMessage } from './index.js';
 import type { Field, MessageType } from './index.js';
 import { anyMessage } from './testing/arbitraries.js';

@@ -4,7 +4,7 @@ import { RaftLog, entryBytes, type LogState } from './log.js';
 import { isQuorum, quorumValue } from './quorum.js';
 import { draw } from './random.js';
 import { at, command, entriesOf, members } from './testing/solo.js';
-import { sized } from '../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 
 const logOf = (state: LogState): RaftLog =>
   new RaftLog(state, [{ index: state.base.index, membership: members([1]) }]);

@@ -1,7 +1,7 @@
 import { RULES, type Rules } from './index.js';
 import type { Cluster } from './testing/cluster.js';
 import { playFaults } from './testing/random-run.js';
-import { sized } from '../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 
 const SEEDS = sized(100);
 

@@ -6,10 +6,10 @@ import {
   commands,
   StorageHarness,
   type RecoveredWithLines,
-} from '../../simulator/cluster/index.js';
+} from '#simulator/cluster/index.js';
 import { RULES } from './rules.js';
 import type { StorageEvent } from './types.js';
-import { sized } from '../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 
 type Action =
   | { readonly do: 'append'; readonly count: number }

@@ -1,5 +1,5 @@
 import { logIndex, nodeId, term } from '../raft/index.js';
-import { commands, StorageHarness } from '../../simulator/cluster/index.js';
+import { commands, StorageHarness } from '#simulator/cluster/index.js';
 import { encodeVote } from './metadata-files.js';
 import { inspect, readEntries, type Inspection } from './inspect.js';
 import { segmentPath } from './paths.js';

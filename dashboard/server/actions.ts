@@ -4,14 +4,14 @@
  */
 // With `import { z }`, the bundle would contain all of zod, and all its languages.
 import * as z from 'zod';
-import { phrase, type Phrase } from '../../core/events/phrase.js';
-import { escapeControl } from '../../core/text/safe-text.js';
-import type { InflictRequest } from '../../proto/generated/relevo/v1/observe.js';
-import { RelevoError, type Relevo } from '../../services/client/index.js';
+import { phrase, type Phrase } from '#core/events/phrase.js';
+import { escapeControl } from '#core/text/safe-text.js';
+import type { InflictRequest } from '#proto/generated/relevo/v1/observe.js';
+import { RelevoError, type Relevo } from '#services/client/index.js';
 import type { ClusterClient, Via } from './cluster-client.js';
 import type { ClusterWatch } from './status/cluster-watch.js';
 import { PROCESS_ACTIONS, type ProcessAction } from './supervisor.js';
-import { COMMAND_NAMES } from '../../runtime/text/command-names.js';
+import { COMMAND_NAMES } from '#runtime/text/command-names.js';
 
 const KEY_CHARACTERS_MAX = 4_096;
 const VALUE_CHARACTERS_MAX = 65_536;

@@ -5,8 +5,8 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '../../core/session/frames.js';
-import type { Link, LinkEvents } from '../../services/client/index.js';
+} from '#core/session/frames.js';
+import type { Link, LinkEvents } from '#services/client/index.js';
 import { withAnswerLimit } from './answer-limit.js';
 
 const MIB = 1024 * 1024;

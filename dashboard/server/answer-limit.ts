@@ -8,8 +8,8 @@ import {
   Outcome,
   RequestKind,
   type Reply,
-} from '../../core/session/frames.js';
-import type { Link, Transport } from '../../services/client/index.js';
+} from '#core/session/frames.js';
+import type { Link, Transport } from '#services/client/index.js';
 
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
 

@@ -2,8 +2,8 @@
  * Calls the cluster on behalf of one user of the dashboard. Each call carries that user's login, so the nodes check the
  * user's rights and name the user in their audit logs. These calls are rare, so each has a connection of its own.
  */
-import { NodeObserver } from '../../runtime/rpc/admin/observer.js';
-import { networkTransport, Relevo, type Transport } from '../../services/client/index.js';
+import { NodeObserver } from '#runtime/rpc/admin/observer.js';
+import { networkTransport, Relevo, type Transport } from '#services/client/index.js';
 import { withAnswerLimit } from './answer-limit.js';
 import type { ClusterAccess } from './status/cluster-watch.js';
 

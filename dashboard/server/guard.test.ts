@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import type { DashboardConfig } from '../../runtime/config/index.js';
+import type { DashboardConfig } from '#runtime/config/index.js';
 import { Guard } from './guard.js';
 
 const CONFIG: DashboardConfig = {

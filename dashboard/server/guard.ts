@@ -6,9 +6,9 @@
 import { timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
-import type { DashboardConfig } from '../../runtime/config/index.js';
-import { hostOf } from '../../runtime/text/addresses.js';
-import { isLoopback } from '../../runtime/tls/index.js';
+import type { DashboardConfig } from '#runtime/config/index.js';
+import { hostOf } from '#runtime/text/addresses.js';
+import { isLoopback } from '#runtime/tls/index.js';
 
 export interface Denial {
   readonly status: 401 | 403 | 421;

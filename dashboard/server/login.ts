@@ -2,13 +2,13 @@
  * Decides who may see the state of a cluster that has users. Only the role root may, because the state includes the log
  * and the files of every node. If the proxy's backend is etcd, `Viewers` asks etcd instead.
  */
-import { METHODS } from '../../core/api/methods.js';
-import { encode } from '../../core/protobuf/index.js';
-import type { NodeState } from '../../core/session/frames.js';
-import { RelevoError } from '../../services/client/index.js';
-import { OpenCall } from '../../services/proxy/api/open-call.js';
-import { createEnvelope, type Upstream } from '../../services/proxy/api/upstream.js';
-import type { Viewers } from '../../services/proxy/backends/backend.js';
+import { METHODS } from '#core/api/methods.js';
+import { encode } from '#core/protobuf/index.js';
+import type { NodeState } from '#core/session/frames.js';
+import { RelevoError } from '#services/client/index.js';
+import { OpenCall } from '#services/proxy/api/open-call.js';
+import { createEnvelope, type Upstream } from '#services/proxy/api/upstream.js';
+import type { Viewers } from '#services/proxy/backends/backend.js';
 import type { ClusterAccess } from './status/cluster-watch.js';
 
 /** While the cluster does not answer, a token stays valid for this time after its last successful check. */

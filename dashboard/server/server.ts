@@ -14,14 +14,14 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { status as grpcStatus } from '@grpc/grpc-js';
-import { phrase, type ClusterEvent } from '../../core/events/phrase.js';
-import type { ProxyConfig } from '../../runtime/config/index.js';
-import { allowedPath, readBeginning } from '../../runtime/rpc/admin/data-files.js';
-import { failResponse, send, type KeepOpen, type Log } from '../../runtime/telemetry/index.js';
-import type { Transport } from '../../services/client/index.js';
-import type { Upstream } from '../../services/proxy/api/upstream.js';
-import type { Viewers } from '../../services/proxy/backends/backend.js';
-import { ONLY_ETCD } from '../../services/proxy/backends/etcd/failures.js';
+import { phrase, type ClusterEvent } from '#core/events/phrase.js';
+import type { ProxyConfig } from '#runtime/config/index.js';
+import { allowedPath, readBeginning } from '#runtime/rpc/admin/data-files.js';
+import { failResponse, send, type KeepOpen, type Log } from '#runtime/telemetry/index.js';
+import type { Transport } from '#services/client/index.js';
+import type { Upstream } from '#services/proxy/api/upstream.js';
+import type { Viewers } from '#services/proxy/backends/backend.js';
+import { ONLY_ETCD } from '#services/proxy/backends/etcd/failures.js';
 import {
   describeAction,
   NO_NODE,
@@ -39,8 +39,8 @@ import { readBuiltDashboard } from './static-files.js';
 import { ClusterWatch, type ClusterAccess } from './status/cluster-watch.js';
 import { EventStreams, VIEWERS_MAX } from './status/event-streams.js';
 import { Supervisor, type ProcessListener } from './supervisor.js';
-import { TextBuffer } from '../../services/proxy/api/gateway/text-buffer.js';
-import { peerOf, reserveFor, type PortMemory } from '../../runtime/rpc/limits/port-memory.js';
+import { TextBuffer } from '#services/proxy/api/gateway/text-buffer.js';
+import { peerOf, reserveFor, type PortMemory } from '#runtime/rpc/limits/port-memory.js';
 
 /** `URL` needs a base to parse a path. Nothing connects to this one. */
 const BASE_URL = 'http://dashboard.invalid';

@@ -4,7 +4,7 @@
  * the same user can open.
  */
 import { request } from 'node:http';
-import { COMMAND_NAMES } from '../../runtime/text/command-names.js';
+import { COMMAND_NAMES } from '#runtime/text/command-names.js';
 
 const POLL_INTERVAL_MS = 250;
 const PROXY_ID = 0;

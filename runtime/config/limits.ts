@@ -2,8 +2,8 @@
  * Computes the limits that have no setting of their own. They become part of the configuration of a node or a proxy. Most follow
  * from a related setting, so an operator changes one value, and the limits stay in proportion.
  */
-import { WINDOW_BYTES, WINDOW_REQUESTS } from '../../core/api/sizes.js';
-import type { MemoryBudget } from '../../core/memory/budget.js';
+import { WINDOW_BYTES, WINDOW_REQUESTS } from '#core/api/sizes.js';
+import type { MemoryBudget } from '#core/memory/budget.js';
 import type { ValuesOf } from './setting.js';
 import type { NODE_SETTINGS } from './settings/index.js';
 import { MIB } from './settings/units.js';

@@ -31,7 +31,7 @@ import type { ValuesOf } from './setting.js';
 import type { Environment } from './sources/names.js';
 import { openSources, type Sources } from './sources/sources.js';
 import { checkNodeTls, resolveTlsPaths } from './tls-check.js';
-import type { MemoryBudget } from '../../core/memory/budget.js';
+import type { MemoryBudget } from '#core/memory/budget.js';
 import { budgetMemory, warnAboutMemory } from './host/capacity.js';
 
 /** If one of these is set, the node does not belong to the cluster that `npm start` keeps in the directory. */

@@ -4,7 +4,7 @@
  */
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
-import { isPem } from '../../core/text/safe-text.js';
+import { isPem } from '#core/text/safe-text.js';
 import { isHost, normalizeClientEndpoint, normalizeEndpoint, PORT_MAX } from '../text/addresses.js';
 import type { Parser } from './setting.js';
 import { GIB, HOUR_MS, KIB, MIB, MINUTE_MS } from './settings/units.js';

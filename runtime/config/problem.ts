@@ -1,5 +1,5 @@
 /** The error for invalid settings. It lists all of them at once, so that the user can correct them in one go. */
-import { escapeControl } from '../../core/text/safe-text.js';
+import { escapeControl } from '#core/text/safe-text.js';
 import { prefixedName } from './sources/names.js';
 
 /** A setting with an invalid value. */

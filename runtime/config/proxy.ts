@@ -3,7 +3,7 @@
  * those of the dashboard and of the etcd back end.
  */
 import { hostname } from 'node:os';
-import { REQUEST_BYTES_CEILING } from '../../core/api/sizes.js';
+import { REQUEST_BYTES_CEILING } from '#core/api/sizes.js';
 import { endpointText, hostOf } from '../text/addresses.js';
 import { clientProfile, checkPlaintextHosts, type Profile } from '../tls/index.js';
 import { withDirectoryCluster } from './sources/directory-cluster.js';
@@ -18,7 +18,7 @@ import type { Environment } from './sources/names.js';
 import type { ValuesOf } from './setting.js';
 import { openSources } from './sources/sources.js';
 import { checkProxyTls, resolveTlsPaths } from './tls-check.js';
-import type { MemoryBudget } from '../../core/memory/budget.js';
+import type { MemoryBudget } from '#core/memory/budget.js';
 import { budgetMemory, warnAboutMemory } from './host/capacity.js';
 
 /** etcd splits a watch response that exceeds its maximum request size by more than this. */

@@ -2,7 +2,7 @@
  * Parses a table of settings from its sources, for the loaders of nodes, proxies and clients. It collects the problems instead
  * of stopping at the first, so that one error can list them all.
  */
-import { withoutSecrets } from '../../core/text/safe-text.js';
+import { withoutSecrets } from '#core/text/safe-text.js';
 import { ConfigError, type Problem } from './problem.js';
 import type { Setting, SettingTable, ValuesOf } from './setting.js';
 import type { GivenValue, Sources } from './sources/sources.js';

@@ -9,7 +9,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { posixTest } from '../../testing/jest/needs.js';
+import { posixTest } from '#testing/jest/needs.js';
 import { AtomicFile, writeAtomically, WriteFailed } from './atomic-file.js';
 
 let folder: string;

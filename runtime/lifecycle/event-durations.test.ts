@@ -1,4 +1,4 @@
-import { addDuration, newDurations } from '../../core/diagnostics/durations.js';
+import { addDuration, newDurations } from '#core/diagnostics/durations.js';
 import { EventDurations, EVENT_BOUNDS_MS } from './event-durations.js';
 import { EventLoop } from './event-loop.js';
 

@@ -2,7 +2,7 @@
  * Measures how long the state machine of a node or a proxy takes for each type of event. `EventLoop` records the times in plain
  * counters, which is cheap. They become Prometheus histograms only when the metrics are requested.
  */
-import { addDuration, newDurations, type Durations } from '../../core/diagnostics/durations.js';
+import { addDuration, newDurations, type Durations } from '#core/diagnostics/durations.js';
 import type { BucketReading, Metrics } from '../telemetry/index.js';
 
 /** Converts durations in milliseconds to the reading of a histogram in seconds. */

@@ -5,7 +5,7 @@
 import { accessSync, constants, readFileSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import process from 'node:process';
-import { shellQuote } from '../../core/text/shell-quote.js';
+import { shellQuote } from '#core/text/shell-quote.js';
 
 const ROOT_USER_ID = 0;
 

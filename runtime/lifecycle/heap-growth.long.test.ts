@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { needs } from '../../testing/jest/needs.js';
+import { needs } from '#testing/jest/needs.js';
 
 const MODULE = new URL('../../dist/runtime/lifecycle/heap-growth.js', import.meta.url);
 

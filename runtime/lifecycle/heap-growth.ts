@@ -6,7 +6,7 @@ import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import process from 'node:process';
 import { runInNewContext } from 'node:vm';
-import type { MemoryBudget } from '../../core/memory/budget.js';
+import type { MemoryBudget } from '#core/memory/budget.js';
 
 /** Garbage may grow by this much between full collections, or by the fraction of a large heap, but at most by the percentage. */
 const GARBAGE_BYTES = 96 * 1024 * 1024;

@@ -1,14 +1,14 @@
 /** Registers the metrics of both nodes and proxies: heap sizes, event durations, internal errors, and certificate expiry. */
 import process from 'node:process';
 import { getHeapStatistics } from 'node:v8';
-import type { MemoryBudget } from '../../core/memory/budget.js';
+import type { MemoryBudget } from '#core/memory/budget.js';
 import { ERROR_SOURCES, requestErrors } from '../rpc/request-errors.js';
 import type { Metrics } from '../telemetry/index.js';
 import { lostLineCounts } from '../telemetry/lost-lines.js';
 import type { TlsIdentity } from '../tls/index.js';
 import type { EventDurations } from './event-durations.js';
 import { afterFullCollections } from './heap-growth.js';
-import { MEMORY_USES, type ClientMemory } from '../../core/memory/client-memory.js';
+import { MEMORY_USES, type ClientMemory } from '#core/memory/client-memory.js';
 
 /** Call it once at the start. `identities` has the TLS identity of each role, or null for a role without TLS. */
 export function addProcessMetrics(

@@ -4,8 +4,8 @@
  */
 import { basename, dirname } from 'node:path';
 import process from 'node:process';
-import type { MemoryBudget } from '../../core/memory/budget.js';
-import { escapeLines } from '../../core/text/safe-text.js';
+import type { MemoryBudget } from '#core/memory/budget.js';
+import { escapeLines } from '#core/text/safe-text.js';
 import { asksForHelp, ConfigError } from '../config/index.js';
 import { requestErrors } from '../rpc/request-errors.js';
 import { Logger, type Log, type LoggerOptions } from '../telemetry/logger.js';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { jest } from '@jest/globals';
 import { SystemdNotifier } from './systemd.js';
-import { posixTest } from '../../testing/jest/needs.js';
+import { posixTest } from '#testing/jest/needs.js';
 
 let directory = '';
 const path = process.env['PATH'];

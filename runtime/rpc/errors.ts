@@ -7,8 +7,8 @@
  * clients expect etcd's statuses (see services/proxy/api).
  */
 import { Metadata, status } from '@grpc/grpc-js';
-import { errorRule } from '../../core/api/errors.js';
-import { Outcome } from '../../core/session/frames.js';
+import { errorRule } from '#core/api/errors.js';
+import { Outcome } from '#core/session/frames.js';
 
 /** After `not-done` a retry may succeed, and after `refused` it cannot. After `unknown` the operation may have taken effect. */
 export type OutcomeName = 'ok' | 'not-done' | 'refused' | 'unknown';

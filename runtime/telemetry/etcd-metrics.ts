@@ -2,7 +2,7 @@
  * Registers the metrics with etcd's names that both nodes and proxies have, so that dashboards and alerts written for etcd work
  * with Relevo. deploy/monitoring/README.md lists them all.
  */
-import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '../../core/api/version.js';
+import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '#core/api/version.js';
 import type { Metrics, MetricValue } from './metrics.js';
 
 /** The size of the stored data, in bytes. */

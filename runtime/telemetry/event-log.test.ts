@@ -1,4 +1,4 @@
-import { feedEvent, phrase, type Phrase } from '../../core/events/phrase.js';
+import { feedEvent, phrase, type Phrase } from '#core/events/phrase.js';
 import { logEvent } from './event-log.js';
 
 function logged(kind: string, event: Phrase): unknown[] {

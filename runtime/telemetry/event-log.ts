@@ -1,12 +1,12 @@
 /** Writes an event of the cluster (core/events) to the log, with the sentence that the dashboard and the lessons show. */
-import { ENGLISH } from '../../core/events/english.js';
+import { ENGLISH } from '#core/events/english.js';
 import {
   named,
   type ClusterEvent,
   type Code,
   type Names,
   type Phrase,
-} from '../../core/events/phrase.js';
+} from '#core/events/phrase.js';
 import type { Log, LogLevel } from './logger.js';
 
 /** All other events have the level of their kind, or `info`. */

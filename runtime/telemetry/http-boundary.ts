@@ -7,7 +7,7 @@ import type { IncomingMessage, RequestListener, ServerOptions, ServerResponse } 
 import type { Socket } from 'node:net';
 import { guardListeners, INTERNAL_ERROR, requestErrors } from '../rpc/request-errors.js';
 import { findSlot } from '../rpc/limits/connection-limit.js';
-import { ClientMemory } from '../../core/memory/client-memory.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
 import { CALL_BYTES, peerOf, reserveFor } from '../rpc/limits/port-memory.js';
 
 /** How many requests of one connection may wait for the answers to earlier ones. */

@@ -11,7 +11,7 @@ import { admit, type ConnectionLimit } from '../rpc/limits/connection-limit.js';
 import { failResponse, guardedHttp, HTTP_OPTIONS } from './http-boundary.js';
 import type { TlsIdentity } from '../tls/index.js';
 import type { Metrics } from './metrics.js';
-import type { ClientMemory } from '../../core/memory/client-memory.js';
+import type { ClientMemory } from '#core/memory/client-memory.js';
 import { countConnection } from '../rpc/limits/port-memory.js';
 
 export interface HttpPortOptions {

@@ -10,7 +10,7 @@ export {
   startHttpPort,
 } from './http-port.js';
 export { countHttpCall, failResponse, guardedHttp, HTTP_OPTIONS } from './http-boundary.js';
-export { escapeControl } from '../../core/text/safe-text.js';
+export { escapeControl } from '#core/text/safe-text.js';
 export { logEvent } from './event-log.js';
 export { type Log, Logger, type LoggerOptions } from './logger.js';
 export { LostLines } from './lost-lines.js';

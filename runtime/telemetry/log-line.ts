@@ -1,6 +1,6 @@
 /** The two formats of a log line: a sentence for people, and JSON with the same sentence, its code and its fields. */
 import picocolors from 'picocolors';
-import { escapeControl, escapeLines } from '../../core/text/safe-text.js';
+import { escapeControl, escapeLines } from '#core/text/safe-text.js';
 import { toJson, type JsonValue } from './json-value.js';
 
 /** The data of an event. It never contains a stored value. */

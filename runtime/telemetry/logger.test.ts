@@ -2,7 +2,7 @@ import { Writable } from 'node:stream';
 import { jest } from '@jest/globals';
 import fc from 'fast-check';
 import { Logger, type Log, type LoggerOptions } from './index.js';
-import { anyCharacter } from '../../testing/jest/any-character.js';
+import { anyCharacter } from '#testing/jest/any-character.js';
 
 class Screen extends Writable {
   readonly isTTY: boolean;

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
-import { PROGRAM } from '../../core/session/versions.js';
+import { PROGRAM } from '#core/session/versions.js';
 
 /** A single number, or one number for each set of labels. An empty list omits the metric. */
 export type MetricValue = number | readonly { readonly labels: Labels; readonly value: number }[];

@@ -6,7 +6,7 @@ import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
-import { shellQuote } from '../../core/text/shell-quote.js';
+import { shellQuote } from '#core/text/shell-quote.js';
 import { ownerProblem } from '../lifecycle/file-owner.js';
 import { toUtf8 } from '../text/encoding.js';
 import { allowsUsage, chainsTo, findOverlap, formatTrustAnchor } from './chains.js';

@@ -7,7 +7,7 @@ import { translateCipherSuites, proxyProfiles, TlsIdentity, type TlsSettings } f
 import { NO_TLS } from './testing/certificates.js';
 import { fixedIdentity, gateOf, handshake } from './testing/handshake.js';
 import { hasOpenssl, LOOPBACK, OpensslFolder } from './testing/openssl.js';
-import { needs } from '../../testing/jest/needs.js';
+import { needs } from '#testing/jest/needs.js';
 
 const files = new OpensslFolder();
 afterAll(() => files.remove());

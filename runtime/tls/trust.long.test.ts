@@ -12,7 +12,7 @@ import {
 import { cluster, NO_TLS } from './testing/certificates.js';
 import { fixedIdentity, gateOf, handshake } from './testing/handshake.js';
 import { hasOpenssl, LOOPBACK, OpensslFolder } from './testing/openssl.js';
-import { needs } from '../../testing/jest/needs.js';
+import { needs } from '#testing/jest/needs.js';
 
 const files = new OpensslFolder();
 afterAll(() => files.remove());

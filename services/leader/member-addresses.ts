@@ -1,8 +1,8 @@
 /** Checks the name and the address that an operator gives for a member. It is a port, because it needs Node's parsers. */
-import { refused } from '../../core/kv/index.js';
-import { formatNodeAddress, parseNodeAddress, nodeName } from '../../runtime/config/index.js';
-import { addressFromUrls, hasAnyUrl } from '../../runtime/config/peer-urls.js';
-import type { Ports } from '../node/core/ports.js';
+import { refused } from '#core/kv/index.js';
+import { formatNodeAddress, parseNodeAddress, nodeName } from '#runtime/config/index.js';
+import { addressFromUrls, hasAnyUrl } from '#runtime/config/peer-urls.js';
+import type { Ports } from '#services/node/core/ports.js';
 
 export const resolveAddress: NonNullable<Ports['resolveAddress']> = (
   change,

@@ -1,5 +1,5 @@
 /** A cluster as an archiver sees it: a list of revisions. The oracle reads the true states from the same list. */
-import { Auth, isTombstone, tombstone, type Pair } from '../../core/kv/index.js';
+import { Auth, isTombstone, tombstone, type Pair } from '#core/kv/index.js';
 
 interface Revision {
   /** The true time, and the leader's clock. */

@@ -2,10 +2,10 @@
  * The one property: a restore returns the exact state of its moment, or refuses. It refuses a moment that was reported as
  * saved only if files were lost, or the moment has expired.
  */
-import { keyLine } from '../../core/kv/index.js';
-import { Refusal } from '../../services/archiver/core/archive.js';
-import { readChangesAfter, readMoment } from '../../services/archiver/core/moments.js';
-import type { Moment } from '../../services/archiver/core/series-reader.js';
+import { keyLine } from '#core/kv/index.js';
+import { Refusal } from '#services/archiver/core/archive.js';
+import { readChangesAfter, readMoment } from '#services/archiver/core/moments.js';
+import type { Moment } from '#services/archiver/core/series-reader.js';
 import type { History } from './history.js';
 import type { MemoryStore } from './store.js';
 

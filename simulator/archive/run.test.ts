@@ -1,4 +1,4 @@
-import { sized } from '../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 import { runArchive } from './run.js';
 
 /** `npm run simulate -- --archive --seeds N` runs more. */

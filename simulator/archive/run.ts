@@ -1,11 +1,11 @@
 /** One seed: writes and random faults, and then a calm period in which the archive must become complete. */
-import { concatenate } from '../../core/collections/concatenate.js';
-import { backupHead, formatTime } from '../../core/kv/index.js';
-import { backupWriter, changesFile } from '../../core/storage/index.js';
-import { Refusal } from '../../services/archiver/core/archive.js';
-import { fileName, groupByLife, lastFileOf } from '../../services/archiver/core/layout.js';
-import { NEWEST, type Moment } from '../../services/archiver/core/series-reader.js';
-import { verifyLife } from '../../services/archiver/core/verify.js';
+import { concatenate } from '#core/collections/concatenate.js';
+import { backupHead, formatTime } from '#core/kv/index.js';
+import { backupWriter, changesFile } from '#core/storage/index.js';
+import { Refusal } from '#services/archiver/core/archive.js';
+import { fileName, groupByLife, lastFileOf } from '#services/archiver/core/layout.js';
+import { NEWEST, type Moment } from '#services/archiver/core/series-reader.js';
+import { verifyLife } from '#services/archiver/core/verify.js';
 import { Random } from '../cluster/random.js';
 import type { History, Write } from './history.js';
 import { checkChanges, checkClaim, checkExact, NOTICE_MS, restore, Violation } from './oracle.js';

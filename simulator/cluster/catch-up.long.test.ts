@@ -1,5 +1,5 @@
 /** A follower returns behind a slow link, while clients write steadily and the leader takes snapshot after snapshot. */
-import { divideMemory } from '../../core/memory/budget.js';
+import { divideMemory } from '#core/memory/budget.js';
 import { quietPlan } from './experiments/availability.js';
 import type { SimulatedNode } from './node/node.js';
 import { Replica } from './state-machines.js';

@@ -1,4 +1,4 @@
-import { Heap } from '../../core/collections/heap.js';
+import { Heap } from '#core/collections/heap.js';
 
 /** Events by time. Events with equal times keep their order. */
 export class EventQueue<T> {

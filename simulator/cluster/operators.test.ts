@@ -1,12 +1,12 @@
 /** Changes of members and transfers, in the situations that random worlds do not reach or cannot judge. */
-import { asAdmitted } from '../../core/admission/admission.js';
-import type { NewRequest } from '../../core/api/methods.js';
-import { decode } from '../../core/protobuf/index.js';
-import { emptyRequest, RequestKind, type Reply, type Request } from '../../core/session/frames.js';
-import { AlarmAction, AlarmType, ChangeMemberResponse } from '../../proto/generated/messages.js';
-import { encodeRequest } from '../../services/client/core/encoded-request.js';
-import { SEED } from '../../testing/jest/seed.js';
-import { sized } from '../../testing/jest/size.js';
+import { asAdmitted } from '#core/admission/admission.js';
+import type { NewRequest } from '#core/api/methods.js';
+import { decode } from '#core/protobuf/index.js';
+import { emptyRequest, RequestKind, type Reply, type Request } from '#core/session/frames.js';
+import { AlarmAction, AlarmType, ChangeMemberResponse } from '#proto/generated/messages.js';
+import { encodeRequest } from '#services/client/core/encoded-request.js';
+import { SEED } from '#testing/jest/seed.js';
+import { sized } from '#testing/jest/size.js';
 import { ApiClient, encoded, type Script } from './etcd-api/client.js';
 import { quietPlan } from './experiments/availability.js';
 import { around } from './faults/cuts.js';

@@ -2,7 +2,7 @@
  * The plan of a run: everything that is drawn from the seed before the start. It is serializable, so that the run can
  * be repeated with fewer faults or calls.
  */
-import type { MemoryBudget } from '../../core/memory/budget.js';
+import type { MemoryBudget } from '#core/memory/budget.js';
 import type { FaultKind, PlannedFault } from './faults/kinds.js';
 import type { NetworkConditions } from './network.js';
 import { Random } from './random.js';

@@ -2,7 +2,7 @@
  * A process of the simulated world. It handles one event after another, has its own clock, and can crash, be paused,
  * and restart.
  */
-import type { ClusterEvent } from '../../core/events/phrase.js';
+import type { ClusterEvent } from '#core/events/phrase.js';
 import type { Wire } from './codecs.js';
 import type {
   PeerMessage,
@@ -12,8 +12,8 @@ import type {
   ReplicaConfig,
   WorldRules,
 } from './state-machines.js';
-import type { NodeState, Reply, Request, Welcome } from '../../core/session/frames.js';
-import type { DiskCompletion } from '../../core/storage/index.js';
+import type { NodeState, Reply, Request, Welcome } from '#core/session/frames.js';
+import type { DiskCompletion } from '#core/storage/index.js';
 import type { Candidates } from './etcd-api/candidates.js';
 import type { CallMessage } from './etcd-api/messages.js';
 import { PropertyBroken } from './invariants/index.js';

@@ -1,5 +1,5 @@
 /** A removed member keeps running, lies, or returns under its old id. */
-import { logIndex, term, type MembershipChange } from '../../core/raft/index.js';
+import { logIndex, term, type MembershipChange } from '#core/raft/index.js';
 import { quietPlan } from './experiments/availability.js';
 import { commands } from './index.js';
 import type { SimulatedNode } from './node/node.js';

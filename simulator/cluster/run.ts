@@ -2,7 +2,7 @@
  * Runs one seed. Faults are injected for a while, then all are ended. After that, the cluster must converge and answer
  * every call. At the end, the whole history is checked.
  */
-import type { RangeResult } from '../../core/kv/index.js';
+import type { RangeResult } from '#core/kv/index.js';
 import { rangeOf, statusOf } from './clients/actions.js';
 import { verify } from './oracle/index.js';
 import type { Wire } from './codecs.js';

@@ -1,5 +1,5 @@
 /** Tests the shrinking of a failing run. */
-import { RULES } from '../../core/raft/index.js';
+import { RULES } from '#core/raft/index.js';
 import {
   drawPlan,
   runPlan,

@@ -2,7 +2,7 @@
  * The simulated world: one agenda, one network, and one source of randomness. Subclasses add the nodes, proxies and
  * clients. The seed determines every step.
  */
-import type { NodeId } from '../../core/raft/index.js';
+import type { NodeId } from '#core/raft/index.js';
 import { EventQueue } from './event-queue.js';
 import type { Wire } from './codecs.js';
 import { Replica, type WorldRules } from './state-machines.js';

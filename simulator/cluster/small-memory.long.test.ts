@@ -1,5 +1,5 @@
 /** Runs with faults on nodes with a few KiB for old versions and for the log, so that every remedy is needed. */
-import { sized } from '../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 import { run } from './run.js';
 import { Replica } from './state-machines.js';
 

@@ -1,5 +1,5 @@
 /** The storage alone on a simulated disk, for tests of what the disk contains after faults. */
-import { logIndex, nodeId, term, type Entry, type EntryBody } from '../../core/raft/index.js';
+import { logIndex, nodeId, term, type Entry, type EntryBody } from '#core/raft/index.js';
 import {
   Storage,
   type Blank,
@@ -12,7 +12,7 @@ import {
   type StorageOptions,
   type StorageRules,
   type Steps,
-} from '../../core/storage/index.js';
+} from '#core/storage/index.js';
 import { SimulatedDisk } from './disk/disk.js';
 import { Random } from './random.js';
 

@@ -1,4 +1,4 @@
-import { sized } from '../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 import { streamToSlowReader } from './testing/stream-world.js';
 
 const MESSAGES = sized(30_000);

@@ -2,7 +2,7 @@
  * A whole cluster in one process. Nodes, proxies and clients run their production state machines over a simulated
  * network and simulated disks, in simulated time. The seed determines every step.
  */
-import type { NodeId } from '../../core/raft/index.js';
+import type { NodeId } from '#core/raft/index.js';
 import { SimulatedClient, type ClientObserver } from './clients/client.js';
 import { kindsOf, ownRandom } from './plan.js';
 import { Candidates, makeApiClients, StreamWatcher, type ApiClient } from './etcd-api/index.js';

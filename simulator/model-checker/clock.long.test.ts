@@ -1,6 +1,6 @@
-import type { Effect, RaftEvent, RaftState } from '../../core/raft/index.js';
-import { nodeId, Raft } from '../../core/raft/index.js';
-import { IS_FULL_SIZE } from '../../testing/jest/size.js';
+import type { Effect, RaftEvent, RaftState } from '#core/raft/index.js';
+import { nodeId, Raft } from '#core/raft/index.js';
+import { IS_FULL_SIZE } from '#testing/jest/size.js';
 import type { Moment } from './clock.js';
 import { momentTime, timeless, unanswered } from './clock.js';
 import type { NodeState } from './node-state.js';

@@ -2,8 +2,8 @@
  * Removes time from the core's state. A step compares the clock with at most one deadline. So it is enough to take each
  * step at a few moments (README.md).
  */
-import type { RaftConfig, RaftState } from '../../core/raft/index.js';
-import { nodeId, type Rules } from '../../core/raft/index.js';
+import type { RaftConfig, RaftState } from '#core/raft/index.js';
+import { nodeId, type Rules } from '#core/raft/index.js';
 
 /** The time of every state between two steps, and of all timestamps in it. */
 const NOW = 1_000_000;

@@ -2,7 +2,7 @@
  * A node's disk: the durable data, and the pending writes. There are two ordered lanes, for the vote and for the log. A
  * crash keeps any prefix of each lane. An append counts as one write for each entry.
  */
-import type { Effect, Entry, LogPosition, Vote } from '../../core/raft/index.js';
+import type { Effect, Entry, LogPosition, Vote } from '#core/raft/index.js';
 
 export type LogWrite =
   | { readonly kind: 'cut'; readonly from: number }

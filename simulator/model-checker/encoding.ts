@@ -3,7 +3,7 @@
  * that a step may depend on: `encoding.long.test.ts` changes each field of many states, and checks that the hash changes.
  * For unordered collections, the hashes of the elements are added.
  */
-import type { Entry, Message, RaftState, Vote } from '../../core/raft/index.js';
+import type { Entry, Message, RaftState, Vote } from '#core/raft/index.js';
 import { Hasher } from './hash.js';
 import type { NodeState } from './node-state.js';
 import type { Permutation } from './permutation.js';

@@ -1,5 +1,5 @@
 /** The parts of a node's state that the checks need, as small numbers; and the checks of single steps. */
-import type { EffectOf, Entry } from '../../core/raft/index.js';
+import type { EffectOf, Entry } from '#core/raft/index.js';
 import type { Disk } from './disk.js';
 import { entryCode } from './encoding.js';
 import type { NodeState } from './node-state.js';

@@ -1,6 +1,6 @@
 /** The state of one node between two steps: the complete state of the real core, and the disk. */
-import type { Entry, RaftConfig, RaftStart, RaftState, Term } from '../../core/raft/index.js';
-import { logIndex, nodeId, Raft, term } from '../../core/raft/index.js';
+import type { Entry, RaftConfig, RaftStart, RaftState, Term } from '#core/raft/index.js';
+import { logIndex, nodeId, Raft, term } from '#core/raft/index.js';
 import { momentTime, timeless } from './clock.js';
 import type { Disk } from './disk.js';
 

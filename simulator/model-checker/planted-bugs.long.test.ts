@@ -1,6 +1,6 @@
 /** Wrong rules that simulator/mutants does not give to the model checker. */
-import type { Rules } from '../../core/raft/index.js';
-import { RULES } from '../../core/raft/index.js';
+import type { Rules } from '#core/raft/index.js';
+import { RULES } from '#core/raft/index.js';
 import type { Bound } from './bound.js';
 import { boundOf } from './plan.js';
 import type { Property } from './properties.js';

@@ -9,7 +9,7 @@ import type { ModelEvent, MessageInFlight, Steps } from './steps.js';
 import { eventsOf } from './steps.js';
 import { letterRenamed, nodeRenamed } from './testing/renaming.js';
 import { traceOf } from './trace.js';
-import { term } from '../../core/raft/index.js';
+import { term } from '#core/raft/index.js';
 
 interface Plain {
   readonly nodes: readonly NodeState[];

@@ -9,8 +9,8 @@ import type {
   RaftEvent,
   RaftState,
   Rules,
-} from '../../core/raft/index.js';
-import { InvariantBroken, logIndex, Raft } from '../../core/raft/index.js';
+} from '#core/raft/index.js';
+import { InvariantBroken, logIndex, Raft } from '#core/raft/index.js';
 import type { Bound } from './bound.js';
 import { unitOf } from './bound.js';
 import { Catalogue } from './catalogue.js';

@@ -1,4 +1,4 @@
-import { IS_FULL_SIZE } from '../../testing/jest/size.js';
+import { IS_FULL_SIZE } from '#testing/jest/size.js';
 import { encodeMessage, encodeNode } from './encoding.js';
 import { Hasher } from './hash.js';
 import type { NodeState } from './node-state.js';

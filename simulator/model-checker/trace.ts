@@ -1,10 +1,10 @@
 /** Describes a counter-example: one line for each step, followed by what the core reported and sent. */
-import type { Effect, Entry, LogPosition, Message } from '../../core/raft/index.js';
+import type { Effect, Entry, LogPosition, Message } from '#core/raft/index.js';
 import type { Found, Stage } from './search.js';
 import type { ModelEvent, Steps } from './steps.js';
 import type { World } from './world.js';
 import type { Worlds } from './worlds.js';
-import { toEnglish } from '../../core/events/phrase.js';
+import { toEnglish } from '#core/events/phrase.js';
 
 export function traceOf(worlds: Worlds, { way, violation }: Found): string[] {
   const lines = ['three nodes have just started'];

@@ -1,6 +1,6 @@
 /** Computes the successors of a world and its hash, and checks the properties. */
-import type { Rules } from '../../core/raft/index.js';
-import { RULES, term } from '../../core/raft/index.js';
+import type { Rules } from '#core/raft/index.js';
+import { RULES, term } from '#core/raft/index.js';
 import type { Bound } from './bound.js';
 import { affords, packed, unitOf } from './bound.js';
 import { Catalogue } from './catalogue.js';

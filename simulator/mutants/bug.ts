@@ -3,9 +3,9 @@
  * rule tables, so this code can't affect it.
  */
 import type { Bound, Property } from '../model-checker/index.js';
-import type { Rules } from '../../core/raft/index.js';
+import type { Rules } from '#core/raft/index.js';
 import type { PlanOverrides, WorldRules } from '../cluster/index.js';
-import type { StorageRules } from '../../core/storage/index.js';
+import type { StorageRules } from '#core/storage/index.js';
 
 /** Searches whole clusters with random faults. Each seed is one attempt. */
 export interface SimulatorHunt {

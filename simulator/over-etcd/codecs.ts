@@ -1,5 +1,5 @@
 /** etcd's messages as bytes. The codecs are not pure code, so the entry points pass them in (wire.ts). */
-import type { MethodName } from '../../core/api/methods.js';
+import type { MethodName } from '#core/api/methods.js';
 import type {
   Grant,
   GrantResult,
@@ -10,11 +10,11 @@ import type {
   Compact,
   CompactResult,
   RevokeResult,
-} from '../../core/kv/index.js';
+} from '#core/kv/index.js';
 import type {
   EtcdCall,
   WriteCodec,
-} from '../../services/proxy/backends/etcd/core/exactly-once/types.js';
+} from '#services/proxy/backends/etcd/core/exactly-once/types.js';
 
 export type EtcdWrite = Operation | Grant | Revoke | Compact;
 export type EtcdRequest = EtcdWrite | { readonly kind: 'time-to-live'; readonly lease: LeaseId };

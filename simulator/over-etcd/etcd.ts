@@ -6,7 +6,7 @@ import {
   type LeaseId,
   type Pair,
   type Refused,
-} from '../../core/kv/index.js';
+} from '#core/kv/index.js';
 import type { EtcdRequest, EtcdResult } from './codecs.js';
 
 /** All keys from here on are records. */

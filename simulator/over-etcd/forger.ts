@@ -2,7 +2,7 @@
  * A user of etcd who may read and change only the records. It tries to cause a false answer, or a second application of
  * a write.
  */
-import type { Pair } from '../../core/kv/index.js';
+import type { Pair } from '#core/kv/index.js';
 import type { Random } from '../cluster/random.js';
 import type { ModelEtcd } from './etcd.js';
 

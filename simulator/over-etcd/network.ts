@@ -2,13 +2,13 @@
  * The network between the proxy and the members of etcd. Any call or answer may be lost, and a lost call may still
  * arrive later.
  */
-import type { RefusalCode } from '../../core/kv/index.js';
+import type { RefusalCode } from '#core/kv/index.js';
 import type {
   CallResult,
   Member,
   Reason,
   Step,
-} from '../../services/proxy/backends/etcd/core/exactly-once/types.js';
+} from '#services/proxy/backends/etcd/core/exactly-once/types.js';
 import type { Random } from '../cluster/random.js';
 import type { EtcdWire } from './codecs.js';
 import type { ModelEtcd } from './etcd.js';

@@ -1,5 +1,5 @@
 /** The writes of the simulated clients. They share a few keys, so that each answer depends on the order. */
-import type { Compare, Delete, LeaseId, Operation, Put, Range, Txn } from '../../core/kv/index.js';
+import type { Compare, Delete, LeaseId, Operation, Put, Range, Txn } from '#core/kv/index.js';
 import type { Random } from '../cluster/random.js';
 import type { EtcdWrite } from './codecs.js';
 import type { ModelEtcd } from './etcd.js';

@@ -1,7 +1,7 @@
-import { ROUTER_RULES } from '../../services/proxy/core/router.js';
+import { ROUTER_RULES } from '#services/proxy/core/router.js';
 import { etcdWire } from './wire.js';
 import { EVENTS, runOverEtcd, type WorldEvent } from './world.js';
-import { sized } from '../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 
 /** `npm run simulate -- --over-etcd --seeds N` runs more. */
 const SEEDS = sized(150, 100);

@@ -2,7 +2,7 @@
  * Carries out the user's actions for `Playground`, and adds an event to the feed for each. An impossible action is
  * refused with a reason, and changes nothing.
  */
-import { phrase, type Phrase } from '../../core/events/phrase.js';
+import { phrase, type Phrase } from '#core/events/phrase.js';
 import type { SimulatedNode } from '../cluster/node/node.js';
 import { describeRequest, toClientAction, type CallAction, type Calls } from './calls.js';
 import { describeLoss, type Faults } from './faults.js';

@@ -1,4 +1,4 @@
-import { phrase, toEnglish } from '../../core/events/phrase.js';
+import { phrase, toEnglish } from '#core/events/phrase.js';
 import type { Action, Playground } from './index.js';
 import {
   done,

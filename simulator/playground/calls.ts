@@ -2,9 +2,9 @@
  * Keeps the requests that the user has sent in the playground, with their results, and describes them for the feed. The
  * dashboard lists them, and scenarios check their outcomes.
  */
-import { phrase, type Phrase } from '../../core/events/phrase.js';
-import { fromText, toText } from '../../core/kv/index.js';
-import type { Settlement } from '../../services/client/core/session.js';
+import { phrase, type Phrase } from '#core/events/phrase.js';
+import { fromText, toText } from '#core/kv/index.js';
+import type { Settlement } from '#services/client/core/session.js';
 import type { Answer, Action as ClientAction } from '../cluster/oracle/history.js';
 import type { Action, CallStatus, Via } from './types.js';
 

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { toEnglish } from '../../core/events/phrase.js';
+import { toEnglish } from '#core/events/phrase.js';
 import { describeCuts, type CutLink } from './cut-descriptions.js';
 
 const NODES = [1, 2, 3, 4, 5];

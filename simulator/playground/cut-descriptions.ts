@@ -1,5 +1,5 @@
 /** Summarises the cut links of a cluster in a few phrases, for the dashboard's banner of active faults. */
-import { phrase, type Phrase } from '../../core/events/phrase.js';
+import { phrase, type Phrase } from '#core/events/phrase.js';
 
 export interface CutLink {
   readonly from: number;

@@ -1,4 +1,4 @@
-import { sized } from '../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 import type { Playground } from './index.js';
 import { elected, leaderOf, until } from './testing/played.js';
 

@@ -2,7 +2,7 @@
  * Injects the user's faults into the links and disks of the playground. It remembers them, so that the dashboard can
  * list them and `heal` can end them all.
  */
-import { phrase, type Phrase } from '../../core/events/phrase.js';
+import { phrase, type Phrase } from '#core/events/phrase.js';
 import type { SimulatedNode } from '../cluster/node/node.js';
 import { computeDelays } from './plan.js';
 import type { DiskState } from './types.js';

@@ -2,7 +2,7 @@
  * Copies ("forks") a running cluster into the playground. The dashboard reads the data files of the real nodes. This
  * file checks them with the production recovery, derives the membership, and puts them on the simulated disks.
  */
-import { logIndex, nodeId, type Membership, type NodeId } from '../../core/raft/index.js';
+import { logIndex, nodeId, type Membership, type NodeId } from '#core/raft/index.js';
 import { SimulatedDisk } from '../cluster/disk/disk.js';
 import type { Named } from '../cluster/node/config.js';
 import type { SimulatedNode } from '../cluster/node/node.js';

@@ -2,10 +2,10 @@
  * Reads keys directly from the store of one simulated node, for the data browser and for scenarios. These reads send no
  * message, so they do not change the course of the simulation.
  */
-import type { Range, RangeResult, Store } from '../../core/kv/index.js';
+import type { Range, RangeResult, Store } from '#core/kv/index.js';
 import { toDisplayText } from './calls.js';
 import type { KeyStatus } from './types.js';
-import { plainPair } from '../../core/kv/data/stored-pair.js';
+import { plainPair } from '#core/kv/data/stored-pair.js';
 
 /** In etcd's API, a range from a zero byte to a zero byte means all keys. */
 const ALL_KEYS = {

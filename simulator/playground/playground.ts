@@ -3,10 +3,10 @@
  * time. The same start and the same actions always lead to the same events. So a `Script` of them is enough to share a
  * state as a link, or to go back in time by running again.
  */
-import { phrase } from '../../core/events/phrase.js';
-import type { RangeResult } from '../../core/kv/index.js';
-import type { ClusterStatus, FeedLine } from '../../proto/generated/relevo/v1/status.js';
-import type { RouterView } from '../../services/proxy/core/types.js';
+import { phrase } from '#core/events/phrase.js';
+import type { RangeResult } from '#core/kv/index.js';
+import type { ClusterStatus, FeedLine } from '#proto/generated/relevo/v1/status.js';
+import type { RouterView } from '#services/proxy/core/types.js';
 import type { WorldRules } from '../cluster/state-machines.js';
 import { Trace } from '../cluster/trace.js';
 import { ActionExecutor } from './action-executor.js';

@@ -1,4 +1,4 @@
-import { toEnglish } from '../../core/events/phrase.js';
+import { toEnglish } from '#core/events/phrase.js';
 import { RULES_OFF, rulesOf } from '../mutants/rules.js';
 import { Playground } from './index.js';
 import { done, elected, leaderOf } from './testing/played.js';

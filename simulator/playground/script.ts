@@ -2,7 +2,7 @@
  * Converts a script (a playground's start and actions) to the text in a shared link, and back. The text is a version
  * prefix, followed by the script's JSON in base64url.
  */
-import { fromBase64, fromBytes, toBase64, toBytes } from '../../core/kv/index.js';
+import { fromBase64, fromBytes, toBase64, toBytes } from '#core/kv/index.js';
 import type { Moment, Script } from './types.js';
 import { checkScript, SCRIPT_LIMITS } from './validation.js';
 

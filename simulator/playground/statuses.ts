@@ -2,15 +2,15 @@
  * Builds the `ClusterStatus` of a playground. A running cluster reports the same message, so the dashboard draws both
  * with the same views. Only the playground also knows the messages in flight.
  */
-import { describeProperty } from '../../core/events/phrase.js';
-import { Outcome } from '../../core/session/frames.js';
+import { describeProperty } from '#core/events/phrase.js';
+import { Outcome } from '#core/session/frames.js';
 import type {
   ClusterStatus,
   CountersStatus,
   FlightStatus,
   LinkStatus,
   MemberStatus,
-} from '../../proto/generated/relevo/v1/status.js';
+} from '#proto/generated/relevo/v1/status.js';
 import type { Flight } from '../cluster/network.js';
 import type { SimulatedNode } from '../cluster/node/node.js';
 import type { WireMessage } from '../cluster/process.js';

@@ -2,7 +2,7 @@
  * The types of the playground's interface: its start settings, the actions of a user, scripts, and results. They are
  * plain data, because the dashboard sends them to its worker and puts them into links.
  */
-import type { Phrase } from '../../core/events/phrase.js';
+import type { Phrase } from '#core/events/phrase.js';
 
 /** The data directory of a node: relative paths, and the text of each file. */
 export interface ForkedNode {

@@ -2,9 +2,9 @@
  * Receives what the simulated nodes of a playground do. It writes their reports to the feed (the list of events that
  * the dashboard shows), and lets the invariants check each step.
  */
-import { phrase, type Phrase } from '../../core/events/phrase.js';
-import type { NodeId } from '../../core/raft/index.js';
-import type { FeedLine, NodeStatus } from '../../proto/generated/relevo/v1/status.js';
+import { phrase, type Phrase } from '#core/events/phrase.js';
+import type { NodeId } from '#core/raft/index.js';
+import type { FeedLine, NodeStatus } from '#proto/generated/relevo/v1/status.js';
 import type { Invariants } from '../cluster/invariants/index.js';
 import type { NodeWatch, SimulatedNode } from '../cluster/node/node.js';
 import type { NodeViews } from '../cluster/node/views.js';

@@ -9,9 +9,9 @@ import {
   phrase,
   type ClusterEvent,
   type Phrase,
-} from '../../core/events/phrase.js';
-import { nodeId, type Membership, type NodeId } from '../../core/raft/index.js';
-import type { FeedLine, SimulatedConditions } from '../../proto/generated/relevo/v1/status.js';
+} from '#core/events/phrase.js';
+import { nodeId, type Membership, type NodeId } from '#core/raft/index.js';
+import type { FeedLine, SimulatedConditions } from '#proto/generated/relevo/v1/status.js';
 import { Operator } from '../cluster/faults/operator.js';
 import { Invariants, PropertyBroken } from '../cluster/invariants/index.js';
 import { namedNode, type Named } from '../cluster/node/config.js';

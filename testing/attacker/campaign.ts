@@ -1,5 +1,5 @@
 /** Plays the cells of the plan, each followed by the checks. After a violation it makes a new cluster, and goes on. */
-import { Random } from '../../simulator/cluster/random.js';
+import { Random } from '#simulator/cluster/random.js';
 import { followersOf } from '../end-to-end/temporary.js';
 import { attackCalls } from './attacks/calls.js';
 import { attackFiles } from './attacks/files.js';

@@ -2,8 +2,8 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { CUT, snapshotPath } from '../../core/storage/paths.js';
-import { Random } from '../../simulator/cluster/random.js';
+import { CUT, snapshotPath } from '#core/storage/paths.js';
+import { Random } from '#simulator/cluster/random.js';
 import { until } from '../end-to-end/temporary.js';
 import { REPOSITORY } from '../fault-injection/repository.js';
 import { attackCalls } from './attacks/calls.js';

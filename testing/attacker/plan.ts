@@ -1,5 +1,5 @@
 /** Crosses the targets with the tactics, and puts the resulting cells in order. */
-import type { Random } from '../../simulator/cluster/random.js';
+import type { Random } from '#simulator/cluster/random.js';
 import { attackCalls } from './attacks/calls.js';
 import { attackHttp } from './attacks/http.js';
 import type { Attack } from './attacks/round.js';

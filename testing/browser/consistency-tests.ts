@@ -1,6 +1,6 @@
 /** Under load and through failovers, the dashboard draws no state that Raft forbids. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Relevo } from '../../services/client/index.js';
+import type { Relevo } from '#services/client/index.js';
 import { IS_FULL_SIZE } from '../jest/size.js';
 import { findImpossible, type DrawnNode } from './impossible-pictures.js';
 import { live, sharedSite } from './site.js';

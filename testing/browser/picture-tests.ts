@@ -1,6 +1,6 @@
 /** The picture shows the four duties of the proxy, and can be read. */
 import type { Locator } from 'playwright-core';
-import { Relevo } from '../../services/client/index.js';
+import { Relevo } from '#services/client/index.js';
 import { fullSizeTest, live, ownSite, playground, sharedSite } from './site.js';
 import type { WatchedPage } from './watched-page.js';
 

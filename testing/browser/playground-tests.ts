@@ -1,6 +1,6 @@
 /** The playground in the dashboard. */
-import { decodeScript, Playground } from '../../simulator/playground/index.js';
-import { rulesOf } from '../../simulator/mutants/rules.js';
+import { decodeScript, Playground } from '#simulator/playground/index.js';
+import { rulesOf } from '#simulator/mutants/rules.js';
 import { fullSizeTest, live, open, playground, sharedSite } from './site.js';
 import type { WatchedPage } from './watched-page.js';
 

@@ -1,7 +1,7 @@
 /** The browser, the clusters and the pages of the dashboard's tests. Each test ends its pages with `end`. */
 import { join } from 'node:path';
 import type { Browser, BrowserContextOptions } from 'playwright-core';
-import { ControlSocket } from '../../tools/cluster/index.js';
+import { ControlSocket } from '#tools/cluster/index.js';
 import { afterTest, ownCluster, sharedCluster, type Fixture } from '../end-to-end/fixture.js';
 import type { TemporaryOptions } from '../end-to-end/temporary.js';
 import { IS_FULL_SIZE } from '../jest/size.js';

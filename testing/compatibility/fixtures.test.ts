@@ -2,7 +2,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { BOOKKEEPING_CODECS } from '../../core/kv/commands/command-text.js';
+import { BOOKKEEPING_CODECS } from '#core/kv/commands/command-text.js';
 import {
   AUTH_CHANGES,
   decodeCommand,
@@ -10,13 +10,13 @@ import {
   parseStateLine,
   SnapshotRestorer,
   Store,
-} from '../../core/kv/index.js';
-import { WRITES } from '../../core/kv/operations/table.js';
-import { extractContent, readState } from '../../core/storage/index.js';
-import { snapshotPath } from '../../core/storage/paths.js';
-import { inspectDirectory } from '../../services/client/cli/files/data-directory.js';
-import { readDirectory } from '../../services/client/cli/files/disk-operations.js';
-import { TestWorld } from '../../services/client/cli/testing/test-world.js';
+} from '#core/kv/index.js';
+import { WRITES } from '#core/kv/operations/table.js';
+import { extractContent, readState } from '#core/storage/index.js';
+import { snapshotPath } from '#core/storage/paths.js';
+import { inspectDirectory } from '#services/client/cli/files/data-directory.js';
+import { readDirectory } from '#services/client/cli/files/disk-operations.js';
+import { TestWorld } from '#services/client/cli/testing/test-world.js';
 import { FIXTURES, hashFolder, replayLog, withoutComments } from './fixtures.js';
 
 /** Only add rows. The checksum keeps tools and people from changing a fixture. */

@@ -2,14 +2,14 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { Store } from '../../core/kv/index.js';
-import type { Entry } from '../../core/raft/index.js';
-import { extractContent, parseBody } from '../../core/storage/index.js';
-import { inspectDirectory } from '../../services/client/cli/files/data-directory.js';
-import { Cluster } from '../../tools/cluster/index.js';
+import { Store } from '#core/kv/index.js';
+import type { Entry } from '#core/raft/index.js';
+import { extractContent, parseBody } from '#core/storage/index.js';
+import { inspectDirectory } from '#services/client/cli/files/data-directory.js';
+import { Cluster } from '#tools/cluster/index.js';
 import { portsOfCluster } from '../end-to-end/temporary.js';
 import { REPOSITORY } from '../fault-injection/repository.js';
-import { chooseNodePorts } from '../../tools/cluster/ports.js';
+import { chooseNodePorts } from '#tools/cluster/ports.js';
 
 /** It has one folder for each release. */
 export const FIXTURES = join(REPOSITORY, 'testing/compatibility/fixtures');

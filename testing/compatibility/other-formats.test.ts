@@ -10,14 +10,14 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { nodeId } from '../../core/raft/index.js';
-import { segmentPath, snapshotPath } from '../../core/storage/paths.js';
-import { seal } from '../../core/storage/sealed-line.js';
-import { lineFile } from '../../core/storage/snapshot/line-file.js';
-import { inspectDirectory } from '../../services/client/cli/files/data-directory.js';
-import { readDirectory } from '../../services/client/cli/files/disk-operations.js';
-import { TestWorld } from '../../services/client/cli/testing/test-world.js';
-import { Replica } from '../../services/node/core/replica.js';
+import { nodeId } from '#core/raft/index.js';
+import { segmentPath, snapshotPath } from '#core/storage/paths.js';
+import { seal } from '#core/storage/sealed-line.js';
+import { lineFile } from '#core/storage/snapshot/line-file.js';
+import { inspectDirectory } from '#services/client/cli/files/data-directory.js';
+import { readDirectory } from '#services/client/cli/files/disk-operations.js';
+import { TestWorld } from '#services/client/cli/testing/test-world.js';
+import { Replica } from '#services/node/core/replica.js';
 import { FIXTURES, hashFolder } from './fixtures.js';
 
 const FIXTURE = join(FIXTURES, '1.0.0');

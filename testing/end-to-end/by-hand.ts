@@ -2,7 +2,7 @@
 import assert from 'node:assert';
 import { mkdirSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import { chooseNodePorts } from '../../tools/cluster/ports.js';
+import { chooseNodePorts } from '#tools/cluster/ports.js';
 import { temporaryDirectory } from './fixture.js';
 import { writeDotEnv, type Environment } from './service.js';
 import { portsOfCluster } from './temporary.js';

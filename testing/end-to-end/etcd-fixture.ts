@@ -5,11 +5,11 @@
 import { tmpdir } from 'node:os';
 import process from 'node:process';
 import { isDeepStrictEqual } from 'node:util';
-import { Relevo, type ConnectOptions } from '../../services/client/index.js';
-import { hasOrderedProgress } from '../../services/proxy/backends/etcd/core/releases.js';
-import type { PortsDecorator, RunningProxy } from '../../services/proxy/process/start.js';
-import { EtcdCluster } from '../../tools/bench/etcd/etcd-cluster.js';
-import { proxyFor, type ProxyPlace } from '../../tools/bench/etcd/etcd-proxy.js';
+import { Relevo, type ConnectOptions } from '#services/client/index.js';
+import { hasOrderedProgress } from '#services/proxy/backends/etcd/core/releases.js';
+import type { PortsDecorator, RunningProxy } from '#services/proxy/process/start.js';
+import { EtcdCluster } from '#tools/bench/etcd/etcd-cluster.js';
+import { proxyFor, type ProxyPlace } from '#tools/bench/etcd/etcd-proxy.js';
 import { startProxyHere } from '../etcd/behind-proxy.js';
 import { leaderAmong } from '../etcd/metrics.js';
 import { PASSWORD } from '../etcd/program.js';

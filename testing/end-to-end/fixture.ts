@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import type { Cluster } from '../../tools/cluster/index.js';
+import type { Cluster } from '#tools/cluster/index.js';
 import { relevo, type Answered } from './command.js';
 import {
   clientsOf,

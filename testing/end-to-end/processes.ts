@@ -1,6 +1,6 @@
 /** What a test reads from one process of a cluster, and what it changes for the next start. */
 import { readFileSync, rmSync } from 'node:fs';
-import type { ClusterNode } from '../../tools/cluster/index.js';
+import type { ClusterNode } from '#tools/cluster/index.js';
 
 /** A node or a proxy. */
 export type Service = Pick<ClusterNode, 'process' | 'httpPort'>;

@@ -3,14 +3,14 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import type { ConnectOptions, Relevo } from '../../services/client/index.js';
+import type { ConnectOptions, Relevo } from '#services/client/index.js';
 import {
   Cluster,
   until,
   type ClusterOptions,
   type ClusterProcess,
   type PortRange,
-} from '../../tools/cluster/index.js';
+} from '#tools/cluster/index.js';
 import { NODE_COMPILE_CACHE } from './compile-cache.js';
 
 export interface TemporaryOptions extends Omit<ClusterOptions, 'dataDirectory' | 'ports'> {

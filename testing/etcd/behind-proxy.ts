@@ -1,12 +1,12 @@
 /** A proxy of Relevo in front of etcd, in this process. */
 import { tmpdir } from 'node:os';
-import { loadProxyConfig } from '../../runtime/config/index.js';
+import { loadProxyConfig } from '#runtime/config/index.js';
 import {
   startProxy,
   type PortsDecorator,
   type RunningProxy,
-} from '../../services/proxy/process/start.js';
-import { choosePort } from '../../tools/cluster/ports.js';
+} from '#services/proxy/process/start.js';
+import { choosePort } from '#tools/cluster/ports.js';
 import type { EtcdMember } from './etcd-member.js';
 import { PASSWORD } from './program.js';
 

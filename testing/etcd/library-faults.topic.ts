@@ -1,8 +1,8 @@
 /** Our library at two proxies in front of three members of etcd, with users, under faults. With TEST_SIZE=25, it makes 50,000 writes. */
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
-import { RelevoError, type Relevo } from '../../services/client/index.js';
-import { Random } from '../../simulator/cluster/random.js';
+import { RelevoError, type Relevo } from '#services/client/index.js';
+import { Random } from '#simulator/cluster/random.js';
 import { fill, type User } from '../attacker/checks/contents.js';
 import { HonestClient } from '../attacker/checks/honest-client.js';
 import { Secrets } from '../attacker/checks/secrets.js';

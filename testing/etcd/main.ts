@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { Command, InvalidArgumentError } from 'commander';
-import { Cluster } from '../../tools/cluster/index.js';
+import { Cluster } from '#tools/cluster/index.js';
 import { REPOSITORY } from '../fault-injection/repository.js';
 import { behindProxy } from './behind-proxy.js';
 import { check } from './check.js';

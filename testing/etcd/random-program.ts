@@ -1,5 +1,5 @@
 /** Random programs. There are few keys, leases and numbers, so that the requests affect each other. */
-import { Random } from '../../simulator/cluster/random.js';
+import { Random } from '#simulator/cluster/random.js';
 import {
   EXTREMES,
   KEYS as ALL_KEYS,

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:http2';
 import type { AddressInfo } from 'node:net';
-import { METHODS } from '../../core/api/methods.js';
+import { METHODS } from '#core/api/methods.js';
 import { needsEtcd, ownEtcd, proxyBefore, ROOT } from '../end-to-end/etcd-fixture.js';
 import { afterTest } from '../end-to-end/fixture.js';
 import { Connection } from './connection.js';

@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Random } from '../../simulator/cluster/random.js';
+import { Random } from '#simulator/cluster/random.js';
 import type { Row } from './cases.js';
 import { violationsOf, type Evidence } from './checks/index.js';
 import { faultsOf, needsOf } from './faults/index.js';

@@ -1,5 +1,5 @@
 /** Inputs that once violated a property. Add each new counterexample here, in its shortest form. */
-import { logIndex, term, type Message } from '../../core/raft/index.js';
+import { logIndex, term, type Message } from '#core/raft/index.js';
 import {
   emptyReply,
   emptyRequest,
@@ -7,10 +7,10 @@ import {
   NodeRole,
   Outcome,
   RequestKind,
-} from '../../core/session/frames.js';
-import { seal } from '../../core/storage/sealed-line.js';
-import { encodeEnvelope } from '../../services/node/index.js';
-import { nodeState } from '../../services/proxy/testing/bench.js';
+} from '#core/session/frames.js';
+import { seal } from '#core/storage/sealed-line.js';
+import { encodeEnvelope } from '#services/node/index.js';
+import { nodeState } from '#services/proxy/testing/bench.js';
 import { SECRET } from '../attacker/inputs/hostile.js';
 import { examine } from './fuzz.js';
 import { WELCOME } from './inputs/frames.js';

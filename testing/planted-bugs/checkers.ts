@@ -1,17 +1,17 @@
 /** One interface for the checkers that mutants name. Each attempt can be repeated with the production rules. */
-import { RULES as RAFT_RULES, type Rules } from '../../core/raft/index.js';
-import { RULES as STORAGE_RULES } from '../../core/storage/index.js';
-import { returnOldHosts } from '../../simulator/cluster/cluster-replacement/old-hosts.js';
-import { complaintOf, run, type WorldRules } from '../../simulator/cluster/index.js';
-import { productionWire } from '../../simulator/cluster/wire.js';
-import { PROPERTIES, Search } from '../../simulator/model-checker/index.js';
+import { RULES as RAFT_RULES, type Rules } from '#core/raft/index.js';
+import { RULES as STORAGE_RULES } from '#core/storage/index.js';
+import { returnOldHosts } from '#simulator/cluster/cluster-replacement/old-hosts.js';
+import { complaintOf, run, type WorldRules } from '#simulator/cluster/index.js';
+import { productionWire } from '#simulator/cluster/wire.js';
+import { PROPERTIES, Search } from '#simulator/model-checker/index.js';
 import type {
   CrashStatesHunt,
   Hunt,
   OneFaultHunt,
   SimulatorHunt,
   SmallWorldHunt,
-} from '../../simulator/mutants/bug.js';
+} from '#simulator/mutants/bug.js';
 import { crashRun, type CrashRunOptions, type Step } from '../power-cuts/crash-run.js';
 import { scriptOf } from '../power-cuts/histories.js';
 import { PromiseBroken } from '../power-cuts/recoveries.js';

@@ -2,9 +2,9 @@
  * Runs one history of a storage, from a blank directory. At each step of each file operation, it recovers every state
  * that a power cut may leave, and compares it with what was acknowledged by then.
  */
-import { nodeId, term } from '../../core/raft/index.js';
-import { Random } from '../../simulator/cluster/random.js';
-import { RULES, Storage, type DiskLane, type StorageRules } from '../../core/storage/index.js';
+import { nodeId, term } from '#core/raft/index.js';
+import { Random } from '#simulator/cluster/random.js';
+import { RULES, Storage, type DiskLane, type StorageRules } from '#core/storage/index.js';
 import { CrashStates, type Bounds, type CrashState } from './crash-states.js';
 import { Promises } from './promises.js';
 import { RecordingDisk } from './recording-disk.js';

@@ -1,5 +1,5 @@
 /** The lines that a writer prints before or after each operation, and the entries that it writes, by index and term. */
-import { logIndex, nodeId, term, type Entry, type Vote } from '../../core/raft/index.js';
+import { logIndex, nodeId, term, type Entry, type Vote } from '#core/raft/index.js';
 
 export type CutReport =
   /** What the start found: the log's terms from base + 1 on, as [term, how many] in their order. */

@@ -4,22 +4,22 @@
  */
 import { writeSync } from 'node:fs';
 import process from 'node:process';
-import { logIndex, nodeId } from '../../core/raft/index.js';
-import { entryText } from '../../core/raft/testing/entry-text.js';
+import { logIndex, nodeId } from '#core/raft/index.js';
+import { entryText } from '#core/raft/testing/entry-text.js';
 import {
   RULES,
   Storage,
   type DiskCompletion,
   type StorageEvent,
   type StorageRules,
-} from '../../core/storage/index.js';
-import { makeDataDirectory } from '../../services/node/process/files/data-directory.js';
-import { FileDisk } from '../../services/node/process/files/disk.js';
-import { Random } from '../../simulator/cluster/random.js';
+} from '#core/storage/index.js';
+import { makeDataDirectory } from '#services/node/process/files/data-directory.js';
+import { FileDisk } from '#services/node/process/files/disk.js';
+import { Random } from '#simulator/cluster/random.js';
 import {
   recoverWithLines,
   type RecoveredWithLines,
-} from '../../simulator/cluster/storage-harness.js';
+} from '#simulator/cluster/storage-harness.js';
 import { entryOf, MARKER_EVERY, PLANTED, stateOf, voteOf, type CutReport } from './cut-report.js';
 
 const EXPECT = { clusterId: 'a1b2c3d4', nodeId: nodeId(1), name: 'ada' };

@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
-import { Random } from '../../simulator/cluster/random.js';
+import { Random } from '#simulator/cluster/random.js';
 import { CutLedger } from './cut-ledger.js';
 import { PLANTED, type CutReport, type Planted } from './cut-report.js';
 import { hasOwnMounts, runWithOwnMounts } from './mount-namespace.js';

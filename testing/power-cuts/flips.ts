@@ -2,11 +2,11 @@
  * `flips`: each damage to each file of small directories is either detected with a message, or harmless. Recovery never
  * returns a value that was not written, or a vote from a damaged file.
  */
-import { entryText } from '../../core/raft/testing/entry-text.js';
-import type { RecoveredWithLines } from '../../simulator/cluster/storage-harness.js';
-import { readHeader, readNote } from '../../core/storage/log/notes-and-headers.js';
+import { entryText } from '#core/raft/testing/entry-text.js';
+import type { RecoveredWithLines } from '#simulator/cluster/storage-harness.js';
+import { readHeader, readNote } from '#core/storage/log/notes-and-headers.js';
 import { alterations, linesOf, type Alteration, type Thoroughness } from './alterations.js';
-import { CUT } from '../../core/storage/paths.js';
+import { CUT } from '#core/storage/paths.js';
 import {
   CUT_FROM,
   isRecovered,

@@ -1,5 +1,5 @@
 /** The histories that are enumerated. Each has a number, which replays it. */
-import { Random } from '../../simulator/cluster/random.js';
+import { Random } from '#simulator/cluster/random.js';
 import type { Step } from './crash-run.js';
 
 export interface History {

@@ -4,7 +4,7 @@
  * file had, or a sector boundary in between. A write may also be torn at any byte.
  */
 import { createHash } from 'node:crypto';
-import { SECTOR_BYTES, type DiskFile, type FileState } from '../../simulator/cluster/disk/file.js';
+import { SECTOR_BYTES, type DiskFile, type FileState } from '#simulator/cluster/disk/file.js';
 
 /**
  * The block size in bytes. A file system clears the rest of a block that it truncates, and may do so before the

@@ -1,5 +1,5 @@
 /** What the storage has promised its user. It must hold after any power cut. */
-import type { Entry, Vote } from '../../core/raft/index.js';
+import type { Entry, Vote } from '#core/raft/index.js';
 import { entryText, type Outcome } from './recoveries.js';
 
 export class Promises {

@@ -9,7 +9,7 @@ import type {
   DiskOperation,
   DiskRequest,
   Steps,
-} from '../../core/storage/index.js';
+} from '#core/storage/index.js';
 import type { Volume } from './volume.js';
 
 interface Lane {

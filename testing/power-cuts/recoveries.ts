@@ -2,18 +2,18 @@
  * Runs the production recovery once for each state. If a recovery changes something, the power is also cut at each of
  * its steps. Each resulting state must recover to the same outcome.
  */
-import type { Entry } from '../../core/raft/index.js';
+import type { Entry } from '#core/raft/index.js';
 import {
   type Blank,
   type DiskOperation,
   type ExpectedIdentity,
   type Refusal,
   type StorageRules,
-} from '../../core/storage/index.js';
+} from '#core/storage/index.js';
 import {
   recoverWithLines,
   type RecoveredWithLines,
-} from '../../simulator/cluster/storage-harness.js';
+} from '#simulator/cluster/storage-harness.js';
 import { isReadAtStart, type CrashState, type CrashStates } from './crash-states.js';
 import { Volume } from './volume.js';
 

@@ -6,18 +6,18 @@ import {
   type SnapshotMeta,
   type Entry,
   type Vote,
-} from '../../core/raft/index.js';
-import type { Random } from '../../simulator/cluster/random.js';
+} from '#core/raft/index.js';
+import type { Random } from '#simulator/cluster/random.js';
 import {
   encodeEntries,
   type Identity,
   type Storage,
   type StorageEvent,
-} from '../../core/storage/index.js';
-import { encodeSnapshotHeader } from '../../core/storage/snapshot/snapshot-file.js';
-import { encodeFooter } from '../../core/storage/snapshot/line-file.js';
-import { crc32, fromHex } from '../../core/storage/crc32.js';
-import { concatenate } from '../../core/collections/concatenate.js';
+} from '#core/storage/index.js';
+import { encodeSnapshotHeader } from '#core/storage/snapshot/snapshot-file.js';
+import { encodeFooter } from '#core/storage/snapshot/line-file.js';
+import { crc32, fromHex } from '#core/storage/crc32.js';
+import { concatenate } from '#core/collections/concatenate.js';
 import type { Promises } from './promises.js';
 import type { Outcome } from './recoveries.js';
 

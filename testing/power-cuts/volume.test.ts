@@ -1,5 +1,5 @@
 /** Tests the disk model of the enumeration: what it may lose, and what it must keep. */
-import type { DiskOperation } from '../../core/storage/index.js';
+import type { DiskOperation } from '#core/storage/index.js';
 import { CrashStates } from './crash-states.js';
 import { Volume } from './volume.js';
 

@@ -2,9 +2,9 @@
  * The simulator's disk without a clock, for tests that try every result of a power cut instead of a random one. An
  * operation becomes visible with `begin`, and a sync takes effect with `finish`.
  */
-import type { DiskOperation, DiskResult } from '../../core/storage/index.js';
-import { applyChange, parentOf, type NamesState } from '../../simulator/cluster/disk/names.js';
-import { DiskVolume, type VolumeState } from '../../simulator/cluster/disk/volume.js';
+import type { DiskOperation, DiskResult } from '#core/storage/index.js';
+import { applyChange, parentOf, type NamesState } from '#simulator/cluster/disk/names.js';
+import { DiskVolume, type VolumeState } from '#simulator/cluster/disk/volume.js';
 import { Inode } from './inode.js';
 
 /** The file number of a directory in `Paths`. */

@@ -1,6 +1,6 @@
 /** The samples in docs/files.md have the checksums and sizes that a node would give them. */
 import { createHash } from 'node:crypto';
-import { crc32, hex } from '../../core/storage/crc32.js';
+import { crc32, hex } from '#core/storage/crc32.js';
 import { textOf } from './tree.js';
 
 const page = textOf('docs/files.md');

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import ignore from 'ignore';
 import { parse } from 'yaml';
-import { CertificateDirectory } from '../../runtime/tls/authority/index.js';
+import { CertificateDirectory } from '#runtime/tls/authority/index.js';
 import { ROOT, textOf } from './tree.js';
 
 /** Whether a `.gitignore` in one of the folders above the file excludes it. */

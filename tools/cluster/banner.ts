@@ -2,12 +2,12 @@
  * Formats what `npm start` prints at its start: the addresses and directories of the processes, and some first commands
  * to try.
  */
-import { shortPath } from '../../services/client/cli/index.js';
+import { shortPath } from '#services/client/cli/index.js';
 import type { Cluster } from './cluster.js';
 import type { Control } from './control.js';
 import { PROXY_HTTP_PORT, PROXY_PORT } from './layout.js';
 import { FIRST_NODE_PORT } from './ports.js';
-import { COMMAND_NAMES } from '../../runtime/text/command-names.js';
+import { COMMAND_NAMES } from '#runtime/text/command-names.js';
 
 /** Returns the lines to print before the processes start. They explain every deviation from the defaults. */
 export function startLines(cluster: Cluster): readonly string[] {

@@ -35,7 +35,7 @@ export async function ensureCertificates({
   proxies,
 }: Members): Promise<void> {
   // Load the certificate library only if it is needed.
-  const { CertificateDirectory } = await import('../../runtime/tls/authority/index.js');
+  const { CertificateDirectory } = await import('#runtime/tls/authority/index.js');
   const validity = { days: VALIDITY_DAYS, renewDays: RENEW_DAYS, authorityDays: AUTHORITY_DAYS };
   const store = new CertificateDirectory(join(dataDirectory, TLS_DIRECTORY), {
     ...validity,

@@ -4,11 +4,11 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { join } from 'node:path';
-import { ConnectTimeout } from '../../core/failure-detector/connect-timeout.js';
-import { type LocalCluster } from '../../runtime/config/index.js';
-import { toTlsProfile } from '../../services/client/library/tls.js';
-import { StatusClient, findLeader, type ClusterView } from '../../services/client/cli/index.js';
-import { Relevo, type ConnectOptions } from '../../services/client/index.js';
+import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
+import { type LocalCluster } from '#runtime/config/index.js';
+import { toTlsProfile } from '#services/client/library/tls.js';
+import { StatusClient, findLeader, type ClusterView } from '#services/client/cli/index.js';
+import { Relevo, type ConnectOptions } from '#services/client/index.js';
 import { ensureCertificates, certificateDirectory } from './certificates.js';
 import { ClusterError } from './error.js';
 import {

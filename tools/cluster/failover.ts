@@ -3,9 +3,9 @@
  * `npm start` and the smoke test use it to show how long clients had to wait.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { FAILOVER_PROBE_KEY } from '../../core/api/reserved.js';
-import { findLeader, type ClusterResponse } from '../../services/client/cli/index.js';
-import { RelevoError, type RelevoClient } from '../../services/client/index.js';
+import { FAILOVER_PROBE_KEY } from '#core/api/reserved.js';
+import { findLeader, type ClusterResponse } from '#services/client/cli/index.js';
+import { RelevoError, type RelevoClient } from '#services/client/index.js';
 import type { Cluster } from './cluster.js';
 import { ClusterError } from './error.js';
 import { LogReader } from './log-reader.js';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { loadNodeConfig, loadProxyConfig } from '../../runtime/config/index.js';
+import { loadNodeConfig, loadProxyConfig } from '#runtime/config/index.js';
 import { ClusterError } from './error.js';
 import { nodeSettings, planLayout, proxySettings, type LayoutOptions } from './layout.js';
 import { readRecord, wipe, writeRecord } from './record.js';

@@ -13,7 +13,7 @@ import {
   readLocalCluster,
   type LocalCluster,
   type NodeAddress,
-} from '../../runtime/config/index.js';
+} from '#runtime/config/index.js';
 import { certificateDirectory } from './certificates.js';
 import type { Control } from './control.js';
 import { ClusterError } from './error.js';

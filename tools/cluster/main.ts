@@ -6,20 +6,20 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CommanderError } from 'commander';
-import { escapeLines } from '../../core/text/safe-text.js';
+import { escapeLines } from '#core/text/safe-text.js';
 import {
   DATA_ROOT,
   registerProxies,
   settingsDirectory,
   invocationDirectory,
-} from '../../runtime/config/index.js';
+} from '#runtime/config/index.js';
 import {
   COMMANDS,
   ExitCode,
   Prompt,
   settingsForEndpoints,
   terminalEnvironment,
-} from '../../services/client/cli/index.js';
+} from '#services/client/cli/index.js';
 import { bannerLines, startLines } from './banner.js';
 import { Cluster, type ClusterOptions } from './cluster.js';
 import { ControlSocket } from './control-socket.js';
@@ -31,7 +31,7 @@ import { createLauncher } from './prompt/launcher.js';
 import { smoke } from './smoke/smoke.js';
 import { smokeLines } from './smoke/smoke-report.js';
 import { wrapLines } from './wrap.js';
-import { handleHangup, onSignals } from '../../runtime/lifecycle/signals.js';
+import { handleHangup, onSignals } from '#runtime/lifecycle/signals.js';
 
 const SLOW_START_MS_MAX = 300_000;
 

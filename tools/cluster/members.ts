@@ -3,7 +3,7 @@
  * dashboard use it.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { hasCode, type MemberChange } from '../../services/client/index.js';
+import { hasCode, type MemberChange } from '#services/client/index.js';
 import type { Cluster, ClusterNode } from './cluster.js';
 import { ClusterError } from './error.js';
 import { poll } from './until.js';

@@ -4,7 +4,7 @@
  */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { resolve } from 'node:path';
-import { COMMAND_NAMES, IS_PACKAGED } from '../../runtime/text/command-names.js';
+import { COMMAND_NAMES, IS_PACKAGED } from '#runtime/text/command-names.js';
 
 export interface StartOptions {
   readonly nodes?: number;

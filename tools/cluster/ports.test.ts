@@ -1,5 +1,5 @@
 import { createServer, type Server } from 'node:net';
-import { describePortHolder } from '../../runtime/config/index.js';
+import { describePortHolder } from '#runtime/config/index.js';
 import { chooseNodePorts, choosePort, isPortFree, portsFrom } from './ports.js';
 
 const none = (): Promise<boolean> => Promise.resolve(true);

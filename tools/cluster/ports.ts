@@ -6,7 +6,7 @@ import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
-import { HTTP_PORT_OFFSET, offsetPort, PEER_PORT_OFFSET } from '../../runtime/config/index.js';
+import { HTTP_PORT_OFFSET, offsetPort, PEER_PORT_OFFSET } from '#runtime/config/index.js';
 
 export const FIRST_NODE_PORT = 6787;
 

@@ -6,9 +6,9 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, mkdirSync, openSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { DIRECTORY_MODE, FILE_MODE } from '../../runtime/config/index.js';
+import { DIRECTORY_MODE, FILE_MODE } from '#runtime/config/index.js';
 import { ClusterError } from './error.js';
-import { YOUNG_GENERATION_FLAG } from '../../runtime/lifecycle/young-generation.js';
+import { YOUNG_GENERATION_FLAG } from '#runtime/lifecycle/young-generation.js';
 import { rotateIfFull } from './log-reader.js';
 
 const PARENT_PIPE = 'RELEVO_PARENT_PIPE';

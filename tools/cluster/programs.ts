@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { IS_PACKAGED } from '../../runtime/text/command-names.js';
+import { IS_PACKAGED } from '#runtime/text/command-names.js';
 
 /** Returns the compiled `main.ts` of a folder, such as `services/proxy`. If this runs from its source, that is in dist/. */
 export function programFile(folder: string): string {

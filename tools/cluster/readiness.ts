@@ -2,7 +2,7 @@
  * Checks whether the nodes of a local cluster are ready. The callers poll these functions after a start. Each returns
  * null on success, and otherwise a text for the timeout message.
  */
-import { findLeader, type ClusterView } from '../../services/client/cli/index.js';
+import { findLeader, type ClusterView } from '#services/client/cli/index.js';
 
 interface ExpectedNode {
   readonly id: number;

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { loadNodeChoices } from '../../runtime/config/index.js';
+import { loadNodeChoices } from '#runtime/config/index.js';
 import { readRecord } from './record.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'relevo-record-'));

@@ -4,16 +4,16 @@
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { IDENTITY } from '../../core/storage/index.js';
+import { IDENTITY } from '#core/storage/index.js';
 import {
   computeClusterId,
   DIRECTORY_MODE,
   describePortHolder,
-} from '../../runtime/config/index.js';
+} from '#runtime/config/index.js';
 import { FIRST_NODE_PORT, isPortFree, portsFrom, type NodePorts } from './ports.js';
-import { writeAtomically } from '../../runtime/lifecycle/atomic-file.js';
+import { writeAtomically } from '#runtime/lifecycle/atomic-file.js';
 import { ClusterError } from './error.js';
-import { COMMAND_NAMES } from '../../runtime/text/command-names.js';
+import { COMMAND_NAMES } from '#runtime/text/command-names.js';
 
 const RECORD_FILE = 'cluster.json';
 export const LOG_DIRECTORY = 'logs';

@@ -2,18 +2,18 @@
  * Checks the settings of all processes of a local cluster before any process starts and before `--fresh` removes data.
  * The user gets one list of mistakes instead of several crashed processes.
  */
-import { isLoopback } from '../../runtime/tls/index.js';
+import { isLoopback } from '#runtime/tls/index.js';
 import {
   ConfigError,
   loadNodeConfig,
   loadProxyConfig,
   OWN_CERTIFICATES,
   type Problem,
-} from '../../runtime/config/index.js';
+} from '#runtime/config/index.js';
 import { ClusterError } from './error.js';
 import { nodeSettings, proxySettings, type Layout } from './layout.js';
 import type { ProcessSettings } from './process.js';
-import { COMMAND_NAMES } from '../../runtime/text/command-names.js';
+import { COMMAND_NAMES } from '#runtime/text/command-names.js';
 
 const ELECTION_FLAG = '--election';
 const ELECTION_FORM =

@@ -15,7 +15,7 @@ import {
   OWN_CERTIFICATES,
   PROXY_SETTINGS,
   type SettingTable,
-} from '../../runtime/config/index.js';
+} from '#runtime/config/index.js';
 import { draftLayout, nodeSettings, proxySettings, type Layout } from './layout.js';
 import { refuseWrongSettings } from './settings-check.js';
 

@@ -9,7 +9,7 @@ import {
   numeric,
   object,
   optional,
-} from '../../services/client/library/argument-checks.js';
+} from '#services/client/library/argument-checks.js';
 import { programFile } from './programs.js';
 import type { Action, Command, Reply, Request, Started } from './test-supervisor/protocol.js';
 

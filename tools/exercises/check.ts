@@ -2,7 +2,7 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import process from 'node:process';
-import type { ExerciseName } from '../../simulator/exercises/catalogue.js';
+import type { ExerciseName } from '#simulator/exercises/catalogue.js';
 import type { Grade } from './grade.js';
 
 const HEAP_MIB_MAX = 256;

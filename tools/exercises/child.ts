@@ -1,6 +1,6 @@
 /** The process in which a student's code runs (check.ts starts it). It sends one `Judgement` to its parent. */
 import process from 'node:process';
-import type { ExerciseName } from '../../simulator/exercises/catalogue.js';
+import type { ExerciseName } from '#simulator/exercises/catalogue.js';
 import type { Judgement } from './check.js';
 import { grade } from './grade.js';
 import { compileExercise, ExerciseError } from './loader.js';

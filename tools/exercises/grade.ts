@@ -1,7 +1,7 @@
 /** Grades the result of `compileExercise`: on many inputs, and in simulated clusters. Code that cannot answer causes an ExerciseError. */
-import type { Answer, Ask, ExerciseName } from '../../simulator/exercises/catalogue.js';
-import { TRIALS, type Mistake } from '../../simulator/exercises/inputs/index.js';
-import { judge, type CounterExample } from '../../simulator/exercises/judge.js';
+import type { Answer, Ask, ExerciseName } from '#simulator/exercises/catalogue.js';
+import { TRIALS, type Mistake } from '#simulator/exercises/inputs/index.js';
+import { judge, type CounterExample } from '#simulator/exercises/judge.js';
 import { describeCall, ExerciseError, loadExercise } from './loader.js';
 
 /** These trials take a few milliseconds, so that a busy host stays far below the time limit. */

@@ -6,9 +6,9 @@ import { transformSync, type TransformFailure } from 'esbuild';
 import { fileURLToPath } from 'node:url';
 import { format, inspect, types } from 'node:util';
 import { createContext, Script } from 'node:vm';
-import { printable } from '../../core/text/safe-text.js';
-import { EXERCISES, type Ask, type ExerciseName } from '../../simulator/exercises/catalogue.js';
-import { readTextFile } from '../../runtime/text/encoding.js';
+import { printable } from '#core/text/safe-text.js';
+import { EXERCISES, type Ask, type ExerciseName } from '#simulator/exercises/catalogue.js';
+import { readTextFile } from '#runtime/text/encoding.js';
 
 const CALL_MS_MAX = 3_000;
 const PRINTS_MAX = 200;

@@ -3,14 +3,14 @@ import { Argument, program } from 'commander';
 import { resolve } from 'node:path';
 import process from 'node:process';
 import wrapAnsi from 'wrap-ansi';
-import { escapeControl, printable } from '../../core/text/safe-text.js';
+import { escapeControl, printable } from '#core/text/safe-text.js';
 import {
   EXERCISE_NAMES,
   EXERCISES,
   type ExerciseName,
-} from '../../simulator/exercises/catalogue.js';
-import type { Mistake } from '../../simulator/exercises/inputs/index.js';
-import type { CounterExample } from '../../simulator/exercises/judge.js';
+} from '#simulator/exercises/catalogue.js';
+import type { Mistake } from '#simulator/exercises/inputs/index.js';
+import type { CounterExample } from '#simulator/exercises/judge.js';
 import { checkFile } from './check.js';
 import { describeCall, exerciseFile } from './loader.js';
 import { writePage } from './page.js';

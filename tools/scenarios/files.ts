@@ -12,8 +12,8 @@ import {
   type Language,
   type Scenario,
   type ScenarioTexts,
-} from '../../simulator/scenarios/index.js';
-import { readTextFile } from '../../runtime/text/encoding.js';
+} from '#simulator/scenarios/index.js';
+import { readTextFile } from '#runtime/text/encoding.js';
 
 /** The unparsed files, as the build passes them to the dashboard. */
 export interface ScenarioSource {

@@ -4,8 +4,8 @@
  */
 import { CommanderError } from 'commander';
 import process from 'node:process';
-import { invocationDirectory } from '../../runtime/config/index.js';
-import { ScenarioError } from '../../simulator/scenarios/index.js';
+import { invocationDirectory } from '#runtime/config/index.js';
+import { ScenarioError } from '#simulator/scenarios/index.js';
 import { runLesson } from './cli/lesson-run.js';
 import { formatList } from './cli/listing.js';
 import { parseScenarioOptions, type ScenarioOptions } from './cli/options.js';

@@ -1,6 +1,6 @@
 /** Runs every scenario in the simulator: with its wrong rule, if it has one, and with the production rules. */
 import { createHash } from 'node:crypto';
-import { RULES_OFF, rulesOf } from '../../simulator/mutants/rules.js';
+import { RULES_OFF, rulesOf } from '#simulator/mutants/rules.js';
 import {
   COURSE,
   LANGUAGES,
@@ -8,7 +8,7 @@ import {
   parseScenario,
   PlaygroundStage,
   type ScenarioRunRecord,
-} from '../../simulator/scenarios/index.js';
+} from '#simulator/scenarios/index.js';
 import { listScenarios, parseLesson, readScenario } from './files.js';
 
 const stage = {

@@ -5,8 +5,8 @@ import { Choices, someCommand } from '../testing/commands.js';
 import { put, range, remove, storeFrom, txn } from '../testing/driver.js';
 import type { Command } from './command.js';
 import type { Operation } from '../types.js';
-import { anyCharacter } from '../../../testing/jest/any-character.js';
-import { sized } from '../../../testing/jest/size.js';
+import { anyCharacter } from '#testing/jest/any-character.js';
+import { sized } from '#testing/jest/size.js';
 
 function write(operation: Operation, session = 0, sequence = 0, lowestAwaited = 0): Command {
   return { kind: 'write', session, sequence, lowestAwaited, operation };

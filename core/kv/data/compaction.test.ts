@@ -4,7 +4,7 @@ import { Keyspace } from './keyspace.js';
 import { Driver, EVERYTHING, put, range, remove, txn } from '../testing/driver.js';
 import type { Change, Pair, HistoryPosition } from '../types.js';
 import { finish } from '../work.js';
-import { sized } from '../../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 
 /** All versions that are in memory, visible or not. */
 function versionsIn(keyspace: Keyspace): Pair[] {

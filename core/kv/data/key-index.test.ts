@@ -2,7 +2,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { KeyIndex } from './key-index.js';
-import { sized } from '../../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 
 /** The simplest ordered map: it is sorted for each read. */
 class SortedOnDemand extends Map<string, number> {

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
-import { KeyValue } from '../../../proto/generated/messages.js';
+import { KeyValue } from '#proto/generated/messages.js';
 import { encode, int64Of } from '../../protobuf/index.js';
 import { fromBytes } from '../text/conversions.js';
 import { compareKeyAt, encodedBytesOf, plainPair, StoredPair, writePair } from './stored-pair.js';
 import type { Pair } from '../types.js';
-import { sized } from '../../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 
 const count = fc.oneof(fc.nat(200), fc.maxSafeNat());
 /** Many have a long common start. */

@@ -4,7 +4,7 @@
  * reads and writes the varints itself: each byte has seven bits of the number, and the bit 0x80 if another byte
  * follows.
  */
-import { KeyValue } from '../../../proto/generated/messages.js';
+import { KeyValue } from '#proto/generated/messages.js';
 import { copies, decodeViews, encode } from '../../protobuf/index.js';
 import type { ByteString, LeaseId, Pair } from '../types.js';
 

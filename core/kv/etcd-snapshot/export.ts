@@ -7,7 +7,7 @@ import {
   StoredLease,
   StoredRole,
   StoredUser,
-} from '../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import {
   entryOf,
   computeLayout,

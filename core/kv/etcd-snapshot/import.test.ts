@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
-import { KeyValue, StoredLease, StoredRole } from '../../../proto/generated/messages.js';
+import { KeyValue, StoredLease, StoredRole } from '#proto/generated/messages.js';
 import { FIRST_LEASE, RECORDS_PREFIX } from '../../api/reserved.js';
 import { DatabaseDamaged } from '../../bbolt/index.js';
 import { contentsOf, fileOf, written, type Contents } from '../../bbolt/testing/files.js';

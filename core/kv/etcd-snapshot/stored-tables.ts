@@ -8,7 +8,7 @@ import {
   StoredLease,
   StoredRole,
   StoredUser,
-} from '../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import { DatabaseDamaged, type StoredEntry } from '../../bbolt/index.js';
 import { Auth, type User } from '../auth/auth.js';
 import { toText, fromBytes } from '../text/conversions.js';

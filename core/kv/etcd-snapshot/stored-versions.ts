@@ -3,7 +3,7 @@
  * needs them by key. The file may be larger than the memory, so only an index of 13 bytes per version is sorted
  * (`merge.ts`).
  */
-import { KeyValue } from '../../../proto/generated/messages.js';
+import { KeyValue } from '#proto/generated/messages.js';
 import { RECORDS_PREFIX } from '../../api/reserved.js';
 import { DatabaseDamaged, type FileBytes, type StoredEntry } from '../../bbolt/index.js';
 import { decodeViews, MalformedMessage, type MessageType } from '../../protobuf/index.js';

@@ -2,7 +2,7 @@
  * The write behind etcd's `Alarm` call: it activates or deactivates an alarm. It passes through the log, because an
  * active alarm refuses writes on all nodes (`../alarms.ts`). `definition.ts` explains the parts of an operation.
  */
-import { AlarmAction, AlarmType } from '../../../proto/generated/messages.js';
+import { AlarmAction, AlarmType } from '#proto/generated/messages.js';
 import { int64Of } from '../../protobuf/index.js';
 import { ALARM_FIELDS, alarmName, ALARMS_MAX, type Alarm } from '../alarms.js';
 import * as text from '../text/json-fields.js';

@@ -3,7 +3,7 @@
  * which `../auth/auth.ts` applies. The two calls with a password begin in `passwords.ts`. `definition.ts` explains the
  * parts of an operation.
  */
-import type { Permission as PermissionRequest } from '../../../proto/generated/messages.js';
+import type { Permission as PermissionRequest } from '#proto/generated/messages.js';
 import { Auth } from '../auth/auth.js';
 import { PERMISSION_CODEC } from '../snapshot/auth-lines.js';
 import { describeForAudit, describeKeys } from '../text/descriptions.js';

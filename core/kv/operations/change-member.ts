@@ -3,7 +3,7 @@
  * leader decides before it appends (services/leader/core/member-changes.ts). The entry records that decision, and the
  * session stores it for a retry. `definition.ts` explains the parts of an operation.
  */
-import type { MemberDescription } from '../../../proto/generated/messages.js';
+import type { MemberDescription } from '#proto/generated/messages.js';
 import { isRefusalCode } from '../../api/errors.js';
 import { MEMBER_FIELDS, mergeMember, type Member } from '../members.js';
 import { refused } from '../refusal.js';

@@ -2,7 +2,7 @@
  * The queries about the cluster as a whole: its members, leader, alarms and size. A proxy sends them to answer health
  * checks, and etcd's calls for operators. `definition.ts` explains the parts of a query.
  */
-import { AlarmType, type TransferLeadershipRequest } from '../../../proto/generated/messages.js';
+import { AlarmType, type TransferLeadershipRequest } from '#proto/generated/messages.js';
 import { alarmMessage } from './alarm.js';
 import type { QueryDefinition } from './definition.js';
 import { estimateMemory, type State } from '../state.js';

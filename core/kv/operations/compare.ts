@@ -2,7 +2,7 @@
  * The compares of a transaction, which are its conditions. `txn.ts` uses this file to parse them, to write them into
  * the log, and to describe them for people. `execution.ts` evaluates them.
  */
-import type { Compare as CompareRequest } from '../../../proto/generated/messages.js';
+import type { Compare as CompareRequest } from '#proto/generated/messages.js';
 import { describeKeys, describeValue } from '../text/descriptions.js';
 import { checkKey } from './limits.js';
 import * as text from '../text/json-fields.js';

@@ -7,7 +7,7 @@ import type {
   DescribeMembersResponse,
   MemberDescription,
   TransferLeadershipRequest,
-} from '../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import type { NewResponse, NodeMethodName, RequestOf } from '../../api/methods.js';
 import type { ResultSummary } from '../sessions/stored-answer.js';
 import type { RequestLimits } from './limits.js';

@@ -4,7 +4,7 @@
  * The leader parses the request, and writes the put into the log as `"put":{"key":"a","value":"b"}`. When the entry is
  * committed, every node executes it, and the leader responds. `definition.ts` explains each part of the definition.
  */
-import type { PutRequest } from '../../../proto/generated/messages.js';
+import type { PutRequest } from '#proto/generated/messages.js';
 import { describeForAudit, describeKeys, describeValue } from '../text/descriptions.js';
 import { putKey, checkPut, transact } from '../execution.js';
 import { checkKey } from './limits.js';

@@ -2,7 +2,7 @@
  * The operation behind etcd's `Range` call, which reads a key or a range of keys. A range alone needs no log entry
  * (`Store.read`). It has a `WriteDefinition` (`definition.ts`) because a transaction in the log may contain it.
  */
-import type { RangeRequest } from '../../../proto/generated/messages.js';
+import type { RangeRequest } from '#proto/generated/messages.js';
 import { describeForAudit, describeKeys } from '../text/descriptions.js';
 import { transact } from '../execution.js';
 import { checkKey } from './limits.js';

@@ -3,7 +3,7 @@
  * branches in one revision. A branch is a list of steps: puts, ranges, deletes and nested transactions. Most parts of
  * this definition (`definition.ts`) delegate to the definitions of the steps.
  */
-import type { RequestOp, TxnRequest } from '../../../proto/generated/messages.js';
+import type { RequestOp, TxnRequest } from '#proto/generated/messages.js';
 import { describeForAudit } from '../text/descriptions.js';
 import { transact } from '../execution.js';
 import { Malformed } from '../text/json-readers.js';

@@ -5,7 +5,7 @@ import { Store } from '../store.js';
 import { Choices, someCommand } from '../testing/commands.js';
 import { Driver, put, range, remove, txn } from '../testing/driver.js';
 import type { Pair, Range, RangeResult } from '../types.js';
-import { sized } from '../../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 
 const scripts = fc.array(fc.array(fc.nat(1 << 20), { minLength: 3, maxLength: 30 }), {
   minLength: 4,

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { RangeMap } from './range-map.js';
 import type { KeyRange } from '../types.js';
-import { sized } from '../../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 import { inRange } from '../data/key-range.js';
 
 const byteString = fc

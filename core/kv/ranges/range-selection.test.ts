@@ -7,7 +7,7 @@ import { Choices, withSelection } from '../testing/commands.js';
 import { Driver, put, range, remove, storeFrom, txn } from '../testing/driver.js';
 import { ModelStore } from '../testing/model-store.js';
 import type { Operation, Pair, Range, RangeResult } from '../types.js';
-import { sized } from '../../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 
 const keyOf = (at: number): string => `k${String(at).padStart(6, '0')}`;
 const all = (more: Partial<Range>): Range => range('\0', '\0', more);

@@ -8,7 +8,7 @@ import { buildOutline, withoutPairs } from './outline.js';
 import { completed } from '../testing/completion.js';
 import { Driver, put } from '../testing/driver.js';
 import type { Range, Txn, TxnResult } from '../types.js';
-import { sized } from '../../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 
 type Step = NonNullable<NewRequest<'Txn'>['success']>[number];
 

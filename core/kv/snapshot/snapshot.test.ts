@@ -8,7 +8,7 @@ import { Choices, someCommand } from '../testing/commands.js';
 import { Driver, put, remove, storeFrom, txn } from '../testing/driver.js';
 import type { Applied, Command } from '../commands/command.js';
 import { WorkCounter } from '../work.js';
-import { sized } from '../../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 
 /** Commands and, for each, the choices of what else happens; made with a store as the surroundings. */
 function story(script: readonly (readonly number[])[]): { texts: string[]; extras: number[] } {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { fromBase64, toBase64 } from './base64.js';
-import { sized } from '../../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 
 test.each([
   ['', ''],

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { fromBase64, toBase64 } from './base64.js';
 import { fromBytes, fromText, toBytes, toText } from './conversions.js';
 import { quoteKey } from './descriptions.js';
-import { anyCharacter } from '../../../testing/jest/any-character.js';
+import { anyCharacter } from '#testing/jest/any-character.js';
 
 const byteStrings = fc.uint8Array({ maxLength: 40 }).map((bytes) => String.fromCharCode(...bytes));
 

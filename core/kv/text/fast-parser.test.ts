@@ -14,7 +14,7 @@ import {
   parseJsonLine,
   parseStateLine,
 } from '../snapshot/state-lines.js';
-import { sized } from '../../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 
 /** What a reader makes of a text: a value, or that it is refused, and why. */
 function outcome(read: (text: string) => unknown, text: string): unknown {

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { fromBytes, fromText } from './conversions.js';
 import { readableKey, readableValue } from './readable-bytes.js';
-import { sized } from '../../../testing/jest/size.js';
-import { anyCharacter } from '../../../testing/jest/any-character.js';
+import { sized } from '#testing/jest/size.js';
+import { anyCharacter } from '#testing/jest/any-character.js';
 
 /** What `printf %b` does. */
 function unescaped(text: string): string {

@@ -1,8 +1,8 @@
 /** How much of the log may stay in memory is said in bytes, and given back in small pieces. */
 import fc from 'fast-check';
 import { logIndex, term, type Entry } from '../../raft/index.js';
-import { StorageHarness } from '../../../simulator/cluster/index.js';
-import { sized } from '../../../testing/jest/size.js';
+import { StorageHarness } from '#simulator/cluster/index.js';
+import { sized } from '#testing/jest/size.js';
 import { LogCache } from './log-cache.js';
 import { segmentPath } from '../paths.js';
 import { decodeLines } from './entry-line.js';

@@ -1,5 +1,5 @@
 import { logIndex } from '../../raft/index.js';
-import { commands, StorageHarness } from '../../../simulator/cluster/index.js';
+import { commands, StorageHarness } from '#simulator/cluster/index.js';
 import { LogTail } from './log-tail.js';
 import { segmentPath } from '../paths.js';
 

@@ -1,6 +1,6 @@
 /** The write path: group commit, notes, rotation, cuts, failures. */
 import { logIndex, nodeId, term } from '../../raft/index.js';
-import { BENCH_EXPECTATION, commands, StorageHarness } from '../../../simulator/cluster/index.js';
+import { BENCH_EXPECTATION, commands, StorageHarness } from '#simulator/cluster/index.js';
 import { segmentPath } from '../paths.js';
 import { Storage } from '../storage.js';
 import type { DiskRequest, Recovered } from '../types.js';

@@ -1,6 +1,6 @@
 /** R38: whose directory it is, and whether it is one yet. */
 import { nodeId, term } from '../../raft/index.js';
-import { BENCH_EXPECTATION, StorageHarness } from '../../../simulator/cluster/index.js';
+import { BENCH_EXPECTATION, StorageHarness } from '#simulator/cluster/index.js';
 import { encodeSnapshotHeader } from '../snapshot/snapshot-file.js';
 import { encodeFooter } from '../snapshot/line-file.js';
 import { crc32 } from '../crc32.js';

@@ -4,7 +4,7 @@ import {
   commands,
   StorageHarness,
   type RecoveredWithLines,
-} from '../../../simulator/cluster/index.js';
+} from '#simulator/cluster/index.js';
 import { segmentPath } from '../paths.js';
 import { encodeNote } from '../log/notes-and-headers.js';
 import {

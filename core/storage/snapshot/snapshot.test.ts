@@ -7,11 +7,11 @@ import {
   commands,
   SimulatedDisk,
   StorageHarness,
-} from '../../../simulator/cluster/index.js';
+} from '#simulator/cluster/index.js';
 import { snapshotPath, segmentPath } from '../paths.js';
 import { Storage } from '../storage.js';
 import type { DiskCompletion, StorageEvent } from '../types.js';
-import { sized } from '../../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 
 const MEMBERSHIP = { voters: [nodeId(1), nodeId(2)], learners: [nodeId(9)] };
 const FILE = snapshotPath(10);

@@ -1,6 +1,6 @@
 /** Data directories for tests, and the result of recovery after one of their files was changed. */
 import { logIndex, nodeId, term } from '../../raft/index.js';
-import { commands, StorageHarness } from '../../../simulator/cluster/index.js';
+import { commands, StorageHarness } from '#simulator/cluster/index.js';
 import { segmentPath } from '../paths.js';
 import type { Recovered } from '../types.js';
 

@@ -2,19 +2,19 @@
  * Builds the status and the feed (the list of events, one line each) of a running cluster. It combines the reports of
  * the nodes, the proxy's view, and the process states from the supervisor. It runs only while a dashboard is open.
  */
-import { addToFeed } from '../../../core/events/feed.js';
-import { feedEvent, phrase, type Phrase } from '../../../core/events/phrase.js';
-import type { NodeReport } from '../../../proto/generated/relevo/v1/observe.js';
+import { addToFeed } from '#core/events/feed.js';
+import { feedEvent, phrase, type Phrase } from '#core/events/phrase.js';
+import type { NodeReport } from '#proto/generated/relevo/v1/observe.js';
 import type {
   ClusterStatus,
   FeedLine,
   LinkStatus,
   MemberStatus,
-} from '../../../proto/generated/relevo/v1/status.js';
-import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
-import type { TlsIdentity } from '../../../runtime/tls/index.js';
-import { proxyStatus } from '../../../services/proxy/core/metrics/proxy-status.js';
-import type { RouterView } from '../../../services/proxy/core/types.js';
+} from '#proto/generated/relevo/v1/status.js';
+import type { ClusterView } from '#runtime/rpc/admin/admin.js';
+import type { TlsIdentity } from '#runtime/tls/index.js';
+import { proxyStatus } from '#services/proxy/core/metrics/proxy-status.js';
+import type { RouterView } from '#services/proxy/core/types.js';
 import type { Supervisor } from '../supervisor.js';
 import { NodeWatch, type NodeReports, type WatchedNode } from './node-watch.js';
 import { RouterReports } from './router-reports.js';

@@ -8,7 +8,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
-import { UpdateThrottle } from '../../../runtime/lifecycle/index.js';
+import { UpdateThrottle } from '#runtime/lifecycle/index.js';
 import type { ClusterWatch } from './cluster-watch.js';
 import { StatusHistory } from './status-history.js';
 

@@ -3,9 +3,9 @@
  * `ClusterWatch` has one for each member while a dashboard is open.
  */
 import type { ClientReadableStream } from '@grpc/grpc-js';
-import type { NodeReport } from '../../../proto/generated/relevo/v1/observe.js';
-import { NodeObserver } from '../../../runtime/rpc/admin/observer.js';
-import type { TlsIdentity } from '../../../runtime/tls/index.js';
+import type { NodeReport } from '#proto/generated/relevo/v1/observe.js';
+import { NodeObserver } from '#runtime/rpc/admin/observer.js';
+import type { TlsIdentity } from '#runtime/tls/index.js';
 
 const RECONNECT_MS = 500;
 /** A node reports every second. After this time without a report it counts as silent. */

@@ -2,11 +2,11 @@
  * Makes reports about a member of etcd, which sends none itself. It polls what the proxy's router knows about the
  * member, so that `ClusterWatch` can treat it like a node of Relevo.
  */
-import { describeRole, feedEvent, phrase } from '../../../core/events/phrase.js';
-import type { NodeView } from '../../../proto/generated/relevo/v1/admin.js';
-import { NodeReport } from '../../../proto/generated/relevo/v1/observe.js';
-import { NodeRole, type NodeState } from '../../../proto/generated/relevo/v1/session.js';
-import { NodeStatus, type FeedLine } from '../../../proto/generated/relevo/v1/status.js';
+import { describeRole, feedEvent, phrase } from '#core/events/phrase.js';
+import type { NodeView } from '#proto/generated/relevo/v1/admin.js';
+import { NodeReport } from '#proto/generated/relevo/v1/observe.js';
+import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/session.js';
+import { NodeStatus, type FeedLine } from '#proto/generated/relevo/v1/status.js';
 import type { NodeReports } from './node-watch.js';
 
 const POLL_INTERVAL_MS = 50;

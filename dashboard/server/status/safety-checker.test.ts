@@ -1,5 +1,5 @@
-import { toEnglish } from '../../../core/events/phrase.js';
-import type { NodeStatus } from '../../../proto/generated/relevo/v1/status.js';
+import { toEnglish } from '#core/events/phrase.js';
+import type { NodeStatus } from '#proto/generated/relevo/v1/status.js';
 import { SafetyChecker } from './safety-checker.js';
 
 const cell = (index: number, term: number, text = `put x = ${index}`) => ({

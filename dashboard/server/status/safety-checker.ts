@@ -3,8 +3,8 @@
  * light. It sees only the reports that arrive while a dashboard is open, and only the newest entries. So it informs
  * people, and does not replace the checks inside each node.
  */
-import { describeViolation, type Phrase } from '../../../core/events/phrase.js';
-import type { LogCell, NodeStatus } from '../../../proto/generated/relevo/v1/status.js';
+import { describeViolation, type Phrase } from '#core/events/phrase.js';
+import type { LogCell, NodeStatus } from '#proto/generated/relevo/v1/status.js';
 
 /** How many indexes and terms are remembered. The oldest are dropped first. */
 const CLAIMS_MAX = 2_000;

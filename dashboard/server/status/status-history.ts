@@ -2,7 +2,7 @@
  * Keeps earlier statuses of the cluster for `/api/past`, so that a dashboard that was just opened or reloaded can show
  * the recent past. They are recorded only while some dashboard is open.
  */
-import type { ClusterStatus, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
+import type { ClusterStatus, MemberStatus } from '#proto/generated/relevo/v1/status.js';
 
 const INTERVAL_MS = 2_000;
 /** This covers ten minutes, and needs one or two megabytes. */

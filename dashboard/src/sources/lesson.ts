@@ -2,13 +2,13 @@
  * Prepares a lesson in the worker. It runs the whole scenario once, at full speed, and notes where each step begins and
  * ends. The worker then replays the recorded script at the speed that the user chooses.
  */
-import { rulesOf } from '../../../simulator/mutants/rules.js';
-import type { Script } from '../../../simulator/playground/index.js';
+import { rulesOf } from '#simulator/mutants/rules.js';
+import type { Script } from '#simulator/playground/index.js';
 import {
   parseScenario,
   PlaygroundStage,
   type StatementRecord,
-} from '../../../simulator/scenarios/index.js';
+} from '#simulator/scenarios/index.js';
 import type { LessonPosition, LessonStep } from './messages.js';
 
 const FNV_OFFSET_BASIS = 0x811c9dc5;

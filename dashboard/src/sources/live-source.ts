@@ -1,7 +1,7 @@
 /** The `Source` for a running cluster. It uses the HTTP API of the proxy (dashboard/server/server.ts). */
 import { batch } from '@preact/signals';
-import type { ClusterStatus } from '../../../proto/generated/relevo/v1/status.js';
-import type { Action } from '../../../simulator/playground/index.js';
+import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
+import type { Action } from '#simulator/playground/index.js';
 import { Etcd } from '../data/etcd.js';
 import { t } from '../texts/translations.js';
 import { LiveStream } from './live-stream.js';

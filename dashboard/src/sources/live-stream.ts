@@ -2,7 +2,7 @@
  * Receives the statuses and events of a running cluster from `/api/events`, for `LiveSource`. It reconnects when the
  * stream breaks, and reports a silent proxy, so that the dashboard never shows an old state as current.
  */
-import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1/status.js';
+import type { ClusterStatus, FeedLine } from '#proto/generated/relevo/v1/status.js';
 import { Refusal, splitStream, type ProxyApi } from './proxy-api.js';
 import type { SourceEvents } from './source.js';
 

@@ -1,6 +1,6 @@
 /** The messages between playground-source.ts and the web worker that runs the simulated cluster (worker.ts). */
-import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1/status.js';
-import type { Action, CallStatus, Moment, Start } from '../../../simulator/playground/index.js';
+import type { ClusterStatus, FeedLine } from '#proto/generated/relevo/v1/status.js';
+import type { Action, CallStatus, Moment, Start } from '#simulator/playground/index.js';
 import type { Query } from '../data/key-store.js';
 
 /** The worker replies to each of these with `answer` or `refused`. */

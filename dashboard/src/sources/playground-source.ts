@@ -3,7 +3,7 @@
  * never blocks the drawing. This class turns calls into messages to the worker, and its messages into `SourceEvents`.
  */
 import { batch } from '@preact/signals';
-import type { Action, ActionResult, Moment, Start } from '../../../simulator/playground/index.js';
+import type { Action, ActionResult, Moment, Start } from '#simulator/playground/index.js';
 import { endOfPrefix, fromText } from '../data/bytes.js';
 import type { KeyStore } from '../data/key-store.js';
 import { assetUrl, isStandalone } from '../state/assets.js';

@@ -2,7 +2,7 @@
  * Writes and opens recordings: files with the frames (statuses) and events that the dashboard has seen, one JSON value
  * per line. An opened recording is a read-only `Source`, so a failover can be studied later, without the cluster.
  */
-import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
+import type { FeedLine } from '#proto/generated/relevo/v1/status.js';
 import { t } from '../texts/translations.js';
 import type { Frame, Source, SourceEvents } from './source.js';
 

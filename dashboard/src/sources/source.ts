@@ -2,14 +2,14 @@
  * A source is where the dashboard's data comes from: a running cluster, the playground (a simulated cluster) or a
  * recording. All three implement the interface in this file, so the views need not know which one is open.
  */
-import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1/status.js';
+import type { ClusterStatus, FeedLine } from '#proto/generated/relevo/v1/status.js';
 import type {
   Action,
   CallStatus,
   ForkedNode,
   Moment,
   Script,
-} from '../../../simulator/playground/index.js';
+} from '#simulator/playground/index.js';
 import type { KeyStore, Pair } from '../data/key-store.js';
 import type { LessonPosition, LessonStep } from './messages.js';
 

@@ -2,7 +2,7 @@
  * The web worker that runs the playground: the production code of a cluster, in simulated time. A timer advances the
  * simulation and sends a frame (the cluster's status) to playground-source.ts. messages.ts has the protocol.
  */
-import { rulesOf } from '../../../simulator/mutants/rules.js';
+import { rulesOf } from '#simulator/mutants/rules.js';
 import {
   decodeScript,
   encodeScript,
@@ -11,7 +11,7 @@ import {
   scriptUntil,
   type Moment,
   type Script,
-} from '../../../simulator/playground/index.js';
+} from '#simulator/playground/index.js';
 import { NO_LEASE, type Query, type RangeResult } from '../data/key-store.js';
 import { slowMotionFactor } from '../state/slow-motion.js';
 import { recordLesson } from './lesson.js';

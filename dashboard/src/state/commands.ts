@@ -3,8 +3,8 @@
  * action to it, and share it. The views call these functions, which keep the signals of store.ts up to date.
  */
 import { batch } from '@preact/signals';
-import type { SimulatedConditions } from '../../../proto/generated/relevo/v1/status.js';
-import type { Action } from '../../../simulator/playground/index.js';
+import type { SimulatedConditions } from '#proto/generated/relevo/v1/status.js';
+import type { Action } from '#simulator/playground/index.js';
 import { LiveSource } from '../sources/live-source.js';
 import { errorMessage } from '../sources/messages.js';
 import { PlaygroundSource, type PlaygroundOrigin } from '../sources/playground-source.js';

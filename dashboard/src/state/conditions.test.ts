@@ -1,4 +1,4 @@
-import { Playground } from '../../../simulator/playground/index.js';
+import { Playground } from '#simulator/playground/index.js';
 import { checkConditions } from './conditions.js';
 
 const FINE = { linkMs: 60, jitter: 0.1, loss: 0, heartbeatMs: 100, electionMs: 1_000 };

@@ -2,9 +2,9 @@
  * Warns of network and timer settings with which the playground's elections fail. The sliders show the warning while
  * the user moves them, because a cluster without a leader would otherwise look like a bug.
  */
-import { phrase, type Phrase } from '../../../core/events/phrase.js';
-import type { SimulatedConditions } from '../../../proto/generated/relevo/v1/status.js';
-import { ELECTION_HEARTBEATS } from '../../../simulator/playground/index.js';
+import { phrase, type Phrase } from '#core/events/phrase.js';
+import type { SimulatedConditions } from '#proto/generated/relevo/v1/status.js';
+import { ELECTION_HEARTBEATS } from '#simulator/playground/index.js';
 
 const HEAVY_LOSS = 0.5;
 

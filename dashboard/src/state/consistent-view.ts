@@ -10,7 +10,7 @@ import type {
   ClusterStatus,
   MemberStatus,
   NodeStatus,
-} from '../../../proto/generated/relevo/v1/status.js';
+} from '#proto/generated/relevo/v1/status.js';
 import { isAheadOf, isOutdated, termAt } from './report-order.js';
 
 /** A node that answers reports well within this time. A contradiction that lasts longer is real, so it is shown. */

@@ -1,4 +1,4 @@
-import type { ClusterStatus, FeedLine } from '../../../proto/generated/relevo/v1/status.js';
+import type { ClusterStatus, FeedLine } from '#proto/generated/relevo/v1/status.js';
 import { voteRepliesAt, statusAt } from './elections.js';
 
 const [ADA, BOB, CY] = [1, 2, 3];

@@ -7,7 +7,7 @@ import type {
   FeedLine,
   MemberStatus,
   NodeStatus,
-} from '../../../proto/generated/relevo/v1/status.js';
+} from '#proto/generated/relevo/v1/status.js';
 
 export const isElectionLine = ({ role, vote }: FeedLine): boolean =>
   role !== undefined || vote !== undefined;

@@ -9,7 +9,7 @@ import {
   splitLesson,
   type Language,
   type StepTexts,
-} from '../../../simulator/scenarios/index.js';
+} from '#simulator/scenarios/index.js';
 import { loadAsset } from './assets.js';
 
 /** The path of the lessons' file; the build sets it. */

@@ -1,4 +1,4 @@
-import { decodeScript, encodeScript, type Script } from '../../../simulator/playground/index.js';
+import { decodeScript, encodeScript, type Script } from '#simulator/playground/index.js';
 import { compressLink, decompressLink } from './link.js';
 
 function scriptOf(text: string): Script {

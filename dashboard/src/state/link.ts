@@ -2,7 +2,7 @@
  * Compresses the script or lesson in a shared link. A script with the files of a running cluster is long and
  * repetitive. A link is a prefix that says whether it is compressed, followed by base64url.
  */
-import { SCRIPT_LIMITS } from '../../../simulator/playground/index.js';
+import { SCRIPT_LIMITS } from '#simulator/playground/index.js';
 import { fromArray, toArray } from '../data/bytes.js';
 
 /** Shorter scripts stay uncompressed, so that other tools can read them. */

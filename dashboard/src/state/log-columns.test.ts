@@ -1,4 +1,4 @@
-import type { MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
+import type { MemberStatus } from '#proto/generated/relevo/v1/status.js';
 import { findCell, selectColumns } from './log-columns.js';
 
 const memberWith = (commitIndex: number, ...texts: readonly string[]) => {

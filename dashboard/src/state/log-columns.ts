@@ -2,7 +2,7 @@
  * Chooses which log entries the Cluster view shows. Each column is one index on all nodes. Entries that no user wrote
  * ("housekeeping") are folded into thin columns or left out, so that they do not hide what happened to the data.
  */
-import type { LogCell, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
+import type { LogCell, MemberStatus } from '#proto/generated/relevo/v1/status.js';
 
 export interface Column {
   readonly index: number;

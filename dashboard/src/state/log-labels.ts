@@ -2,7 +2,7 @@
  * Makes labels of a few characters for the log entries (cells) in the Cluster view. Real keys are long and much alike,
  * so a label shows the part in which its key differs from the other visible keys.
  */
-import type { LogCell } from '../../../proto/generated/relevo/v1/status.js';
+import type { LogCell } from '#proto/generated/relevo/v1/status.js';
 import { isHousekeeping } from './log-columns.js';
 
 const SYMBOLS: Readonly<Record<string, string>> = { snapshot: '▣', membership: '⚇' };

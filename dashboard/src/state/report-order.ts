@@ -1,5 +1,5 @@
 /** Tells from Raft's rules that one node's report is older than another's. The nodes have no common clock for that. */
-import type { NodeStatus } from '../../../proto/generated/relevo/v1/status.js';
+import type { NodeStatus } from '#proto/generated/relevo/v1/status.js';
 
 /** Undefined if the entry is not among the reported ones. */
 export const termAt = ({ log }: NodeStatus, index: number): number | undefined =>

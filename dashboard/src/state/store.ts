@@ -3,8 +3,8 @@
  * component that reads a signal is drawn again when it changes. commands.ts and playback.ts change this state.
  */
 import { computed, signal } from '@preact/signals';
-import type { FeedLine, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
-import type { CallStatus, Start } from '../../../simulator/playground/index.js';
+import type { FeedLine, MemberStatus } from '#proto/generated/relevo/v1/status.js';
+import type { CallStatus, Start } from '#simulator/playground/index.js';
 import { LiveSource } from '../sources/live-source.js';
 import type { LessonStep } from '../sources/messages.js';
 import { NO_NODE, type Frame, type Source } from '../sources/source.js';

@@ -1,4 +1,4 @@
-import type { ClusterStatus, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
+import type { ClusterStatus, MemberStatus } from '#proto/generated/relevo/v1/status.js';
 import type { Frame } from '../sources/source.js';
 import { Timeline } from './timeline.js';
 

@@ -2,8 +2,8 @@
  * Keeps the history that the time slider moves through: frames (statuses of the cluster) and feed lines (events). To
  * bound the memory, old frames are thinned out, and the oldest lines are dropped.
  */
-import { addToFeed } from '../../../core/events/feed.js';
-import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
+import { addToFeed } from '#core/events/feed.js';
+import type { FeedLine } from '#proto/generated/relevo/v1/status.js';
 import { NO_NODE, type Frame } from '../sources/source.js';
 import { currentReports } from './consistent-view.js';
 import { isElectionLine } from './elections.js';

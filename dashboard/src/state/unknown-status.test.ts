@@ -1,4 +1,4 @@
-import type { ClusterStatus } from '../../../proto/generated/relevo/v1/status.js';
+import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
 import { findLeadership } from './timeline.js';
 import { markUnknown } from './unknown-status.js';
 

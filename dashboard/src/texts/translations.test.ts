@@ -1,4 +1,4 @@
-import { phrase } from '../../../core/events/phrase.js';
+import { phrase } from '#core/events/phrase.js';
 import { language, translate } from './translations.js';
 
 test('nested phrases are translated, and nodes and data stay as they are', () => {

@@ -8,8 +8,8 @@ import {
   toEnglish,
   type Phrase,
   type Placeholder,
-} from '../../../core/events/phrase.js';
-import { LANGUAGES, type Language } from '../../../simulator/scenarios/language/texts.js';
+} from '#core/events/phrase.js';
+import { LANGUAGES, type Language } from '#simulator/scenarios/language/texts.js';
 import { CLUSTER_TEXTS } from './cluster.js';
 import { DATA_TEXTS } from './data.js';
 import { EVENT_TEXTS } from './events.js';

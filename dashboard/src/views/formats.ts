@@ -2,7 +2,7 @@
  * Formats durations, sizes, times and events for all views. The texts are short and rounded, because most of them
  * change several times a second.
  */
-import type { FeedLine } from '../../../proto/generated/relevo/v1/status.js';
+import type { FeedLine } from '#proto/generated/relevo/v1/status.js';
 import { frames } from '../state/store.js';
 import { counted, formatNumber, translate } from '../texts/translations.js';
 

@@ -2,7 +2,7 @@
  * The symbols, names and CSS classes of roles, terms and messages. The ring, the tables and the legend all take them
  * from here, so that one thing looks the same everywhere.
  */
-import type { FlightStatus, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
+import type { FlightStatus, MemberStatus } from '#proto/generated/relevo/v1/status.js';
 import type { Text } from '../texts/translations.js';
 
 const ICONS = {

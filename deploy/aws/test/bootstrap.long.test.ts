@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPOSITORY } from '../../../testing/fault-injection/repository.js';
+import { REPOSITORY } from '#testing/fault-injection/repository.js';
 import { Host } from './host.js';
 
 const NODES = '1=172.31.0.12:6787,2=172.31.0.22:6787,3=172.31.0.32:6787';

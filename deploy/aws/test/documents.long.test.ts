@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ROOT } from '../../../testing/repository/tree.js';
+import { ROOT } from '#testing/repository/tree.js';
 import { files } from './checkers.js';
 import { failingCommands } from './documented-commands.js';
 import { INSTANCE } from './host.js';

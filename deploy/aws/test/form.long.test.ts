@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { needs } from '../../../testing/jest/needs.js';
+import { needs } from '#testing/jest/needs.js';
 import { exposure, files, shellcheck, verifyUnits } from './checkers.js';
 import { INSTANCE } from './host.js';
 

@@ -18,7 +18,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
-import { REPOSITORY } from '../../../testing/fault-injection/repository.js';
+import { REPOSITORY } from '#testing/fault-injection/repository.js';
 
 export const INSTANCE = join(REPOSITORY, 'deploy/aws/instance');
 

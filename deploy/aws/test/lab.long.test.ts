@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ROOT } from '../../../testing/repository/tree.js';
+import { ROOT } from '#testing/repository/tree.js';
 import { ingressOfPage, PAGE } from '../lab/five-hosts/five-hosts.js';
 import { blocksOf } from '../lab/five-hosts/runbooks.js';
 import { namesOf } from '../lab/machine/names.js';

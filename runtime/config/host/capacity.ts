@@ -3,7 +3,7 @@ import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { getHeapStatistics } from 'node:v8';
-import { divideMemory, type MemoryBudget } from '../../../core/memory/budget.js';
+import { divideMemory, type MemoryBudget } from '#core/memory/budget.js';
 import { readSystemFile } from './machine.js';
 
 /** The operating system and its services keep this much of a host, but at most the given fraction. */

@@ -3,7 +3,7 @@
  * common mistake in clouds: a public address is only forwarded to a machine, so no process there can listen on it.
  */
 import { isIP } from 'node:net';
-import { isPublicAddress } from '../../../core/diagnostics/public-address.js';
+import { isPublicAddress } from '#core/diagnostics/public-address.js';
 import { isLoopback } from '../../tls/index.js';
 import { formatAddresses, isOwnHost, type Machine } from './machine.js';
 import { DEFAULT_PORT, type NodeAddress } from '../node-list.js';

@@ -2,7 +2,7 @@
  * Looks up the text of a setting in its sources, in order of precedence: flags, the environment, and .env. It remembers where
  * each text came from, so that an error can name the place to correct. `SettingsReader` parses the texts.
  */
-import { withoutSecrets } from '../../../core/text/safe-text.js';
+import { withoutSecrets } from '#core/text/safe-text.js';
 import { DOT_ENV, misspeltVariables, readDotEnv, type DotEnvStrictness } from './dot-env.js';
 import { adviceForFlag, etcdVariableWarnings } from '../etcd-flags.js';
 import { isServiceLink, variableNames, prefixedName, type Environment } from './names.js';

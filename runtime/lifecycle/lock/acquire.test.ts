@@ -8,7 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { DirectoryLost, type DirectoryLock, type LockTimes } from './directory-lock.js';
 import { isOnLocalDisk } from './liveness.js';
 import { DirectoryHeld, lockDirectory, type LockOptions } from './acquire.js';
-import { IS_POSIX, posixTest } from '../../../testing/jest/needs.js';
+import { IS_POSIX, posixTest } from '#testing/jest/needs.js';
 
 /** As in production, but quicker. */
 const TIMES: LockTimes = {

@@ -2,9 +2,9 @@
  * The one definition of a cluster's health: which nodes are healthy, which of them count towards the majority that
  * writes need, and how many more may fail. Commands, readiness, metrics, alerts and the dashboard all use it.
  */
-import type { ClusterResponse, NodeView } from '../../../proto/generated/relevo/v1/admin.js';
-import { NodeRole, type NodeState } from '../../../proto/generated/relevo/v1/session.js';
-import type { ClusterHealth } from '../../../proto/generated/relevo/v1/status.js';
+import type { ClusterResponse, NodeView } from '#proto/generated/relevo/v1/admin.js';
+import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/session.js';
+import type { ClusterHealth } from '#proto/generated/relevo/v1/status.js';
 
 /** Nodes report every 100 ms. After this time without a report, the last one may be out of date. */
 const REPORT_TIMEOUT_MS = 1_000;

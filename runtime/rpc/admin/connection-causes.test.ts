@@ -1,5 +1,5 @@
-import { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
-import { PROGRAM } from '../../../core/session/versions.js';
+import { PeerGreeting } from '#proto/generated/relevo/v1/peer.js';
+import { PROGRAM } from '#core/session/versions.js';
 import { listsConflict, parseNodeList } from '../../config/index.js';
 import { evaluateHealth, unknownNodeState, type ClusterView } from './admin.js';
 import { connectionCauses, isPartitioned, mayNodeBeRestarting } from './connection-causes.js';

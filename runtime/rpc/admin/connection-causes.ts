@@ -3,7 +3,7 @@
  * unavailable, and to decide whether waiting can help. The flag `isMisconfigured` of a problem means a misconfiguration, as
  * opposed to a node that may only be down.
  */
-import type { NodeView } from '../../../proto/generated/relevo/v1/admin.js';
+import type { NodeView } from '#proto/generated/relevo/v1/admin.js';
 import type { ClusterView } from './cluster-health.js';
 
 /** Returns one sentence for each cause, such as `ada and cy cannot connect to bob: ...`. */

@@ -5,8 +5,8 @@
 import { constants } from 'node:fs';
 import { open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { VERIFIER_CONTEXT_LENGTH, withoutVerifiers } from '../../../core/text/hidden-verifiers.js';
-import type { DataFile, ReadFileResponse } from '../../../proto/generated/relevo/v1/observe.js';
+import { VERIFIER_CONTEXT_LENGTH, withoutVerifiers } from '#core/text/hidden-verifiers.js';
+import type { DataFile, ReadFileResponse } from '#proto/generated/relevo/v1/observe.js';
 
 /** The maximum size of a piece, which is the part of a file that one ReadFile call returns. */
 const PIECE_BYTES_MAX = 256 * 1024;

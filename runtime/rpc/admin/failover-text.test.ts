@@ -1,4 +1,4 @@
-import { LeaderTimeout } from '../../../proto/generated/relevo/v1/status.js';
+import { LeaderTimeout } from '#proto/generated/relevo/v1/status.js';
 import { explainFailover, explainTimeouts, type NodeTimeout } from './failover-text.js';
 
 function node(name: string, timeout: Partial<LeaderTimeout>): NodeTimeout {

@@ -1,5 +1,5 @@
 /** Describes the election timeouts of the nodes and the last failover, for `relevo cluster`. */
-import type { Failover, LeaderTimeout } from '../../../proto/generated/relevo/v1/status.js';
+import type { Failover, LeaderTimeout } from '#proto/generated/relevo/v1/status.js';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../config/settings/units.js';
 
 /** Each part fits into a line of 80 columns. `details` may be empty. */

@@ -6,7 +6,7 @@ import { status, type Metadata, type sendUnaryData, type ServerUnaryCall } from 
 import type {
   HashKeysRequest,
   HashKeysResponse,
-} from '../../../proto/generated/relevo/v1/admin.js';
+} from '#proto/generated/relevo/v1/admin.js';
 import type { TlsIdentity } from '../../tls/index.js';
 import { adminClient } from './admin.js';
 import { OUTCOME_TRAILER, unaryError } from '../errors.js';

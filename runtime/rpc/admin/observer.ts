@@ -11,7 +11,7 @@ import {
   type NodeReport,
   type ReadFileRequest,
   type ReadFileResponse,
-} from '../../../proto/generated/relevo/v1/observe.js';
+} from '#proto/generated/relevo/v1/observe.js';
 import { metadataOf } from '../caller.js';
 import { clientTlsOptions } from '../transport/client-tls.js';
 import { openClient } from '../transport/open-client.js';

@@ -9,7 +9,7 @@ import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { status } from '@grpc/grpc-js';
-import { IdMap } from '../../../core/collections/id-map.js';
+import { IdMap } from '#core/collections/id-map.js';
 import { FrameReader } from './frame-reader.js';
 import {
   ConnectionError,

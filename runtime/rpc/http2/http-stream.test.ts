@@ -2,7 +2,7 @@ import { FRAME_BYTES_MAX } from './frames.js';
 import { httpExchange } from './http-stream.js';
 import type { CallOrigin } from './server-call.js';
 import { Stream, type StreamConnection } from './stream.js';
-import { ClientMemory } from '../../../core/memory/client-memory.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
 
 test.each([1, 10 * FRAME_BYTES_MAX])(
   'an unread body that arrives in parts of %d bytes counts for the memory of the port, except one part',

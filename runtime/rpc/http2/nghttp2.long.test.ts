@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { serveEcho } from './testing/echo.js';
 import { prefixed } from './testing/memory-socket.js';
-import { needs } from '../../../testing/jest/needs.js';
+import { needs } from '#testing/jest/needs.js';
 
 const isInstalled = ['nghttp', 'h2load'].every(
   (name) => spawnSync(name, ['--version']).status === 0,

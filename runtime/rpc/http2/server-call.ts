@@ -7,7 +7,7 @@ import { Duplex } from 'node:stream';
 import { status, type Metadata } from '@grpc/grpc-js';
 import { requestErrors } from '../request-errors.js';
 import { CallMemory, type RequestLimits } from '../limits/call-memory.js';
-import { UNCHECKED_BYTES_MAX } from '../../../core/admission/message-cost.js';
+import { UNCHECKED_BYTES_MAX } from '#core/admission/message-cost.js';
 import { LongMessage, type EncodedMessage } from '../transport/encoded-message.js';
 import type { UnaryError } from '../errors.js';
 import { encodeTrailers, NOT_GRPC, OK, RESPONSE_HEADERS, type RequestHead } from './headers.js';

@@ -6,7 +6,7 @@ import { ErrorCode, Flag, FrameType } from './frames.js';
 import { encodeRequest } from './headers.js';
 import { StreamingCall, type Method } from './server-call.js';
 import { frame, prefixed, serveInMemory, uint32 } from './testing/memory-socket.js';
-import { ClientMemory } from '../../../core/memory/client-memory.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
 import { CALL_BYTES } from '../limits/port-memory.js';
 
 const SETTINGS = frame(FrameType.settings, 0, 0);

@@ -5,7 +5,7 @@
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import type { Metadata } from '@grpc/grpc-js';
-import { TokenBucket } from '../../../core/collections/token-bucket.js';
+import { TokenBucket } from '#core/collections/token-bucket.js';
 import { findSlot, type Slot } from '../limits/connection-limit.js';
 import {
   ControlFrameLimiter,
@@ -34,7 +34,7 @@ import { HeaderDecoder } from './hpack.js';
 import { httpExchange } from './http-stream.js';
 import { ServerCall, type CallOrigin, type Services } from './server-call.js';
 import { Stream, type CallStatus } from './stream.js';
-import type { Reservation } from '../../../core/memory/client-memory.js';
+import type { Reservation } from '#core/memory/client-memory.js';
 import {
   CALL_BYTES,
   mustEndStalledReaders,

@@ -11,9 +11,9 @@ import {
   TooComplex,
   UNCHECKED_BYTES_MAX,
   type Shape,
-} from '../../../core/admission/message-cost.js';
-import { MalformedMessage } from '../../../core/protobuf/index.js';
-import type { Reservation } from '../../../core/memory/client-memory.js';
+} from '#core/admission/message-cost.js';
+import { MalformedMessage } from '#core/protobuf/index.js';
+import type { Reservation } from '#core/memory/client-memory.js';
 import { reserveFor, type PortMemory } from './port-memory.js';
 
 export interface RequestLimits extends PortMemory {

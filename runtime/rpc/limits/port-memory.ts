@@ -3,7 +3,7 @@
  * stalled reader, which is a client that has stopped reading its responses.
  */
 import type { Socket } from 'node:net';
-import type { ClientMemory, MemoryUse, Reservation } from '../../../core/memory/client-memory.js';
+import type { ClientMemory, MemoryUse, Reservation } from '#core/memory/client-memory.js';
 import { hostOf } from '../caller.js';
 import { findSlot } from './connection-limit.js';
 

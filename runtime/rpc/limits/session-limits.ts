@@ -4,8 +4,8 @@
  */
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
-import { TokenBucket } from '../../../core/collections/token-bucket.js';
-import type { ClientMemory } from '../../../core/memory/client-memory.js';
+import { TokenBucket } from '#core/collections/token-bucket.js';
+import type { ClientMemory } from '#core/memory/client-memory.js';
 
 export interface SessionLimits {
   /** Maximum size of a request's headers in bytes, counted as in RFC 9113, 6.5.2. */

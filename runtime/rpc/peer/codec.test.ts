@@ -1,5 +1,5 @@
-import { PeerMessages } from '../../../proto/generated/relevo/v1/peer.js';
-import { TooComplex } from '../../../core/admission/message-cost.js';
+import { PeerMessages } from '#proto/generated/relevo/v1/peer.js';
+import { TooComplex } from '#core/admission/message-cost.js';
 import { BATCH_ITEMS_MAX } from '../transport/batches.js';
 import { decodeBatch, encodeEnvelopes, type Envelope } from './codec.js';
 

@@ -6,8 +6,8 @@ import {
   PeerGreeting,
   PeerMessage,
   PeerMessages,
-} from '../../../proto/generated/relevo/v1/peer.js';
-import { decodedBytes, shapeOfType } from '../../../core/admission/message-cost.js';
+} from '#proto/generated/relevo/v1/peer.js';
+import { decodedBytes, shapeOfType } from '#core/admission/message-cost.js';
 import {
   BATCH_ITEMS_MAX,
   decodeGreeting,

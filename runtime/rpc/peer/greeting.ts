@@ -2,10 +2,10 @@
  * Checks the greeting of another node, which is the first message in each direction of a stream between nodes. Both ends
  * run this check, so that a node with the wrong cluster, id or protocol version never takes part in Raft.
  */
-import type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
-import { protocolProblem } from '../../../core/session/versions.js';
+import type { PeerGreeting } from '#proto/generated/relevo/v1/peer.js';
+import { protocolProblem } from '#core/session/versions.js';
 import { shortenNodeList } from '../../config/node-list.js';
-import { escapeControl } from '../../../core/text/safe-text.js';
+import { escapeControl } from '#core/text/safe-text.js';
 
 /**
  * Compares the greetings of two nodes. Returns a sentence that names both values and the remedy, or null if they

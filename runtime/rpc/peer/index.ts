@@ -7,5 +7,5 @@ export { logRejections } from '../server/rejection-log.js';
 export { HostNames } from '../transport/host-names.js';
 export { PeerLink, type PeerLinkEvents, type PeerLinkOptions, type PeerLoss } from './link.js';
 export { servePeers, type PeerServerHandler } from './server.js';
-export type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
+export type { PeerGreeting } from '#proto/generated/relevo/v1/peer.js';
 export type { Envelope } from './codec.js';

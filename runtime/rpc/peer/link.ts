@@ -5,10 +5,10 @@
  * follower that has lost its leader in this way starts an election without waiting for a timeout.
  */
 import { status } from '@grpc/grpc-js';
-import { ConnectTimeout } from '../../../core/failure-detector/connect-timeout.js';
-import type { DialFailure } from '../../../core/diagnostics/outage.js';
+import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
+import type { DialFailure } from '#core/diagnostics/outage.js';
 import type { TlsIdentity } from '../../tls/index.js';
-import type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
+import type { PeerGreeting } from '#proto/generated/relevo/v1/peer.js';
 import { streamEnd, type StreamEnd } from '../transport/stream-end.js';
 import { HOST_NAMES, type HostNames } from '../transport/host-names.js';
 import type { MessageStream } from '../transport/message-stream.js';

@@ -3,7 +3,7 @@
  * handshake message (greeting). The service verifies it and the peer's certificate before it passes any message to the node.
  */
 import { status } from '@grpc/grpc-js';
-import type { PeerGreeting, PeerMessages } from '../../../proto/generated/relevo/v1/peer.js';
+import type { PeerGreeting, PeerMessages } from '#proto/generated/relevo/v1/peer.js';
 import { GREETING_TIMEOUT_MS } from '../transport/channel-options.js';
 import type { MessageStream } from '../transport/message-stream.js';
 import { answerStream, type IncomingCall, streamService } from '../server/answer-stream.js';

@@ -1,6 +1,6 @@
 /** The server's side of a `MessageStream`. The Session service and the Peer service make one for each incoming call. */
 import type { ServerDuplexStream } from '@grpc/grpc-js';
-import { ConnectTimeout } from '../../../core/failure-detector/connect-timeout.js';
+import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import { StreamingCall } from '../http2/server-call.js';
 import { MessageStream, type StreamOwner } from '../transport/message-stream.js';
 import { passThrough } from '../transport/raw-messages.js';

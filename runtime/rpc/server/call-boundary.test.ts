@@ -9,8 +9,8 @@ import { prefixed } from '../http2/testing/memory-socket.js';
 import { INTERNAL_ERROR, requestErrors } from '../request-errors.js';
 import type { Handler } from './call-boundary.js';
 import { answerStream, streamService, type IncomingCall } from './answer-stream.js';
-import type { Shape } from '../../../core/admission/message-cost.js';
-import { ClientMemory } from '../../../core/memory/client-memory.js';
+import type { Shape } from '#core/admission/message-cost.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
 
 const MIB = 1024 * 1024;
 const GZIP = { 'grpc-encoding': 'gzip' };

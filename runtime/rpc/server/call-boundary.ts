@@ -5,7 +5,7 @@
 import { EventEmitter } from 'node:events';
 import type { Duplex, Writable } from 'node:stream';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
-import type { Admission } from '../../../core/admission/admission.js';
+import type { Admission } from '#core/admission/admission.js';
 import { callerOf } from '../caller.js';
 import { unaryError, type UnaryError } from '../errors.js';
 import { guardListeners, INTERNAL_ERROR, requestErrors } from '../request-errors.js';

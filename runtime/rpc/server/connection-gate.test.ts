@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
-import { FairQueue, SHARE_BYTES } from '../../../core/admission/fair-queue.js';
+import { FairQueue, SHARE_BYTES } from '#core/admission/fair-queue.js';
 import { cluster, issuedIn, profileIn } from '../../tls/testing/certificates.js';
 import { fixedIdentity } from '../../tls/testing/handshake.js';
 import { ConnectionGate } from './connection-gate.js';

@@ -11,7 +11,7 @@ import {
   type Socket,
 } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { SHARE_BYTES, type FairQueue } from '../../../core/admission/fair-queue.js';
+import { SHARE_BYTES, type FairQueue } from '#core/admission/fair-queue.js';
 import {
   admit,
   ConnectionLimit,

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { constants } from 'node:http2';
 import { setTimeout as pause } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
-import { AdminService, type AdminServer } from '../../../proto/generated/relevo/v1/admin.js';
+import { AdminService, type AdminServer } from '#proto/generated/relevo/v1/admin.js';
 import {
   dialSession,
   GrpcServer,
@@ -14,8 +14,8 @@ import {
   type GrpcServerLimits,
   type SessionConnection,
 } from '../session/index.js';
-import { emptyReply, Outcome } from '../../../core/session/frames.js';
-import { PROGRAM } from '../../../core/session/versions.js';
+import { emptyReply, Outcome } from '#core/session/frames.js';
+import { PROGRAM } from '#core/session/versions.js';
 import {
   field,
   FLAG,

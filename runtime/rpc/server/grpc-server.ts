@@ -4,9 +4,9 @@
  */
 import type { Server, ServiceDefinition, UntypedServiceImplementation } from '@grpc/grpc-js';
 import type { RequestLimits } from '../limits/call-memory.js';
-import { Admission } from '../../../core/admission/admission.js';
+import { Admission } from '#core/admission/admission.js';
 import { passThrough } from '../transport/raw-messages.js';
-import { ClientMemory } from '../../../core/memory/client-memory.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
 import type { Explain, Method, Services } from '../http2/server-call.js';
 import { ServerConnection, type ServerLimits } from '../http2/server-connection.js';
 import { hostOf, sanitizeMetadata } from '../caller.js';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { jest } from '@jest/globals';
-import { needs } from '../../../testing/jest/needs.js';
+import { needs } from '#testing/jest/needs.js';
 import { listen } from './connection-gate.js';
 
 /** Seconds until the kernel probes the accepted connection of this port; Infinity: never. Source: proc_net_tcp in Linux's documentation. */

@@ -1,6 +1,6 @@
 import { Journal } from '../transport/testing/journal.js';
-import { PeerKind } from '../../../proto/generated/relevo/v1/session.js';
-import { emptyRequest, RequestKind, type Request } from '../../../core/session/frames.js';
+import { PeerKind } from '#proto/generated/relevo/v1/session.js';
+import { emptyRequest, RequestKind, type Request } from '#core/session/frames.js';
 import { SERVER_OPTIONS, SESSION_LIMITS } from '../server/port-options.js';
 import { GrpcServer } from '../server/grpc-server.js';
 import { ClientStreams, type ClientEvents } from './client-streams.js';

@@ -4,13 +4,13 @@
  * memory in the pool, its stream is paused until it has caught up. Other clients are not delayed.
  */
 import { status } from '@grpc/grpc-js';
-import type { Admitted } from '../../../core/admission/admission.js';
+import type { Admitted } from '#core/admission/admission.js';
 import {
   SessionAdmission,
   type SessionAdmissionPorts,
-} from '../../../core/admission/session-admission.js';
-import type { Reservation } from '../../../core/memory/client-memory.js';
-import type { Caller, NodeState, Reply, Request } from '../../../core/session/frames.js';
+} from '#core/admission/session-admission.js';
+import type { Reservation } from '#core/memory/client-memory.js';
+import type { Caller, NodeState, Reply, Request } from '#core/session/frames.js';
 import { CALL_BYTES, reserveFor } from '../limits/port-memory.js';
 import { internalError } from '../server/call-boundary.js';
 import type { RejectionListener } from '../server/rejection-log.js';

@@ -4,9 +4,9 @@ import {
   PeerKind,
   SessionReplies,
   SessionRequests,
-} from '../../../proto/generated/relevo/v1/session.js';
+} from '#proto/generated/relevo/v1/session.js';
 import { BATCH_BYTES_MAX } from '../transport/channel-options.js';
-import { MalformedMessage } from '../../../core/protobuf/index.js';
+import { MalformedMessage } from '#core/protobuf/index.js';
 import {
   decodeReplies,
   decodeRequests,
@@ -23,10 +23,10 @@ import {
   type Reply,
   type Request,
   RequestKind,
-} from '../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import { asBuffer, LongMessage, type EncodedMessage } from '../transport/encoded-message.js';
-import { sized } from '../../../testing/jest/size.js';
-import { anyCharacter } from '../../../testing/jest/any-character.js';
+import { sized } from '#testing/jest/size.js';
+import { anyCharacter } from '#testing/jest/any-character.js';
 
 const wide = fc.oneof(
   fc.nat(300),

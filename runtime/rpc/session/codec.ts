@@ -3,7 +3,7 @@
  * generated code for session.proto does most of the work. This file adds deduplication: if consecutive items of a batch have the
  * same caller or payload, it is sent only once. `greeting` and `welcome` are the two handshake messages.
  */
-import { MalformedMessage } from '../../../core/protobuf/index.js';
+import { MalformedMessage } from '#core/protobuf/index.js';
 import {
   isSameCaller,
   NO_BYTES,
@@ -11,8 +11,8 @@ import {
   type NodeState,
   type Reply,
   type Request,
-} from '../../../core/session/frames.js';
-import * as proto from '../../../proto/generated/relevo/v1/session.js';
+} from '#core/session/frames.js';
+import * as proto from '#proto/generated/relevo/v1/session.js';
 import { LongMessage, type EncodedMessage } from '../transport/encoded-message.js';
 import { decodeGreeting, decodeItems, encodeBatches } from '../transport/batches.js';
 import { encode, encodedBytes, Reader, Writer } from '../transport/generated-codecs.js';

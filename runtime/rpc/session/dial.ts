@@ -3,18 +3,18 @@
  * or node, and a proxy to each node. In the handshake, the caller sends a `Greeting` and the server a `Welcome`.
  */
 import { status } from '@grpc/grpc-js';
-import { ConnectTimeout } from '../../../core/failure-detector/connect-timeout.js';
+import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import type { TlsIdentity } from '../../tls/index.js';
-import type { Greeting, Welcome } from '../../../proto/generated/relevo/v1/session.js';
-import { REQUEST_BYTES_DEFAULT } from '../../../core/api/sizes.js';
-import { protocolProblem } from '../../../core/session/versions.js';
+import type { Greeting, Welcome } from '#proto/generated/relevo/v1/session.js';
+import { REQUEST_BYTES_DEFAULT } from '#core/api/sizes.js';
+import { protocolProblem } from '#core/session/versions.js';
 import { GREETING_TIMEOUT_MS, messageBytesMaxFor } from '../transport/channel-options.js';
 import { streamEnd, type StreamEnd } from '../transport/stream-end.js';
 import type { HostNames } from '../transport/host-names.js';
 import type { MessageStream } from '../transport/message-stream.js';
 import { dialStream } from '../transport/dial-stream.js';
 import { clientTlsOptions } from '../transport/client-tls.js';
-import { MalformedMessage } from '../../../core/protobuf/index.js';
+import { MalformedMessage } from '#core/protobuf/index.js';
 import {
   decodeReplies,
   encodeGreeting,
@@ -29,7 +29,7 @@ import {
   type Request,
   failure,
   countedRequestBytes,
-} from '../../../core/session/frames.js';
+} from '#core/session/frames.js';
 
 export const SESSION_PATH = '/relevo.v1.Session/Connect';
 

@@ -3,7 +3,7 @@
  * `ClientStreams` replaces these claims with what the connection proves, so all later code can trust the envelope.
  */
 import { isIP } from 'node:net';
-import { ANONYMOUS, type Caller, type Request } from '../../../core/session/frames.js';
+import { ANONYMOUS, type Caller, type Request } from '#core/session/frames.js';
 import { boundedToken } from '../caller.js';
 
 /**

@@ -25,4 +25,4 @@ export { logRejections } from '../server/rejection-log.js';
 export { ClientStreams } from './client-streams.js';
 export { type DialedSession, dialSession, type SessionEvents } from './dial.js';
 export { serveSession, type SessionConnection } from './server.js';
-export { PeerKind } from '../../../proto/generated/relevo/v1/session.js';
+export { PeerKind } from '#proto/generated/relevo/v1/session.js';

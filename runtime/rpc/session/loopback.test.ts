@@ -6,10 +6,10 @@ import {
   type Socket,
 } from 'node:net';
 import { status } from '@grpc/grpc-js';
-import { ConnectTimeout } from '../../../core/failure-detector/connect-timeout.js';
+import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import { encodeState } from './codec.js';
 import { dialSession, PeerKind } from './index.js';
-import { Outcome } from '../../../core/session/frames.js';
+import { Outcome } from '#core/session/frames.js';
 import {
   closeAll,
   closeLater,

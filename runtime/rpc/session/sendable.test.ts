@@ -5,7 +5,7 @@ import {
   failure,
   Outcome,
   type Reply,
-} from '../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import { SERVER_MESSAGE_BYTES_MAX } from '../transport/channel-options.js';
 import { asBuffer } from '../transport/encoded-message.js';
 import { decodeReplies, decodeRequests, encodeRequests, encodeSharedReplies } from './codec.js';

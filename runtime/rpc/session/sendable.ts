@@ -2,7 +2,7 @@
  * Checks each reply before the session codec encodes it. An unreadable reply would end the whole stream, and the stream of a
  * proxy carries the requests of many clients.
  */
-import { failure, Outcome, type Reply } from '../../../core/session/frames.js';
+import { failure, Outcome, type Reply } from '#core/session/frames.js';
 import { INTERNAL_ERROR, requestErrors } from '../request-errors.js';
 import { SERVER_MESSAGE_BYTES_MAX } from '../transport/channel-options.js';
 

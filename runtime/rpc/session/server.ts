@@ -8,8 +8,8 @@ import {
   type Greeting,
   PeerKind,
   type Welcome,
-} from '../../../proto/generated/relevo/v1/session.js';
-import { PROGRAM, protocolProblem } from '../../../core/session/versions.js';
+} from '#proto/generated/relevo/v1/session.js';
+import { PROGRAM, protocolProblem } from '#core/session/versions.js';
 import { callerOf, certificateUser, type KnownCaller } from '../caller.js';
 import { GREETING_TIMEOUT_MS } from '../transport/channel-options.js';
 import type { MessageStream } from '../transport/message-stream.js';
@@ -20,7 +20,7 @@ import {
   streamService,
   whenBroken,
 } from '../server/answer-stream.js';
-import { MalformedMessage } from '../../../core/protobuf/index.js';
+import { MalformedMessage } from '#core/protobuf/index.js';
 import {
   decodeRequests,
   encodeReplies,
@@ -28,10 +28,10 @@ import {
   encodeWelcome,
   type RequestsMessage,
 } from './codec.js';
-import { matchesCluster } from '../../../core/session/cluster-id.js';
-import { countsTowardRequestsMax, type Reply, type Request } from '../../../core/session/frames.js';
+import { matchesCluster } from '#core/session/cluster-id.js';
+import { countsTowardRequestsMax, type Reply, type Request } from '#core/session/frames.js';
 import { SESSION_PATH } from './dial.js';
-import type { ClientMemory } from '../../../core/memory/client-memory.js';
+import type { ClientMemory } from '#core/memory/client-memory.js';
 import type { GrpcServer } from '../server/grpc-server.js';
 import { reserveFor } from '../limits/port-memory.js';
 

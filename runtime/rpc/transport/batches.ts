@@ -2,7 +2,7 @@
  * A batch is one gRPC message with many items: SessionRequests, SessionReplies or PeerMessages. This file passes the items to
  * their generated codec one by one. So the sender can end a batch when it is full, and the receiver can stop at a limit.
  */
-import { DELIMITED, MalformedMessage } from '../../../core/protobuf/index.js';
+import { DELIMITED, MalformedMessage } from '#core/protobuf/index.js';
 import { BATCH_BYTES_MAX, SERVER_MESSAGE_BYTES_MAX } from './channel-options.js';
 import { Reader, Writer, type Codec } from './generated-codecs.js';
 

@@ -3,7 +3,7 @@
  * both ends must agree on them. The servers derive their options from them in `../server/port-options.ts`.
  */
 import { logVerbosity, setLogVerbosity, type ChannelOptions } from '@grpc/grpc-js';
-import { receivedBytesMax, REQUEST_BYTES_CEILING } from '../../../core/api/sizes.js';
+import { receivedBytesMax, REQUEST_BYTES_CEILING } from '#core/api/sizes.js';
 
 // We log errors ourselves, from the gRPC statuses. grpc-js would log them a second time.
 setLogVerbosity(logVerbosity.NONE);

@@ -4,9 +4,9 @@
  * stopped process.
  */
 import { performance } from 'node:perf_hooks';
-import type { Cause, Destination } from '../../../core/diagnostics/connection-cause.js';
-import type { ConnectionProblems } from '../../../core/session/frames.js';
-import { Outage, type DialFailure } from '../../../core/diagnostics/outage.js';
+import type { Cause, Destination } from '#core/diagnostics/connection-cause.js';
+import type { ConnectionProblems } from '#core/session/frames.js';
+import { Outage, type DialFailure } from '#core/diagnostics/outage.js';
 import type { Log } from '../../telemetry/index.js';
 import type { HostNames } from './host-names.js';
 import { probeCause } from './port-probe.js';

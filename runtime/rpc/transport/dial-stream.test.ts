@@ -8,7 +8,7 @@ import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promi
 import { createSecureContext } from 'node:tls';
 import { status } from '@grpc/grpc-js';
 import { jest } from '@jest/globals';
-import { ConnectTimeout } from '../../../core/failure-detector/connect-timeout.js';
+import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import { goAwayBytes } from '../server/protocol-detection.js';
 import { dialStream } from './dial-stream.js';
 import type { EndReason } from './message-stream.js';

@@ -3,7 +3,7 @@
  * Each stream has a channel of its own, so the backoff of grpc-js never delays the next attempt.
  */
 import type { ServiceError } from '@grpc/grpc-js';
-import type { ConnectTimeout } from '../../../core/failure-detector/connect-timeout.js';
+import type { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import { asBuffer } from './encoded-message.js';
 import { ChannelConnection } from './channel-connection.js';
 import type { HostNames } from './host-names.js';

@@ -1,13 +1,13 @@
 /** Compares our writer and reader with the defaults of ts-proto. */
 import fc from 'fast-check';
-import { MalformedMessage } from '../../../core/protobuf/index.js';
-import { emptyRequest } from '../../../core/session/frames.js';
-import * as peer from '../../../proto/generated/relevo/v1/peer.js';
-import { ForwardRequest } from '../../../proto/generated/relevo/v1/peer.js';
-import * as session from '../../../proto/generated/relevo/v1/session.js';
-import { sized } from '../../../testing/jest/size.js';
+import { MalformedMessage } from '#core/protobuf/index.js';
+import { emptyRequest } from '#core/session/frames.js';
+import * as peer from '#proto/generated/relevo/v1/peer.js';
+import { ForwardRequest } from '#proto/generated/relevo/v1/peer.js';
+import * as session from '#proto/generated/relevo/v1/session.js';
+import { sized } from '#testing/jest/size.js';
 import { encode, encodedBytes, Reader, Writer, type Codec } from './generated-codecs.js';
-import { anyCharacter } from '../../../testing/jest/any-character.js';
+import { anyCharacter } from '#testing/jest/any-character.js';
 
 const edge = fc.tuple(fc.nat(52), fc.nat(2)).map(([bits, more]) => 2 ** bits - 1 + more);
 const unsigned = fc.oneof(edge, fc.maxSafeNat());

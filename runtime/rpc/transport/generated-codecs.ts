@@ -7,8 +7,8 @@
  * drops the high bits of oversized numbers, and allocates a BigInt for each uint64.
  */
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
-import { MalformedMessage, MessageReader, useCopies } from '../../../core/protobuf/index.js';
-import { NO_BYTES } from '../../../core/session/frames.js';
+import { MalformedMessage, MessageReader, useCopies } from '#core/protobuf/index.js';
+import { NO_BYTES } from '#core/session/frames.js';
 
 /** What ts-proto generates for each message. */
 export interface Codec<Message> {

@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import { ConnectTimeout } from '../../../core/failure-detector/connect-timeout.js';
+import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import { MessageStream, type StreamOwner } from './message-stream.js';
 
 const ignore = (): void => undefined;

@@ -6,7 +6,7 @@
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { status } from '@grpc/grpc-js';
-import type { ConnectTimeout } from '../../../core/failure-detector/connect-timeout.js';
+import type { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import type { EncodedMessage } from './encoded-message.js';
 
 interface UnderlyingCall {

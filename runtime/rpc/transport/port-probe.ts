@@ -8,7 +8,7 @@ import {
   type Cause,
   type Destination,
   type PortState,
-} from '../../../core/diagnostics/connection-cause.js';
+} from '#core/diagnostics/connection-cause.js';
 import { parseEndpoint } from '../../text/addresses.js';
 import { HOST_NAMES, type HostNames } from './host-names.js';
 

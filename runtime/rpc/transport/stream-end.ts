@@ -4,7 +4,7 @@
  */
 import { constants } from 'node:http2';
 import { status } from '@grpc/grpc-js';
-import { escapeControl } from '../../../core/text/safe-text.js';
+import { escapeControl } from '#core/text/safe-text.js';
 import type { EndReason } from './message-stream.js';
 
 export interface StreamEnd {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { DAY_MS, issuedIn, TERMS } from '../testing/certificates.js';
 import { CertificateDirectory, type Process } from './index.js';
 import { readCommonName, hasServiceUri } from '../names.js';
-import { IS_POSIX } from '../../../testing/jest/needs.js';
+import { IS_POSIX } from '#testing/jest/needs.js';
 
 let directory = '';
 const now = Date.now();

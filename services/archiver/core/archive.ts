@@ -5,14 +5,14 @@ import {
   parseStateLine,
   parseTime,
   type StateLine,
-} from '../../../core/kv/index.js';
-import { concatenate } from '../../../core/collections/concatenate.js';
+} from '#core/kv/index.js';
+import { concatenate } from '#core/collections/concatenate.js';
 import {
   ARCHIVE_HEADER,
   describeOtherFormat,
   LineFileReader,
   type ArchiveHeader,
-} from '../../../core/storage/index.js';
+} from '#core/storage/index.js';
 import { BASE_FILE, fileName, groupByLife, NO_FOLDER, type Series } from './layout.js';
 import { catching, store, type Hash, type Steps } from './ports.js';
 

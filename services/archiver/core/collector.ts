@@ -13,7 +13,7 @@ import {
   type ByteString,
   type LeaseId,
   type Pair,
-} from '../../../core/kv/index.js';
+} from '#core/kv/index.js';
 import { UNKNOWN_TIME, type Position } from './archive.js';
 import { lifeName } from './layout.js';
 import { catching, CallFailed, cluster, Compacted, isEtcd } from './ports.js';

@@ -1,5 +1,5 @@
 /** Reads one moment of an archive, for `restore` and `undo`. It returns the exact state, or refuses. */
-import { formatTime, type Pair } from '../../../core/kv/index.js';
+import { formatTime, type Pair } from '#core/kv/index.js';
 import { describePosition, Refusal, UNKNOWN_TIME, Unusable, OtherFormat } from './archive.js';
 import type { Archive, Position, SeriesEnd } from './archive.js';
 import { BASE_FILE, lastFileOf, NO_FOLDER, type Series } from './layout.js';

@@ -2,7 +2,7 @@
  * The calls that the archiver and its readers make to the store, the cluster and the clock. The callers are generators: they
  * yield one call at a time, and their driver sends back its result, or throws `CallFailed` into them.
  */
-import type { Auth, ByteString, LeaseId, Pair } from '../../../core/kv/index.js';
+import type { Auth, ByteString, LeaseId, Pair } from '#core/kv/index.js';
 
 export interface StoredFile {
   readonly name: string;

@@ -12,7 +12,7 @@ import {
   type LeaseId,
   type Pair,
   type StateLine,
-} from '../../../core/kv/index.js';
+} from '#core/kv/index.js';
 import {
   UNKNOWN_TIME,
   Unusable,

@@ -1,5 +1,5 @@
 /** Writes the files of one series, and knows what a listing must show of them. */
-import { concatenate } from '../../../core/collections/concatenate.js';
+import { concatenate } from '#core/collections/concatenate.js';
 import {
   backupHead,
   formatTime,
@@ -8,8 +8,8 @@ import {
   tableLines,
   type LeaseId,
   type Pair,
-} from '../../../core/kv/index.js';
-import { backupWriter, changesFile, type LineFileWriter } from '../../../core/storage/index.js';
+} from '#core/kv/index.js';
+import { backupWriter, changesFile, type LineFileWriter } from '#core/storage/index.js';
 import { UNKNOWN_TIME, type FileSummary, type Position } from './archive.js';
 import { confirmCluster, type Batch, type Sample, type Start } from './collector.js';
 import { BASE_FILE, fileName, lastFileOf, type Series } from './layout.js';

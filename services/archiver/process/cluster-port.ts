@@ -7,22 +7,22 @@ import {
   type Auth,
   type ByteString,
   type LeaseId,
-} from '../../../core/kv/index.js';
+} from '#core/kv/index.js';
 import {
   copyKeys,
   readAuth,
   toStoredAuth,
   toStoredPair,
-} from '../../client/cli/backup/cluster-state.js';
-import { saveEtcdSnapshot } from '../../client/cli/backup/etcd-download.js';
-import { EtcdSnapshotFile } from '../../client/cli/backup/etcd-snapshot-file.js';
-import { withScratchFile } from '../../client/cli/backup/plain-file.js';
-import { isEtcdMember } from '../../client/cli/cluster/status-client.js';
-import { Connections } from '../../client/cli/connections.js';
-import { Invocation } from '../../client/cli/invocation.js';
-import { Progress } from '../../client/cli/output/progress.js';
-import { replay } from '../../client/cli/undo/replay.js';
-import { hasCode, type RelevoClient, type Watcher } from '../../client/index.js';
+} from '#services/client/cli/backup/cluster-state.js';
+import { saveEtcdSnapshot } from '#services/client/cli/backup/etcd-download.js';
+import { EtcdSnapshotFile } from '#services/client/cli/backup/etcd-snapshot-file.js';
+import { withScratchFile } from '#services/client/cli/backup/plain-file.js';
+import { isEtcdMember } from '#services/client/cli/cluster/status-client.js';
+import { Connections } from '#services/client/cli/connections.js';
+import { Invocation } from '#services/client/cli/invocation.js';
+import { Progress } from '#services/client/cli/output/progress.js';
+import { replay } from '#services/client/cli/undo/replay.js';
+import { hasCode, type RelevoClient, type Watcher } from '#services/client/index.js';
 import { isEtcd, type ClusterCalls, type ClusterIdentity, type KeySink } from '../core/ports.js';
 import type { Async } from './driver.js';
 

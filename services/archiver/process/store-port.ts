@@ -3,8 +3,8 @@ import { closeSync, createReadStream, mkdtempSync, openSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { FILE_MODE } from '../../../runtime/config/host/file-modes.js';
-import { WriteFailed } from '../../../runtime/lifecycle/atomic-file.js';
+import { FILE_MODE } from '#runtime/config/host/file-modes.js';
+import { WriteFailed } from '#runtime/lifecycle/atomic-file.js';
 import type { StoreCalls } from '../core/ports.js';
 import { FileMissing, FileUnreadable, type Target } from '../store/target.js';
 import { toFailure, type Async } from './driver.js';

@@ -2,8 +2,8 @@
 import { createReadStream, existsSync, mkdirSync, statSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { DIRECTORY_MODE } from '../../../runtime/config/host/file-modes.js';
-import { AtomicFile, syncDirectory, WriteFailed } from '../../../runtime/lifecycle/atomic-file.js';
+import { DIRECTORY_MODE } from '#runtime/config/host/file-modes.js';
+import { AtomicFile, syncDirectory, WriteFailed } from '#runtime/lifecycle/atomic-file.js';
 import {
   FileMissing,
   FileUnreadable,

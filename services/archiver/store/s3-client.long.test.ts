@@ -6,7 +6,7 @@ import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ROOT } from '../../../testing/repository/tree.js';
+import { ROOT } from '#testing/repository/tree.js';
 
 const Expiration = '2200-01-01T00:00:00Z';
 const roleOf = (AccessKeyId: string) =>

@@ -2,8 +2,8 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import type { Command as Parser } from 'commander';
-import { CHANGED_FILES, IDENTITY, isEssentialName } from '../../../core/storage/index.js';
-import { LOCK_FILES } from '../../../runtime/lifecycle/lock/record.js';
+import { CHANGED_FILES, IDENTITY, isEssentialName } from '#core/storage/index.js';
+import { LOCK_FILES } from '#runtime/lifecycle/lock/record.js';
 import type { ServiceState } from './cluster/services.js';
 import type { Invocation } from './invocation.js';
 import { UsageError, type ExitCode } from './exit-code.js';

@@ -2,7 +2,7 @@
  * The interface between the command line and the outside world: streams, variables, connections and the clock.
  * `terminal.ts` implements it for a real process, and tests run the commands in memory with their own.
  */
-import type { Profile } from '../../../runtime/tls/index.js';
+import type { Profile } from '#runtime/tls/index.js';
 import type { ConnectOptions, RelevoClient } from '../index.js';
 import type { StatusClient } from './cluster/status-client.js';
 

@@ -3,12 +3,12 @@
  * global options (timeout, user, base64) to its requests, so that no command handles them itself.
  */
 import { arrayBuffer } from 'node:stream/consumers';
-import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
+import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import type {
   HashKeysRequest,
   HashKeysResponse,
   MemberList,
-} from '../../../proto/generated/relevo/v1/admin.js';
+} from '#proto/generated/relevo/v1/admin.js';
 import { RelevoError } from '../index.js';
 import type { CallOptions, ReadOptions, RelevoClient, Transfer, WriteOptions } from '../index.js';
 import { parseBytes } from './output/bytes.js';

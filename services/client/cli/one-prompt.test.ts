@@ -2,11 +2,11 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { logIndex, nodeId, term, type Entry } from '../../../core/raft/index.js';
-import { readIdentity } from '../../../core/storage/index.js';
-import { NodeRole, type NodeState } from '../../../proto/generated/relevo/v1/session.js';
-import { unknownNodeState } from '../../../runtime/rpc/admin/admin.js';
-import { StorageHarness } from '../../../simulator/cluster/index.js';
+import { logIndex, nodeId, term, type Entry } from '#core/raft/index.js';
+import { readIdentity } from '#core/storage/index.js';
+import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/session.js';
+import { unknownNodeState } from '#runtime/rpc/admin/admin.js';
+import { StorageHarness } from '#simulator/cluster/index.js';
 import { StatusUnavailable } from './cluster/status-client.js';
 import { COMMANDS } from './commands/index.js';
 import { formatPromptOverview } from './overview.js';

@@ -3,7 +3,7 @@
  * commander's InvalidArgumentError, which commander prints together with the name of the option.
  */
 import { InvalidArgumentError } from 'commander';
-import { int64Of } from '../../../core/protobuf/index.js';
+import { int64Of } from '#core/protobuf/index.js';
 import type { LeaseId } from '../index.js';
 
 export function parseWholeNumber(text: string): number {

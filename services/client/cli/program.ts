@@ -3,13 +3,13 @@
  * (`main.ts` and `tools/command/main.ts`) call it.
  */
 import process from 'node:process';
-import { printable } from '../../../core/text/safe-text.js';
+import { printable } from '#core/text/safe-text.js';
 import { ExitCode, exitCodeForError } from './exit-code.js';
 import { homeHistoryFile, terminalEnvironment } from './terminal.js';
 import { runCli } from './run-cli.js';
 import { COMMANDS } from './commands/index.js';
-import { invocationDirectory, misspeltVariables } from '../../../runtime/config/index.js';
-import { handleHangup, onSignals } from '../../../runtime/lifecycle/signals.js';
+import { invocationDirectory, misspeltVariables } from '#runtime/config/index.js';
+import { handleHangup, onSignals } from '#runtime/lifecycle/signals.js';
 
 /** Runs `relevo` and exits. The first Ctrl+C cancels the command, and the second one ends the process at once. */
 export async function runProgram(): Promise<void> {

@@ -4,7 +4,7 @@
  */
 import { buffer } from 'node:stream/consumers';
 import { Command as Parser, CommanderError } from 'commander';
-import { toUtf8 } from '../../../runtime/text/encoding.js';
+import { toUtf8 } from '#runtime/text/encoding.js';
 import { Connections } from './connections.js';
 import { ExitCode } from './exit-code.js';
 import { refuseUnusedOptions } from './option-scopes.js';

@@ -2,10 +2,10 @@
  * Runs one command, from the shell or from the prompt. It parses the arguments with commander, prints the help, and
  * turns each expected error into a message, advice on a safe retry, and an exit code.
  */
-import { isAnswerMissing } from '../../../core/api/errors.js';
+import { isAnswerMissing } from '#core/api/errors.js';
 import { Command as Parser, CommanderError } from 'commander';
-import { withoutSecrets, printable } from '../../../core/text/safe-text.js';
-import { shellQuote } from '../../../core/text/shell-quote.js';
+import { withoutSecrets, printable } from '#core/text/safe-text.js';
+import { shellQuote } from '#core/text/shell-quote.js';
 import { RelevoError } from '../index.js';
 import { Invocation, type Launcher } from './invocation.js';
 import type { Connections } from './connections.js';

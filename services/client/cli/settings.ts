@@ -7,8 +7,8 @@ import {
   DEFAULT_PORT,
   loadClientConfig,
   type ClientConfig,
-} from '../../../runtime/config/index.js';
-import { normalizeEndpoint } from '../../../runtime/text/addresses.js';
+} from '#runtime/config/index.js';
+import { normalizeEndpoint } from '#runtime/text/addresses.js';
 import { parseRequestId } from '../index.js';
 import type { CliEnvironment } from './environment.js';
 

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { isatty } from 'node:tty';
 import { fileURLToPath } from 'node:url';
-import { settingsDirectory, invocationDirectory } from '../../../runtime/config/index.js';
+import { settingsDirectory, invocationDirectory } from '#runtime/config/index.js';
 import { Relevo } from '../index.js';
 import { StatusClient } from './cluster/status-client.js';
 import { ExitCode } from './exit-code.js';

@@ -2,9 +2,9 @@
  * Decides which endpoint `ClientSession` dials, and when. After a lost connection it fails over at once. When all
  * endpoints have failed, it retries with exponential backoff and jitter. The peer is the connected proxy or node.
  */
-import { connectTimeoutMs } from '../../../core/failure-detector/connect-timeout.js';
-import type { Welcome } from '../../../core/session/frames.js';
-import { Stopwatch } from '../../../core/failure-detector/stopwatch.js';
+import { connectTimeoutMs } from '#core/failure-detector/connect-timeout.js';
+import type { Welcome } from '#core/session/frames.js';
+import { Stopwatch } from '#core/failure-detector/stopwatch.js';
 import type { SessionConfig, SessionPorts } from './session-types.js';
 import { backoffMs } from './retry-policy.js';
 

@@ -8,9 +8,9 @@ import {
   type NewRequest,
   type NodeMethodName,
   type Route,
-} from '../../../core/api/methods.js';
-import { RequestKind } from '../../../core/session/frames.js';
-import { encode } from '../../../core/protobuf/index.js';
+} from '#core/api/methods.js';
+import { RequestKind } from '#core/session/frames.js';
+import { encode } from '#core/protobuf/index.js';
 import type { EncodedRequest } from './session-types.js';
 
 /** Encodes `request` for the method `name`. With `acceptsStale`, any node may answer a read from its own state. */

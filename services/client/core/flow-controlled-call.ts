@@ -8,12 +8,12 @@ import {
   NO_BYTES,
   RequestKind,
   type Reply,
-} from '../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import {
   storePosition,
   type OutgoingCall,
   type StoredPosition,
-} from '../../../core/session/outgoing-calls.js';
+} from '#core/session/outgoing-calls.js';
 import type { NewCall } from './session-types.js';
 
 /** How many messages (about 256 KiB each) may be on their way, or unread by the caller. */

@@ -8,8 +8,8 @@ import {
   RequestKind,
   serverTimeoutMs,
   type Caller,
-} from '../../../core/session/frames.js';
-import { loadPosition, type OutgoingCalls } from '../../../core/session/outgoing-calls.js';
+} from '#core/session/frames.js';
+import { loadPosition, type OutgoingCalls } from '#core/session/outgoing-calls.js';
 import { FlowControlledCall } from './flow-controlled-call.js';
 import {
   FIRST_SEQUENCE,

@@ -3,7 +3,7 @@
  * a healthy proxy. So after a short time without replies the client sends a ping, which a live peer answers at once.
  * All times are in milliseconds.
  */
-import { Stopwatch } from '../../../core/failure-detector/stopwatch.js';
+import { Stopwatch } from '#core/failure-detector/stopwatch.js';
 
 /** A ping is sent after this time without replies. The second value applies while only watches are open. */
 const IDLE_MS_WITH_CALLS = 200;

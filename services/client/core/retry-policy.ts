@@ -2,7 +2,7 @@
  * The retry policy of `ClientSession`: which replies lead to a retry or to a failover, how long to back off, and which
  * outcome the caller gets when the session gives up.
  */
-import { Outcome, RequestKind, type Reply } from '../../../core/session/frames.js';
+import { Outcome, RequestKind, type Reply } from '#core/session/frames.js';
 import type { PendingCall } from './pending-call.js';
 import type { SessionConfig, Settlement } from './session-types.js';
 

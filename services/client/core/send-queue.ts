@@ -3,8 +3,8 @@
  * first. New writes follow as soon as a session is open and gives them sequence numbers. Reads come last. The queue
  * also sends the requests that open, keep alive and close the session.
  */
-import { NO_BYTES, RequestKind } from '../../../core/session/frames.js';
-import type { OutgoingCalls } from '../../../core/session/outgoing-calls.js';
+import { NO_BYTES, RequestKind } from '#core/session/frames.js';
+import type { OutgoingCalls } from '#core/session/outgoing-calls.js';
 import { byArrival, PendingCall, type SessionPurpose } from './pending-call.js';
 import { NO_SEQUENCE, NO_SESSION, type SessionConfig } from './session-types.js';
 import type { WriteSession } from './write-session.js';

@@ -6,7 +6,7 @@ import {
   Outcome,
   RequestKind,
   type Request,
-} from '../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import { ClientSession, SESSION_DEFAULTS } from './session.js';
 
 const WELCOME = {

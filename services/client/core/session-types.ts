@@ -9,7 +9,7 @@ import {
   type Request,
   type RequestKind,
   type Welcome,
-} from '../../../core/session/frames.js';
+} from '#core/session/frames.js';
 
 export interface SessionConfig {
   /** The number of endpoints. They are dialled by index, from 0 to `endpoints - 1`. */

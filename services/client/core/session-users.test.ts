@@ -1,4 +1,4 @@
-import { Outcome } from '../../../core/session/frames.js';
+import { Outcome } from '#core/session/frames.js';
 import { Bench } from '../testing/bench.js';
 
 test.each(['login-expired', 'too-large', 'too-many-operations'] as const)(

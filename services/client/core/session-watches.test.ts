@@ -1,4 +1,4 @@
-import { Outcome, RequestKind, type Request } from '../../../core/session/frames.js';
+import { Outcome, RequestKind, type Request } from '#core/session/frames.js';
 import { Bench } from '../testing/bench.js';
 
 const watch = (bench: Bench, callId: number): Request | undefined => {

@@ -15,9 +15,9 @@ import {
   RequestKind,
   type Reply,
   type Welcome,
-} from '../../../core/session/frames.js';
-import { IdMap } from '../../../core/collections/id-map.js';
-import { OutgoingCalls } from '../../../core/session/outgoing-calls.js';
+} from '#core/session/frames.js';
+import { IdMap } from '#core/collections/id-map.js';
+import { OutgoingCalls } from '#core/session/outgoing-calls.js';
 import { byArrival, PendingCall } from './pending-call.js';
 import { Dialer } from './dialer.js';
 import { Pings } from './pings.js';

@@ -3,7 +3,7 @@
  * which the nodes deduplicate retries. The session is opened for the first write, kept alive, and forgotten when it has
  * expired. The window is the range of sequence numbers whose answers the server must keep.
  */
-import { Outcome, type Caller, type Reply } from '../../../core/session/frames.js';
+import { Outcome, type Caller, type Reply } from '#core/session/frames.js';
 import type { PendingCall } from './pending-call.js';
 import type { SessionRules } from './session-rules.js';
 import { FIRST_SEQUENCE, NO_SEQUENCE, NO_SESSION } from './session-types.js';

@@ -3,8 +3,8 @@
  * be dropped silently: it may be the condition of a write. This file has the building blocks, and `signatures.ts`
  * applies them. A schema library would copy each argument on every call.
  */
-import { escapeControl } from '../../../core/text/safe-text.js';
-import { nearest } from '../../../runtime/text/nearest.js';
+import { escapeControl } from '#core/text/safe-text.js';
+import { nearest } from '#runtime/text/nearest.js';
 
 /**
  * Returns null for a valid value. Otherwise it returns the text that follows the name of the value, such as

@@ -2,7 +2,7 @@
 import {
   PermissionType,
   type Permission as WirePermission,
-} from '../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import { callMethod } from './call-method.js';
 import type { Calls } from './calls.js';
 import { checkArguments } from './argument-checks.js';

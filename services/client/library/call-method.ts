@@ -2,10 +2,10 @@
  * Sends one request by the name of its method in `core/api/methods.ts`, and decodes the response. All methods of the
  * library use this file, so they treat timeouts, signals and request ids alike.
  */
-import { METHODS, type NewRequest, type NodeMethodName } from '../../../core/api/methods.js';
-import type { PairsMethod } from '../../../core/api/omitted-pairs.js';
-import { RequestKind } from '../../../core/session/frames.js';
-import type { MessageType, ViewsOf } from '../../../core/protobuf/index.js';
+import { METHODS, type NewRequest, type NodeMethodName } from '#core/api/methods.js';
+import type { PairsMethod } from '#core/api/omitted-pairs.js';
+import { RequestKind } from '#core/session/frames.js';
+import type { MessageType, ViewsOf } from '#core/protobuf/index.js';
 import { DEFAULT_CALL, type Calls, type CallSettings } from './calls.js';
 import { encodeRequest } from '../core/encoded-request.js';
 import { ONCE } from '../core/session-types.js';

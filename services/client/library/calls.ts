@@ -11,9 +11,9 @@ import {
   type Reply,
   type Request,
   type Welcome,
-} from '../../../core/session/frames.js';
-import { METHODS } from '../../../core/api/methods.js';
-import { IdMap } from '../../../core/collections/id-map.js';
+} from '#core/session/frames.js';
+import { METHODS } from '#core/api/methods.js';
+import { IdMap } from '#core/collections/id-map.js';
 import { RelevoError } from './error.js';
 import { formatRequestId, type Done } from './results.js';
 import { Inbox } from '../core/inbox.js';

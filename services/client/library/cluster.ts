@@ -2,7 +2,7 @@
 import type {
   DescribeMembersResponse,
   TransferLeadershipRequest,
-} from '../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import { callMethod } from './call-method.js';
 import type { Calls } from './calls.js';
 import { hasCode, RelevoError } from './error.js';

@@ -1,6 +1,6 @@
 /** Parses the endpoints for `Relevo.connect`. Like etcd's clients, it also accepts URLs. */
-import { escapeControl, withoutSecrets } from '../../../core/text/safe-text.js';
-import { normalizeClientEndpoint } from '../../../runtime/text/addresses.js';
+import { escapeControl, withoutSecrets } from '#core/text/safe-text.js';
+import { normalizeClientEndpoint } from '#runtime/text/addresses.js';
 
 export interface Endpoints {
   /** Each address has the form `host:port`. */

@@ -1,6 +1,6 @@
 /** The error with which the library's calls reject. Its outcome tells the program whether a retry is safe. */
-import type { ErrorCode } from '../../../core/session/frames.js';
-import { escapeControl } from '../../../core/text/safe-text.js';
+import type { ErrorCode } from '#core/session/frames.js';
+import { escapeControl } from '#core/text/safe-text.js';
 
 /**
  * After `not-done`, nothing has happened, and the call can be retried. After `refused`, the same call would fail again.

@@ -2,11 +2,11 @@
  * Fetches the parts of a response that a node does not send in one message: the key-value pairs of a large response,
  * and the keys of a lease. The library and the proxy use it to give their callers a complete response.
  */
-import { METHODS } from '../../../core/api/methods.js';
-import { withPairs, type PairsMethod } from '../../../core/api/omitted-pairs.js';
-import { RequestKind } from '../../../core/session/frames.js';
-import { decodeViews, encode, type Int64 } from '../../../core/protobuf/index.js';
-import { ListLeaseKeysRequest, ListLeaseKeysResponse } from '../../../proto/generated/messages.js';
+import { METHODS } from '#core/api/methods.js';
+import { withPairs, type PairsMethod } from '#core/api/omitted-pairs.js';
+import { RequestKind } from '#core/session/frames.js';
+import { decodeViews, encode, type Int64 } from '#core/protobuf/index.js';
+import { ListLeaseKeysRequest, ListLeaseKeysResponse } from '#proto/generated/messages.js';
 import type { EncodedRequest } from '../core/session-types.js';
 import { hasCode } from './error.js';
 import type { Done } from './results.js';

@@ -1,6 +1,6 @@
 /** Implements `client.lease` on etcd's Lease API, including the loop that keeps a lease alive across failovers. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { LeaseDescription } from '../../../proto/generated/messages.js';
+import type { LeaseDescription } from '#proto/generated/messages.js';
 import { callMethod, createReader } from './call-method.js';
 import { type Calls, TIMER_MS_MAX } from './calls.js';
 import { checkArguments } from './argument-checks.js';

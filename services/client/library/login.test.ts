@@ -6,9 +6,9 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '../../../core/session/frames.js';
-import { encode } from '../../../core/protobuf/index.js';
-import { AuthenticateResponse, PutResponse } from '../../../proto/generated/messages.js';
+} from '#core/session/frames.js';
+import { encode } from '#core/protobuf/index.js';
+import { AuthenticateResponse, PutResponse } from '#proto/generated/messages.js';
 import { Relevo, type Transport } from '../index.js';
 
 const WELCOME = {

@@ -1,10 +1,10 @@
 /** From the library's arguments to etcd's requests, and from etcd's responses to its results. */
 import fc from 'fast-check';
-import { METHODS } from '../../../core/api/methods.js';
-import { emptyReply, Outcome, RequestKind, type Reply } from '../../../core/session/frames.js';
-import { decode, encode } from '../../../core/protobuf/index.js';
-import { anyMessage } from '../../../core/protobuf/testing/arbitraries.js';
-import * as independent from '../../../testing/generated/etcd/rpc.js';
+import { METHODS } from '#core/api/methods.js';
+import { emptyReply, Outcome, RequestKind, type Reply } from '#core/session/frames.js';
+import { decode, encode } from '#core/protobuf/index.js';
+import { anyMessage } from '#core/protobuf/testing/arbitraries.js';
+import * as independent from '#testing/generated/etcd/rpc.js';
 import {
   DeleteRangeResponse,
   KeyValue,
@@ -12,14 +12,14 @@ import {
   RangeResponse,
   TxnRequest,
   TxnResponse,
-} from '../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import { MemoryNode } from '../cli/testing/memory-node.js';
 import { encodeRequest, Relevo, RelevoError, type Compare, type Txn } from '../index.js';
 import { endOfPrefix, toKeyRange, normalizeLeaseId, putRequest, txnRequest } from './requests.js';
 import { parseRequestId } from './results.js';
 import { AgreeingServer } from '../testing/library-methods.js';
-import { sized } from '../../../testing/jest/size.js';
-import { anyCharacter } from '../../../testing/jest/any-character.js';
+import { sized } from '#testing/jest/size.js';
+import { anyCharacter } from '#testing/jest/any-character.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const header = { revision: 7 };

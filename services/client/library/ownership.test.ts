@@ -1,7 +1,7 @@
 /** Locks and elections of the library. */
 import { once } from 'node:events';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
-import { METHODS } from '../../../core/api/methods.js';
+import { METHODS } from '#core/api/methods.js';
 import { MemoryNode } from '../cli/testing/memory-node.js';
 import { withSteppedClock } from '../cli/testing/stepped-clock.js';
 import { Relevo, type Ownership } from '../index.js';

@@ -4,7 +4,7 @@
  * exclude each other.
  */
 import { inspect } from 'node:util';
-import { KEY_IN_USE } from '../../../core/api/errors.js';
+import { KEY_IN_USE } from '#core/api/errors.js';
 import { asNotDone, hasCode, RelevoError } from './error.js';
 import { fullKeys, toFullKey } from './full-keys.js';
 import type { Leases } from './leases.js';

@@ -2,7 +2,7 @@
  * `Relevo` is the class with which programs use a cluster. Each method builds a request of etcd's API, sends it with
  * `callMethod`, and converts the response. Retries and failover happen below it, in `core/session.ts`.
  */
-import { RangeResponse } from '../../../proto/generated/messages.js';
+import { RangeResponse } from '#proto/generated/messages.js';
 import { AuthCalls, type Auth } from './auth.js';
 import { callAndConvert, callMethod, callWithPairs } from './call-method.js';
 import { Calls, type MessageReader } from './calls.js';

@@ -3,8 +3,8 @@
  * have already passed the checks of `signatures.ts`. `results.ts` does the same for the responses.
  */
 import { isUint8Array } from 'node:util/types';
-import type { NewRequest } from '../../../core/api/methods.js';
-import { int64Of, type Encodable } from '../../../core/protobuf/index.js';
+import type { NewRequest } from '#core/api/methods.js';
+import { int64Of, type Encodable } from '#core/protobuf/index.js';
 import {
   CompareResult,
   CompareTarget,
@@ -12,7 +12,7 @@ import {
   SortTarget,
   type Compare as WireCompare,
   type RequestOp,
-} from '../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import { fullKeys } from './full-keys.js';
 import type {
   Compare,

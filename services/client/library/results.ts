@@ -1,6 +1,6 @@
 /** Turns etcd's responses into the results of the library's methods (`types.ts`); the reverse of `requests.ts`. */
-import { escapeControl } from '../../../core/text/safe-text.js';
-import { decodeViews, MalformedMessage, type MessageType } from '../../../core/protobuf/index.js';
+import { escapeControl } from '#core/text/safe-text.js';
+import { decodeViews, MalformedMessage, type MessageType } from '#core/protobuf/index.js';
 import {
   PutResponse,
   RangeResponse,
@@ -9,7 +9,7 @@ import {
   type ResponseHeader,
   type ResponseOp,
   type TxnResponse,
-} from '../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import type { RequestId, Settlement } from '../core/session-types.js';
 import { RelevoError } from './error.js';
 import type {

@@ -1,5 +1,5 @@
 /** Implements `client.describeRevisions`. It splits a long list into requests that every node accepts. */
-import { DESCRIBED_REVISIONS_MAX } from '../../../core/api/sizes.js';
+import { DESCRIBED_REVISIONS_MAX } from '#core/api/sizes.js';
 import { callMethod } from './call-method.js';
 import type { Calls } from './calls.js';
 import { hasCode } from './error.js';

@@ -4,7 +4,7 @@
  * anyway needs no check. The classes pass these tables to `checkArguments`.
  */
 import { isUint8Array } from 'node:util/types';
-import { escapeControl, isPem } from '../../../core/text/safe-text.js';
+import { escapeControl, isPem } from '#core/text/safe-text.js';
 import {
   is,
   isObject,

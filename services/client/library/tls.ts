@@ -8,8 +8,8 @@ import {
   isLoopback,
   TlsIdentity,
   type Profile,
-} from '../../../runtime/tls/index.js';
-import { hostOf } from '../../../runtime/text/addresses.js';
+} from '#runtime/tls/index.js';
+import { hostOf } from '#runtime/text/addresses.js';
 import { RelevoError } from './error.js';
 import type { ConnectOptions, TlsFiles } from './types.js';
 

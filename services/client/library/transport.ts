@@ -2,13 +2,13 @@
  * A transport opens links for `Calls`; a link is one session stream to a proxy or node. Programs use the network
  * transport below. A proxy, which calls its own router, and the tests have transports in memory.
  */
-import { ConnectTimeout } from '../../../core/failure-detector/connect-timeout.js';
-import type { TlsIdentity } from '../../../runtime/tls/index.js';
-import { PeerKind } from '../../../proto/generated/relevo/v1/session.js';
-import { dialSession, type SessionEvents } from '../../../runtime/rpc/session/dial.js';
-import { GREETING_TIMEOUT_MS } from '../../../runtime/rpc/transport/channel-options.js';
-import type { Reply, Request, Welcome } from '../../../core/session/frames.js';
-import { PROGRAM } from '../../../core/session/versions.js';
+import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
+import type { TlsIdentity } from '#runtime/tls/index.js';
+import { PeerKind } from '#proto/generated/relevo/v1/session.js';
+import { dialSession, type SessionEvents } from '#runtime/rpc/session/dial.js';
+import { GREETING_TIMEOUT_MS } from '#runtime/rpc/transport/channel-options.js';
+import type { Reply, Request, Welcome } from '#core/session/frames.js';
+import { PROGRAM } from '#core/session/versions.js';
 
 /** The events of a link: replies come between `connected` and `lost`. None is called before `dial` has returned. */
 export interface LinkEvents {

@@ -2,15 +2,15 @@
  * Implements `client.watch` as an async iterator. For backpressure, it acknowledges a message only when the program
  * asks for the next one. The session resumes the watch after a failover.
  */
-import { encode } from '../../../core/protobuf/index.js';
+import { encode } from '#core/protobuf/index.js';
 import {
   EventType,
   FilterType,
   WatchRequest,
   WatchResponse,
   type Event,
-} from '../../../proto/generated/messages.js';
-import { ANONYMOUS } from '../../../core/session/frames.js';
+} from '#proto/generated/messages.js';
+import { ANONYMOUS } from '#core/session/frames.js';
 import type { Calls, OpenWatch } from './calls.js';
 import { hasCode, RelevoError } from './error.js';
 import { toKeyRange } from './requests.js';

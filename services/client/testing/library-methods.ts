@@ -2,7 +2,7 @@
  * Finds all methods of the library, and calls them against a server that agrees to everything. It tries sample arguments
  * until the library sends a request, so a new method is tested without an edit here.
  */
-import { methodWithNumber, type Method } from '../../../core/api/methods.js';
+import { methodWithNumber, type Method } from '#core/api/methods.js';
 import {
   emptyReply,
   failure,
@@ -10,8 +10,8 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '../../../core/session/frames.js';
-import { encode } from '../../../core/protobuf/index.js';
+} from '#core/session/frames.js';
+import { encode } from '#core/protobuf/index.js';
 import { AuthCalls } from '../library/auth.js';
 import { Relevo, type Transport } from '../index.js';
 import { Keyspace } from '../library/keyspace.js';

@@ -6,7 +6,7 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import { ClientSession } from '../core/session.js';
 import { SESSION_RULES, type SessionRules } from '../core/session-rules.js';
 import {

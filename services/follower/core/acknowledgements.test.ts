@@ -1,5 +1,5 @@
-import { divideMemory } from '../../../core/memory/budget.js';
-import { logIndex, term } from '../../../core/raft/index.js';
+import { divideMemory } from '#core/memory/budget.js';
+import { logIndex, term } from '#core/raft/index.js';
 import { Acknowledgements } from './acknowledgements.js';
 
 test('a follower acknowledges nothing while it applies too slowly, and then only what is still durable', () => {

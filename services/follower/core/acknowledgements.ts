@@ -3,10 +3,10 @@
  * too many wait, Raft does not learn that further entries are durable. It then acknowledges nothing, as with a slow disk,
  * and the leader sends no more. Only committed entries count, so the wait ends without any help of the leader.
  */
-import type { Store } from '../../../core/kv/index.js';
-import type { LogPosition, Raft } from '../../../core/raft/index.js';
-import type { Storage } from '../../../core/storage/index.js';
-import { replicationLimits, type ReplicaConfig } from '../../node/core/replica-config.js';
+import type { Store } from '#core/kv/index.js';
+import type { LogPosition, Raft } from '#core/raft/index.js';
+import type { Storage } from '#core/storage/index.js';
+import { replicationLimits, type ReplicaConfig } from '#services/node/core/replica-config.js';
 
 interface AcknowledgementDependencies {
   readonly config: Pick<ReplicaConfig, 'memory'>;

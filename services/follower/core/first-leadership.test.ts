@@ -1,5 +1,5 @@
-import { nodeId, logIndex } from '../../../core/raft/index.js';
-import type { Identity } from '../../../core/storage/index.js';
+import { nodeId, logIndex } from '#core/raft/index.js';
+import type { Identity } from '#core/storage/index.js';
 import { FirstLeadership } from './first-leadership.js';
 
 const FOLLOWS = { role: 'follower', leader: nodeId(2) } as const;

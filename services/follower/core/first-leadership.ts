@@ -5,8 +5,8 @@
  * The node records the request in its identity file before it asks. So it does not ask again after a restart, which
  * would cause a second failover.
  */
-import { isQuorum, type NodeId, type Raft } from '../../../core/raft/index.js';
-import type { Identity } from '../../../core/storage/index.js';
+import { isQuorum, type NodeId, type Raft } from '#core/raft/index.js';
+import type { Identity } from '#core/storage/index.js';
 
 const RETRIES_MAX = 3;
 const RETRY_MS = 500;

@@ -1,7 +1,7 @@
-import { nodeId, type NodeId } from '../../../core/raft/index.js';
-import { emptyReply, emptyRequest, Outcome, RequestKind } from '../../../core/session/frames.js';
-import type { Ports } from '../../node/core/ports.js';
-import { Replies } from '../../node/core/requests/replies.js';
+import { nodeId, type NodeId } from '#core/raft/index.js';
+import { emptyReply, emptyRequest, Outcome, RequestKind } from '#core/session/frames.js';
+import type { Ports } from '#services/node/core/ports.js';
+import { Replies } from '#services/node/core/requests/replies.js';
 import { Forwarding } from './forwarding.js';
 
 const CLIENT = 7;

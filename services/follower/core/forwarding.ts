@@ -5,11 +5,11 @@
  * A follower never retries. If a reply may be lost, the client gets the outcome `unknown`. It then retries with the same
  * session and sequence number, and the cluster deduplicates the write.
  */
-import type { NodeId } from '../../../core/raft/index.js';
-import { effectiveTimeoutMs, type Reply, type Request } from '../../../core/session/frames.js';
-import { forwarderOf, type ConnectionId, type Network } from '../../node/core/ports.js';
-import type { ReplicaConfig } from '../../node/core/replica-config.js';
-import type { Origin, Replies } from '../../node/core/requests/replies.js';
+import type { NodeId } from '#core/raft/index.js';
+import { effectiveTimeoutMs, type Reply, type Request } from '#core/session/frames.js';
+import { forwarderOf, type ConnectionId, type Network } from '#services/node/core/ports.js';
+import type { ReplicaConfig } from '#services/node/core/replica-config.js';
+import type { Origin, Replies } from '#services/node/core/requests/replies.js';
 
 type ForwardingConfig = Pick<ReplicaConfig, 'name' | 'seed' | 'readTimeoutMs'>;
 

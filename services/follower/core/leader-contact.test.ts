@@ -1,4 +1,4 @@
-import { nodeId } from '../../../core/raft/index.js';
+import { nodeId } from '#core/raft/index.js';
 import { LeaderContact } from './leader-contact.js';
 
 const LEADER = nodeId(2);

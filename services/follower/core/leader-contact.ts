@@ -7,7 +7,7 @@
  * log grows, so an idle cluster has no extra traffic. The lag is the time from a probe until the returned index is
  * applied. All times are in ms.
  */
-import type { NodeId } from '../../../core/raft/index.js';
+import type { NodeId } from '#core/raft/index.js';
 
 const PROBLEM_TEXTS = {
   'no-leader': () =>

@@ -1,6 +1,6 @@
-import { SnapshotRestorer, Store } from '../../../core/kv/index.js';
-import { logIndex, type SnapshotMeta } from '../../../core/raft/index.js';
-import { ReplicaCounters } from '../../node/core/replica-counters.js';
+import { SnapshotRestorer, Store } from '#core/kv/index.js';
+import { logIndex, type SnapshotMeta } from '#core/raft/index.js';
+import { ReplicaCounters } from '#services/node/core/replica-counters.js';
 import { SnapshotInstall } from './snapshot-install.js';
 
 const SNAPSHOT = { index: logIndex(9), size: 100 } as SnapshotMeta;

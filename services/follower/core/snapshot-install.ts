@@ -5,18 +5,18 @@
  * A host has no memory for two large states, so a large old one is dropped before the loading. The old files stay until
  * the new state is complete, so a crash loses nothing.
  */
-import { lacksRevisionOf, type SnapshotRestorer, type Store } from '../../../core/kv/index.js';
+import { lacksRevisionOf, type SnapshotRestorer, type Store } from '#core/kv/index.js';
 import {
   LeaderLacksEntries,
   type LogIndex,
   type RaftEvent,
   type SnapshotMeta,
-} from '../../../core/raft/index.js';
-import type { Failure } from '../../node/core/health/problems.js';
-import type { Ports } from '../../node/core/ports.js';
-import { memoryOf, type ReplicaConfig } from '../../node/core/replica-config.js';
-import type { ReplicaCounters } from '../../node/core/replica-counters.js';
-import { phrase } from '../../../core/events/phrase.js';
+} from '#core/raft/index.js';
+import type { Failure } from '#services/node/core/health/problems.js';
+import type { Ports } from '#services/node/core/ports.js';
+import { memoryOf, type ReplicaConfig } from '#services/node/core/replica-config.js';
+import type { ReplicaCounters } from '#services/node/core/replica-counters.js';
+import { phrase } from '#core/events/phrase.js';
 
 interface InstallDependencies {
   readonly config: Pick<ReplicaConfig, 'name' | 'memory'>;

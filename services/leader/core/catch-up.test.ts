@@ -1,5 +1,5 @@
-import { divideMemory } from '../../../core/memory/budget.js';
-import { logIndex, type PeerProgress, type SnapshotMeta } from '../../../core/raft/index.js';
+import { divideMemory } from '#core/memory/budget.js';
+import { logIndex, type PeerProgress, type SnapshotMeta } from '#core/raft/index.js';
 import { CatchUp } from './catch-up.js';
 
 const ENTRY_BYTES = 100_000;

@@ -5,10 +5,10 @@
  * The help has limits. A follower gets none if it is silent, or if the kept log becomes too large. One that is less than
  * half as fast as the clients does not slow them. A limit that only grew with the lag would never close the gap.
  */
-import type { NodeId, PeerProgress, Raft, SnapshotMeta } from '../../../core/raft/index.js';
-import type { Storage } from '../../../core/storage/index.js';
-import type { Ports } from '../../node/core/ports.js';
-import { replicationLimits, type ReplicaConfig } from '../../node/core/replica-config.js';
+import type { NodeId, PeerProgress, Raft, SnapshotMeta } from '#core/raft/index.js';
+import type { Storage } from '#core/storage/index.js';
+import type { Ports } from '#services/node/core/ports.js';
+import { replicationLimits, type ReplicaConfig } from '#services/node/core/replica-config.js';
 
 export interface CatchUpDependencies {
   readonly config: Pick<ReplicaConfig, 'electionTimeoutMsMax' | 'trailingBytes' | 'memory'>;

@@ -1,4 +1,4 @@
-import { Driver, put, remove } from '../../../core/kv/testing/driver.js';
+import { Driver, put, remove } from '#core/kv/testing/driver.js';
 import { CompactionSchedule, type HistoryLimits } from './compaction-schedule.js';
 
 const NO_LIMITS: HistoryLimits = {

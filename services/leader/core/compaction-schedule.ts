@@ -3,7 +3,7 @@
  * `LeaderDuties` proposes the compaction. The history is limited by its number of revisions, by its size, and by the
  * part of the memory quota that the current data leaves free. docs/decisions/history.md has the reasons.
  */
-import { RecentRevisions } from '../../node/core/recent-revisions.js';
+import { RecentRevisions } from '#services/node/core/recent-revisions.js';
 
 export interface HistoryLimits {
   /** The number of past revisions that stay readable. It may be Infinity. */

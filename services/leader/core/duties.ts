@@ -10,7 +10,7 @@ import {
   type LeaseView,
   type Login,
   type SessionView,
-} from '../../../core/kv/index.js';
+} from '#core/kv/index.js';
 import { CompactionSchedule, type HistoryLimits, type HistoryView } from './compaction-schedule.js';
 import { SnapshotSchedule, type SnapshotLimits, type LogGrowth } from './snapshot-schedule.js';
 import {

@@ -1,4 +1,4 @@
-import type { LeaseView, SessionView } from '../../../core/kv/index.js';
+import type { LeaseView, SessionView } from '#core/kv/index.js';
 import {
   EXPIRIES_MAX,
   Expiry,

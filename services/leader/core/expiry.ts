@@ -13,8 +13,8 @@ import type {
   Login,
   LoginTable,
   SessionView,
-} from '../../../core/kv/index.js';
-import { Heap, type HeapEntry } from '../../../core/collections/heap.js';
+} from '#core/kv/index.js';
+import { Heap, type HeapEntry } from '#core/collections/heap.js';
 
 /** The id of a session, a lease or a login. Only a lease id can be a bigint. */
 type Id = number | bigint;

@@ -12,12 +12,12 @@ import {
   isCommand,
   ROOT,
   type Store,
-} from '../../../core/kv/index.js';
-import type { Raft, NodeId, EffectOf } from '../../../core/raft/index.js';
-import type { Ports } from '../../node/core/ports.js';
-import type { ReplicaConfig } from '../../node/core/replica-config.js';
-import type { ReplicaCounters } from '../../node/core/replica-counters.js';
-import { NODE_RULES } from '../../node/core/rules.js';
+} from '#core/kv/index.js';
+import type { Raft, NodeId, EffectOf } from '#core/raft/index.js';
+import type { Ports } from '#services/node/core/ports.js';
+import type { ReplicaConfig } from '#services/node/core/replica-config.js';
+import type { ReplicaCounters } from '#services/node/core/replica-counters.js';
+import { NODE_RULES } from '#services/node/core/rules.js';
 import type { CatchUp } from './catch-up.js';
 import { LeaderDuties, type LeaderView } from './duties.js';
 import type { MemberRecords } from './member-records.js';

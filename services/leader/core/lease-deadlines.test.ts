@@ -1,8 +1,8 @@
-import { METHODS, type NewRequest, type ResponseOf } from '../../../core/api/methods.js';
-import { encodeCommand, isQuery, parseRequest, Store } from '../../../core/kv/index.js';
-import { decode, encode, type MessageType } from '../../../core/protobuf/index.js';
-import { encodeRequest } from '../../client/core/encoded-request.js';
-import { LoneLeader } from '../../node/core/testing/leader.js';
+import { METHODS, type NewRequest, type ResponseOf } from '#core/api/methods.js';
+import { encodeCommand, isQuery, parseRequest, Store } from '#core/kv/index.js';
+import { decode, encode, type MessageType } from '#core/protobuf/index.js';
+import { encodeRequest } from '#services/client/core/encoded-request.js';
+import { LoneLeader } from '#services/node/core/testing/leader.js';
 import { LeaderDuties, type LeaderConfig } from './duties.js';
 
 const WRITE = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;

@@ -11,7 +11,7 @@ import {
   type Refused,
   type Store,
   type Write,
-} from '../../../core/kv/index.js';
+} from '#core/kv/index.js';
 import {
   isMember,
   isQuorum,
@@ -20,11 +20,11 @@ import {
   type NodeId,
   type Raft,
   type RaftEvent,
-} from '../../../core/raft/index.js';
-import { auditWrite } from '../../node/core/auth/audit.js';
-import type { Ports } from '../../node/core/ports.js';
-import type { ReplicaConfig } from '../../node/core/replica-config.js';
-import type { Origin, Replies } from '../../node/core/requests/replies.js';
+} from '#core/raft/index.js';
+import { auditWrite } from '#services/node/core/auth/audit.js';
+import type { Ports } from '#services/node/core/ports.js';
+import type { ReplicaConfig } from '#services/node/core/replica-config.js';
+import type { Origin, Replies } from '#services/node/core/requests/replies.js';
 import type { Proposals } from './proposals.js';
 import type { Transfers } from './transfers.js';
 

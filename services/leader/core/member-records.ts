@@ -5,9 +5,9 @@
  * these values in its greeting, the first message on a peer connection. With the records, every node notices a wiped
  * disk, and finds a member that has moved.
  */
-import type { Command, Member, Store } from '../../../core/kv/index.js';
-import { allMembers, type Membership, type NodeId } from '../../../core/raft/index.js';
-import type { ReplicaConfig } from '../../node/core/replica-config.js';
+import type { Command, Member, Store } from '#core/kv/index.js';
+import { allMembers, type Membership, type NodeId } from '#core/raft/index.js';
+import type { ReplicaConfig } from '#services/node/core/replica-config.js';
 
 export class MemberRecords {
   readonly #config: ReplicaConfig;

@@ -1,23 +1,23 @@
 /** Passwords and logins at a request handler. The test plays Raft, the clock and the threads for bcrypt. */
-import { encodeCommand, Store, type AuthChange } from '../../../core/kv/index.js';
-import { decode } from '../../../core/protobuf/index.js';
-import { nodeId } from '../../../core/raft/index.js';
+import { encodeCommand, Store, type AuthChange } from '#core/kv/index.js';
+import { decode } from '#core/protobuf/index.js';
+import { nodeId } from '#core/raft/index.js';
 import {
   emptyRequest,
   RequestKind,
   type Reply,
   type Request,
-} from '../../../core/session/frames.js';
-import { AuthenticateResponse } from '../../../proto/generated/messages.js';
-import { encodeRequest } from '../../client/core/encoded-request.js';
-import type { EncodedRequest } from '../../client/index.js';
-import type { AuditRecord, PasswordJob, Ports } from '../../node/core/ports.js';
-import type { ReplicaConfig } from '../../node/core/replica-config.js';
-import { ReplicaCounters } from '../../node/core/replica-counters.js';
-import type { RequestContext } from '../../node/core/requests/request-context.js';
-import { RequestHandler } from '../../node/core/requests/request-handler.js';
-import { WHOLE_HISTORY } from '../../node/core/testing/leader.js';
-import { digest } from '../../node/process/digest.js';
+} from '#core/session/frames.js';
+import { AuthenticateResponse } from '#proto/generated/messages.js';
+import { encodeRequest } from '#services/client/core/encoded-request.js';
+import type { EncodedRequest } from '#services/client/index.js';
+import type { AuditRecord, PasswordJob, Ports } from '#services/node/core/ports.js';
+import type { ReplicaConfig } from '#services/node/core/replica-config.js';
+import { ReplicaCounters } from '#services/node/core/replica-counters.js';
+import type { RequestContext } from '#services/node/core/requests/request-context.js';
+import { RequestHandler } from '#services/node/core/requests/request-handler.js';
+import { WHOLE_HISTORY } from '#services/node/core/testing/leader.js';
+import { digest } from '#services/node/process/digest.js';
 import { LeaderDuties, type LeaderConfig } from './duties.js';
 
 const TIMEOUT_MS = 1_000;

@@ -11,16 +11,16 @@ import {
   type Auth,
   type LogIn,
   type Refused,
-} from '../../../core/kv/index.js';
-import { encode } from '../../../core/protobuf/index.js';
-import { effectiveTimeoutMs, type Request } from '../../../core/session/frames.js';
-import { PasswordQueue } from '../../../core/session/password-queue.js';
-import { AuthenticateResponse } from '../../../proto/generated/messages.js';
-import { loginRecord } from '../../node/core/auth/audit.js';
-import type { ConnectionId, PasswordResult, Ports } from '../../node/core/ports.js';
-import type { ReplicaConfig } from '../../node/core/replica-config.js';
-import { validateRequest, wrongKindRefusal } from '../../node/core/requests/validation.js';
-import type { Origin, Replies } from '../../node/core/requests/replies.js';
+} from '#core/kv/index.js';
+import { encode } from '#core/protobuf/index.js';
+import { effectiveTimeoutMs, type Request } from '#core/session/frames.js';
+import { PasswordQueue } from '#core/session/password-queue.js';
+import { AuthenticateResponse } from '#proto/generated/messages.js';
+import { loginRecord } from '#services/node/core/auth/audit.js';
+import type { ConnectionId, PasswordResult, Ports } from '#services/node/core/ports.js';
+import type { ReplicaConfig } from '#services/node/core/replica-config.js';
+import { validateRequest, wrongKindRefusal } from '#services/node/core/requests/validation.js';
+import type { Origin, Replies } from '#services/node/core/requests/replies.js';
 import type { Proposal, Proposals } from './proposals.js';
 
 interface PasswordDependencies {

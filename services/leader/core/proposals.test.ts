@@ -1,6 +1,6 @@
-import type { Ports } from '../../node/core/ports.js';
-import { ReplicaCounters } from '../../node/core/replica-counters.js';
-import { Replies } from '../../node/core/requests/replies.js';
+import type { Ports } from '#services/node/core/ports.js';
+import { ReplicaCounters } from '#services/node/core/replica-counters.js';
+import { Replies } from '#services/node/core/requests/replies.js';
 import { Proposals } from './proposals.js';
 
 const PORTS = { report: () => undefined } as unknown as Ports;

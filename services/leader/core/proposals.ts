@@ -7,13 +7,13 @@
  * proposal that fails was certainly not executed. A proposal in the log has an unknown outcome, because the next leader
  * may still commit it.
  */
-import { IdMap } from '../../../core/collections/id-map.js';
-import { checkedText, type Command, type Refused } from '../../../core/kv/index.js';
-import type { EntryBody } from '../../../core/raft/index.js';
-import { auditUnknown } from '../../node/core/auth/audit.js';
-import type { Ports } from '../../node/core/ports.js';
-import type { ReplicaCounters } from '../../node/core/replica-counters.js';
-import type { Origin, Replies } from '../../node/core/requests/replies.js';
+import { IdMap } from '#core/collections/id-map.js';
+import { checkedText, type Command, type Refused } from '#core/kv/index.js';
+import type { EntryBody } from '#core/raft/index.js';
+import { auditUnknown } from '#services/node/core/auth/audit.js';
+import type { Ports } from '#services/node/core/ports.js';
+import type { ReplicaCounters } from '#services/node/core/replica-counters.js';
+import type { Origin, Replies } from '#services/node/core/requests/replies.js';
 
 /** The proposal of a client. It keeps the command, so that the leader need not decode its own entry. */
 export interface Proposal extends Origin {

@@ -1,7 +1,7 @@
-import { Outcome, RequestKind, type Request } from '../../../core/session/frames.js';
-import { loggedRequestId } from '../../../core/diagnostics/request-id.js';
-import { encodeRequest } from '../../client/core/encoded-request.js';
-import { LoneLeader } from '../../node/core/testing/leader.js';
+import { Outcome, RequestKind, type Request } from '#core/session/frames.js';
+import { loggedRequestId } from '#core/diagnostics/request-id.js';
+import { encodeRequest } from '#services/client/core/encoded-request.js';
+import { LoneLeader } from '#services/node/core/testing/leader.js';
 
 const { write, keepAlive, closeSession, openSession } = RequestKind;
 const ADA = { caller: { certificate: 'ada' } };

@@ -19,11 +19,11 @@ import {
   type RequestUser,
   type Store,
   type WriteOperation,
-} from '../../../core/kv/index.js';
-import type { Request } from '../../../core/session/frames.js';
-import { SECRET_SESSIONS_FROM } from '../../../core/diagnostics/request-id.js';
-import { crc32 } from '../../../core/storage/index.js';
-import type { Ports } from '../../node/core/ports.js';
+} from '#core/kv/index.js';
+import type { Request } from '#core/session/frames.js';
+import { SECRET_SESSIONS_FROM } from '#core/diagnostics/request-id.js';
+import { crc32 } from '#core/storage/index.js';
+import type { Ports } from '#services/node/core/ports.js';
 
 type RandomSource = Pick<Ports, 'secret'>;
 

@@ -3,12 +3,12 @@
  * so that the cluster can deduplicate retries (Raft dissertation, section 6.3). Sessions are part of the
  * replicated state, so their number is limited, and idle ones expire (`expiry.ts`).
  */
-import { sessionEnded, type RequestUser } from '../../../core/kv/index.js';
-import { RequestKind, type Request } from '../../../core/session/frames.js';
-import type { Ports } from '../../node/core/ports.js';
-import { CLIENT_BOUNDS, type ReplicaConfig } from '../../node/core/replica-config.js';
-import type { Origin, Replies } from '../../node/core/requests/replies.js';
-import type { RequestContext } from '../../node/core/requests/request-context.js';
+import { sessionEnded, type RequestUser } from '#core/kv/index.js';
+import { RequestKind, type Request } from '#core/session/frames.js';
+import type { Ports } from '#services/node/core/ports.js';
+import { CLIENT_BOUNDS, type ReplicaConfig } from '#services/node/core/replica-config.js';
+import type { Origin, Replies } from '#services/node/core/requests/replies.js';
+import type { RequestContext } from '#services/node/core/requests/request-context.js';
 import type { Proposals } from './proposals.js';
 import {
   checkSessionAccess,

@@ -5,7 +5,7 @@
  * Each snapshot writes the whole state. So the limits grow with the state, and the cost per write stays about the
  * same.
  */
-import { WriteBudget } from '../../../core/storage/index.js';
+import { WriteBudget } from '#core/storage/index.js';
 
 /** A snapshot is due when any one of these limits is reached. */
 export interface SnapshotLimits {

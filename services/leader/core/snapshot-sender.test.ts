@@ -1,4 +1,4 @@
-import { logIndex, nodeId, term, type Role, type SnapshotMeta } from '../../../core/raft/index.js';
+import { logIndex, nodeId, term, type Role, type SnapshotMeta } from '#core/raft/index.js';
 import { SnapshotSender } from './snapshot-sender.js';
 
 const SNAPSHOT = { index: logIndex(9) } as SnapshotMeta;

@@ -3,9 +3,9 @@
  * decides which chunk is next, but has no access to the file. So `RaftDriver` lets this class read the chunk and
  * send it.
  */
-import type { EffectOf, RaftEvent, Raft } from '../../../core/raft/index.js';
-import type { Storage, StorageEvent } from '../../../core/storage/index.js';
-import type { Network } from '../../node/core/ports.js';
+import type { EffectOf, RaftEvent, Raft } from '#core/raft/index.js';
+import type { Storage, StorageEvent } from '#core/storage/index.js';
+import type { Network } from '#services/node/core/ports.js';
 
 export type ChunkRead = StorageEvent & { readonly type: 'snapshot-read' };
 

@@ -3,16 +3,16 @@
  * it moves the leadership at most once. When this node steps down, the request is retried like any other, and the next
  * leader answers it.
  */
-import { refused, type ClusterContext, type Refused } from '../../../core/kv/index.js';
+import { refused, type ClusterContext, type Refused } from '#core/kv/index.js';
 import {
   nodeId,
   type NodeId,
   type Raft,
   type RaftEvent,
   type Term,
-} from '../../../core/raft/index.js';
-import type { TransferLeadershipRequest } from '../../../proto/generated/messages.js';
-import type { ReplicaConfig } from '../../node/core/replica-config.js';
+} from '#core/raft/index.js';
+import type { TransferLeadershipRequest } from '#proto/generated/messages.js';
+import type { ReplicaConfig } from '#services/node/core/replica-config.js';
 
 /** Raft aborts an attempt after an election timeout. If any voter may take over, the next attempt can choose another. */
 const ANY_VOTER_ATTEMPTS_MAX = 3;

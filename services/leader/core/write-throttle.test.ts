@@ -1,4 +1,4 @@
-import { emptyRequest, RequestKind } from '../../../core/session/frames.js';
+import { emptyRequest, RequestKind } from '#core/session/frames.js';
 import { rateForDebt, WriteThrottle } from './write-throttle.js';
 
 function newThrottle(bytesPerSecond: number) {

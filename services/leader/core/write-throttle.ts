@@ -5,8 +5,8 @@
  * Two things hold a write back. The *window* limits the bytes that are proposed and not applied yet. The *rate* limits
  * the bytes per second while a snapshot or a follower is behind. Writes leave first in, first out.
  */
-import type { Request } from '../../../core/session/frames.js';
-import type { Origin } from '../../node/core/requests/replies.js';
+import type { Request } from '#core/session/frames.js';
+import type { Origin } from '#services/node/core/requests/replies.js';
 
 /** The background work that may limit the rate: this node's snapshot, and a follower that catches up. */
 type Cause = 'snapshot' | 'follower';

@@ -1,13 +1,13 @@
 /** The test plays Raft: it decides when the proposals are appended and applied. */
-import { Store } from '../../../core/kv/index.js';
-import { nodeId } from '../../../core/raft/index.js';
-import { emptyRequest, Outcome, RequestKind } from '../../../core/session/frames.js';
-import { encodeRequest } from '../../client/core/encoded-request.js';
-import type { Ports } from '../../node/core/ports.js';
-import type { ReplicaConfig } from '../../node/core/replica-config.js';
-import { ReplicaCounters } from '../../node/core/replica-counters.js';
-import { Replies } from '../../node/core/requests/replies.js';
-import type { RequestContext } from '../../node/core/requests/request-context.js';
+import { Store } from '#core/kv/index.js';
+import { nodeId } from '#core/raft/index.js';
+import { emptyRequest, Outcome, RequestKind } from '#core/session/frames.js';
+import { encodeRequest } from '#services/client/core/encoded-request.js';
+import type { Ports } from '#services/node/core/ports.js';
+import type { ReplicaConfig } from '#services/node/core/replica-config.js';
+import { ReplicaCounters } from '#services/node/core/replica-counters.js';
+import { Replies } from '#services/node/core/requests/replies.js';
+import type { RequestContext } from '#services/node/core/requests/request-context.js';
 import { Writes } from './writes.js';
 
 const CLIENT = 7;

@@ -25,28 +25,28 @@ import {
   type Store,
   type Write,
   type WriteOperation,
-} from '../../../core/kv/index.js';
-import type { NodeId } from '../../../core/raft/index.js';
+} from '#core/kv/index.js';
+import type { NodeId } from '#core/raft/index.js';
 import {
   ANONYMOUS,
   RequestKind,
   effectiveTimeoutMs,
   type Request,
-} from '../../../core/session/frames.js';
-import { auditWrite } from '../../node/core/auth/audit.js';
-import { identifyUser } from '../../node/core/auth/users.js';
-import type { Ports } from '../../node/core/ports.js';
+} from '#core/session/frames.js';
+import { auditWrite } from '#services/node/core/auth/audit.js';
+import { identifyUser } from '#services/node/core/auth/users.js';
+import type { Ports } from '#services/node/core/ports.js';
 import {
   clientUnitsPerEvent,
   memoryOf,
   type ReplicaConfig,
-} from '../../node/core/replica-config.js';
-import type { ReplicaCounters } from '../../node/core/replica-counters.js';
-import { detachRequest } from '../../node/core/requests/open-requests.js';
-import { validateRequest, wrongKindRefusal } from '../../node/core/requests/validation.js';
-import type { Origin, Replies } from '../../node/core/requests/replies.js';
-import type { RequestContext } from '../../node/core/requests/request-context.js';
-import { NODE_RULES } from '../../node/core/rules.js';
+} from '#services/node/core/replica-config.js';
+import type { ReplicaCounters } from '#services/node/core/replica-counters.js';
+import { detachRequest } from '#services/node/core/requests/open-requests.js';
+import { validateRequest, wrongKindRefusal } from '#services/node/core/requests/validation.js';
+import type { Origin, Replies } from '#services/node/core/requests/replies.js';
+import type { RequestContext } from '#services/node/core/requests/request-context.js';
+import { NODE_RULES } from '#services/node/core/rules.js';
 import type { LeaderDuties } from './duties.js';
 import type { WaitingChange } from './member-changes.js';
 import { PasswordChecks } from './password-checks.js';

@@ -2,8 +2,8 @@
  * Decides which cluster a node without data belongs to, from the answers of the other nodes in NODES. It never chooses
  * between two clusters. See docs/decisions/restore-once.md.
  */
-import { nodeId, type Raft } from '../../../core/raft/index.js';
-import { RESTORED_INDEX, type Identity } from '../../../core/storage/index.js';
+import { nodeId, type Raft } from '#core/raft/index.js';
+import { RESTORED_INDEX, type Identity } from '#core/storage/index.js';
 
 /** What a node says about its cluster. `MemberList` in admin.proto describes the fields. */
 export interface ClusterAnswer {

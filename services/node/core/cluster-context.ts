@@ -1,8 +1,8 @@
 /** Gives queries and changes of members what the replicated state lacks: Raft's membership, and its leadership. */
-import type { ClusterContext, Store } from '../../../core/kv/index.js';
-import { allMembers, logIndex, type Raft } from '../../../core/raft/index.js';
-import type { Identity } from '../../../core/storage/index.js';
-import type { Transfers } from '../../leader/core/transfers.js';
+import type { ClusterContext, Store } from '#core/kv/index.js';
+import { allMembers, logIndex, type Raft } from '#core/raft/index.js';
+import type { Identity } from '#core/storage/index.js';
+import type { Transfers } from '#services/leader/core/transfers.js';
 import type { Members } from './members.js';
 
 export function createClusterContext(

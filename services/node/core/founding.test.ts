@@ -1,4 +1,4 @@
-import { nodeId } from '../../../core/raft/index.js';
+import { nodeId } from '#core/raft/index.js';
 import { Founding, foundsAlone, type DataStatement } from './founding.js';
 
 const EMPTY: DataStatement = { hasHistory: false, mustJoin: false };

@@ -3,7 +3,7 @@
  * because the missing node may have the data, for example after a restore. Until then, an empty node is `muted`: it
  * neither votes nor campaigns. Consul's `bootstrap_expect` is the model. See docs/decisions/restore-once.md.
  */
-import type { NodeId, Raft } from '../../../core/raft/index.js';
+import type { NodeId, Raft } from '#core/raft/index.js';
 import type { ReplicaConfig } from './replica-config.js';
 
 /** What a node says about its data in its greeting. */

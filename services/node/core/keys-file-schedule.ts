@@ -3,8 +3,8 @@
  * free. Each write replaces the whole file, so it spends from a budget of bytes, which wins over freshness. All times
  * are in ms of a monotonic clock.
  */
-import type { Store } from '../../../core/kv/index.js';
-import { WriteBudget } from '../../../core/storage/index.js';
+import type { Store } from '#core/kv/index.js';
+import { WriteBudget } from '#core/storage/index.js';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

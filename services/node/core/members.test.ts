@@ -1,5 +1,5 @@
-import { encodeCommand, Store } from '../../../core/kv/index.js';
-import { logIndex, nodeId, term, type Entry, type NodeId } from '../../../core/raft/index.js';
+import { encodeCommand, Store } from '#core/kv/index.js';
+import { logIndex, nodeId, term, type Entry, type NodeId } from '#core/raft/index.js';
 import { checkPeerRefusals } from './health/node-health.js';
 import { Members, type Directory } from './members.js';
 import { PeerPolicy } from './peer-policy.js';

@@ -15,7 +15,7 @@ import {
   type Command,
   type Member,
   type Store,
-} from '../../../core/kv/index.js';
+} from '#core/kv/index.js';
 import {
   nodeId,
   type Entry,
@@ -23,8 +23,8 @@ import {
   type Membership,
   type NodeId,
   allMembers,
-} from '../../../core/raft/index.js';
-import type { MemberDescription } from '../../../proto/generated/messages.js';
+} from '#core/raft/index.js';
+import type { MemberDescription } from '#proto/generated/messages.js';
 import type { ReplicaConfig } from './replica-config.js';
 import { NODE_RULES, type NodeRules } from './rules.js';
 

@@ -2,7 +2,7 @@
  * Says which peers a node accepts, and whether the node itself was removed. The process and the simulator both ask it.
  * `members.ts` has the rules for data directories, and `removal.ts` those for membership.
  */
-import type { NodeId, Raft } from '../../../core/raft/index.js';
+import type { NodeId, Raft } from '#core/raft/index.js';
 import type { Applier } from './apply/applier.js';
 import type { NodeHealth } from './health/node-health.js';
 import { checkOrigin, type Directory, type Members } from './members.js';

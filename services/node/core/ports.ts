@@ -3,16 +3,16 @@
  * network ports) through which it does all I/O. The node process implements them with real disks and sockets, and the
  * simulator with its own. So both run the same code.
  */
-import type { Admitted } from '../../../core/admission/admission.js';
-import type { Member, MemberChange, Refused } from '../../../core/kv/index.js';
-import type { MembershipChange, Message, NodeId, VoteAnswer } from '../../../core/raft/index.js';
-import type { NodeState, Reply, Request } from '../../../core/session/frames.js';
-import type { Disk, DiskCompletion, SnapshotHash } from '../../../core/storage/index.js';
-import type { Phrase } from '../../../core/events/phrase.js';
-import type { ClientMemory } from '../../../core/memory/client-memory.js';
+import type { Admitted } from '#core/admission/admission.js';
+import type { Member, MemberChange, Refused } from '#core/kv/index.js';
+import type { MembershipChange, Message, NodeId, VoteAnswer } from '#core/raft/index.js';
+import type { NodeState, Reply, Request } from '#core/session/frames.js';
+import type { Disk, DiskCompletion, SnapshotHash } from '#core/storage/index.js';
+import type { Phrase } from '#core/events/phrase.js';
+import type { ClientMemory } from '#core/memory/client-memory.js';
 import type { DataStatement } from './founding.js';
 import type { PeerRefusal } from './removal.js';
-import type { MemberDescription } from '../../../proto/generated/messages.js';
+import type { MemberDescription } from '#proto/generated/messages.js';
 
 /**
  * Identifies the source of a request. That is either the stream of a client or a proxy, with a positive id that the

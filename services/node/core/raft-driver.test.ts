@@ -1,19 +1,19 @@
 /** A leader whose disk and whose follower are played by the test. */
 import zlib from 'node:zlib';
-import { asAdmitted } from '../../../core/admission/admission.js';
-import { LINE_BYTES_MAX } from '../../../core/storage/snapshot/line-file.js';
-import { SnapshotRestorer } from '../../../core/kv/index.js';
+import { asAdmitted } from '#core/admission/admission.js';
+import { LINE_BYTES_MAX } from '#core/storage/snapshot/line-file.js';
+import { SnapshotRestorer } from '#core/kv/index.js';
 import {
   emptyRequest,
   NO_BYTES,
   RequestKind,
   type Reply,
   type Request,
-} from '../../../core/session/frames.js';
-import { logIndex, nodeId, term, type EntryBody, type Message } from '../../../core/raft/index.js';
-import { useNativeCrc32, type DiskRequest } from '../../../core/storage/index.js';
-import { commandBody, StorageHarness } from '../../../simulator/cluster/index.js';
-import { encodeRequest } from '../../client/core/encoded-request.js';
+} from '#core/session/frames.js';
+import { logIndex, nodeId, term, type EntryBody, type Message } from '#core/raft/index.js';
+import { useNativeCrc32, type DiskRequest } from '#core/storage/index.js';
+import { commandBody, StorageHarness } from '#simulator/cluster/index.js';
+import { encodeRequest } from '#services/client/core/encoded-request.js';
 import { digest } from '../process/digest.js';
 import type { ReplicaEvent, Report } from './ports.js';
 import type { ReplicaConfig } from './replica-config.js';

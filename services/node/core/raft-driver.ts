@@ -3,11 +3,11 @@
  * executes them in order: messages go to the network, entries and votes to the storage, and confirmed reads to the read
  * handler. It is also the place where a node changes its role (`#changeRole`). `Replica` steps Raft only through it.
  */
-import type { Effect, EffectOf, Message, Raft, RaftEvent } from '../../../core/raft/index.js';
-import type { Storage } from '../../../core/storage/index.js';
-import { PROBE_ID } from '../../follower/core/leader-contact.js';
-import type { Leadership } from '../../leader/core/leadership.js';
-import { SnapshotSender, type ChunkRead } from '../../leader/core/snapshot-sender.js';
+import type { Effect, EffectOf, Message, Raft, RaftEvent } from '#core/raft/index.js';
+import type { Storage } from '#core/storage/index.js';
+import { PROBE_ID } from '#services/follower/core/leader-contact.js';
+import type { Leadership } from '#services/leader/core/leadership.js';
+import { SnapshotSender, type ChunkRead } from '#services/leader/core/snapshot-sender.js';
 import type { Applier } from './apply/applier.js';
 import type { EventWork } from './apply/event-work.js';
 import type { NodeHealth } from './health/node-health.js';
@@ -17,7 +17,7 @@ import type { ReplicaCounters } from './replica-counters.js';
 import type { RequestHandler } from './requests/request-handler.js';
 import type { CatchUpEvents } from './status/catch-up-events.js';
 import type { EntryEvents } from './status/entry-events.js';
-import { phrase } from '../../../core/events/phrase.js';
+import { phrase } from '#core/events/phrase.js';
 
 export interface DriverDependencies {
   readonly ports: Pick<Ports, 'network' | 'report'>;

@@ -1,7 +1,7 @@
 /** What a node is when it starts: by its log first, then by its vote. */
-import { logIndex, nodeId, term, type Vote } from '../../../core/raft/index.js';
-import { SnapshotRestorer } from '../../../core/kv/index.js';
-import { commands, StorageHarness } from '../../../simulator/cluster/index.js';
+import { logIndex, nodeId, term, type Vote } from '#core/raft/index.js';
+import { SnapshotRestorer } from '#core/kv/index.js';
+import { commands, StorageHarness } from '#simulator/cluster/index.js';
 import { Replica } from './replica.js';
 import type { Ports } from './ports.js';
 import type { ReplicaConfig } from './replica-config.js';

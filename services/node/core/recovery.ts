@@ -2,9 +2,9 @@
  * Builds Raft, the storage and the replicated state from what a node has found in its data directory. The
  * constructor of `Replica` uses it at each start. `core/storage/recovery/` has read and verified the files before.
  */
-import { productionRules, Store, SnapshotRestorer } from '../../../core/kv/index.js';
-import { Raft, type Membership } from '../../../core/raft/index.js';
-import { Storage, type Recovered } from '../../../core/storage/index.js';
+import { productionRules, Store, SnapshotRestorer } from '#core/kv/index.js';
+import { Raft, type Membership } from '#core/raft/index.js';
+import { Storage, type Recovered } from '#core/storage/index.js';
 import { foundsAlone } from './founding.js';
 import type { Ports } from './ports.js';
 import { replicationLimits, unitsPerSlice, type ReplicaConfig } from './replica-config.js';

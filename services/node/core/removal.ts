@@ -5,8 +5,8 @@
  * a leader or a candidate that it does not know as a member (Raft dissertation, section 4.1). So only a node with a
  * working leader refuses strangers. Against a host that lies, only revocation helps (docs/runbooks/stolen-host.md).
  */
-import { isMember, isQuorum, type NodeId, type Raft } from '../../../core/raft/index.js';
-import { shellQuote } from '../../../core/text/shell-quote.js';
+import { isMember, isQuorum, type NodeId, type Raft } from '#core/raft/index.js';
+import { shellQuote } from '#core/text/shell-quote.js';
 
 export interface PeerRefusal {
   /** A sentence with the cause and the remedy. */

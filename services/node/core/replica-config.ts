@@ -3,13 +3,13 @@
  * (`process/replica-settings.ts`). The simulator also sets the optional sizes, so that short runs reach every limit.
  * Work is measured in units: one unit is a visited key or 256 bytes.
  */
-import type { DetectorRules } from '../../../core/failure-detector/index.js';
-import type { StateRules, RequestLimits } from '../../../core/kv/index.js';
-import type { NodeId, Rules } from '../../../core/raft/index.js';
-import type { StorageRules } from '../../../core/storage/index.js';
-import type { LeaderConfig } from '../../leader/core/duties.js';
+import type { DetectorRules } from '#core/failure-detector/index.js';
+import type { StateRules, RequestLimits } from '#core/kv/index.js';
+import type { NodeId, Rules } from '#core/raft/index.js';
+import type { StorageRules } from '#core/storage/index.js';
+import type { LeaderConfig } from '#services/leader/core/duties.js';
 import type { NodeRules } from './rules.js';
-import { divideMemory, type MemoryBudget } from '../../../core/memory/budget.js';
+import { divideMemory, type MemoryBudget } from '#core/memory/budget.js';
 
 /** Replaceable rules. Production uses the defaults; tests and demos replace one to plant a bug. */
 export interface ReplicaRules {

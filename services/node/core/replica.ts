@@ -7,17 +7,17 @@
  * runs the modules that have work: it proposes entries, applies committed ones, and answers reads. `#endEvent` sends the
  * replies in batches, and checks the health if that is due.
  */
-import { phrase } from '../../../core/events/phrase.js';
-import { SnapshotRestorer, type ClusterContext, type Store } from '../../../core/kv/index.js';
-import type { MemoryBudget } from '../../../core/memory/budget.js';
+import { phrase } from '#core/events/phrase.js';
+import { SnapshotRestorer, type ClusterContext, type Store } from '#core/kv/index.js';
+import type { MemoryBudget } from '#core/memory/budget.js';
 import {
   logIndex,
   type LogPosition,
   type NodeId,
   type Raft,
   type RaftEvent,
-} from '../../../core/raft/index.js';
-import { RequestKind, type NodeState, type Request } from '../../../core/session/frames.js';
+} from '#core/raft/index.js';
+import { RequestKind, type NodeState, type Request } from '#core/session/frames.js';
 import {
   Storage,
   type Blank,
@@ -28,18 +28,18 @@ import {
   type Steps,
   type StorageEvent,
   type StorageRules,
-} from '../../../core/storage/index.js';
-import type { NodeStatus } from '../../../proto/generated/relevo/v1/status.js';
-import { Acknowledgements } from '../../follower/core/acknowledgements.js';
-import { FirstLeadership } from '../../follower/core/first-leadership.js';
-import { PROBE_ID } from '../../follower/core/leader-contact.js';
-import { SnapshotInstall } from '../../follower/core/snapshot-install.js';
-import { CatchUp } from '../../leader/core/catch-up.js';
-import { Leadership } from '../../leader/core/leadership.js';
-import { MemberChanges } from '../../leader/core/member-changes.js';
-import { MemberRecords } from '../../leader/core/member-records.js';
-import { Transfers } from '../../leader/core/transfers.js';
-import type { WriteThrottle } from '../../leader/core/write-throttle.js';
+} from '#core/storage/index.js';
+import type { NodeStatus } from '#proto/generated/relevo/v1/status.js';
+import { Acknowledgements } from '#services/follower/core/acknowledgements.js';
+import { FirstLeadership } from '#services/follower/core/first-leadership.js';
+import { PROBE_ID } from '#services/follower/core/leader-contact.js';
+import { SnapshotInstall } from '#services/follower/core/snapshot-install.js';
+import { CatchUp } from '#services/leader/core/catch-up.js';
+import { Leadership } from '#services/leader/core/leadership.js';
+import { MemberChanges } from '#services/leader/core/member-changes.js';
+import { MemberRecords } from '#services/leader/core/member-records.js';
+import { Transfers } from '#services/leader/core/transfers.js';
+import type { WriteThrottle } from '#services/leader/core/write-throttle.js';
 import { Applier } from './apply/applier.js';
 import { EventWork, totalWork, type WorkDone } from './apply/event-work.js';
 import { Snapshots } from './apply/snapshots.js';

@@ -1,4 +1,4 @@
-import { logIndex } from '../../../core/raft/index.js';
+import { logIndex } from '#core/raft/index.js';
 import { PendingReads, type WaitingRead } from './reads/pending-reads.js';
 import { NODE_RULES } from './rules.js';
 

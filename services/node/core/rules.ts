@@ -3,8 +3,8 @@
  * uses `NODE_RULES`. Tests and lessons replace one rule with a wrong one, to show what goes wrong without it. The
  * numbers of rules are those of docs/rules.md.
  */
-import type { HistoryPosition } from '../../../core/kv/index.js';
-import type { LogIndex } from '../../../core/raft/index.js';
+import type { HistoryPosition } from '#core/kv/index.js';
+import type { LogIndex } from '#core/raft/index.js';
 
 export interface NodeRules {
   /** Rule 25: returns the last index that may be applied, which is the commit index (Raft paper, section 5.3). */

@@ -1,6 +1,6 @@
 /** The graceful stop of a node: it refuses new requests, hands over the leadership, and finishes its pending work. */
-import type { Raft, RaftEvent } from '../../../core/raft/index.js';
-import type { Storage } from '../../../core/storage/index.js';
+import type { Raft, RaftEvent } from '#core/raft/index.js';
+import type { Storage } from '#core/storage/index.js';
 import type { NodeHealth } from './health/node-health.js';
 import type { ReplicaConfig } from './replica-config.js';
 import type { Backlog } from './requests/backlog.js';

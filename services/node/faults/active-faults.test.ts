@@ -1,8 +1,8 @@
 import { jest } from '@jest/globals';
 import type { ReplicaEvent } from '../core/ports.js';
 import { ActiveFaults } from './active-faults.js';
-import { toEnglish } from '../../../core/events/phrase.js';
-import { nodeId } from '../../../core/raft/index.js';
+import { toEnglish } from '#core/events/phrase.js';
+import { nodeId } from '#core/raft/index.js';
 
 function attached() {
   const faults = new ActiveFaults();

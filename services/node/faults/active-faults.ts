@@ -3,11 +3,11 @@
  * breakable disk and network consult them. Each fault ends by itself, so that a forgotten one does not break a
  * cluster for ever.
  */
-import type { InflictRequest } from '../../../proto/generated/relevo/v1/observe.js';
+import type { InflictRequest } from '#proto/generated/relevo/v1/observe.js';
 import type { ReplicaEvent } from '../core/ports.js';
 import type { FaultInjector } from '../process/environment.js';
-import { phrase, type Phrase } from '../../../core/events/phrase.js';
-import type { NodeId } from '../../../core/raft/index.js';
+import { phrase, type Phrase } from '#core/events/phrase.js';
+import type { NodeId } from '#core/raft/index.js';
 
 const DEFAULT_DURATION_MS = 60_000;
 const DURATION_MS_MAX = 3_600_000;

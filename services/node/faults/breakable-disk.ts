@@ -7,7 +7,7 @@ import type {
   DiskErrorCode,
   DiskRequest,
   Steps,
-} from '../../../core/storage/index.js';
+} from '#core/storage/index.js';
 import type { NodeDisk } from '../process/environment.js';
 import type { ActiveFaults } from './active-faults.js';
 

@@ -1,9 +1,9 @@
 /** Keeps a copy of a disk out of its original cluster, and says how to save writes that an older copy has lost. */
-import { LeaderLacksEntries } from '../../../core/raft/index.js';
-import { Storage, type Identity, type Recovered } from '../../../core/storage/index.js';
-import { formatNodeAddress, type NodeConfig } from '../../../runtime/config/index.js';
-import { StartRefused } from '../../../runtime/lifecycle/index.js';
-import { shellQuote } from '../../../core/text/shell-quote.js';
+import { LeaderLacksEntries } from '#core/raft/index.js';
+import { Storage, type Identity, type Recovered } from '#core/storage/index.js';
+import { formatNodeAddress, type NodeConfig } from '#runtime/config/index.js';
+import { StartRefused } from '#runtime/lifecycle/index.js';
+import { shellQuote } from '#core/text/shell-quote.js';
 import type { NodeDisk } from './environment.js';
 
 const RUNBOOK = 'See docs/runbooks/copied-disk.md';

@@ -2,19 +2,19 @@
  * Creates the two gRPC servers of a node at its start: one for clients and proxies, and one for the other nodes.
  * Each has its own port and limits, so that a flood of clients cannot keep the peers out.
  */
-import { requestShape } from '../../../core/admission/message-cost.js';
-import type { ClientMemory } from '../../../core/memory/client-memory.js';
-import type { NodeConfig } from '../../../runtime/config/index.js';
-import { budgetDescriptors, type DescriptorBudget } from '../../../runtime/lifecycle/index.js';
-import { PeerPort, PEER_PORT_LIMITS } from '../../../runtime/rpc/peer/index.js';
+import { requestShape } from '#core/admission/message-cost.js';
+import type { ClientMemory } from '#core/memory/client-memory.js';
+import type { NodeConfig } from '#runtime/config/index.js';
+import { budgetDescriptors, type DescriptorBudget } from '#runtime/lifecycle/index.js';
+import { PeerPort, PEER_PORT_LIMITS } from '#runtime/rpc/peer/index.js';
 import {
   clientPortOptions,
   GrpcServer,
   SESSION_LIMITS,
   logRejections,
-} from '../../../runtime/rpc/session/index.js';
-import { HTTP_CONNECTIONS, type Log } from '../../../runtime/telemetry/index.js';
-import type { NodeProfiles, TlsIdentity } from '../../../runtime/tls/index.js';
+} from '#runtime/rpc/session/index.js';
+import { HTTP_CONNECTIONS, type Log } from '#runtime/telemetry/index.js';
+import type { NodeProfiles, TlsIdentity } from '#runtime/tls/index.js';
 
 export interface GrpcServers {
   readonly clients: GrpcServer;

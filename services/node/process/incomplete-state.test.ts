@@ -1,23 +1,23 @@
 /** Every method of a node, in every situation in which its state is incomplete. The test plays the other node and the disk. */
 import { EventEmitter } from 'node:events';
 import { status } from '@grpc/grpc-js';
-import { asAdmitted } from '../../../core/admission/admission.js';
-import { ALL_METHODS, type NodeMethodName } from '../../../core/api/methods.js';
+import { asAdmitted } from '#core/admission/admission.js';
+import { ALL_METHODS, type NodeMethodName } from '#core/api/methods.js';
 import {
   emptyRequest,
   Outcome,
   RequestKind,
   type Reply,
   type Request,
-} from '../../../core/session/frames.js';
-import { encodeCommand, SnapshotRestorer, type AuthChange } from '../../../core/kv/index.js';
-import { logIndex, nodeId, term, type Entry, type Message } from '../../../core/raft/index.js';
-import type { DiskRequest } from '../../../core/storage/index.js';
-import { AdminService } from '../../../proto/generated/relevo/v1/admin.js';
-import { ObserverService, type NodeReport } from '../../../proto/generated/relevo/v1/observe.js';
-import { metadataOf } from '../../../runtime/rpc/caller.js';
-import { commandBody, StorageHarness } from '../../../simulator/cluster/index.js';
-import { encodeRequest } from '../../client/core/encoded-request.js';
+} from '#core/session/frames.js';
+import { encodeCommand, SnapshotRestorer, type AuthChange } from '#core/kv/index.js';
+import { logIndex, nodeId, term, type Entry, type Message } from '#core/raft/index.js';
+import type { DiskRequest } from '#core/storage/index.js';
+import { AdminService } from '#proto/generated/relevo/v1/admin.js';
+import { ObserverService, type NodeReport } from '#proto/generated/relevo/v1/observe.js';
+import { metadataOf } from '#runtime/rpc/caller.js';
+import { commandBody, StorageHarness } from '#simulator/cluster/index.js';
+import { encodeRequest } from '#services/client/core/encoded-request.js';
 import { LEADER_WAIT_MS } from '../core/health/completeness.js';
 import { Replica, type ReplicaConfig, type ReplicaEvent } from '../core/replica.js';
 import { WHOLE_HISTORY } from '../core/testing/leader.js';

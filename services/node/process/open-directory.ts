@@ -5,25 +5,25 @@
 import { statfs } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
-import type { NodeConfig } from '../../../runtime/config/index.js';
-import { SESSION_PATH } from '../../../runtime/rpc/session/dial.js';
+import type { NodeConfig } from '#runtime/config/index.js';
+import { SESSION_PATH } from '#runtime/rpc/session/dial.js';
 import {
   answerStream,
   streamService,
   type IncomingCall,
-} from '../../../runtime/rpc/server/answer-stream.js';
-import { StartRefused } from '../../../runtime/lifecycle/index.js';
-import type { Log } from '../../../runtime/telemetry/index.js';
-import { type Refusal, Refused, Storage, type Blank } from '../../../core/storage/index.js';
+} from '#runtime/rpc/server/answer-stream.js';
+import { StartRefused } from '#runtime/lifecycle/index.js';
+import type { Log } from '#runtime/telemetry/index.js';
+import { type Refusal, Refused, Storage, type Blank } from '#core/storage/index.js';
 import { checkOwners, makeDataDirectory, rootUserWarning } from './files/data-directory.js';
 import { createGrpcServers, type Identities } from './grpc-servers.js';
 import { randomBytes } from 'node:crypto';
-import type { TlsIdentity } from '../../../runtime/tls/index.js';
-import { nodeId } from '../../../core/raft/index.js';
+import type { TlsIdentity } from '#runtime/tls/index.js';
+import { nodeId } from '#core/raft/index.js';
 import { findCluster } from './peers/find-cluster.js';
 import { Replica, type RecoveredReplica } from '../core/replica.js';
 import type { NodeDisk } from './environment.js';
-import { ClientMemory } from '../../../core/memory/client-memory.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
 
 /** How long a node that cannot start reports the reason to proxies. They reconnect four times a second. */
 const ANNOUNCE_MS = 1_500;

@@ -11,7 +11,7 @@ import {
   nodeUsage,
   settingsDirectory,
   type NodeConfig,
-} from '../../../runtime/config/index.js';
+} from '#runtime/config/index.js';
 import {
   watchReadiness,
   loadIdentities,
@@ -19,16 +19,16 @@ import {
   chooseHttpIdentity,
   type RunningService,
   type ServiceTools,
-} from '../../../runtime/lifecycle/index.js';
-import { ConnectionLimit } from '../../../runtime/rpc/session/index.js';
+} from '#runtime/lifecycle/index.js';
+import { ConnectionLimit } from '#runtime/rpc/session/index.js';
 import {
   addHealth,
   addReflection,
   Metrics,
   startHttpPort,
   type SetServing,
-} from '../../../runtime/telemetry/index.js';
-import { nodeProfiles } from '../../../runtime/tls/index.js';
+} from '#runtime/telemetry/index.js';
+import { nodeProfiles } from '#runtime/tls/index.js';
 import { AuditLog } from './files/audit-log.js';
 import { hasRoom } from './files/free-space.js';
 import { connectionLimits } from './grpc-servers.js';

@@ -9,23 +9,23 @@ import {
   endpointText,
   explainListenError,
   type NodeConfig,
-} from '../../../runtime/config/index.js';
-import { hasClusterTls } from '../../../runtime/tls/index.js';
+} from '#runtime/config/index.js';
+import { hasClusterTls } from '#runtime/tls/index.js';
 import {
   lockDirectory,
   EventLoop,
   StartRefused,
   type DirectoryLock,
   type EventDurations,
-} from '../../../runtime/lifecycle/index.js';
+} from '#runtime/lifecycle/index.js';
 import {
   ClientStreams,
   logRejections,
   type GrpcServer,
-} from '../../../runtime/rpc/session/index.js';
-import { AdminService } from '../../../proto/generated/relevo/v1/admin.js';
-import { ObserverService } from '../../../proto/generated/relevo/v1/observe.js';
-import { Refused } from '../../../core/storage/index.js';
+} from '#runtime/rpc/session/index.js';
+import { AdminService } from '#proto/generated/relevo/v1/admin.js';
+import { ObserverService } from '#proto/generated/relevo/v1/observe.js';
+import { Refused } from '#core/storage/index.js';
 import { adminService } from './admin/admin-service.js';
 import { explainLostWrites, recordAddress } from './copied-disk.js';
 import { detachLog } from './files/detach-log.js';
@@ -34,11 +34,11 @@ import { spareBytesNow } from './files/free-space.js';
 import { FileChecks } from './files/file-checks.js';
 import { createGrpcServers, type GrpcServers, type Identities } from './grpc-servers.js';
 import { KeysFile } from './files/keys-file.js';
-import { resolveAddress } from '../../leader/member-addresses.js';
+import { resolveAddress } from '#services/leader/member-addresses.js';
 import { Observation } from './admin/observation.js';
 import { LOCAL_CONNECTION, Operators } from './admin/operators.js';
 import { observerService } from './admin/observer-service.js';
-import { PasswordThreads } from '../../leader/password-threads.js';
+import { PasswordThreads } from '#services/leader/password-threads.js';
 import { Peers } from './peers/peers.js';
 import type { AuditRecord, Network, Ports, ReplicaEvent } from '../core/ports.js';
 import { Replica } from '../core/replica.js';
@@ -48,11 +48,11 @@ import { openAddressCache } from './peers/address-cache.js';
 import { toReplicaConfig } from './replica-settings.js';
 import { PRODUCTION, type FaultInjector, type NodeDisk, type Environment } from './environment.js';
 import { digest } from './digest.js';
-import { requestErrors } from '../../../runtime/rpc/request-errors.js';
-import { logEvent, type Log } from '../../../runtime/telemetry/index.js';
-import { feedEvent, phrase, type ClusterEvent, type Names } from '../../../core/events/phrase.js';
+import { requestErrors } from '#runtime/rpc/request-errors.js';
+import { logEvent, type Log } from '#runtime/telemetry/index.js';
+import { feedEvent, phrase, type ClusterEvent, type Names } from '#core/events/phrase.js';
 import process from 'node:process';
-import { ClientMemory } from '../../../core/memory/client-memory.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
 
 export interface StartOptions {
   /** Whether the node asks for the leadership on its first start. */

@@ -1,6 +1,6 @@
-import { Status } from '../../../core/api/errors.js';
-import { LongMessage } from '../../../runtime/rpc/transport/encoded-message.js';
-import { Metrics } from '../../../runtime/telemetry/index.js';
+import { Status } from '#core/api/errors.js';
+import { LongMessage } from '#runtime/rpc/transport/encoded-message.js';
+import { Metrics } from '#runtime/telemetry/index.js';
 import { serveWith } from '../testing/endpoints.js';
 import { AdjustedError, apiError } from './errors.js';
 import type { AnyHandler, UnaryHandler } from './handler.js';

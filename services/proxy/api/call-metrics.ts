@@ -2,12 +2,12 @@
  * Measures the calls of the API. The metrics have etcd's names and labels, so that existing
  * dashboards and alerts for etcd work with the proxy. As in etcd, calls through the JSON gateway count too.
  */
-import { Status } from '../../../core/api/errors.js';
-import type { Method } from '../../../core/api/methods.js';
-import { addDuration, newDurations } from '../../../core/diagnostics/durations.js';
-import { bucketReading } from '../../../runtime/lifecycle/index.js';
-import type { EncodedMessage } from '../../../runtime/rpc/transport/encoded-message.js';
-import type { Metrics } from '../../../runtime/telemetry/index.js';
+import { Status } from '#core/api/errors.js';
+import type { Method } from '#core/api/methods.js';
+import { addDuration, newDurations } from '#core/diagnostics/durations.js';
+import { bucketReading } from '#runtime/lifecycle/index.js';
+import type { EncodedMessage } from '#runtime/rpc/transport/encoded-message.js';
+import type { Metrics } from '#runtime/telemetry/index.js';
 import { statusOfError } from './errors.js';
 import type { ApiCall, Responses } from './handler.js';
 

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { MethodName } from '../../../core/api/methods.js';
-import { NO_BYTES } from '../../../core/session/frames.js';
+import type { MethodName } from '#core/api/methods.js';
+import { NO_BYTES } from '#core/session/frames.js';
 import type { CutOffReason } from '../core/types.js';
 import { serveWith } from '../testing/endpoints.js';
 import { CutOffCalls, RefusedCall } from './cut-off-calls.js';

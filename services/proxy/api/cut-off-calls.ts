@@ -10,8 +10,8 @@
  * - The Go client logs in before it opens a stream, so its login must not wait. It retries the login by itself.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Method, MethodName } from '../../../core/api/methods.js';
-import { RelevoError } from '../../client/index.js';
+import type { Method, MethodName } from '#core/api/methods.js';
+import { RelevoError } from '#services/client/index.js';
 import type { CutOffReason, RouterReport } from '../core/types.js';
 import { apiError } from './errors.js';
 import type { AnyHandler, ApiCall } from './handler.js';

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { REQUEST_BYTES_MIN, SHARE_BYTES } from '../../../core/admission/fair-queue.js';
-import type { MethodName } from '../../../core/api/methods.js';
-import { NO_BYTES } from '../../../core/session/frames.js';
+import { REQUEST_BYTES_MIN, SHARE_BYTES } from '#core/admission/fair-queue.js';
+import type { MethodName } from '#core/api/methods.js';
+import { NO_BYTES } from '#core/session/frames.js';
 import { serveWith } from '../testing/endpoints.js';
 import { OpenCall } from './open-call.js';
 

@@ -3,17 +3,17 @@
  * (core/api/methods.ts). A method gets the back end's own handler, or a state machine (machines.ts). Without either,
  * its request goes to the cluster unchanged. `serveCall` shows the way of such a request, for example a put.
  */
-import type { Admission } from '../../../core/admission/admission.js';
-import type { Ticket } from '../../../core/admission/fair-queue.js';
-import { ALL_METHODS, type Method, type MethodName } from '../../../core/api/methods.js';
+import type { Admission } from '#core/admission/admission.js';
+import type { Ticket } from '#core/admission/fair-queue.js';
+import { ALL_METHODS, type Method, type MethodName } from '#core/api/methods.js';
 import {
   decode,
   encode,
   type Encodable,
   type MessageType,
   type Rpc,
-} from '../../../core/protobuf/index.js';
-import { RelevoError } from '../../client/index.js';
+} from '#core/protobuf/index.js';
+import { RelevoError } from '#services/client/index.js';
 import type { CallMetrics, MethodCounters } from './call-metrics.js';
 import { isMachineMethod } from './core/index.js';
 import type { CutOffCalls } from './cut-off-calls.js';

@@ -3,11 +3,11 @@
  * clients decide by status and text whether to retry, so both must be etcd's. They are in the table of errors
  * (core/api/errors.ts).
  */
-import { errorRule, Status, type ErrorCode, ERRORS } from '../../../core/api/errors.js';
-import { MalformedMessage } from '../../../core/protobuf/index.js';
-import { statusOf, type Failure } from '../../../runtime/rpc/errors.js';
-import { INTERNAL_ERROR, requestErrors } from '../../../runtime/rpc/request-errors.js';
-import { RelevoError } from '../../client/index.js';
+import { errorRule, Status, type ErrorCode, ERRORS } from '#core/api/errors.js';
+import { MalformedMessage } from '#core/protobuf/index.js';
+import { statusOf, type Failure } from '#runtime/rpc/errors.js';
+import { INTERNAL_ERROR, requestErrors } from '#runtime/rpc/request-errors.js';
+import { RelevoError } from '#services/client/index.js';
 
 /** An error as a client gets it. `outcome` says whether the request may have taken effect (`unknown`) or not. */
 export interface ApiFailure extends Failure {

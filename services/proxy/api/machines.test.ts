@@ -1,7 +1,7 @@
-import { Admission } from '../../../core/admission/admission.js';
-import { ClientMemory } from '../../../core/memory/client-memory.js';
-import { encode } from '../../../core/protobuf/index.js';
-import { LockRequest, RangeResponse, TxnResponse } from '../../../proto/generated/messages.js';
+import { Admission } from '#core/admission/admission.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
+import { encode } from '#core/protobuf/index.js';
+import { LockRequest, RangeResponse, TxnResponse } from '#proto/generated/messages.js';
 import { createMachineHandlers, WatchStreams } from './machines.js';
 import { OpenCall } from './open-call.js';
 

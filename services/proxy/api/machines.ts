@@ -4,9 +4,9 @@
  * end.
  */
 import { performance } from 'node:perf_hooks';
-import { Status } from '../../../core/api/errors.js';
-import { NO_BYTES } from '../../../core/session/frames.js';
-import { RelevoError, type OpenWatch, type WatchEvent } from '../../client/index.js';
+import { Status } from '#core/api/errors.js';
+import { NO_BYTES } from '#core/session/frames.js';
+import { RelevoError, type OpenWatch, type WatchEvent } from '#services/client/index.js';
 import {
   createMachine,
   OutputMemory,
@@ -22,13 +22,13 @@ import { AdjustedError, apiError, toApiFailure } from './errors.js';
 import type { ApiCall, Cluster, Handlers, Responses, UnaryHandler } from './handler.js';
 import { CallSignal } from './open-call.js';
 import { runInTurn } from './queueing.js';
-import type { Admission } from '../../../core/admission/admission.js';
-import type { ClientMemory, MemoryOwner } from '../../../core/memory/client-memory.js';
-import { totalLength } from '../../../core/protobuf/index.js';
+import type { Admission } from '#core/admission/admission.js';
+import type { ClientMemory, MemoryOwner } from '#core/memory/client-memory.js';
+import { totalLength } from '#core/protobuf/index.js';
 import {
   LongMessage,
   type EncodedMessage,
-} from '../../../runtime/rpc/transport/encoded-message.js';
+} from '#runtime/rpc/transport/encoded-message.js';
 
 type MachineFactory = (ports: CallPorts, call: ApiCall) => CallMachine;
 /** What a machine needs of the back end. */

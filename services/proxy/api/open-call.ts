@@ -2,8 +2,8 @@
  * Implements `ApiCall`: the caller, the deadline, the metadata and the abort signal of one call. gRPC and the JSON
  * gateway create one for each call, and end it when the response is sent or the client has left.
  */
-import type { KnownCaller } from '../../../runtime/rpc/caller.js';
-import { parseRequestId, type CancelSignal } from '../../client/index.js';
+import type { KnownCaller } from '#runtime/rpc/caller.js';
+import { parseRequestId, type CancelSignal } from '#services/client/index.js';
 import { apiError } from './errors.js';
 import type { ApiCall } from './handler.js';
 

@@ -1,10 +1,10 @@
 /** Takes the requests of the API through the admission of the proxy, with promises and cancellation. */
-import { laneOfMethod, type Admission } from '../../../core/admission/admission.js';
-import type { Ticket } from '../../../core/admission/fair-queue.js';
-import { Status } from '../../../core/api/errors.js';
-import type { Method } from '../../../core/api/methods.js';
-import { TIMEOUT_MS_MAX } from '../../../core/session/frames.js';
-import type { RelevoError } from '../../client/index.js';
+import { laneOfMethod, type Admission } from '#core/admission/admission.js';
+import type { Ticket } from '#core/admission/fair-queue.js';
+import { Status } from '#core/api/errors.js';
+import type { Method } from '#core/api/methods.js';
+import { TIMEOUT_MS_MAX } from '#core/session/frames.js';
+import type { RelevoError } from '#services/client/index.js';
 import { apiError, statusError } from './errors.js';
 import type { ApiCall } from './handler.js';
 import { timeLeftMs } from './open-call.js';

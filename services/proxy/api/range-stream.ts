@@ -2,8 +2,8 @@
  * The parts of etcd's method RangeStream that both back ends share. RangeStream returns a range as several messages.
  * These functions refuse the same requests as etcd, and split an encoded response without decoding its key-value pairs.
  */
-import { decodeViews, iterateFields, splitFields } from '../../../core/protobuf/index.js';
-import { RangeRequest, SortOrder, SortTarget } from '../../../proto/generated/messages.js';
+import { decodeViews, iterateFields, splitFields } from '#core/protobuf/index.js';
+import { RangeRequest, SortOrder, SortTarget } from '#proto/generated/messages.js';
 import { apiError } from './errors.js';
 
 /** Throws a RelevoError for a request that etcd refuses, and a MalformedMessage for one that can't be decoded. */

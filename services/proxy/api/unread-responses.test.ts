@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import fc from 'fast-check';
-import { ClientMemory } from '../../../core/memory/client-memory.js';
-import { LongMessage } from '../../../runtime/rpc/transport/encoded-message.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
+import { LongMessage } from '#runtime/rpc/transport/encoded-message.js';
 import { OpenCall } from './open-call.js';
 import { UnreadResponses } from './unread-responses.js';
 

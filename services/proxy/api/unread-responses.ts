@@ -5,10 +5,10 @@
  * A read reserves memory while its response grows. If there is none, the read is abandoned, waits, and starts again
  * (docs/decisions/large-responses.md).
  */
-import { Status } from '../../../core/api/errors.js';
-import type { ClientMemory, Reservation } from '../../../core/memory/client-memory.js';
-import type { EncodedMessage } from '../../../runtime/rpc/transport/encoded-message.js';
-import type { RelevoError } from '../../client/index.js';
+import { Status } from '#core/api/errors.js';
+import type { ClientMemory, Reservation } from '#core/memory/client-memory.js';
+import type { EncodedMessage } from '#runtime/rpc/transport/encoded-message.js';
+import type { RelevoError } from '#services/client/index.js';
 import { OutputMemory, SMALL_BYTES_MAX } from './core/index.js';
 import { apiError, statusError } from './errors.js';
 import type { ApiCall } from './handler.js';

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { METHODS } from '../../../core/api/methods.js';
-import { ClientMemory } from '../../../core/memory/client-memory.js';
-import { NO_BYTES, Outcome, RequestKind, type Request } from '../../../core/session/frames.js';
+import { METHODS } from '#core/api/methods.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
+import { NO_BYTES, Outcome, RequestKind, type Request } from '#core/session/frames.js';
 import { reply } from '../testing/bench.js';
 import { UnreadResponses } from './unread-responses.js';
 import { OpenCall } from './open-call.js';

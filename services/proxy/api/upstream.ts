@@ -5,7 +5,7 @@
  * another. A write that is in flight when the leader dies is thus retried under the same number, and applied once.
  */
 import process from 'node:process';
-import { METHODS, type Method, type Route } from '../../../core/api/methods.js';
+import { METHODS, type Method, type Route } from '#core/api/methods.js';
 import {
   emptyRequest,
   hidesEarlierAttempt,
@@ -15,11 +15,11 @@ import {
   TIMEOUT_MS_MAX,
   type Reply,
   type Request,
-} from '../../../core/session/frames.js';
-import { decode } from '../../../core/protobuf/index.js';
-import { outcomeName } from '../../../runtime/rpc/errors.js';
-import { detached } from '../../../runtime/rpc/transport/encoded-message.js';
-import { RelevoError, type EncodedRequest, type OpenWatch } from '../../client/index.js';
+} from '#core/session/frames.js';
+import { decode } from '#core/protobuf/index.js';
+import { outcomeName } from '#runtime/rpc/errors.js';
+import { detached } from '#runtime/rpc/transport/encoded-message.js';
+import { RelevoError, type EncodedRequest, type OpenWatch } from '#services/client/index.js';
 import { RouterCalls } from './core/index.js';
 import { apiError } from './errors.js';
 import type { ReserveMemory, UnreadResponses } from './unread-responses.js';

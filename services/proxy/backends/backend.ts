@@ -2,14 +2,14 @@
  * The interface between the proxy and its back end, which is Relevo's nodes (nodes/) or an etcd cluster (etcd/).
  * process/start.ts creates one of them. The rest of the proxy works in the same way with both.
  */
-import type { Admitted } from '../../../core/admission/admission.js';
-import type { MethodName } from '../../../core/api/methods.js';
-import type { Purpose } from '../../../core/api/purposes.js';
-import type { ConnectionProblems, Reply, Request } from '../../../core/session/frames.js';
-import type { NodeReport, SeenCluster } from '../../../core/session/seen-clusters.js';
-import type { AdminServer } from '../../../proto/generated/relevo/v1/admin.js';
-import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
-import type { ServerReadings } from '../../../runtime/telemetry/etcd-metrics.js';
+import type { Admitted } from '#core/admission/admission.js';
+import type { MethodName } from '#core/api/methods.js';
+import type { Purpose } from '#core/api/purposes.js';
+import type { ConnectionProblems, Reply, Request } from '#core/session/frames.js';
+import type { NodeReport, SeenCluster } from '#core/session/seen-clusters.js';
+import type { AdminServer } from '#proto/generated/relevo/v1/admin.js';
+import type { ClusterView } from '#runtime/rpc/admin/admin.js';
+import type { ServerReadings } from '#runtime/telemetry/etcd-metrics.js';
 import type { Endpoint } from '../api/dispatch.js';
 import type { ApiCall, Cluster, Handlers } from '../api/handler.js';
 import type { Upstream } from '../api/upstream.js';

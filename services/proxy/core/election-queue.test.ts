@@ -1,4 +1,4 @@
-import { RequestKind, type Request } from '../../../core/session/frames.js';
+import { RequestKind, type Request } from '#core/session/frames.js';
 import { ClientLink, PendingRequest } from './requests/pending-request.js';
 import type { RequestType } from './requests/request-type.js';
 import { ElectionQueue } from './election-queue.js';

@@ -7,8 +7,8 @@
  *
  * QUEUE_TIMEOUT limits the time in the queue. The fair queue in front of the router limits its size.
  */
-import { Heap } from '../../../core/collections/heap.js';
-import { RequestKind } from '../../../core/session/frames.js';
+import { Heap } from '#core/collections/heap.js';
+import { RequestKind } from '#core/session/frames.js';
 import type { PendingRequest } from './requests/pending-request.js';
 import { REQUEST_TYPES } from './requests/request-type.js';
 import type { RouterConfig } from './types.js';

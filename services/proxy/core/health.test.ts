@@ -4,7 +4,7 @@ import {
   NodeRole,
   Outcome,
   RequestKind,
-} from '../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import { CLIENT, nodeState, trackNodes, threeNodes, write, type Bench } from '../testing/bench.js';
 
 const ALL = [1, 2, 3];

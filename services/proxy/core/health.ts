@@ -13,8 +13,8 @@
  *
  * All times are milliseconds on the router's clock.
  */
-import { Stopwatch } from '../../../core/failure-detector/stopwatch.js';
-import { NodeRole, type NodeState, type Welcome } from '../../../core/session/frames.js';
+import { Stopwatch } from '#core/failure-detector/stopwatch.js';
+import { NodeRole, type NodeState, type Welcome } from '#core/session/frames.js';
 import { AdaptiveTimeout, FixedTimeout, PolledTimeout, type NodeTimeout } from './node-timeout.js';
 import { InFlightRequests } from './requests/in-flight.js';
 import type { LostConnection } from './requests/pending-request.js';

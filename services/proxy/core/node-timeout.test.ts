@@ -1,5 +1,5 @@
 /** NODE_SILENCE=auto, and the timeout for members of etcd. */
-import { NodeRole } from '../../../core/session/frames.js';
+import { NodeRole } from '#core/session/frames.js';
 import { CLIENT, read, threeNodes, write, type Bench } from '../testing/bench.js';
 
 const AUTO = { nodeSilenceMs: 'auto' } as const;

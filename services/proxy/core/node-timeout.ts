@@ -2,8 +2,8 @@
  * Decides how long a node may be silent before health tracking counts it as failed. The setting NODE_SILENCE chooses
  * between a fixed timeout and one that adapts to the measured delays. All times are milliseconds.
  */
-import { STATE_INTERVAL_MS } from '../../../core/session/frames.js';
-import * as detection from '../../../core/failure-detector/index.js';
+import { STATE_INTERVAL_MS } from '#core/session/frames.js';
+import * as detection from '#core/failure-detector/index.js';
 
 const TICK_INTERVAL_MS = 50;
 

@@ -5,7 +5,7 @@
  * affects only the speed: a follower makes each linearizable read safe by itself, with ReadIndex (Raft dissertation,
  * section 6.4).
  */
-import { NodeRole } from '../../../core/session/frames.js';
+import { NodeRole } from '#core/session/frames.js';
 import type { TrackedNode } from './health.js';
 import type { Report, RouterConfig } from './types.js';
 

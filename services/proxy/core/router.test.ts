@@ -1,4 +1,4 @@
-import { NodeRole, Outcome, RequestKind } from '../../../core/session/frames.js';
+import { NodeRole, Outcome, RequestKind } from '#core/session/frames.js';
 import { CLIENT, codes, read, reply, threeNodes, write } from '../testing/bench.js';
 import { LAG_ENTRIES_MAX } from './read-balancing.js';
 

@@ -6,7 +6,7 @@
  * It is a deterministic state machine without I/O: it gets events and the time, and calls its ports (output callbacks).
  * The proxy's process and the simulator both run it. README.md has its contract.
  */
-import { Outcome, type NodeState, type Reply } from '../../../core/session/frames.js';
+import { Outcome, type NodeState, type Reply } from '#core/session/frames.js';
 import { ElectionQueue } from './election-queue.js';
 import { RequestEvents } from './events/request-events.js';
 import { Health, type TrackedNode } from './health.js';

@@ -1,8 +1,8 @@
 /** Each rule of the router: what holds with production's, and what breaks without it. */
-import { METHODS } from '../../../core/api/methods.js';
-import { encode } from '../../../core/protobuf/index.js';
-import { RangeRequest, RangeResponse } from '../../../proto/generated/messages.js';
-import { NodeRole, Outcome, RequestKind } from '../../../core/session/frames.js';
+import { METHODS } from '#core/api/methods.js';
+import { encode } from '#core/protobuf/index.js';
+import { RangeRequest, RangeResponse } from '#proto/generated/messages.js';
+import { NodeRole, Outcome, RequestKind } from '#core/session/frames.js';
 import { CLIENT, Bench, codes, read, reply, sequences, write } from '../testing/bench.js';
 import { ROUTER_RULES, type RouterRules } from './rules.js';
 import { LAG_ENTRIES_MAX } from './read-balancing.js';

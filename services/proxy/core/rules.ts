@@ -5,8 +5,8 @@
  * The rules for choosing a node are in write-routing.ts and read-balancing.ts. The rules for retries are here. Each
  * time a request is sent to a node is one *attempt*.
  */
-import { RequestKind } from '../../../core/session/frames.js';
-import type { NextId } from '../../../core/session/outgoing-calls.js';
+import { RequestKind } from '#core/session/frames.js';
+import type { NextId } from '#core/session/outgoing-calls.js';
 import type { TrackedNode } from './health.js';
 import { READ_RULES } from './read-balancing.js';
 import type { RetryReason } from './types.js';

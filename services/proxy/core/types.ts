@@ -2,10 +2,10 @@
  * The interface of the router to the code that runs it: the proxy's process or the simulator. That code supplies a
  * configuration, events, and *ports*: callbacks for the router's output. It reads the router's state from a view.
  */
-import type { Admitted } from '../../../core/admission/admission.js';
-import type { NodeState, Reply, Request, Welcome } from '../../../core/session/frames.js';
-import type { ClientMemory } from '../../../core/memory/client-memory.js';
-import type { Phrase } from '../../../core/events/phrase.js';
+import type { Admitted } from '#core/admission/admission.js';
+import type { NodeState, Reply, Request, Welcome } from '#core/session/frames.js';
+import type { ClientMemory } from '#core/memory/client-memory.js';
+import type { Phrase } from '#core/events/phrase.js';
 import type { MeasuredFailover } from './metrics/failover-meter.js';
 import type { Hold, HoldReport } from './metrics/hold-meter.js';
 import type { RequestMetrics } from './metrics/request-metrics.js';

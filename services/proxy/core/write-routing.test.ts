@@ -1,4 +1,4 @@
-import { NO_BYTES, NodeRole, Outcome, RequestKind } from '../../../core/session/frames.js';
+import { NO_BYTES, NodeRole, Outcome, RequestKind } from '#core/session/frames.js';
 import {
   CLIENT,
   type Bench,

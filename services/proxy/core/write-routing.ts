@@ -8,7 +8,7 @@
  * The router calls `update` whenever the health of a node changes, and `pickNode` for each write. All times are
  * milliseconds on the router's clock.
  */
-import { NodeRole } from '../../../core/session/frames.js';
+import { NodeRole } from '#core/session/frames.js';
 import type { Health, TrackedNode } from './health.js';
 import type { Report, RouterConfig } from './types.js';
 

@@ -6,8 +6,8 @@ import type {
   ArchiveReport,
   ArchiveServer,
   ArchiveStatus,
-} from '../../../proto/generated/relevo/v1/admin.js';
-import type { Metrics } from '../../../runtime/telemetry/index.js';
+} from '#proto/generated/relevo/v1/admin.js';
+import type { Metrics } from '#runtime/telemetry/index.js';
 import { adaptUnaryHandler } from '../api/grpc/server.js';
 import type { BackendServices } from '../backends/backend.js';
 

@@ -6,9 +6,9 @@ import {
   evaluateHealth,
   unknownNodeState,
   type ClusterView,
-} from '../../../runtime/rpc/admin/admin.js';
-import type { NodeState } from '../../../core/session/frames.js';
-import type { NodeReport } from '../../../core/session/seen-clusters.js';
+} from '#runtime/rpc/admin/admin.js';
+import type { NodeState } from '#core/session/frames.js';
+import type { NodeReport } from '#core/session/seen-clusters.js';
 import type { BackendStatus } from '../backends/backend.js';
 import { failoverStatus } from '../core/metrics/failover-meter.js';
 import type { RouterView } from '../core/types.js';

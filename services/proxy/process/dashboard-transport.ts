@@ -1,7 +1,7 @@
 /** Connects the client library, with which the dashboard acts for its user, to the router of the same process. */
-import { asAdmitted } from '../../../core/admission/admission.js';
-import type { Link, LinkEvents, Transport } from '../../client/index.js';
-import type { Reply, Welcome } from '../../../core/session/frames.js';
+import { asAdmitted } from '#core/admission/admission.js';
+import type { Link, LinkEvents, Transport } from '#services/client/index.js';
+import type { Reply, Welcome } from '#core/session/frames.js';
 import type { ClientId, RouterEvent } from '../core/types.js';
 
 export class DashboardTransport implements Transport {

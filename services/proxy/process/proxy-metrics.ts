@@ -2,11 +2,11 @@
  * Exports the proxy's own metrics to Prometheus (/metrics). The router keeps the counts as plain numbers. They are read
  * only when Prometheus asks, so the export costs a request nothing.
  */
-import type { ClusterView } from '../../../runtime/rpc/admin/admin.js';
-import { bucketReading } from '../../../runtime/lifecycle/index.js';
-import { outcomeName } from '../../../runtime/rpc/errors.js';
-import { Outcome } from '../../../core/session/frames.js';
-import type { Metrics, MetricValue } from '../../../runtime/telemetry/index.js';
+import type { ClusterView } from '#runtime/rpc/admin/admin.js';
+import { bucketReading } from '#runtime/lifecycle/index.js';
+import { outcomeName } from '#runtime/rpc/errors.js';
+import { Outcome } from '#core/session/frames.js';
+import type { Metrics, MetricValue } from '#runtime/telemetry/index.js';
 import { REQUEST_TYPES } from '../core/requests/request-type.js';
 import { LATENCY_BOUNDS_MS } from '../core/metrics/request-metrics.js';
 import type { RouterView } from '../core/types.js';

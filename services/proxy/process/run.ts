@@ -13,11 +13,11 @@ import {
   proxyUsage,
   settingsDirectory,
   type ProxyConfig,
-} from '../../../runtime/config/index.js';
-import { runService } from '../../../runtime/lifecycle/index.js';
+} from '#runtime/config/index.js';
+import { runService } from '#runtime/lifecycle/index.js';
 import type { RouterRules } from '../core/router.js';
 import { startProxy } from './start.js';
-import type { Log } from '../../../runtime/telemetry/index.js';
+import type { Log } from '#runtime/telemetry/index.js';
 
 /**
  * Runs a proxy until a signal stops it. `argv` has the arguments without the name of the program. Only

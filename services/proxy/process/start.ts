@@ -5,14 +5,14 @@
 import type { Server as HttpServer } from 'node:http';
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { requestShape } from '../../../core/admission/message-cost.js';
-import { asAdmitted, type Admitted } from '../../../core/admission/admission.js';
+import { requestShape } from '#core/admission/message-cost.js';
+import { asAdmitted, type Admitted } from '#core/admission/admission.js';
 import {
   endpointText,
   explainListenError,
   proxyEndpoint,
   type ProxyConfig,
-} from '../../../runtime/config/index.js';
+} from '#runtime/config/index.js';
 import {
   addClientMemoryMetric,
   addMemoryMetrics,
@@ -24,9 +24,9 @@ import {
   chooseHttpIdentity,
   budgetDescriptors,
   type DescriptorBudget,
-} from '../../../runtime/lifecycle/index.js';
-import { healthText, type ClusterView } from '../../../runtime/rpc/admin/admin.js';
-import { AdminService, ArchiveService } from '../../../proto/generated/relevo/v1/admin.js';
+} from '#runtime/lifecycle/index.js';
+import { healthText, type ClusterView } from '#runtime/rpc/admin/admin.js';
+import { AdminService, ArchiveService } from '#proto/generated/relevo/v1/admin.js';
 import {
   clientPortOptions,
   ClientStreams,
@@ -35,9 +35,9 @@ import {
   logRejections,
   PROXY_KEEPALIVE,
   SESSION_LIMITS,
-} from '../../../runtime/rpc/session/index.js';
-import type { Reply, Request, Welcome } from '../../../core/session/frames.js';
-import { PROGRAM } from '../../../core/session/versions.js';
+} from '#runtime/rpc/session/index.js';
+import type { Reply, Request, Welcome } from '#core/session/frames.js';
+import { PROGRAM } from '#core/session/versions.js';
 import {
   addEtcdServerMetrics,
   addHealth,
@@ -48,8 +48,8 @@ import {
   startHttpPort,
   type HttpPort,
   type Log,
-} from '../../../runtime/telemetry/index.js';
-import { proxyProfiles, type TlsIdentity } from '../../../runtime/tls/index.js';
+} from '#runtime/telemetry/index.js';
+import { proxyProfiles, type TlsIdentity } from '#runtime/tls/index.js';
 import { clusterView } from './cluster-view.js';
 import { createEndpoints, type Endpoint } from '../api/dispatch.js';
 import { CallMetrics } from '../api/call-metrics.js';
@@ -72,7 +72,7 @@ import { OverEtcd } from '../backends/etcd/index.js';
 import { ArchiveReports } from './archive-reports.js';
 import { DashboardTransport } from './dashboard-transport.js';
 import { addProxyMetrics } from './proxy-metrics.js';
-import { DashboardServer } from '../../../dashboard/server/server.js';
+import { DashboardServer } from '#dashboard/server/server.js';
 import { describeRouterReport } from '../core/events/report-text.js';
 import { Router, type RouterRules } from '../core/router.js';
 import {
@@ -82,7 +82,7 @@ import {
   type RouterReport,
   type RouterView,
 } from '../core/types.js';
-import { ClientMemory } from '../../../core/memory/client-memory.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
 
 /** The gRPC services that are not in the table of methods. Health checks and reflection list them too. */
 const OTHER_SERVICES = ['relevo.v1.Session', 'relevo.v1.Admin', 'relevo.v1.Archive'];

@@ -1,5 +1,5 @@
 /** A test bench: a router with scripted nodes and clients. It keeps everything that the router sends. */
-import { asAdmitted } from '../../../core/admission/admission.js';
+import { asAdmitted } from '#core/admission/admission.js';
 import {
   emptyReply,
   NodeRole,
@@ -9,8 +9,8 @@ import {
   type Reply,
   type Request,
   type Welcome,
-} from '../../../core/session/frames.js';
-import { ClientMemory } from '../../../core/memory/client-memory.js';
+} from '#core/session/frames.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
 import { Health, type TrackedNode } from '../core/health.js';
 import { Router } from '../core/router.js';
 import type { RouterRules } from '../core/rules.js';

@@ -1,9 +1,9 @@
 /** Builds the endpoints of the API around handlers that a test gives. */
-import { Admission } from '../../../core/admission/admission.js';
-import type { MethodName } from '../../../core/api/methods.js';
-import { REQUEST_BYTES_DEFAULT } from '../../../core/api/sizes.js';
-import { ClientMemory } from '../../../core/memory/client-memory.js';
-import { Metrics } from '../../../runtime/telemetry/index.js';
+import { Admission } from '#core/admission/admission.js';
+import type { MethodName } from '#core/api/methods.js';
+import { REQUEST_BYTES_DEFAULT } from '#core/api/sizes.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
+import { Metrics } from '#runtime/telemetry/index.js';
 import { CallMetrics } from '../api/call-metrics.js';
 import { CutOffCalls } from '../api/cut-off-calls.js';
 import { createEndpoints } from '../api/dispatch.js';

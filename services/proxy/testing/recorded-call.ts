@@ -1,7 +1,7 @@
 /** Lets a test act as the client and the back end of one state machine of api/core, and records its output. */
-import type { Method } from '../../../core/api/methods.js';
-import { decode, encode, type Encodable, type MessageType } from '../../../core/protobuf/index.js';
-import { Position, WatchRequest } from '../../../proto/generated/messages.js';
+import type { Method } from '#core/api/methods.js';
+import { decode, encode, type Encodable, type MessageType } from '#core/protobuf/index.js';
+import { Position, WatchRequest } from '#proto/generated/messages.js';
 import type { CallMachine, CallPorts, Failure } from '../api/core/index.js';
 
 export class RecordedCall implements CallPorts {

@@ -1,6 +1,6 @@
 /** Runs a single seed or plan, prints its trace on request, and shrinks it if it fails. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { shellQuote } from '../../../core/text/shell-quote.js';
+import { shellQuote } from '#core/text/shell-quote.js';
 import { drawPlan } from '../draw-plan.js';
 import type { Plan } from '../plan.js';
 import { runPlan } from '../run.js';

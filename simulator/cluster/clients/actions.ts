@@ -1,6 +1,6 @@
 /** Converts the callers' actions to etcd's requests, and the responses to what the callers saw. */
-import type { Pair, Range } from '../../../core/kv/index.js';
-import { decode } from '../../../core/protobuf/index.js';
+import type { Pair, Range } from '#core/kv/index.js';
+import { decode } from '#core/protobuf/index.js';
 import {
   CompareTarget,
   DeleteRangeResponse,
@@ -10,9 +10,9 @@ import {
   SortTarget,
   TxnResponse,
   type ResponseHeader,
-} from '../../../proto/generated/messages.js';
-import { encodeRequest } from '../../../services/client/core/encoded-request.js';
-import type { EncodedRequest, Settlement } from '../../../services/client/core/session-types.js';
+} from '#proto/generated/messages.js';
+import { encodeRequest } from '#services/client/core/encoded-request.js';
+import type { EncodedRequest, Settlement } from '#services/client/core/session-types.js';
 import { PropertyBroken } from '../invariants/broken.js';
 import type { Action, Answer, Status } from '../oracle/history.js';
 

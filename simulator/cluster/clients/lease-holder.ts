@@ -2,11 +2,11 @@
  * A client that uses leases: it grants one, attaches a key, keeps it alive for a while, and then revokes it or lets it
  * expire. Some keep-alives come so late that they meet the end of the lease.
  */
-import type { LeaseId } from '../../../core/kv/index.js';
-import { decode } from '../../../core/protobuf/index.js';
-import { LeaseGrantResponse, LeaseKeepAliveResponse } from '../../../proto/generated/messages.js';
-import { encodeRequest } from '../../../services/client/core/encoded-request.js';
-import type { EncodedRequest, Settlement } from '../../../services/client/core/session-types.js';
+import type { LeaseId } from '#core/kv/index.js';
+import { decode } from '#core/protobuf/index.js';
+import { LeaseGrantResponse, LeaseKeepAliveResponse } from '#proto/generated/messages.js';
+import { encodeRequest } from '#services/client/core/encoded-request.js';
+import type { EncodedRequest, Settlement } from '#services/client/core/session-types.js';
 import { ClientProcess } from './client-process.js';
 import type { LeaseTerms } from '../invariants/lease-terms.js';
 import type { Environment, Process, Timer } from '../process.js';

@@ -3,16 +3,16 @@
  * another: at the next change, or at a revision that it knows. Some watches are read slowly, and some not at all for a while,
  * so that they run out of credit.
  */
-import type { Change, Watch, WatchResult } from '../../../core/kv/index.js';
-import { decode } from '../../../core/protobuf/index.js';
+import type { Change, Watch, WatchResult } from '#core/kv/index.js';
+import { decode } from '#core/protobuf/index.js';
 import {
   EventType,
   FilterType,
   WatchResponse,
   type Event,
-} from '../../../proto/generated/messages.js';
-import { encodeRequest } from '../../../services/client/core/encoded-request.js';
-import type { EncodedRequest, Settlement } from '../../../services/client/core/session-types.js';
+} from '#proto/generated/messages.js';
+import { encodeRequest } from '#services/client/core/encoded-request.js';
+import type { EncodedRequest, Settlement } from '#services/client/core/session-types.js';
 import { revisionOf } from './actions.js';
 import { ClientProcess } from './client-process.js';
 import { PropertyBroken } from '../invariants/index.js';

@@ -1,5 +1,5 @@
 /** Clients that hold a lock and a watch while their cluster is replaced. They only record what they believe; the world checks it. */
-import { decode, type Int64 } from '../../../core/protobuf/index.js';
+import { decode, type Int64 } from '#core/protobuf/index.js';
 import {
   CompareTarget,
   LeaseGrantResponse,
@@ -7,9 +7,9 @@ import {
   RangeResponse,
   TxnResponse,
   WatchResponse,
-} from '../../../proto/generated/messages.js';
-import { encodeRequest } from '../../../services/client/core/encoded-request.js';
-import type { EncodedRequest, Settlement } from '../../../services/client/core/session-types.js';
+} from '#proto/generated/messages.js';
+import { encodeRequest } from '#services/client/core/encoded-request.js';
+import type { EncodedRequest, Settlement } from '#services/client/core/session-types.js';
 import { ClientProcess } from '../clients/client-process.js';
 import {
   ApiClient,

@@ -1,4 +1,4 @@
-import { sized } from '../../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 import { returnOldHosts } from './old-hosts.js';
 
 test.each(Array.from({ length: sized(5) }, (_, at) => at + 1))(

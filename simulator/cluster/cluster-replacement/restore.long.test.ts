@@ -1,6 +1,6 @@
 /** One node is restored, and the others join it empty. start-orders.long.test.ts tries each order. */
 import assert from 'node:assert/strict';
-import { sized } from '../../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 import type { SimulatedNode } from '../node/node.js';
 import { ReplacementWorld } from './world.js';
 

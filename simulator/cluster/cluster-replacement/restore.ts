@@ -1,19 +1,19 @@
 /** What `relevo restore` and the start of an empty node do to a disk. The production code makes the decisions. */
-import { BackupCheck, restoredLine, tableLines } from '../../../core/kv/index.js';
-import { term } from '../../../core/raft/index.js';
+import { BackupCheck, restoredLine, tableLines } from '#core/kv/index.js';
+import { term } from '#core/raft/index.js';
 import {
   beginRestore,
   restoreDirectory,
   Storage,
   type Identity,
   type Steps,
-} from '../../../core/storage/index.js';
+} from '#core/storage/index.js';
 import {
   chooseCluster,
   clusterToEnter,
   describeOwnCluster,
   type FoundCluster,
-} from '../../../services/node/core/cluster-choice.js';
+} from '#services/node/core/cluster-choice.js';
 import type { SimulatedNode } from '../node/node.js';
 
 /** Makes a stopped node the first one of a new cluster of `nodes`. The command is killed after `operationsMax` of its disk. */

@@ -3,8 +3,8 @@
  * be hidden, unless the operator's restore has left it out.
  */
 import assert from 'node:assert/strict';
-import { SEED } from '../../../testing/jest/seed.js';
-import { sized } from '../../../testing/jest/size.js';
+import { SEED } from '#testing/jest/seed.js';
+import { sized } from '#testing/jest/size.js';
 import type { SimulatedNode } from '../node/node.js';
 import { Random } from '../random.js';
 import type { Visitor } from './clients.js';

@@ -1,4 +1,4 @@
-import { sized } from '../../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 import { PropertyBroken } from '../invariants/index.js';
 import { REPLACEMENTS, ReplacementWorld } from './world.js';
 

@@ -1,4 +1,4 @@
-import type { DiskCompletion, DiskOperation } from '../../../core/storage/index.js';
+import type { DiskCompletion, DiskOperation } from '#core/storage/index.js';
 import { SimulatedDisk } from './disk.js';
 import { Random } from '../random.js';
 

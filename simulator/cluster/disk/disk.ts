@@ -11,7 +11,7 @@ import type {
   DiskRequest,
   DiskResult,
   Steps,
-} from '../../../core/storage/index.js';
+} from '#core/storage/index.js';
 import type { DiskChance } from './file.js';
 import { DiskVolume, type VolumeState } from './volume.js';
 

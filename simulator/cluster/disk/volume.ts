@@ -2,7 +2,7 @@
  * The content of a simulated disk. Programs see the effect of an operation at once. Each effect is also recorded. When
  * a later sync completes, it makes the records durable.
  */
-import type { DiskOperation, DiskResult } from '../../../core/storage/index.js';
+import type { DiskOperation, DiskResult } from '#core/storage/index.js';
 import { DiskFile, type DiskChance, type FileState, type Moment } from './file.js';
 import { DiskNames, type NamesState } from './names.js';
 

@@ -1,8 +1,8 @@
 /** Compares locks and elections with the committed history. Source: etcd's concurrency package, whose keys they use. */
-import type { MethodName } from '../../../core/api/methods.js';
-import type { Pair } from '../../../core/kv/index.js';
-import { decode, type Int64 } from '../../../core/protobuf/index.js';
-import { LockRequest, type LeaderResponse } from '../../../proto/generated/messages.js';
+import type { MethodName } from '#core/api/methods.js';
+import type { Pair } from '#core/kv/index.js';
+import { decode, type Int64 } from '#core/protobuf/index.js';
+import { LockRequest, type LeaderResponse } from '#proto/generated/messages.js';
 import { PropertyBroken } from '../invariants/index.js';
 import type { ReferenceStore } from '../oracle/index.js';
 

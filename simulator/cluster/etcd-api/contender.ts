@@ -2,14 +2,14 @@
  * A client that competes for a lock, or for the lead in an election. Each attempt has a lease of its own, which a stream keeps alive.
  * During the faults it often gives up. After them it must win once.
  */
-import { decode, int64Of, type Int64 } from '../../../core/protobuf/index.js';
+import { decode, int64Of, type Int64 } from '#core/protobuf/index.js';
 import {
   CampaignResponse,
   LeaderResponse,
   LeaseKeepAliveResponse,
   LockResponse,
   type LeaderKey,
-} from '../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import type { LeaseTerms } from '../invariants/lease-terms.js';
 import { keyOf, type Candidates } from './candidates.js';
 import { ApiClient, encoded, type ClientSetup, type OpenCall, type Script } from './client.js';

@@ -1,4 +1,4 @@
-import { sized } from '../../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 import { run } from '../index.js';
 import { COURSES } from './courses.js';
 

@@ -2,12 +2,12 @@
  * Changes members and moves the leadership through the proxies, as root. Its members are learners that never start, so
  * they cannot cost the majority that the faults leave. `faults/operator.ts` changes the voters.
  */
-import { decode } from '../../../core/protobuf/index.js';
+import { decode } from '#core/protobuf/index.js';
 import {
   ChangeMemberResponse,
   TransferLeadershipResponse,
   type TransferLeadershipRequest,
-} from '../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import type { OperatorAnswers } from '../invariants/operator-answers.js';
 import { namedNode } from '../node/config.js';
 import { ApiClient, encoded, type ClientSetup, type Script } from './client.js';

@@ -2,9 +2,9 @@
  * A client with several watches on one stream. It creates and cancels them, asks for their progress, and may read slowly. It sends requests
  * without waiting for the responses, and continues all watches on a new stream if the old one ends.
  */
-import { decode, encode, type Int64 } from '../../../core/protobuf/index.js';
-import { FilterType, WatchResponse } from '../../../proto/generated/messages.js';
-import { isTokenError } from '../../../services/proxy/backends/etcd/core/own-user.js';
+import { decode, encode, type Int64 } from '#core/protobuf/index.js';
+import { FilterType, WatchResponse } from '#proto/generated/messages.js';
+import { isTokenError } from '#services/proxy/backends/etcd/core/own-user.js';
 import { PropertyBroken } from '../invariants/index.js';
 import type { ReferenceStore } from '../oracle/index.js';
 import {

@@ -1,8 +1,8 @@
 /** Sends the requests of the API through the fair queue to the router, as services/proxy/api/upstream.ts and queueing.ts do. */
-import { asAdmitted, laneOfMethod, type Admission } from '../../../core/admission/admission.js';
-import { errorRule } from '../../../core/api/errors.js';
-import { METHODS, type Method } from '../../../core/api/methods.js';
-import { mayOmitPairs, withPairs, type Reads } from '../../../core/api/omitted-pairs.js';
+import { asAdmitted, laneOfMethod, type Admission } from '#core/admission/admission.js';
+import { errorRule } from '#core/api/errors.js';
+import { METHODS, type Method } from '#core/api/methods.js';
+import { mayOmitPairs, withPairs, type Reads } from '#core/api/omitted-pairs.js';
 import {
   emptyRequest,
   failure,
@@ -11,10 +11,10 @@ import {
   type Caller,
   type Reply,
   type Request,
-} from '../../../core/session/frames.js';
-import { decode } from '../../../core/protobuf/index.js';
-import { RouterCalls, type Result } from '../../../services/proxy/api/core/index.js';
-import type { RouterEvent } from '../../../services/proxy/core/types.js';
+} from '#core/session/frames.js';
+import { decode } from '#core/protobuf/index.js';
+import { RouterCalls, type Result } from '#services/proxy/api/core/index.js';
+import type { RouterEvent } from '#services/proxy/core/types.js';
 
 /** What the API needs of its proxy. */
 export interface UpstreamHost {

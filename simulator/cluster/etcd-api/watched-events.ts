@@ -2,13 +2,13 @@
  * Compares what one watch of etcd's API gets with the committed history: each event of its keys once, in order, and each revision as
  * a whole. No progress is ahead of the events, or behind them. Source: etcd's API guarantees.
  */
-import type { Pair } from '../../../core/kv/index.js';
+import type { Pair } from '#core/kv/index.js';
 import {
   EventType,
   FilterType,
   type Event,
   type WatchCreateRequest,
-} from '../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import { PropertyBroken } from '../invariants/index.js';
 import type { ReferenceStore } from '../oracle/index.js';
 

@@ -1,5 +1,5 @@
 /** With one fault, or with cut links between proxies and nodes, no call may fail or wait for long. */
-import { IS_FULL_SIZE } from '../../../testing/jest/size.js';
+import { IS_FULL_SIZE } from '#testing/jest/size.js';
 import { measureFaultImpact, quietPlan } from './availability.js';
 import type { SimulatedNode } from '../node/node.js';
 import { complaintOf, GAP_MS_MAX, ONE_FAULTS, oneWay, without } from './one-fault.js';

@@ -2,8 +2,8 @@
  * Measures what callers notice of one fault. A healthy cluster runs under load, then the fault begins. From then on,
  * every call must be answered in time.
  */
-import { WINDOW_REQUESTS } from '../../../core/api/sizes.js';
-import type { Store } from '../../../core/kv/index.js';
+import { WINDOW_REQUESTS } from '#core/api/sizes.js';
+import type { Store } from '#core/kv/index.js';
 import type { SimulatedNode } from '../node/node.js';
 import type { HistoryCall } from '../oracle/history.js';
 import { verify } from '../oracle/index.js';

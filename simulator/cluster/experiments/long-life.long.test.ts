@@ -1,4 +1,4 @@
-import { productionRules } from '../../../core/kv/index.js';
+import { productionRules } from '#core/kv/index.js';
 import { grown, liveLong } from './long-life.js';
 
 test('a measurement that is larger late than early counts as growth', () => {

@@ -1,5 +1,5 @@
 /** Pauses cause few elections, and do not make the next failover slow. */
-import { sized } from '../../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 import { DetectionWorld } from './detection.js';
 import { complaintOfPauses, PAUSE_TRIALS } from './pauses.js';
 

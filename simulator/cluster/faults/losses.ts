@@ -2,7 +2,7 @@
  * Tracks the nodes that are lost permanently, and decides which others may be lost. The remaining voters must always be
  * a majority of every membership that may be in force. Otherwise the protocol guarantees nothing.
  */
-import { isQuorum, type Membership } from '../../../core/raft/index.js';
+import { isQuorum, type Membership } from '#core/raft/index.js';
 import type { SimulatedNode } from '../node/node.js';
 
 export interface Memberships {

@@ -4,7 +4,7 @@
  * this fault needs a majority of other nodes that have all of them. `simulator/model-checker/` tests the time after the
  * update.
  */
-import { logIndex } from '../../../core/raft/index.js';
+import { logIndex } from '#core/raft/index.js';
 import type { SimulatedNode } from '../node/node.js';
 import type { Random } from '../random.js';
 import type { FaultContext } from './fault-context.js';

@@ -3,7 +3,7 @@
  * new node joins as a learner, and is promoted later. A lost node is removed when its successor votes. A node that has
  * only lost its disk is removed first, and then joins again under its own id.
  */
-import type { Membership, MembershipChange } from '../../../core/raft/index.js';
+import type { Membership, MembershipChange } from '#core/raft/index.js';
 import type { SimulatedNode } from '../node/node.js';
 import type { Environment } from '../process.js';
 import type { Random } from '../random.js';

@@ -1,4 +1,4 @@
-import { term } from '../../../core/raft/index.js';
+import { term } from '#core/raft/index.js';
 import { StorageHarness, commands } from '../index.js';
 import { Random } from '../random.js';
 import { drawDamage } from './rot.js';

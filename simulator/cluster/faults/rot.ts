@@ -3,7 +3,7 @@
  * what follows it. Damage after the last confirmed entry looks like a torn tail, so it may cost the later entries
  * (core/storage/FORMAT.md, "What cannot be detected").
  */
-import { fromBytes } from '../../../core/kv/index.js';
+import { fromBytes } from '#core/kv/index.js';
 import type { Random } from '../random.js';
 
 export interface Damage {

@@ -2,8 +2,8 @@
  * Acknowledged means committed: when a client receives the acknowledgement of a write, its entry is durable on a
  * majority, and can't be undone (Raft paper, 5.3; section 8).
  */
-import type { Entry } from '../../../core/raft/index.js';
-import { decodeCommand } from '../../../core/kv/index.js';
+import type { Entry } from '#core/raft/index.js';
+import { decodeCommand } from '#core/kv/index.js';
 import { PropertyBroken } from './broken.js';
 
 export class Acknowledged {

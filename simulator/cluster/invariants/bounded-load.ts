@@ -2,11 +2,11 @@
  * However much clients request, a node stays within its limits. It expires idle sessions in small batches, because a
  * long event would delay heartbeats.
  */
-import { PROXY_OWNER } from '../../../core/kv/index.js';
+import { PROXY_OWNER } from '#core/kv/index.js';
 import { BOUNDS } from '../node/config.js';
 import { PropertyBroken } from './broken.js';
 import type { NodeView, Property } from './view.js';
-import { REQUEST_BYTES } from '../../../services/node/core/requests/open-requests.js';
+import { REQUEST_BYTES } from '#services/node/core/requests/open-requests.js';
 
 /** The maximum in one event. */
 const EXPIRIES_MAX = 200;

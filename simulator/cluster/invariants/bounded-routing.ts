@@ -2,7 +2,7 @@
  * One event of a proxy handles a bounded number of requests and bytes: those that arrived, which are limited, and a
  * small part of the queue.
  */
-import { WINDOW_REQUESTS } from '../../../core/api/sizes.js';
+import { WINDOW_REQUESTS } from '#core/api/sizes.js';
 import { type Router } from '../state-machines.js';
 import { MESSAGE_BYTES_MAX } from '../node/sessions.js';
 import { PropertyBroken } from './broken.js';

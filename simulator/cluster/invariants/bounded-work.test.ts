@@ -1,5 +1,5 @@
 /** Plants limits for one event that are too high. The simulator must find that, and name the kind of work. */
-import { productionRules } from '../../../core/kv/index.js';
+import { productionRules } from '#core/kv/index.js';
 import { run, type PlanOverrides } from '../index.js';
 import { Replica } from '../state-machines.js';
 import { checkRouting } from './bounded-routing.js';

@@ -3,7 +3,7 @@
  * node handles no messages, and a leader that is silent for an election timeout is replaced. Each kind of work has its
  * own limit, in the units of `core/kv/work.ts`.
  */
-import { unitsOf } from '../../../core/kv/index.js';
+import { unitsOf } from '#core/kv/index.js';
 import type { Replica } from '../state-machines.js';
 import type { Plan } from '../plan.js';
 import { PropertyBroken } from './broken.js';

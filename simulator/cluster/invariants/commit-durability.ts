@@ -2,8 +2,8 @@
  * An entry is committed only when it is durable on a majority of the voters (Raft paper, 5.3 and 5.5; etcd's
  * "CommittedIsDurable"). So a quorum has it after any crash.
  */
-import type { Entry, Membership } from '../../../core/raft/index.js';
-import { logIndex } from '../../../core/raft/index.js';
+import type { Entry, Membership } from '#core/raft/index.js';
+import { logIndex } from '#core/raft/index.js';
 import { PropertyBroken } from './broken.js';
 import { show } from './committed-log.js';
 import type { NodeView } from './view.js';

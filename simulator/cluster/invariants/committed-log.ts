@@ -3,8 +3,8 @@
  * (Raft paper, figure 3; 5.4.3). This check is stronger: all nodes must agree on every entry that any node knows as
  * committed. It also keeps the log of all committed entries for other properties.
  */
-import type { Entry, LogIndex } from '../../../core/raft/index.js';
-import { logIndex } from '../../../core/raft/index.js';
+import type { Entry, LogIndex } from '#core/raft/index.js';
+import { logIndex } from '#core/raft/index.js';
 import { PropertyBroken } from './broken.js';
 import type { NodeView, Property } from './view.js';
 

@@ -3,7 +3,7 @@
  * "persistent state"; rule 23; etcd/raft 897e1cf, where a completion was taken for another entry than the written one).
  * The check reads the disk after a start and after a truncation, where errors are most likely, and sometimes otherwise.
  */
-import type { LogIndex } from '../../../core/raft/index.js';
+import type { LogIndex } from '#core/raft/index.js';
 import { PropertyBroken } from './broken.js';
 import type { NodeView, Property } from './view.js';
 

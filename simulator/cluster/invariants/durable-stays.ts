@@ -3,7 +3,7 @@
  * truncated later (Raft paper, figure 2, "persistent state"; rule 23: a completion refers to the entry that was
  * written, not to the one that is at its index now).
  */
-import { logIndex, type Term } from '../../../core/raft/index.js';
+import { logIndex, type Term } from '#core/raft/index.js';
 import { PropertyBroken } from './broken.js';
 import type { NodeView, Property } from './view.js';
 

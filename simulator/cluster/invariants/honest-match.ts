@@ -2,7 +2,7 @@
  * A leader's `matchIndex` is correct: the follower has the leader's entries up to there on its disk (Raft paper, figure
  * 2, "matchIndex"; rules 20 and 21). Commits depend on it.
  */
-import { logIndex } from '../../../core/raft/index.js';
+import { logIndex } from '#core/raft/index.js';
 import { PropertyBroken } from './broken.js';
 import type { NodeView, Property } from './view.js';
 

@@ -1,5 +1,5 @@
 /** Checks all properties of the cluster. */
-import type { Entry, Membership } from '../../../core/raft/index.js';
+import type { Entry, Membership } from '#core/raft/index.js';
 import { Acknowledged } from './acknowledged.js';
 import { BoundedLoad } from './bounded-load.js';
 import { CommitDurability } from './commit-durability.js';

@@ -1,5 +1,5 @@
 /** A leader never overwrites or deletes entries in its log; it only appends new ones (Raft paper, figure 3; 5.3). */
-import type { LogIndex } from '../../../core/raft/index.js';
+import type { LogIndex } from '#core/raft/index.js';
 import { PropertyBroken } from './broken.js';
 import type { NodeView, Property } from './view.js';
 

@@ -2,7 +2,7 @@
  * Leader completeness: an entry committed in a given term is in the logs of the leaders of all higher terms (Raft
  * paper, figure 3; 5.4).
  */
-import { logIndex } from '../../../core/raft/index.js';
+import { logIndex } from '#core/raft/index.js';
 import { PropertyBroken } from './broken.js';
 import type { CommittedLog } from './committed-log.js';
 import { show } from './committed-log.js';

@@ -2,8 +2,8 @@
  * A lease does not end before its full time since the last answered keep-alive, unless it is revoked. The time counts
  * from when the request was sent, because nobody can promise more to its client.
  */
-import { decodeCommand, type LeaseId } from '../../../core/kv/index.js';
-import type { Entry } from '../../../core/raft/index.js';
+import { decodeCommand, type LeaseId } from '#core/kv/index.js';
+import type { Entry } from '#core/raft/index.js';
 import { PropertyBroken } from './broken.js';
 
 export class LeaseTerms {

@@ -2,8 +2,8 @@
  * Log matching: if two logs have an entry with the same index and term, they are identical up to that index (Raft
  * paper, figure 3; 5.3).
  */
-import type { Entry } from '../../../core/raft/index.js';
-import { logIndex } from '../../../core/raft/index.js';
+import type { Entry } from '#core/raft/index.js';
+import { logIndex } from '#core/raft/index.js';
 import { PropertyBroken } from './broken.js';
 import { sameEntry, show } from './committed-log.js';
 import type { NodeView, Property } from './view.js';

@@ -4,7 +4,7 @@
  * committed (the bug in single-server changes; Ongaro, raft-dev, 2015). This class also keeps the newest committed
  * membership.
  */
-import type { Entry, Membership } from '../../../core/raft/index.js';
+import type { Entry, Membership } from '#core/raft/index.js';
 import { PropertyBroken } from './broken.js';
 import type { NodeView, Property } from './view.js';
 

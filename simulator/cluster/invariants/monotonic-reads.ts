@@ -3,16 +3,16 @@
  * read arrived. A revision that it has returned is never "in the future". The check sees only what goes into one router
  * and what comes out of it, so it serves both back ends.
  */
-import { METHODS } from '../../../core/api/methods.js';
-import { decodeViews } from '../../../core/protobuf/index.js';
-import { RequestKind, type Reply, type Request } from '../../../core/session/frames.js';
+import { METHODS } from '#core/api/methods.js';
+import { decodeViews } from '#core/protobuf/index.js';
+import { RequestKind, type Reply, type Request } from '#core/session/frames.js';
 import {
   CompactionResponse as OnlyHeader,
   RangeRequest,
   TxnRequest,
   WatchResponse,
-} from '../../../proto/generated/messages.js';
-import type { ClientId, RouterEvent, RouterReport } from '../../../services/proxy/core/types.js';
+} from '#proto/generated/messages.js';
+import type { ClientId, RouterEvent, RouterReport } from '#services/proxy/core/types.js';
 
 interface Call {
   readonly request: Request;

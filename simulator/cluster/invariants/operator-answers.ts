@@ -2,12 +2,12 @@
  * Operators get true answers. An acknowledged change of a member is committed once, and a refused one never. After a
  * transfer, its target has led in a term that was not over when the call began.
  */
-import { decodeCommand, type MemberChange } from '../../../core/kv/index.js';
-import { isMember, nodeId, type Entry } from '../../../core/raft/index.js';
+import { decodeCommand, type MemberChange } from '#core/kv/index.js';
+import { isMember, nodeId, type Entry } from '#core/raft/index.js';
 import type {
   TransferLeadershipRequest,
   TransferLeadershipResponse,
-} from '../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import { PropertyBroken } from './broken.js';
 import type { NodeView, Property } from './view.js';
 

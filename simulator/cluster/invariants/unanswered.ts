@@ -2,8 +2,8 @@
  * No process has more unanswered requests than the other side allowed in its Welcome. Otherwise the connection would be
  * closed.
  */
-import { WINDOW_REQUESTS } from '../../../core/api/sizes.js';
-import { countsTowardRequestsMax, type Request } from '../../../core/session/frames.js';
+import { WINDOW_REQUESTS } from '#core/api/sizes.js';
+import { countsTowardRequestsMax, type Request } from '#core/session/frames.js';
 import type { Plan } from '../plan.js';
 import { PropertyBroken } from './broken.js';
 

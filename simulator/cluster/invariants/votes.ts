@@ -2,7 +2,7 @@
  * Each node votes once in a term, and leaders have a majority of the votes. A vote that was sent is never changed, even
  * after a restart (Raft paper, figure 2, "votedFor"; 5.2; LogCabin and etcd both had this bug).
  */
-import { isQuorum } from '../../../core/raft/index.js';
+import { isQuorum } from '#core/raft/index.js';
 import { PropertyBroken } from './broken.js';
 import type { NodeView, Property } from './view.js';
 

@@ -1,9 +1,9 @@
 /** A node process: runs the production replica with a simulated disk and network. */
 import { AdmittedStreams } from '../admitted-streams.js';
-import { productionRules } from '../../../core/kv/index.js';
-import type { MembershipChange, NodeId } from '../../../core/raft/index.js';
-import type { Refusal } from '../../../core/storage/index.js';
-import type { NodeState } from '../../../core/session/frames.js';
+import { productionRules } from '#core/kv/index.js';
+import type { MembershipChange, NodeId } from '#core/raft/index.js';
+import type { Refusal } from '#core/storage/index.js';
+import type { NodeState } from '#core/session/frames.js';
 import { SimulatedDisk } from '../disk/disk.js';
 import { describeReport } from '../state-machines.js';
 import type { PeerMessage, RecoveredReplica, Replica, Report } from '../state-machines.js';
@@ -20,7 +20,7 @@ import { PropertyBroken } from '../invariants/index.js';
 import { Process } from '../process.js';
 import type { WireMessage, Signal, Environment } from '../process.js';
 import { drawDamage, isSegment, lastNote } from '../faults/rot.js';
-import { ClientMemory } from '../../../core/memory/client-memory.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
 
 /** When each world begins, in ms since 1970. */
 const WALL_CLOCK_MS = 1.8e12;

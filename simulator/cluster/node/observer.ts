@@ -1,5 +1,5 @@
 /** Observes the nodes: checks all properties after each event, and counts the events that must happen sometimes. */
-import type { NodeId } from '../../../core/raft/index.js';
+import type { NodeId } from '#core/raft/index.js';
 import { PropertyBroken } from '../invariants/broken.js';
 import { ServedState } from '../invariants/served-state.js';
 import type { Invariants } from '../invariants/index.js';

@@ -1,5 +1,5 @@
 /** A node's streams to its peers. They reconnect as in production. */
-import type { NodeId } from '../../../core/raft/index.js';
+import type { NodeId } from '#core/raft/index.js';
 import type { PeerMessage } from '../state-machines.js';
 import type { Random } from '../random.js';
 import type { Stream } from '../network.js';

@@ -1,5 +1,5 @@
 /** The streams of clients and proxies to one node. */
-import type { NodeState, Reply, Request } from '../../../core/session/frames.js';
+import type { NodeState, Reply, Request } from '#core/session/frames.js';
 import type { Stream } from '../network.js';
 import type { WireMessage } from '../process.js';
 

@@ -8,8 +8,8 @@ import type {
   ExpectedIdentity,
   Refusal,
   StorageRules,
-} from '../../../core/storage/index.js';
-import { term, type NodeId } from '../../../core/raft/index.js';
+} from '#core/storage/index.js';
+import { term, type NodeId } from '#core/raft/index.js';
 import type { SimulatedDisk } from '../disk/disk.js';
 import { Replica, Storage, type RecoveredReplica } from '../state-machines.js';
 

@@ -1,6 +1,6 @@
 /** Known wrong histories. Each check of the oracle must reject the kind that it exists for. */
-import { encodeCommand } from '../../../core/kv/index.js';
-import { logIndex, term } from '../../../core/raft/index.js';
+import { encodeCommand } from '#core/kv/index.js';
+import { logIndex, term } from '#core/raft/index.js';
 import { operationOf } from '../testing/operations.js';
 import { exactlyOnceViolation } from './exactly-once.js';
 import type { Action, Answer, HistoryCall, Status } from './history.js';

@@ -10,9 +10,9 @@ import type {
   HistoryPosition,
   Pair,
   RangeResult,
-} from '../../../core/kv/index.js';
-import { decodeCommand, productionRules, Store } from '../../../core/kv/index.js';
-import type { Entry } from '../../../core/raft/index.js';
+} from '#core/kv/index.js';
+import { decodeCommand, productionRules, Store } from '#core/kv/index.js';
+import type { Entry } from '#core/raft/index.js';
 import { rangeOf, statusOf } from '../clients/actions.js';
 import type { HistoryCall } from './history.js';
 import { describe } from './history.js';

@@ -2,15 +2,15 @@
  * Compares what a watch gets with the committed history: each change of its keys once, in order, and with its values. All
  * changes of a revision come in one message, unless the message says that more follow.
  */
-import { isBefore, startOf } from '../../../core/kv/data/history-position.js';
-import { inRange } from '../../../core/kv/data/key-range.js';
+import { isBefore, startOf } from '#core/kv/data/history-position.js';
+import { inRange } from '#core/kv/data/key-range.js';
 import type {
   Change,
   HistoryChange,
   HistoryPosition,
   Watch,
   WatchResult,
-} from '../../../core/kv/index.js';
+} from '#core/kv/index.js';
 import { PropertyBroken } from '../invariants/broken.js';
 import type { ReferenceStore } from './reference-store.js';
 

@@ -2,18 +2,18 @@
  * One call with many messages, through the production client, proxy and nodes: the reader is slow, and the node that
  * sends, and once the proxy, are lost again and again.
  */
-import { asAdmitted } from '../../../core/admission/admission.js';
-import type { Reply, Request } from '../../../core/session/frames.js';
-import { encodeCommand, Store } from '../../../core/kv/index.js';
-import { decode } from '../../../core/protobuf/index.js';
-import { nodeId } from '../../../core/raft/index.js';
-import { RangeResponse, SortOrder } from '../../../proto/generated/messages.js';
-import { encodeRequest } from '../../../services/client/core/encoded-request.js';
-import { type ReplicaConfig } from '../../../services/node/core/replica-config.js';
-import { ReplicaCounters } from '../../../services/node/core/replica-counters.js';
-import { RequestHandler } from '../../../services/node/core/requests/request-handler.js';
-import type { RequestContext } from '../../../services/node/core/requests/request-context.js';
-import { nodeState } from '../../../services/proxy/testing/bench.js';
+import { asAdmitted } from '#core/admission/admission.js';
+import type { Reply, Request } from '#core/session/frames.js';
+import { encodeCommand, Store } from '#core/kv/index.js';
+import { decode } from '#core/protobuf/index.js';
+import { nodeId } from '#core/raft/index.js';
+import { RangeResponse, SortOrder } from '#proto/generated/messages.js';
+import { encodeRequest } from '#services/client/core/encoded-request.js';
+import { type ReplicaConfig } from '#services/node/core/replica-config.js';
+import { ReplicaCounters } from '#services/node/core/replica-counters.js';
+import { RequestHandler } from '#services/node/core/requests/request-handler.js';
+import type { RequestContext } from '#services/node/core/requests/request-context.js';
+import { nodeState } from '#services/proxy/testing/bench.js';
 import { ClientSession, Router, ROUTER_DEFAULTS, SESSION_DEFAULTS } from '../state-machines.js';
 
 /** The node sends a message every 4 ms. */

@@ -1,5 +1,5 @@
 /** The checks of the rules that count nodes: the majority, one vote in a term, and safe reads. */
-import { quorumSize } from '../../../core/raft/quorum.js';
+import { quorumSize } from '#core/raft/quorum.js';
 import {
   ADA_LEADS,
   campaign,

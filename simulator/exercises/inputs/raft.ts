@@ -1,5 +1,5 @@
 /** The inputs for the rules of Raft, smallest first. Each can occur in a cluster whose members do not change. */
-import { isQuorum, quorumSize } from '../../../core/raft/quorum.js';
+import { isQuorum, quorumSize } from '#core/raft/quorum.js';
 import { mayReturnEither, mustReturn, pairs, range, smallestFirst, type Trial } from './trial.js';
 
 /** The starting files promise these sizes. */

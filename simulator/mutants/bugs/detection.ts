@@ -1,5 +1,5 @@
 /** Mutants of the failure detector. They lose no data, but cause needless elections or slow ones. */
-import type { DetectorRules } from '../../../core/failure-detector/index.js';
+import type { DetectorRules } from '#core/failure-detector/index.js';
 import type { Hunt, Mutant } from '../bug.js';
 import { worldRules } from './wrong.js';
 

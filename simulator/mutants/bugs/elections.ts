@@ -1,6 +1,6 @@
 /** Mutants of elections: rules 1 to 11 of docs/rules.md. */
 import { boundOf } from '../../model-checker/index.js';
-import { RULES } from '../../../core/raft/index.js';
+import { RULES } from '#core/raft/index.js';
 import type { Mutant } from '../bug.js';
 import { courseOf, CUT_OFF } from './courses.js';
 import { worldRules } from './wrong.js';

@@ -1,5 +1,5 @@
 /** Mutants of linearizable reads: rules 28 to 31. */
-import type { LastContact } from '../../../core/raft/index.js';
+import type { LastContact } from '#core/raft/index.js';
 import type { Mutant } from '../bug.js';
 import { FOLLOWERS_BEHIND, MISLED, UNKNOWING } from './courses.js';
 import { worldRules } from './wrong.js';

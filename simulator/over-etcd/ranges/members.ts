@@ -1,5 +1,5 @@
 /** Three members of etcd behind the production router and `SlowReads`, with a clock in milliseconds. */
-import { asAdmitted } from '../../../core/admission/admission.js';
+import { asAdmitted } from '#core/admission/admission.js';
 import {
   NodeRole,
   RequestKind,
@@ -7,13 +7,13 @@ import {
   type Reply,
   type Request,
   type Welcome,
-} from '../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import {
   FAILURE_DETECTION,
   SlowReads,
-} from '../../../services/proxy/backends/etcd/core/slow-reads.js';
-import { Router, ROUTER_DEFAULTS, type RouterRules } from '../../../services/proxy/core/router.js';
-import type { RouterEvent } from '../../../services/proxy/core/types.js';
+} from '#services/proxy/backends/etcd/core/slow-reads.js';
+import { Router, ROUTER_DEFAULTS, type RouterRules } from '#services/proxy/core/router.js';
+import type { RouterEvent } from '#services/proxy/core/types.js';
 import { EventQueue } from '../../cluster/event-queue.js';
 import { MonotonicReads } from '../../cluster/invariants/monotonic-reads.js';
 import type { Random } from '../../cluster/random.js';

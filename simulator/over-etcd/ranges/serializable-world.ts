@@ -1,6 +1,6 @@
 /** Short reads through the production router, at members that apply the writes late. `RoutedMembers` checks their order. */
-import { METHODS } from '../../../core/api/methods.js';
-import { decode, encode } from '../../../core/protobuf/index.js';
+import { METHODS } from '#core/api/methods.js';
+import { decode, encode } from '#core/protobuf/index.js';
 import {
   emptyReply,
   emptyRequest,
@@ -9,13 +9,13 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import {
   CompactionResponse as OnlyHeader,
   RangeRequest,
   TxnRequest,
-} from '../../../proto/generated/messages.js';
-import type { RouterRules } from '../../../services/proxy/core/router.js';
+} from '#proto/generated/messages.js';
+import type { RouterRules } from '#services/proxy/core/router.js';
 import type { Random } from '../../cluster/random.js';
 import { RoutedMembers, type RangeNote } from './members.js';
 

@@ -1,7 +1,7 @@
 /** One long range, which the production `RangePages` reads while the keys change and members fail. */
-import type { ErrorCode } from '../../../core/api/errors.js';
-import { METHODS } from '../../../core/api/methods.js';
-import { decode, encode } from '../../../core/protobuf/index.js';
+import type { ErrorCode } from '#core/api/errors.js';
+import { METHODS } from '#core/api/methods.js';
+import { decode, encode } from '#core/protobuf/index.js';
 import {
   emptyReply,
   emptyRequest,
@@ -10,9 +10,9 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '../../../core/session/frames.js';
-import { RangeRequest, RangeResponse, type KeyValue } from '../../../proto/generated/messages.js';
-import { RangePages } from '../../../services/proxy/backends/etcd/core/range-pages.js';
+} from '#core/session/frames.js';
+import { RangeRequest, RangeResponse, type KeyValue } from '#proto/generated/messages.js';
+import { RangePages } from '#services/proxy/backends/etcd/core/range-pages.js';
 import type { Random } from '../../cluster/random.js';
 import type { EtcdResult, EtcdWire } from '../codecs.js';
 import { ModelEtcd } from '../etcd.js';

@@ -2,18 +2,18 @@
  * A model of the watches at one member of etcd, with the races of the original. Sources: etcd's
  * server/etcdserver/api/v3rpc/watch.go and server/storage/mvcc/watchable_store.go.
  */
-import type { Change } from '../../../core/kv/index.js';
-import { decode, encode } from '../../../core/protobuf/index.js';
+import type { Change } from '#core/kv/index.js';
+import { decode, encode } from '#core/protobuf/index.js';
 import {
   WatchRequest,
   WatchResponse,
   type WatchCreateRequest,
-} from '../../../proto/generated/messages.js';
-import type { Selection } from '../../../services/proxy/backends/etcd/core/watches/member-watch.js';
+} from '#proto/generated/messages.js';
+import type { Selection } from '#services/proxy/backends/etcd/core/watches/member-watch.js';
 import type {
   WatchCall,
   WatchCallEvents,
-} from '../../../services/proxy/backends/etcd/core/watches/ports.js';
+} from '#services/proxy/backends/etcd/core/watches/ports.js';
 import type { Random } from '../../cluster/random.js';
 import type { ModelEtcd } from '../etcd.js';
 import type { Note } from './events.js';

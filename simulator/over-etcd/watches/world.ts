@@ -1,17 +1,17 @@
 /** One seed: the production code for watches, between random clients and two members of a model of etcd. */
-import type { Put } from '../../../core/kv/index.js';
-import { ClientMemory } from '../../../core/memory/client-memory.js';
-import { decode, encode } from '../../../core/protobuf/index.js';
+import type { Put } from '#core/kv/index.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
+import { decode, encode } from '#core/protobuf/index.js';
 import {
   emptyRequest,
   failure,
   Outcome,
   RequestKind,
   type Reply,
-} from '../../../core/session/frames.js';
-import { WatchRequest, WatchResponse } from '../../../proto/generated/messages.js';
-import type { Selection } from '../../../services/proxy/backends/etcd/core/watches/member-watch.js';
-import { SharedWatches } from '../../../services/proxy/backends/etcd/core/watches/shared-watches.js';
+} from '#core/session/frames.js';
+import { WatchRequest, WatchResponse } from '#proto/generated/messages.js';
+import type { Selection } from '#services/proxy/backends/etcd/core/watches/member-watch.js';
+import { SharedWatches } from '#services/proxy/backends/etcd/core/watches/shared-watches.js';
 import type { Random } from '../../cluster/random.js';
 import { ModelEtcd } from '../etcd.js';
 import type { Note } from './events.js';

@@ -1,5 +1,5 @@
 /** Helpers for the playground's tests. */
-import { toEnglish } from '../../../core/events/phrase.js';
+import { toEnglish } from '#core/events/phrase.js';
 import { Playground, type Action, type ResolveRules, type Start } from '../index.js';
 
 /** Creates a playground with three nodes and a leader. */

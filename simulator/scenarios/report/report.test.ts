@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { parseLesson, readScenario } from '../../../tools/scenarios/files.js';
+import { parseLesson, readScenario } from '#tools/scenarios/files.js';
 import { rulesOf } from '../../mutants/rules.js';
 import { listRuns, PlaygroundStage, type ScenarioRunRecord } from '../index.js';
 import { renderHtml } from './html.js';

@@ -2,8 +2,8 @@
  * The stage (stage.ts) that runs scenarios in the playground, in simulated time. It answers each request at once, so a
  * whole scenario takes only a moment. The dashboard's lessons and the tests use it.
  */
-import { toEnglish } from '../../../core/events/phrase.js';
-import type { FeedLine, MemberStatus } from '../../../proto/generated/relevo/v1/status.js';
+import { toEnglish } from '#core/events/phrase.js';
+import type { FeedLine, MemberStatus } from '#proto/generated/relevo/v1/status.js';
 import {
   Playground,
   type CallStatus,

@@ -1,7 +1,7 @@
 /** Calls of any gRPC method, unary or streaming, with hostile messages, metadata and framing. */
 import { constants, type ClientHttp2Session, type OutgoingHttpHeaders } from 'node:http2';
 import { deflateSync, gzipSync } from 'node:zlib';
-import type { Random } from '../../../simulator/cluster/random.js';
+import type { Random } from '#simulator/cluster/random.js';
 import type { Attacker } from '../checks/inspector.js';
 import { Violation } from '../checks/violation.js';
 import { frame, openCall, statusIn } from '../grpc.js';

@@ -2,7 +2,7 @@
 import { constants, type ClientHttp2Session } from 'node:http2';
 import type { Duplex } from 'node:stream';
 import { gzipSync } from 'node:zlib';
-import { GREETING } from '../../../runtime/rpc/server/testing/grpc-connection.js';
+import { GREETING } from '#runtime/rpc/server/testing/grpc-connection.js';
 import { mutateBytes } from '../inputs/bytes.js';
 import type { Attacker } from '../checks/inspector.js';
 import { frame, openConnection, openSocket, openStream } from '../grpc.js';

@@ -1,5 +1,5 @@
 /** Raw HTTP/1.1: the JSON gateway, the dashboard, health and metrics, and ports that expect another protocol. */
-import { ALL_METHODS } from '../../../core/api/methods.js';
+import { ALL_METHODS } from '#core/api/methods.js';
 import type { Attacker } from '../checks/inspector.js';
 import { openSocket } from '../grpc.js';
 import { httpBytes, jsonOf, mutateHttp, type HttpRequest } from '../inputs/http.js';

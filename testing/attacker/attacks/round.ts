@@ -1,7 +1,7 @@
 /** One round of attacks on one port: what was sent, and which secrets the responses leaked. */
 import type { ClientHttp2Session } from 'node:http2';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Random } from '../../../simulator/cluster/random.js';
+import type { Random } from '#simulator/cluster/random.js';
 import type { Attacker } from '../checks/inspector.js';
 import type { Secrets } from '../checks/secrets.js';
 import { Violation } from '../checks/violation.js';

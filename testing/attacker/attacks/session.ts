@@ -4,7 +4,7 @@
  */
 import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
 import type protobuf from 'protobufjs';
-import { Outcome, RequestKind } from '../../../core/session/frames.js';
+import { Outcome, RequestKind } from '#core/session/frames.js';
 import type { Attacker } from '../checks/inspector.js';
 import { frame, openCall } from '../grpc.js';
 import type { Sender } from '../inputs/corpus.js';

@@ -1,7 +1,7 @@
 /** Attacks below the methods: on TCP, HTTP/2 and HTTP/1.1. No table of ours lists these, so they are written by hand. */
 import type { Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
-import { METHODS } from '../../../core/api/methods.js';
+import { METHODS } from '#core/api/methods.js';
 import {
   data,
   field,
@@ -17,9 +17,9 @@ import {
   readFrames,
   settingsAck,
   TYPE,
-} from '../../../runtime/rpc/server/testing/frames.js';
-import { GREETING } from '../../../runtime/rpc/server/testing/grpc-connection.js';
-import type { Random } from '../../../simulator/cluster/random.js';
+} from '#runtime/rpc/server/testing/frames.js';
+import { GREETING } from '#runtime/rpc/server/testing/grpc-connection.js';
+import type { Random } from '#simulator/cluster/random.js';
 import { mutateBytes } from '../inputs/bytes.js';
 import { OPEN_FILES_MAX, type Port } from '../deployment.js';
 import { openSocket, resetSocket } from '../grpc.js';

@@ -1,7 +1,7 @@
 /** The users and keys of the cluster under attack. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { RECORDS_PREFIX } from '../../../core/api/reserved.js';
+import { RECORDS_PREFIX } from '#core/api/reserved.js';
 import type { HonestClient } from './honest-client.js';
 import type { Secrets } from './secrets.js';
 

@@ -1,7 +1,7 @@
 /** The normal client and the operator: they use the cluster between the attacks, and check what must still be true. */
 import { status } from '@grpc/grpc-js';
-import { RECORDS_PREFIX } from '../../../core/api/reserved.js';
-import { waitForEqualFiles } from '../../../tools/cluster/index.js';
+import { RECORDS_PREFIX } from '#core/api/reserved.js';
+import { waitForEqualFiles } from '#tools/cluster/index.js';
 import type { Origin } from '../grpc.js';
 import type { Schema } from '../inputs/schema.js';
 import type { Deployment } from '../deployment.js';

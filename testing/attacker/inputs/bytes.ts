@@ -1,5 +1,5 @@
 /** Mutations of bytes, without knowledge of their format. */
-import type { Random } from '../../../simulator/cluster/random.js';
+import type { Random } from '#simulator/cluster/random.js';
 
 const FILLERS = [0x00, 0xff, 0x0a, 0x22, 0x7b, 0x7d, 0x80, 0xc0, 0xed, 0xf8] as const;
 const GROWTH_MAX = 1 << 16;

@@ -3,7 +3,7 @@
  * response, and mutates them further. So it finds out by itself which requests pass the first checks.
  */
 import type protobuf from 'protobufjs';
-import type { Random } from '../../../simulator/cluster/random.js';
+import type { Random } from '#simulator/cluster/random.js';
 import { Generator } from './generator.js';
 import { allFields, encode, isMessage, type Message } from './message.js';
 import { mutate, withEachEnumValue, withEachLimit, withReplaced } from './mutations.js';

@@ -1,7 +1,7 @@
 /** Makes plausible messages from descriptors, with values from the dictionary and from earlier responses. */
 import protobuf from 'protobufjs';
-import { RequestKind } from '../../../core/session/frames.js';
-import type { Random } from '../../../simulator/cluster/random.js';
+import { RequestKind } from '#core/session/frames.js';
+import type { Random } from '#simulator/cluster/random.js';
 import { LIMITS, NUMBERS, ODD_STRINGS, topicOf, WORDS } from './dictionary.js';
 import {
   allFields,

@@ -1,5 +1,5 @@
 /** Values that programs often handle wrongly. */
-import type { Random } from '../../../simulator/cluster/random.js';
+import type { Random } from '#simulator/cluster/random.js';
 
 /** A marker in the values of many inputs. It must never appear in a message for people. */
 export const SECRET = 'hush-4711';

@@ -1,5 +1,5 @@
 /** HTTP/1.1 requests as bytes, and the JSON in them. In all strings here, each character is one byte. */
-import type { Random } from '../../../simulator/cluster/random.js';
+import type { Random } from '#simulator/cluster/random.js';
 import { TOKENS } from './hostile.js';
 import { ODD_STRINGS } from './dictionary.js';
 import { isMessage, type Field, type Message } from './message.js';

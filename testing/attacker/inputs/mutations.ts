@@ -3,7 +3,7 @@
  * applies them to messages with a schema (`mutate`), and the fuzzer to encoded messages without one (`mutateWire`).
  */
 import type protobuf from 'protobufjs';
-import type { Random } from '../../../simulator/cluster/random.js';
+import type { Random } from '#simulator/cluster/random.js';
 import { mutateBytes, noise, shuffleSome } from './bytes.js';
 import { hostileText, hostileWide } from './hostile.js';
 import { FILLERS, LARGE_SIZES, LIMITS, ODD_STRINGS } from './dictionary.js';

@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import protobuf from 'protobufjs';
-import { ALL_METHODS, type Method as Row } from '../../../core/api/methods.js';
+import { ALL_METHODS, type Method as Row } from '#core/api/methods.js';
 
 export interface Method {
   /** Such as `/etcdserverpb.KV/Put`. */

@@ -1,6 +1,6 @@
 /** Valid transactions within the rights of one user. The kinds of steps and their options come from the descriptors. */
 import protobuf from 'protobufjs';
-import type { Random } from '../../../simulator/cluster/random.js';
+import type { Random } from '#simulator/cluster/random.js';
 import { fieldOf } from './schema.js';
 
 const PREFIX = 'app/many/';

@@ -9,11 +9,11 @@ import {
   type LeaseId,
   type Put,
   type WriteOperation,
-} from '../../../core/kv/index.js';
-import { Choices, someCommand } from '../../../core/kv/testing/commands.js';
-import { logIndex, term, type Entry } from '../../../core/raft/index.js';
-import { parseBody } from '../../../core/storage/index.js';
-import { Random } from '../../../simulator/cluster/random.js';
+} from '#core/kv/index.js';
+import { Choices, someCommand } from '#core/kv/testing/commands.js';
+import { logIndex, term, type Entry } from '#core/raft/index.js';
+import { parseBody } from '#core/storage/index.js';
+import { Random } from '#simulator/cluster/random.js';
 import { applyEntry, PASSWORD } from '../fixtures.js';
 
 const RANDOM_COMMANDS = 300;

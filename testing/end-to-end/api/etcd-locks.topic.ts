@@ -9,7 +9,7 @@ import type {
   LeaderResponse,
 } from '../../generated/etcd/election.js';
 import type { LockClient, LockResponse } from '../../generated/etcd/lock.js';
-import { ETCD_FILES, protoDirectory } from '../../../runtime/telemetry/index.js';
+import { ETCD_FILES, protoDirectory } from '#runtime/telemetry/index.js';
 import { Connection } from '../../etcd/connection.js';
 import { needsEtcd, proxyBefore, sharedEtcd } from '../etcd-fixture.js';
 import { afterTest, emptyCluster, until } from '../fixture.js';

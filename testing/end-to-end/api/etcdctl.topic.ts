@@ -1,7 +1,7 @@
 /** Debian's `etcdctl` (3.4) works with a cluster as with etcd, also while the leader dies. */
 import { spawnSync } from 'node:child_process';
 import { execa } from 'execa';
-import type { Cluster } from '../../../tools/cluster/index.js';
+import type { Cluster } from '#tools/cluster/index.js';
 import { afterTest, emptyCluster, leaderOf, until } from '../fixture.js';
 import { needs } from '../../jest/needs.js';
 

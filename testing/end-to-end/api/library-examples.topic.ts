@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { format } from 'node:util';
 import { compileFunction } from 'node:vm';
 import { transform } from 'esbuild';
-import * as library from '../../../services/client/package/index.js';
+import * as library from '#services/client/package/index.js';
 import { emptyCluster, ownCluster } from '../fixture.js';
 
 const page = readFileSync(new URL('../../../docs/clients.md', import.meta.url), 'utf8');

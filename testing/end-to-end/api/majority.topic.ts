@@ -1,5 +1,5 @@
 /** A cluster works as long as it has a majority. commands/members.topic.ts has a cluster of five nodes that loses two. */
-import type { RelevoError } from '../../../services/client/index.js';
+import type { RelevoError } from '#services/client/index.js';
 import { emptyCluster, followersOf } from '../fixture.js';
 
 /** How the call failed; `done` if it did not. */

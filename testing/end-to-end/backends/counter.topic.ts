@@ -1,5 +1,5 @@
 /** The library's atomic updates through failovers, and with a lost answer. */
-import type { Relevo } from '../../../services/client/index.js';
+import type { Relevo } from '#services/client/index.js';
 import { leaderAmong } from '../../etcd/metrics.js';
 import { IS_FULL_SIZE } from '../../jest/size.js';
 import { needsEtcd, openRelay, proxyBefore, sharedEtcd } from '../etcd-fixture.js';

@@ -1,6 +1,6 @@
 /** The history of a key, compared with reads of every revision, before and after a compaction. */
 import fc from 'fast-check';
-import type { Change, Relevo } from '../../../services/client/index.js';
+import type { Change, Relevo } from '#services/client/index.js';
 import { onBothBackends, type Backend } from '../etcd-fixture.js';
 
 const KEYS = ['a', 'b', 'never'] as const;

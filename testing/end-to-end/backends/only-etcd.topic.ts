@@ -1,5 +1,5 @@
 /** What holds for the library and the command only in front of etcd. */
-import { RECORDS_PREFIX } from '../../../core/api/reserved.js';
+import { RECORDS_PREFIX } from '#core/api/reserved.js';
 import {
   backendAt,
   ETCD_VERSION,

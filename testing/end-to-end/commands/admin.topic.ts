@@ -1,9 +1,9 @@
 /** The administrative calls to a proxy and to the nodes: their view of the cluster, and a transfer of the leadership. */
-import { Load } from '../../../tools/cluster/index.js';
-import { StatusClient, ExitCode, exitCodeForError } from '../../../services/client/cli/index.js';
-import { Relevo, type Transfer } from '../../../services/client/index.js';
-import type { ClusterResponse } from '../../../proto/generated/relevo/v1/admin.js';
-import { NodeRole } from '../../../proto/generated/relevo/v1/session.js';
+import { Load } from '#tools/cluster/index.js';
+import { StatusClient, ExitCode, exitCodeForError } from '#services/client/cli/index.js';
+import { Relevo, type Transfer } from '#services/client/index.js';
+import type { ClusterResponse } from '#proto/generated/relevo/v1/admin.js';
+import { NodeRole } from '#proto/generated/relevo/v1/session.js';
 import { followersOf, leaderOf, sharedCluster, until } from '../fixture.js';
 
 const TIMEOUT_MS = 10_000;

@@ -2,7 +2,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseStateLine, type StateLine } from '../../../core/kv/index.js';
+import { parseStateLine, type StateLine } from '#core/kv/index.js';
 import { outputOf, relevo, type Answered, type CommandOptions } from '../command.js';
 import { until } from '../temporary.js';
 import type { Model } from './random-history.js';

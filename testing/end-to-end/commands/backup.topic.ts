@@ -2,8 +2,8 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { ExitCode } from '../../../services/client/cli/index.js';
-import type { Relevo } from '../../../services/client/index.js';
+import { ExitCode } from '#services/client/cli/index.js';
+import type { Relevo } from '#services/client/index.js';
 import {
   emptyCluster,
   idleCluster,

@@ -1,11 +1,11 @@
 /** Maintenance.Snapshot while nodes fail. `npm run proof -- etcd-move` gives such files to a real etcd. */
 import { createHash } from 'node:crypto';
 import { Client, credentials, status } from '@grpc/grpc-js';
-import { METHODS } from '../../../core/api/methods.js';
-import { movedStore } from '../../../core/kv/etcd-snapshot/testing/databases.js';
-import { decodeViews } from '../../../core/protobuf/index.js';
-import { SnapshotResponse } from '../../../proto/generated/messages.js';
-import type { Cluster } from '../../../tools/cluster/index.js';
+import { METHODS } from '#core/api/methods.js';
+import { movedStore } from '#core/kv/etcd-snapshot/testing/databases.js';
+import { decodeViews } from '#core/protobuf/index.js';
+import { SnapshotResponse } from '#proto/generated/messages.js';
+import type { Cluster } from '#tools/cluster/index.js';
 import { emptyCluster, until, type Fixture } from '../fixture.js';
 
 /** At least twice as much as the buffers between a node and the client hold. */

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
-import { hasCode, Relevo } from '../../../services/client/index.js';
+import { hasCode, Relevo } from '#services/client/index.js';
 import { sized } from '../../jest/size.js';
 import { needsEtcd, proxyBefore, sharedEtcd } from '../etcd-fixture.js';
 import {

@@ -12,8 +12,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
-import { lockDirectory, LOCK_FILES } from '../../../runtime/lifecycle/index.js';
-import { ExitCode } from '../../../services/client/cli/exit-code.js';
+import { lockDirectory, LOCK_FILES } from '#runtime/lifecycle/index.js';
+import { ExitCode } from '#services/client/cli/exit-code.js';
 import { needs } from '../../jest/needs.js';
 import { IS_FULL_SIZE } from '../../jest/size.js';
 import { outputOf, relevo, sharedCluster, spawnRelevo, type Fixture } from '../fixture.js';

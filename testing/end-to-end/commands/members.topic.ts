@@ -1,7 +1,7 @@
 /** Members that change while the cluster runs, with the commands that an operator types. */
 import { readFileSync, rmSync } from 'node:fs';
-import { waitForEqualFiles, type Cluster, type ClusterNode } from '../../../tools/cluster/index.js';
-import type { MemberList } from '../../../proto/generated/relevo/v1/admin.js';
+import { waitForEqualFiles, type Cluster, type ClusterNode } from '#tools/cluster/index.js';
+import type { MemberList } from '#proto/generated/relevo/v1/admin.js';
 import {
   followersOf,
   outputOf,

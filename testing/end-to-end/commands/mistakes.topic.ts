@@ -5,9 +5,9 @@ import { chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { cluster as makeCertificates } from '../../../runtime/tls/testing/certificates.js';
+import { cluster as makeCertificates } from '#runtime/tls/testing/certificates.js';
 import { startService, writeDotEnv, type Environment, type Running } from '../service.js';
-import { ExitCode } from '../../../services/client/cli/exit-code.js';
+import { ExitCode } from '#services/client/cli/exit-code.js';
 import { spawnRelevo, until } from '../fixture.js';
 import { needs } from '../../jest/needs.js';
 

@@ -1,6 +1,6 @@
 /** Writes a random history to a cluster, and computes the state of each revision without reading the cluster. */
-import type { LeaseId, Relevo, TxnOperation } from '../../../services/client/index.js';
-import type { Random } from '../../../simulator/cluster/random.js';
+import type { LeaseId, Relevo, TxnOperation } from '#services/client/index.js';
+import type { Random } from '#simulator/cluster/random.js';
 
 /** Keys and values are hexadecimal. */
 export type Model = ReadonlyMap<string, { readonly value: string; readonly lease: LeaseId }>;

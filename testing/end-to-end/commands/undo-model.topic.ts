@@ -1,7 +1,7 @@
 /** Goes back to each revision of a random history while leaders are killed, and compares the keys with a model. */
 import { isDeepStrictEqual } from 'node:util';
-import type { RelevoClient } from '../../../services/client/index.js';
-import { Random } from '../../../simulator/cluster/random.js';
+import type { RelevoClient } from '#services/client/index.js';
+import { Random } from '#simulator/cluster/random.js';
 import { IS_FULL_SIZE, sized } from '../../jest/size.js';
 import { afterTest, leaderOf, ownCluster, relevo, type Fixture } from '../fixture.js';
 import { ArchiveBench } from './archive-bench.js';

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { Cluster } from '../../../tools/cluster/index.js';
+import type { Cluster } from '#tools/cluster/index.js';
 import { ownCluster, temporaryDirectory, until } from '../fixture.js';
 import { logOf } from '../processes.js';
 import { NO_PROBLEMS, problemsOf, startLoad, untilMoreWrites } from './load.js';

@@ -1,7 +1,7 @@
 /** A write is acknowledged only after it is committed. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { segmentPath } from '../../../core/storage/paths.js';
+import { segmentPath } from '#core/storage/paths.js';
 import { posixTest } from '../../jest/needs.js';
 import { followersOf, leaderOf, sharedCluster, until } from '../fixture.js';
 import { SLOW_ELECTIONS } from './clusters.js';

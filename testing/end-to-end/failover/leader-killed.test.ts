@@ -1,7 +1,7 @@
 /** The main scenario, with real processes and the shipped timers. It is the only test with a cluster that `npm test` runs. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { waitForEqualFiles } from '../../../tools/cluster/index.js';
+import { waitForEqualFiles } from '#tools/cluster/index.js';
 import { leaderOf, ownCluster } from '../fixture.js';
 import { NO_PROBLEMS, problemsOf, readAtEachFollower, startLoad, untilMoreWrites } from './load.js';
 

@@ -1,6 +1,6 @@
 /** Callers that write and read while a test breaks the cluster. */
-import { Load, type Cluster } from '../../../tools/cluster/index.js';
-import { verifyReplicas } from '../../../tools/cluster/smoke/verdict.js';
+import { Load, type Cluster } from '#tools/cluster/index.js';
+import { verifyReplicas } from '#tools/cluster/smoke/verdict.js';
 import { afterTest, followersOf, until, type Fixture } from '../fixture.js';
 
 const CALLERS = 10;

@@ -1,6 +1,6 @@
 /** What the prompt of `npm start` reports when it ends a node, or starts it again. */
-import { describeEnd, endNode } from '../../../tools/cluster/failover.js';
-import { describeRejoin, rejoin } from '../../../tools/cluster/rejoin.js';
+import { describeEnd, endNode } from '#tools/cluster/failover.js';
+import { describeRejoin, rejoin } from '#tools/cluster/rejoin.js';
 import { afterTest, followersOf, leaderOf, sharedCluster } from '../fixture.js';
 import { changeSettings, logOf } from '../processes.js';
 import { SLOW_ELECTIONS } from './clusters.js';

@@ -6,9 +6,9 @@ import {
   parseScenario,
   runScenario as startRun,
   type ScenarioRunRecord,
-} from '../../../simulator/scenarios/index.js';
-import { ProcessStage } from '../../../tools/scenarios/processes/process-stage.js';
-import { runOnProcesses } from '../../../tools/scenarios/processes/run-on-processes.js';
+} from '#simulator/scenarios/index.js';
+import { ProcessStage } from '#tools/scenarios/processes/process-stage.js';
+import { runOnProcesses } from '#tools/scenarios/processes/run-on-processes.js';
 import { temporaryDirectory } from '../fixture.js';
 
 /** Two election timeouts of a scenario in its fast form. */

@@ -2,8 +2,8 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execaNode } from 'execa';
-import { Relevo } from '../../../services/client/index.js';
-import { ClusterProcess, readReplica, type Cluster } from '../../../tools/cluster/index.js';
+import { Relevo } from '#services/client/index.js';
+import { ClusterProcess, readReplica, type Cluster } from '#tools/cluster/index.js';
 import { needs } from '../../jest/needs.js';
 import { elsewhereMissing, launcher, type Elsewhere } from './elsewhere.js';
 import { afterTest, ONE_NODE, ownCluster, relevo, until } from '../fixture.js';

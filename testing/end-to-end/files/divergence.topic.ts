@@ -1,10 +1,10 @@
 /** Real nodes whose files were changed and still have valid checksums, as after a bug. */
 import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { logIndex, term } from '../../../core/raft/index.js';
-import { encodeEntries } from '../../../core/storage/index.js';
-import { lineFile } from '../../../core/storage/snapshot/line-file.js';
-import { waitForEqualFiles, type Cluster, type ClusterNode } from '../../../tools/cluster/index.js';
+import { logIndex, term } from '#core/raft/index.js';
+import { encodeEntries } from '#core/storage/index.js';
+import { lineFile } from '#core/storage/snapshot/line-file.js';
+import { waitForEqualFiles, type Cluster, type ClusterNode } from '#tools/cluster/index.js';
 import { ONE_NODE, ownCluster, until, untilRecorded } from '../fixture.js';
 import { logOf, pageOf, wipe } from '../processes.js';
 

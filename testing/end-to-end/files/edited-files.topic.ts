@@ -1,9 +1,9 @@
 /** An edit on the files of a running node loses no acknowledged write. The node is alone, so it can get nothing from others. */
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { COMMITTED, IDENTITY, KEYS, segmentPath } from '../../../core/storage/paths.js';
-import { DESTROYING, SPARING } from '../../../services/node/process/testing/edits.js';
-import { readReplica } from '../../../tools/cluster/index.js';
+import { COMMITTED, IDENTITY, KEYS, segmentPath } from '#core/storage/paths.js';
+import { DESTROYING, SPARING } from '#services/node/process/testing/edits.js';
+import { readReplica } from '#tools/cluster/index.js';
 import { posixTest } from '../../jest/needs.js';
 import { ONE_NODE, ownCluster, until } from '../fixture.js';
 import { logOf } from '../processes.js';

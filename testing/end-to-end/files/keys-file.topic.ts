@@ -3,9 +3,9 @@ import { createHash } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { status as codes } from '@grpc/grpc-js';
-import { adminClient } from '../../../runtime/rpc/admin/admin.js';
-import { FORWARDED_MAX } from '../../../runtime/rpc/admin/hash-keys.js';
-import type { Cluster, ClusterNode } from '../../../tools/cluster/index.js';
+import { adminClient } from '#runtime/rpc/admin/admin.js';
+import { FORWARDED_MAX } from '#runtime/rpc/admin/hash-keys.js';
+import type { Cluster, ClusterNode } from '#tools/cluster/index.js';
 import {
   afterTest,
   followersOf,

@@ -1,7 +1,7 @@
 /** A process with a low limit for open files, and silent connections that try to use them all. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import type { Cluster } from '../../../tools/cluster/index.js';
+import type { Cluster } from '#tools/cluster/index.js';
 import { needs } from '../../jest/needs.js';
 import { idleCluster, ONE_NODE, until } from '../fixture.js';
 

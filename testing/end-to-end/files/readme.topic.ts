@@ -2,7 +2,7 @@
 import { execSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ClusterNode } from '../../../tools/cluster/index.js';
+import type { ClusterNode } from '#tools/cluster/index.js';
 import { Connection } from '../../etcd/connection.js';
 import { posixTest } from '../../jest/needs.js';
 import { afterTest, leaderOf, ownCluster, until } from '../fixture.js';

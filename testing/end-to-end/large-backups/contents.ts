@@ -2,9 +2,9 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { keyLine } from '../../../core/kv/index.js';
-import { AtomicFile } from '../../../runtime/lifecycle/atomic-file.js';
-import { BackupWriter } from '../../../services/client/cli/backup/backup-writer.js';
+import { keyLine } from '#core/kv/index.js';
+import { AtomicFile } from '#runtime/lifecycle/atomic-file.js';
+import { BackupWriter } from '#services/client/cli/backup/backup-writer.js';
 
 const VALUE_BYTES = 100 * 1024;
 /** Text that does not compress. */

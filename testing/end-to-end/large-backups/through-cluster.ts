@@ -1,7 +1,7 @@
 /** The data of a cluster becomes a backup, and that another cluster, whose backup must be the same. */
 import { join } from 'node:path';
 import process from 'node:process';
-import { Cluster } from '../../../tools/cluster/index.js';
+import { Cluster } from '#tools/cluster/index.js';
 import { checksumOfKeys, keyAt, keysOf, valueAt } from './contents.js';
 import { peakOfProcess, relevo, type Report, type Step, type Trip } from './measured.js';
 

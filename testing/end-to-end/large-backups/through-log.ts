@@ -2,9 +2,9 @@
 import { createHash } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { keyLine } from '../../../core/kv/index.js';
-import { logIndex, term } from '../../../core/raft/index.js';
-import { StorageHarness } from '../../../simulator/cluster/index.js';
+import { keyLine } from '#core/kv/index.js';
+import { logIndex, term } from '#core/raft/index.js';
+import { StorageHarness } from '#simulator/cluster/index.js';
 import { checksumOfKeys, keysOf, valueAt } from './contents.js';
 import { relevo, type Report, type Trip } from './measured.js';
 

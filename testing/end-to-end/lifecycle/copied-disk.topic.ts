@@ -1,7 +1,7 @@
 /** Nodes that start from a copy of a data directory: at another address, or from an earlier time. */
 import { cpSync, renameSync } from 'node:fs';
-import { inspectDirectory } from '../../../services/client/cli/files/data-directory.js';
-import type { Cluster, ClusterNode } from '../../../tools/cluster/index.js';
+import { inspectDirectory } from '#services/client/cli/files/data-directory.js';
+import type { Cluster, ClusterNode } from '#tools/cluster/index.js';
 import {
   idleCluster,
   ONE_NODE,

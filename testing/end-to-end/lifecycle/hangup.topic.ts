@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
-import { isAlive } from '../../../runtime/config/host/machine.js';
+import { isAlive } from '#runtime/config/host/machine.js';
 import { needs } from '../../jest/needs.js';
 import { folderWithDotEnv } from '../by-hand.js';
 import { NODE_COMPILE_CACHE } from '../compile-cache.js';

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
-import type { Relevo } from '../../../services/client/index.js';
-import type { Cluster, ClusterNode } from '../../../tools/cluster/index.js';
+import type { Relevo } from '#services/client/index.js';
+import type { Cluster, ClusterNode } from '#tools/cluster/index.js';
 import { Watches } from '../../etcd/watches.js';
 import {
   ONE_NODE,

@@ -1,5 +1,5 @@
 /** Processes that must refuse to start, and nodes that the others must refuse. Each must say why, and what to do. */
-import { describeRejoin, rejoin } from '../../../tools/cluster/rejoin.js';
+import { describeRejoin, rejoin } from '#tools/cluster/rejoin.js';
 import { ONE_NODE, ownCluster, until, untilLive, untilRecorded, type Fixture } from '../fixture.js';
 import { logOf, wipe } from '../processes.js';
 import { runService, type Environment } from '../service.js';

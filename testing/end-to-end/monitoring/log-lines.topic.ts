@@ -1,6 +1,6 @@
 /** The log lines of nodes and proxies contain the process's name, the term, and the id of the request. */
 import { readFileSync } from 'node:fs';
-import type { Cluster } from '../../../tools/cluster/index.js';
+import type { Cluster } from '#tools/cluster/index.js';
 import { followersOf, leaderOf, ownCluster, sharedCluster, until } from '../fixture.js';
 
 interface Line {

@@ -1,7 +1,7 @@
 /** Every metric that the alerts and the Grafana dashboard use must exist in a live cluster's /metrics. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Cluster } from '../../../tools/cluster/index.js';
+import type { Cluster } from '#tools/cluster/index.js';
 import { sharedCluster } from '../fixture.js';
 import { pageOf, type Service } from '../processes.js';
 import { OBSERVED } from './cluster.js';

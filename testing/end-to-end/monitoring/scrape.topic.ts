@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { request as plainRequest } from 'node:http';
 import { request as tlsRequest, type RequestOptions } from 'node:https';
 import { basename, join } from 'node:path';
-import { cluster as certificates } from '../../../runtime/tls/testing/certificates.js';
+import { cluster as certificates } from '#runtime/tls/testing/certificates.js';
 import { afterTest, temporaryDirectory, until } from '../fixture.js';
 import { startService } from '../service.js';
 import { portsOfCluster } from '../temporary.js';

@@ -4,7 +4,7 @@ import { isBuiltin } from 'node:module';
 import { basename, join } from 'node:path';
 import { build } from 'esbuild';
 import ts from 'typescript';
-import { chooseNodePorts } from '../../../tools/cluster/ports.js';
+import { chooseNodePorts } from '#tools/cluster/ports.js';
 import { IS_FULL_SIZE } from '../../jest/size.js';
 import { ROOT, runNode } from '../../repository/tree.js';
 import { ONE_NODE, sharedCluster, spawnRelevo, temporaryDirectory, until } from '../fixture.js';

@@ -1,6 +1,6 @@
 /** A rolling restart of all nodes under load. No request may fail. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Cluster } from '../../../tools/cluster/index.js';
+import type { Cluster } from '#tools/cluster/index.js';
 import { sized } from '../../jest/size.js';
 import { afterTest, outputOf, spawnRelevo } from '../fixture.js';
 import { createCluster, removeCluster } from '../temporary.js';

@@ -4,21 +4,21 @@ import {
   type Method,
   type MethodName,
   type NewRequest,
-} from '../../../core/api/methods.js';
-import { decode, encode } from '../../../core/protobuf/index.js';
+} from '#core/api/methods.js';
+import { decode, encode } from '#core/protobuf/index.js';
 import {
   emptyRequest,
   RequestKind,
   type Reply,
   type Request,
-} from '../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import {
   closeAll,
   closeLater,
   dial,
   repliesIn,
-} from '../../../runtime/rpc/session/testing/loopback.js';
-import { EtcdConnection } from '../../../tools/bench/etcd/etcd-connection.js';
+} from '#runtime/rpc/session/testing/loopback.js';
+import { EtcdConnection } from '#tools/bench/etcd/etcd-connection.js';
 import { startProxyHere } from '../../etcd/behind-proxy.js';
 import { afterTest, leaderOf, sharedCluster } from '../fixture.js';
 import { ROOT, WITH_USERS } from './clusters.js';

@@ -1,9 +1,9 @@
 /** A client whose certificate has the name of a user needs no password, and can't be anybody else. */
-import { identityIn } from '../../../runtime/tls/testing/certificates.js';
+import { identityIn } from '#runtime/tls/testing/certificates.js';
 import { KVClient, RangeRequest } from '../../generated/etcd/rpc.js';
-import { metadataOf } from '../../../runtime/rpc/caller.js';
-import { clientTlsOptions } from '../../../runtime/rpc/transport/client-tls.js';
-import { openClient } from '../../../runtime/rpc/transport/open-client.js';
+import { metadataOf } from '#runtime/rpc/caller.js';
+import { clientTlsOptions } from '#runtime/rpc/transport/client-tls.js';
+import { openClient } from '#runtime/rpc/transport/open-client.js';
 import { afterTest, sharedCluster } from '../fixture.js';
 import { certificateOf, READER, WITH_TLS_AND_USERS } from './clusters.js';
 import { all, MAY_NOT, MAY_READ, OTHER, tried, type Caller } from './ways-in.js';

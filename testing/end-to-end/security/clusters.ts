@@ -1,9 +1,9 @@
 /** The clusters that the topics of this folder share. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CertificateDirectory } from '../../../runtime/tls/authority/index.js';
-import { TERMS } from '../../../runtime/tls/testing/certificates.js';
-import type { Cluster } from '../../../tools/cluster/index.js';
+import { CertificateDirectory } from '#runtime/tls/authority/index.js';
+import { TERMS } from '#runtime/tls/testing/certificates.js';
+import type { Cluster } from '#tools/cluster/index.js';
 import type { Fixture, SharedOptions } from '../fixture.js';
 import { OTHER, OWN } from './ways-in.js';
 

@@ -3,7 +3,7 @@ import { chownSync, lstatSync, mkdtempSync, readdirSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { Cluster } from '../../../tools/cluster/index.js';
+import { Cluster } from '#tools/cluster/index.js';
 import { outputOf, relevo, until } from '../fixture.js';
 import { portsOfCluster } from '../temporary.js';
 

@@ -4,12 +4,12 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
-import { emptyRequest } from '../../../core/session/frames.js';
-import { closeAll, dial, repliesIn } from '../../../runtime/rpc/session/testing/loopback.js';
-import { prefixed } from '../../../runtime/rpc/http2/testing/memory-socket.js';
-import { headers, reset } from '../../../runtime/rpc/server/testing/frames.js';
-import { RawConnection } from '../../../runtime/rpc/server/testing/raw-connection.js';
-import { encodeRequest } from '../../../services/client/index.js';
+import { emptyRequest } from '#core/session/frames.js';
+import { closeAll, dial, repliesIn } from '#runtime/rpc/session/testing/loopback.js';
+import { prefixed } from '#runtime/rpc/http2/testing/memory-socket.js';
+import { headers, reset } from '#runtime/rpc/server/testing/frames.js';
+import { RawConnection } from '#runtime/rpc/server/testing/raw-connection.js';
+import { encodeRequest } from '#services/client/index.js';
 import { sharedCluster, until, type Fixture } from '../fixture.js';
 import { WITHOUT_USERS } from './clusters.js';
 

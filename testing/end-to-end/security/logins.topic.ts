@@ -3,11 +3,11 @@ import { readFile } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Client, credentials, type MethodDefinition, type ServiceError } from '@grpc/grpc-js';
 import { hashSync } from 'bcryptjs';
-import { AdminService, HashKeysRequest } from '../../../proto/generated/relevo/v1/admin.js';
-import { ObserverService } from '../../../proto/generated/relevo/v1/observe.js';
-import { CODE_TRAILER, OUTCOME_TRAILER } from '../../../runtime/rpc/errors.js';
-import { metadataOf } from '../../../runtime/rpc/caller.js';
-import { NodeObserver } from '../../../runtime/rpc/admin/observer.js';
+import { AdminService, HashKeysRequest } from '#proto/generated/relevo/v1/admin.js';
+import { ObserverService } from '#proto/generated/relevo/v1/observe.js';
+import { CODE_TRAILER, OUTCOME_TRAILER } from '#runtime/rpc/errors.js';
+import { metadataOf } from '#runtime/rpc/caller.js';
+import { NodeObserver } from '#runtime/rpc/admin/observer.js';
 import {
   followersOf,
   leaderOf,

@@ -1,15 +1,15 @@
 /** Real processes with certificates as kubeadm makes them for etcd: one authority for all, and only names. */
 import { mkdirSync } from 'node:fs';
 import { execa } from 'execa';
-import { AdminClient } from '../../../proto/generated/relevo/v1/admin.js';
-import { metadataOf } from '../../../runtime/rpc/caller.js';
-import { dialSession, PeerKind } from '../../../runtime/rpc/session/index.js';
-import { GREETING } from '../../../runtime/rpc/session/testing/loopback.js';
-import { clientTlsOptions } from '../../../runtime/rpc/transport/client-tls.js';
-import { openClient } from '../../../runtime/rpc/transport/open-client.js';
-import { clientProfile, type TlsIdentity } from '../../../runtime/tls/index.js';
-import { fixedIdentity } from '../../../runtime/tls/testing/handshake.js';
-import { hasOpenssl, LOOPBACK, OpensslFolder } from '../../../runtime/tls/testing/openssl.js';
+import { AdminClient } from '#proto/generated/relevo/v1/admin.js';
+import { metadataOf } from '#runtime/rpc/caller.js';
+import { dialSession, PeerKind } from '#runtime/rpc/session/index.js';
+import { GREETING } from '#runtime/rpc/session/testing/loopback.js';
+import { clientTlsOptions } from '#runtime/rpc/transport/client-tls.js';
+import { openClient } from '#runtime/rpc/transport/open-client.js';
+import { clientProfile, type TlsIdentity } from '#runtime/tls/index.js';
+import { fixedIdentity } from '#runtime/tls/testing/handshake.js';
+import { hasOpenssl, LOOPBACK, OpensslFolder } from '#runtime/tls/testing/openssl.js';
 import { relevo as command, until } from '../fixture.js';
 import { runService, startService, type Environment, type Running } from '../service.js';
 import { portsOfCluster } from '../temporary.js';

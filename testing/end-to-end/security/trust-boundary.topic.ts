@@ -1,19 +1,19 @@
 /** Requests that our own client never sends, on the session streams of real processes with TLS and users. */
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
-import { METHODS } from '../../../core/api/methods.js';
+import { METHODS } from '#core/api/methods.js';
 import {
   emptyRequest,
   Outcome,
   RequestKind,
   type Reply,
   type Request,
-} from '../../../core/session/frames.js';
-import { encode } from '../../../core/protobuf/index.js';
-import { Position } from '../../../proto/generated/messages.js';
-import { dialSession, PeerKind } from '../../../runtime/rpc/session/index.js';
-import { GREETING } from '../../../runtime/rpc/session/testing/loopback.js';
-import { identityIn } from '../../../runtime/tls/testing/certificates.js';
-import { encodeRequest } from '../../../services/client/index.js';
+} from '#core/session/frames.js';
+import { encode } from '#core/protobuf/index.js';
+import { Position } from '#proto/generated/messages.js';
+import { dialSession, PeerKind } from '#runtime/rpc/session/index.js';
+import { GREETING } from '#runtime/rpc/session/testing/loopback.js';
+import { identityIn } from '#runtime/tls/testing/certificates.js';
+import { encodeRequest } from '#services/client/index.js';
 import { afterTest, sharedCluster } from '../fixture.js';
 import { certificateOf, READER, WITH_TLS_AND_USERS } from './clusters.js';
 import { OTHER, OWN } from './ways-in.js';

@@ -1,6 +1,6 @@
 /** The rights of a user are the same on every port and in every protocol. */
-import { RelevoError } from '../../../services/client/index.js';
-import type { Cluster } from '../../../tools/cluster/index.js';
+import { RelevoError } from '#services/client/index.js';
+import type { Cluster } from '#tools/cluster/index.js';
 import { sharedCluster, until } from '../fixture.js';
 import { auditLogOf, READER, ROOT, WITH_USERS, WITHOUT_USERS } from './clusters.js';
 import { allowedMethods } from './every-method.js';

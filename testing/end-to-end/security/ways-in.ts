@@ -2,17 +2,17 @@
 import { request as requestPlain } from 'node:http';
 import { request as requestTls } from 'node:https';
 import { status, type Client, type Metadata, type ServiceError } from '@grpc/grpc-js';
-import { NO_BYTES } from '../../../core/session/frames.js';
+import { NO_BYTES } from '#core/session/frames.js';
 import { LockClient } from '../../generated/etcd/lock.js';
 import { KVClient, PutRequest, RangeRequest } from '../../generated/etcd/rpc.js';
-import { AdminClient } from '../../../proto/generated/relevo/v1/admin.js';
-import { ObserverClient } from '../../../proto/generated/relevo/v1/observe.js';
-import { CODE_TRAILER } from '../../../runtime/rpc/errors.js';
-import { metadataOf } from '../../../runtime/rpc/caller.js';
-import { clientTlsOptions } from '../../../runtime/rpc/transport/client-tls.js';
-import { openClient } from '../../../runtime/rpc/transport/open-client.js';
-import type { TlsIdentity } from '../../../runtime/tls/index.js';
-import type { Relevo } from '../../../services/client/index.js';
+import { AdminClient } from '#proto/generated/relevo/v1/admin.js';
+import { ObserverClient } from '#proto/generated/relevo/v1/observe.js';
+import { CODE_TRAILER } from '#runtime/rpc/errors.js';
+import { metadataOf } from '#runtime/rpc/caller.js';
+import { clientTlsOptions } from '#runtime/rpc/transport/client-tls.js';
+import { openClient } from '#runtime/rpc/transport/open-client.js';
+import type { TlsIdentity } from '#runtime/tls/index.js';
+import type { Relevo } from '#services/client/index.js';
 
 export interface Caller {
   readonly name: string;

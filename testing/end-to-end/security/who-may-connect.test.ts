@@ -6,21 +6,21 @@ import { request } from 'node:https';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { PeerGreeting } from '../../../proto/generated/relevo/v1/peer.js';
-import { PeerMessages } from '../../../proto/generated/relevo/v1/peer.js';
-import { PEER_PORT_LIMITS, PeerPort, servePeers } from '../../../runtime/rpc/peer/index.js';
+import type { PeerGreeting } from '#proto/generated/relevo/v1/peer.js';
+import { PeerMessages } from '#proto/generated/relevo/v1/peer.js';
+import { PEER_PORT_LIMITS, PeerPort, servePeers } from '#runtime/rpc/peer/index.js';
 import {
   GrpcServer,
   PeerKind,
   SERVER_OPTIONS,
   serveSession,
   SESSION_LIMITS,
-} from '../../../runtime/rpc/session/index.js';
-import { SessionRequests } from '../../../proto/generated/relevo/v1/session.js';
-import { Metrics, startHttpPort } from '../../../runtime/telemetry/index.js';
-import { CLUSTER_SERVER_NAME } from '../../../runtime/tls/index.js';
-import type { KeyAndCertificate } from '../../../runtime/tls/authority/index.js';
-import { PROGRAM } from '../../../core/session/versions.js';
+} from '#runtime/rpc/session/index.js';
+import { SessionRequests } from '#proto/generated/relevo/v1/session.js';
+import { Metrics, startHttpPort } from '#runtime/telemetry/index.js';
+import { CLUSTER_SERVER_NAME } from '#runtime/tls/index.js';
+import type { KeyAndCertificate } from '#runtime/tls/authority/index.js';
+import { PROGRAM } from '#core/session/versions.js';
 import {
   cluster,
   DAY_MS,
@@ -29,8 +29,8 @@ import {
   identityIn,
   issuedIn,
   read,
-} from '../../../runtime/tls/testing/certificates.js';
-import { until } from '../../../tools/cluster/until.js';
+} from '#runtime/tls/testing/certificates.js';
+import { until } from '#tools/cluster/until.js';
 
 const SECRET = 'the-name-of-this-cluster';
 const SESSION_PATH = '/relevo.v1.Session/Connect';

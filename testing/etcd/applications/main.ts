@@ -8,7 +8,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { Cluster, until } from '../../../tools/cluster/index.js';
+import { Cluster, until } from '#tools/cluster/index.js';
 import { prepare } from '../clients/program.js';
 import type { Application } from './application.js';
 import { startVault } from './vault.js';

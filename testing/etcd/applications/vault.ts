@@ -3,8 +3,8 @@ import { equal, ok } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { until } from '../../../tools/cluster/index.js';
-import { choosePort } from '../../../tools/cluster/ports.js';
+import { until } from '#tools/cluster/index.js';
+import { choosePort } from '#tools/cluster/ports.js';
 import { startProcess, type Application } from './application.js';
 
 const LARGE_SECRET_BYTES = 1_200_000;

@@ -3,7 +3,7 @@ import { equal } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { until } from '../../../tools/cluster/index.js';
+import { until } from '#tools/cluster/index.js';
 import { REPOSITORY } from '../../fault-injection/repository.js';
 import type { Kit } from '../clients/clients.js';
 import { startProcess, type Application } from './application.js';

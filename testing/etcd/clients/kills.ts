@@ -1,8 +1,8 @@
 /** Runs the programs, and kills the leader. */
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Relevo } from '../../../services/client/index.js';
-import type { Cluster } from '../../../tools/cluster/index.js';
+import type { Relevo } from '#services/client/index.js';
+import type { Cluster } from '#tools/cluster/index.js';
 import type { Client } from './clients.js';
 import { prefixOf, Program } from './program.js';
 import { problemsOf, type Report } from './verdict.js';

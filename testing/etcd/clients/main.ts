@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import Table from 'cli-table3';
 import { Command, InvalidArgumentError } from 'commander';
-import { Cluster } from '../../../tools/cluster/index.js';
+import { Cluster } from '#tools/cluster/index.js';
 import { CLIENTS, GO_FOR_STM, versionOf, type Client } from './clients.js';
 import { runGoLoad } from './go-load.js';
 import { runGoStm } from './go-stm.js';

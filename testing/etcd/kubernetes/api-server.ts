@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { choosePort } from '../../../tools/cluster/ports.js';
+import { choosePort } from '#tools/cluster/ports.js';
 
 /** Of the only user, who may do everything. */
 export const TOKEN = 'administrator';

@@ -4,15 +4,15 @@ import { chmodSync, cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
-import type { Relevo } from '../../../services/client/index.js';
-import { Cluster } from '../../../tools/cluster/index.js';
+import type { Relevo } from '#services/client/index.js';
+import { Cluster } from '#tools/cluster/index.js';
 import { REPOSITORY } from '../../fault-injection/repository.js';
 import { DatabaseHost } from './database-host.js';
 import { Databases } from './databases.js';
 import { connectionOf, exampleOf, type Places } from './page.js';
 import type { Programs } from './programs.js';
 import { Writer } from './writer.js';
-import { poll } from '../../../tools/cluster/until.js';
+import { poll } from '#tools/cluster/until.js';
 
 const run = promisify(execFile);
 const NAMES = ['pg-1', 'pg-2', 'pg-3'];

@@ -1,5 +1,5 @@
 /** Each check passes a correct run, and finds the mistake that is planted in it. */
-import type { Action } from '../../../simulator/cluster/oracle/index.js';
+import type { Action } from '#simulator/cluster/oracle/index.js';
 import { CASES } from '../cases.js';
 import { CONNECTION_LOST, NO_ANSWER, type StoreAnswer } from '../clients/store.js';
 import { CALLERS_MAX } from '../load/plan.js';

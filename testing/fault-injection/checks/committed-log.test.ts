@@ -1,5 +1,5 @@
-import { logIndex, term, type Entry } from '../../../core/raft/index.js';
-import { encodeEntries } from '../../../core/storage/index.js';
+import { logIndex, term, type Entry } from '#core/raft/index.js';
+import { encodeEntries } from '#core/storage/index.js';
 import { CommittedLog } from './committed-log.js';
 
 const decoder = new TextDecoder();

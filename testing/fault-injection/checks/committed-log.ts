@@ -4,8 +4,8 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { logIndex, term, type Entry } from '../../../core/raft/index.js';
-import { crc32, fromHex, writeHex } from '../../../core/storage/crc32.js';
+import { logIndex, term, type Entry } from '#core/raft/index.js';
+import { crc32, fromHex, writeHex } from '#core/storage/crc32.js';
 
 const LINE = /^\{"index":(\d+),"term":(\d+),(.*),"crc":"([0-9a-f]{8})"\}$/;
 const NO_CHAIN = '00000000';

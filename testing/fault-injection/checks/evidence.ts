@@ -1,5 +1,5 @@
 /** What the checks know about a run. */
-import type { History, Status } from '../../../simulator/cluster/oracle/index.js';
+import type { History, Status } from '#simulator/cluster/oracle/index.js';
 import type { Case } from '../case.js';
 import type { FaultEvent } from '../faults/schedule.js';
 import type { RecordedCall } from '../load/record.js';

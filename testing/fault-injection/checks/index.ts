@@ -1,7 +1,7 @@
 /** The checks, by the names that cases use. Each returns what is wrong, for people. */
-import { exactlyOnceViolation } from '../../../simulator/cluster/oracle/exactly-once.js';
-import { verifyLinearizability } from '../../../simulator/cluster/oracle/index.js';
-import { sessionOrderViolation } from '../../../simulator/cluster/oracle/session-order.js';
+import { exactlyOnceViolation } from '#simulator/cluster/oracle/exactly-once.js';
+import { verifyLinearizability } from '#simulator/cluster/oracle/index.js';
+import { sessionOrderViolation } from '#simulator/cluster/oracle/session-order.js';
 import {
   everyClientWrote,
   failedCalls,

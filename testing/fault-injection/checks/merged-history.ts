@@ -1,5 +1,5 @@
 /** The calls of all client processes as one history, ordered by the machine's monotonic clock. */
-import { History, type HistoryCall } from '../../../simulator/cluster/oracle/index.js';
+import { History, type HistoryCall } from '#simulator/cluster/oracle/index.js';
 import type { RecordedCall } from '../load/record.js';
 
 export interface Merged {

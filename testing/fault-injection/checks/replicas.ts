@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { waitForEqualFiles } from '../../../tools/cluster/index.js';
+import { waitForEqualFiles } from '#tools/cluster/index.js';
 import { LAST_KEY } from '../systems/relevo.js';
 import { CommittedLog } from './committed-log.js';
 import { finalKeys, type Evidence } from './evidence.js';

@@ -2,9 +2,9 @@
  * Uses the log to decide what the callers could not know: which writes with unknown outcome were committed, and whether a
  * write that was reported as not done is there.
  */
-import { decodeCommand } from '../../../core/kv/index.js';
-import type { Entry } from '../../../core/raft/index.js';
-import type { HistoryCall } from '../../../simulator/cluster/oracle/history.js';
+import { decodeCommand } from '#core/kv/index.js';
+import type { Entry } from '#core/raft/index.js';
+import type { HistoryCall } from '#simulator/cluster/oracle/history.js';
 import type { Merged } from './merged-history.js';
 
 export interface Settlement {

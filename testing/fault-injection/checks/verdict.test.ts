@@ -1,5 +1,5 @@
-import { logIndex, term, type Entry } from '../../../core/raft/index.js';
-import type { Action, Answer } from '../../../simulator/cluster/oracle/history.js';
+import { logIndex, term, type Entry } from '#core/raft/index.js';
+import type { Action, Answer } from '#simulator/cluster/oracle/history.js';
 import type { RecordedCall } from '../load/record.js';
 import { NO_ANSWER } from '../clients/store.js';
 import { mergeCalls } from './merged-history.js';

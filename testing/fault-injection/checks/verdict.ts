@@ -1,6 +1,6 @@
 /** Compares a history with the committed log. */
-import type { Entry } from '../../../core/raft/index.js';
-import { verify, ReferenceStore, type Status } from '../../../simulator/cluster/oracle/index.js';
+import type { Entry } from '#core/raft/index.js';
+import { verify, ReferenceStore, type Status } from '#simulator/cluster/oracle/index.js';
 import type { Merged } from './merged-history.js';
 import { settle } from './settlement.js';
 

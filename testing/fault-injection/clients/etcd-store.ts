@@ -1,8 +1,8 @@
 /** A client of etcd's API. It uses its connected endpoints in turn, and never repeats a call. */
 import { status, type ServiceError } from '@grpc/grpc-js';
-import { PAIR_KEYS } from '../../../simulator/cluster/clients/actions.js';
-import type { Action, Answer, Status } from '../../../simulator/cluster/oracle/history.js';
-import { poll } from '../../../tools/cluster/until.js';
+import { PAIR_KEYS } from '#simulator/cluster/clients/actions.js';
+import type { Action, Answer, Status } from '#simulator/cluster/oracle/history.js';
+import { poll } from '#tools/cluster/until.js';
 import { CallFailed, CONNECTION_LOST, NO_ANSWER, type Store, type StoreAnswer } from './store.js';
 import { EtcdRpc, type Header, type KeyValue } from './etcd-rpc.js';
 

@@ -1,5 +1,5 @@
 /** A store as the callers use it; each kind of store has its own. */
-import type { Action, Answer } from '../../../simulator/cluster/oracle/history.js';
+import type { Action, Answer } from '#simulator/cluster/oracle/history.js';
 
 /** The code of a call whose connection broke, so that the server sent no status. */
 export const CONNECTION_LOST = 'connection-lost';

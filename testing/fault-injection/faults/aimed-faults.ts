@@ -1,8 +1,8 @@
 /** Faults with a fixed victim, such as the leader. They need a healthy system, so they can't overlap. */
 import { cp, rename, rm } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { InflictRequest } from '../../../proto/generated/relevo/v1/observe.js';
-import { NodeObserver } from '../../../runtime/rpc/admin/observer.js';
+import type { InflictRequest } from '#proto/generated/relevo/v1/observe.js';
+import { NodeObserver } from '#runtime/rpc/admin/observer.js';
 import type { Machine } from '../hosts/machine.js';
 import { inside, isolate } from '../hosts/switch.js';
 import { nodeThatIs, procedure, victims, type Fault, type Role, type World } from './fault.js';

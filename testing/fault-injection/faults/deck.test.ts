@@ -1,4 +1,4 @@
-import { Random } from '../../../simulator/cluster/random.js';
+import { Random } from '#simulator/cluster/random.js';
 import { Deck } from './deck.js';
 
 describe('a deck', () => {

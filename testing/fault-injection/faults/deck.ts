@@ -1,5 +1,5 @@
 /** Deals cards in random order: each once before any comes twice. */
-import type { Random } from '../../../simulator/cluster/random.js';
+import type { Random } from '#simulator/cluster/random.js';
 
 export class Deck<Card> {
   #left: Card[] = [];

@@ -2,7 +2,7 @@
 import { injectDiskFault, type DiskFault } from '../hosts/disk-tracer.js';
 import type { Machine } from '../hosts/machine.js';
 import { takeNode, type Fault, type ActiveFault, type World } from './fault.js';
-import { poll } from '../../../tools/cluster/index.js';
+import { poll } from '#tools/cluster/index.js';
 
 /** A node ends within this time after a write has failed. A node that writes nothing does not end. */
 const END_MS_MAX = 1_500;

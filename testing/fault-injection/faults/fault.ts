@@ -1,6 +1,6 @@
 /** What a fault is, and how it chooses its victim. */
-import type { Random } from '../../../simulator/cluster/random.js';
-import { poll } from '../../../tools/cluster/index.js';
+import type { Random } from '#simulator/cluster/random.js';
+import { poll } from '#tools/cluster/index.js';
 import type { Case } from '../case.js';
 import type { Need } from '../hosts/needs.js';
 import type { Load } from '../load/load.js';

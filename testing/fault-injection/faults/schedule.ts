@@ -1,6 +1,6 @@
 /** When the faults of a case occur: one after the other, or at random and several at a time. */
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Random } from '../../../simulator/cluster/random.js';
+import type { Random } from '#simulator/cluster/random.js';
 import type { Case } from '../case.js';
 import { shapesFor } from '../hosts/partitions.js';
 import { monotonicMs } from '../load/record.js';

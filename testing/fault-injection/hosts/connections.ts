@@ -1,6 +1,6 @@
 /** The TCP connections between hosts, as Linux lists them (proc_net(5)). */
 import { readFileSync } from 'node:fs';
-import type { ClusterProcess } from '../../../tools/cluster/index.js';
+import type { ClusterProcess } from '#tools/cluster/index.js';
 
 const STATE = { established: '01', connecting: '02', listening: '0A' };
 

@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import type { Placement } from '../../../tools/cluster/index.js';
+import type { Placement } from '#tools/cluster/index.js';
 import { ControlGroup, type Limits } from './control-group.js';
 import { planHosts, type Host, type Size } from './hosts.js';
 import { LogArchive } from './log-archive.js';

@@ -1,6 +1,6 @@
 /** A node or a proxy on its host: its process, its clock, and, for a node, its disk. */
 import { mkdirSync } from 'node:fs';
-import type { ClusterProcess, ProcessExit } from '../../../tools/cluster/index.js';
+import type { ClusterProcess, ProcessExit } from '#tools/cluster/index.js';
 import type { Role } from './hosts.js';
 import type { LogArchive } from './log-archive.js';
 import type { Volume } from './volume.js';

@@ -1,4 +1,4 @@
-import { Random } from '../../../simulator/cluster/random.js';
+import { Random } from '#simulator/cluster/random.js';
 import { planHosts } from './hosts.js';
 import { partition, SHAPES, shapesFor, type Partition, type Shape } from './partitions.js';
 

@@ -1,5 +1,5 @@
 /** Shapes of network partitions, as the ordered pairs of hosts between which no packet passes. */
-import type { Random } from '../../../simulator/cluster/random.js';
+import type { Random } from '#simulator/cluster/random.js';
 import type { Host } from './hosts.js';
 
 export interface Broken {

@@ -3,8 +3,8 @@
  * so that the history of each key stays short enough to check.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Action, Answer } from '../../../simulator/cluster/oracle/history.js';
-import type { Random } from '../../../simulator/cluster/random.js';
+import type { Action, Answer } from '#simulator/cluster/oracle/history.js';
+import type { Random } from '#simulator/cluster/random.js';
 import { monotonicMs, type RecordedCall } from './record.js';
 import { CallFailed, type Store } from '../clients/store.js';
 import type { Mix, SlotKind } from './plan.js';

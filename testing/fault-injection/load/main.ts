@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { appendFileSync } from 'node:fs';
 import process from 'node:process';
-import { Random } from '../../../simulator/cluster/random.js';
+import { Random } from '#simulator/cluster/random.js';
 import { Relay } from '../../etcd/relay.js';
 import { EtcdStore } from '../clients/etcd-store.js';
 import { GoStore } from '../clients/go-store.js';

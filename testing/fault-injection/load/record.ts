@@ -1,5 +1,5 @@
 /** One call as a line of JSON. Times are milliseconds of the machine's monotonic clock, which all processes share. */
-import type { Action } from '../../../simulator/cluster/oracle/history.js';
+import type { Action } from '#simulator/cluster/oracle/history.js';
 import type { StoreAnswer } from '../clients/store.js';
 
 /** How often a client process writes its calls to its file. */

@@ -1,6 +1,6 @@
 /** The disk of a node is really full for a while. The cluster must name the problem, and the node must recover by itself. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { until } from '../../../tools/cluster/index.js';
+import { until } from '#tools/cluster/index.js';
 import { nodeThatIs, procedure, type Fault, type Role, type World } from '../faults/fault.js';
 import { endpointsOf, relevo } from './operator.js';
 

@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Cluster, ClusterNode } from '../../../tools/cluster/index.js';
+import type { Cluster, ClusterNode } from '#tools/cluster/index.js';
 import { nodeThatIs, procedure, type World } from '../faults/fault.js';
 import { REPOSITORY } from '../repository.js';
 import { relevo } from './operator.js';

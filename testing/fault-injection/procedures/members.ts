@@ -1,6 +1,6 @@
 /** Membership changes, with the commands that an operator types. */
 import { rm } from 'node:fs/promises';
-import { until } from '../../../tools/cluster/index.js';
+import { until } from '#tools/cluster/index.js';
 import { nodeThatIs, procedure } from '../faults/fault.js';
 import { addVoter, member } from './operator.js';
 

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import process from 'node:process';
-import type { Cluster, ClusterNode } from '../../../tools/cluster/index.js';
+import type { Cluster, ClusterNode } from '#tools/cluster/index.js';
 import { REPOSITORY } from '../repository.js';
 
 const RELEVO = join(REPOSITORY, 'services/client/bin/relevo.js');

@@ -1,8 +1,8 @@
 /** Callers without a login, or without the right to write. Each function returns a text for the report. */
 import { gzipSync } from 'node:zlib';
-import { ALL_METHODS } from '../../../core/api/methods.js';
-import { PROGRAM } from '../../../core/session/versions.js';
-import { until } from '../../../tools/cluster/index.js';
+import { ALL_METHODS } from '#core/api/methods.js';
+import { PROGRAM } from '#core/session/versions.js';
+import { until } from '#tools/cluster/index.js';
 import { attackCalls } from '../../attacker/attacks/calls.js';
 import { attackHttp } from '../../attacker/attacks/http.js';
 import { Round } from '../../attacker/attacks/round.js';

@@ -1,7 +1,7 @@
 /** Relevo's nodes and proxies, started as `npm start` starts them. */
 import { join, resolve } from 'node:path';
-import type { Status } from '../../../simulator/cluster/oracle/index.js';
-import { Cluster } from '../../../tools/cluster/index.js';
+import type { Status } from '#simulator/cluster/oracle/index.js';
+import { Cluster } from '#tools/cluster/index.js';
 import type { Case } from '../case.js';
 import { statusOfPair } from '../clients/relevo-store.js';
 import type { Hardware } from '../hosts/hardware.js';

@@ -1,6 +1,6 @@
 /** The system under test, as the faults and the checks see it. */
-import type { Status } from '../../../simulator/cluster/oracle/index.js';
-import { poll, type Cluster, type ClusterProcess } from '../../../tools/cluster/index.js';
+import type { Status } from '#simulator/cluster/oracle/index.js';
+import { poll, type Cluster, type ClusterProcess } from '#tools/cluster/index.js';
 import type { Hardware } from '../hosts/hardware.js';
 import type { Host } from '../hosts/hosts.js';
 import { Machine } from '../hosts/machine.js';

@@ -1,8 +1,8 @@
 /** The users of a case with TLS. Each has a certificate with its name, which logs it in. */
 import { basename, join } from 'node:path';
-import { CertificateDirectory } from '../../../runtime/tls/authority/index.js';
-import { certificateDirectory } from '../../../tools/cluster/certificates.js';
-import type { Cluster } from '../../../tools/cluster/index.js';
+import { CertificateDirectory } from '#runtime/tls/authority/index.js';
+import { certificateDirectory } from '#tools/cluster/certificates.js';
+import type { Cluster } from '#tools/cluster/index.js';
 
 /** `polite` makes the recorded calls, and `bulk` the heavy ones. `reader` may only read. `stranger` is not a user. */
 const NAMES = ['root', 'polite', 'bulk', 'reader', 'stranger'] as const;

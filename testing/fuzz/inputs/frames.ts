@@ -1,8 +1,8 @@
 /** Frames of the session, as a decoder may return them. Most fields have a usual value, and a few have an extreme one. */
 import fc, { type Arbitrary } from 'fast-check';
-import { ALL_METHODS, type NodeMethodName } from '../../../core/api/methods.js';
-import { encode, type MessageType } from '../../../core/protobuf/index.js';
-import { anyMessage } from '../../../core/protobuf/testing/arbitraries.js';
+import { ALL_METHODS, type NodeMethodName } from '#core/api/methods.js';
+import { encode, type MessageType } from '#core/protobuf/index.js';
+import { anyMessage } from '#core/protobuf/testing/arbitraries.js';
 import {
   NO_BYTES,
   NodeRole,
@@ -12,9 +12,9 @@ import {
   type Reply,
   type Request,
   type Welcome,
-} from '../../../core/session/frames.js';
-import { Position } from '../../../proto/generated/messages.js';
-import { encodeRequest } from '../../../services/client/core/encoded-request.js';
+} from '#core/session/frames.js';
+import { Position } from '#proto/generated/messages.js';
+import { encodeRequest } from '#services/client/core/encoded-request.js';
 import { SECRET } from '../../attacker/inputs/hostile.js';
 import { hostileTexts, weighted } from './mutations.js';
 

@@ -1,6 +1,6 @@
 /** Random changes of bytes, texts and JSON. The mutators of bytes and of protobuf are those of the attacker. */
 import fc, { type Arbitrary } from 'fast-check';
-import { Random } from '../../../simulator/cluster/random.js';
+import { Random } from '#simulator/cluster/random.js';
 import { joined, mutateBytes, shuffleSome } from '../../attacker/inputs/bytes.js';
 import { hostileText, TOKENS } from '../../attacker/inputs/hostile.js';
 import { mutateWire } from '../../attacker/inputs/mutations.js';

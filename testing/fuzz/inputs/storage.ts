@@ -1,11 +1,11 @@
 /** Valid contents of data directories, and changes of lines that give them valid checksums again. */
 import fc from 'fast-check';
-import { encodeCommand, fromText, Store, type Command } from '../../../core/kv/index.js';
-import { Choices, someCommand } from '../../../core/kv/testing/commands.js';
-import { nodeId, type Entry, type EntryBody } from '../../../core/raft/index.js';
-import { crc32, hex } from '../../../core/storage/crc32.js';
-import { encodeEntries } from '../../../core/storage/index.js';
-import { TAIL_BYTES } from '../../../core/storage/sealed-line.js';
+import { encodeCommand, fromText, Store, type Command } from '#core/kv/index.js';
+import { Choices, someCommand } from '#core/kv/testing/commands.js';
+import { nodeId, type Entry, type EntryBody } from '#core/raft/index.js';
+import { crc32, hex } from '#core/storage/crc32.js';
+import { encodeEntries } from '#core/storage/index.js';
+import { TAIL_BYTES } from '#core/storage/sealed-line.js';
 import { joined } from '../../attacker/inputs/bytes.js';
 import { SECRET } from '../../attacker/inputs/hostile.js';
 import { bytesOf, textOf } from '../target.js';

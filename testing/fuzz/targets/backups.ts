@@ -8,9 +8,9 @@ import {
   keyLine,
   restoredLine,
   type RestorePlan,
-} from '../../../core/kv/index.js';
-import { backupReader, backupWriter, type BackupHeader } from '../../../core/storage/index.js';
-import { storeFrom } from '../../../core/kv/testing/driver.js';
+} from '#core/kv/index.js';
+import { backupReader, backupWriter, type BackupHeader } from '#core/storage/index.js';
+import { storeFrom } from '#core/kv/testing/driver.js';
 import { byteChanges, changed, lineChanges, weighted } from '../inputs/mutations.js';
 import { checkMessage, checkSame, holds, unlessRefused, type Target } from '../target.js';
 

@@ -4,9 +4,9 @@ import {
   PutResponse,
   RangeResponse,
   TxnResponse,
-} from '../../../proto/generated/messages.js';
-import { RelevoError } from '../../../services/client/library/error.js';
-import * as results from '../../../services/client/library/results.js';
+} from '#proto/generated/messages.js';
+import { RelevoError } from '#services/client/library/error.js';
+import * as results from '#services/client/library/results.js';
 import { encodedResponses } from '../inputs/frames.js';
 import { damagedMessages } from '../inputs/mutations.js';
 import { holds, unlessRefused, type Target } from '../target.js';

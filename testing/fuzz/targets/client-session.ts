@@ -1,6 +1,6 @@
 /** The client's session, with a peer that sends anything. */
 import fc from 'fast-check';
-import { encodeRequests } from '../../../runtime/rpc/session/codec.js';
+import { encodeRequests } from '#runtime/rpc/session/codec.js';
 import {
   emptyReply,
   Outcome,
@@ -8,12 +8,12 @@ import {
   type Reply,
   type Request,
   type Welcome,
-} from '../../../core/session/frames.js';
-import { ClientSession } from '../../../services/client/core/session.js';
+} from '#core/session/frames.js';
+import { ClientSession } from '#services/client/core/session.js';
 import {
   SESSION_DEFAULTS,
   type SessionEvent,
-} from '../../../services/client/core/session-types.js';
+} from '#services/client/core/session-types.js';
 import { replies, WELCOME, welcomes } from '../inputs/frames.js';
 import { weighted } from '../inputs/mutations.js';
 import { holds, type Target } from '../target.js';

@@ -1,8 +1,8 @@
 /** Commands in the form of the log, decoded and applied. */
 import fc from 'fast-check';
-import { CommandMalformed, decodeCommand, encodeCommand, Store } from '../../../core/kv/index.js';
-import { decodeAnyCommand } from '../../../core/kv/commands/command-text.js';
-import { storeFrom } from '../../../core/kv/testing/driver.js';
+import { CommandMalformed, decodeCommand, encodeCommand, Store } from '#core/kv/index.js';
+import { decodeAnyCommand } from '#core/kv/commands/command-text.js';
+import { storeFrom } from '#core/kv/testing/driver.js';
 import { changed, jsonChanges, weighted } from '../inputs/mutations.js';
 import { commandTexts } from '../inputs/storage.js';
 import {

@@ -6,7 +6,7 @@ import {
   Refused,
   type Inspection,
   type Steps,
-} from '../../../core/storage/index.js';
+} from '#core/storage/index.js';
 import {
   isRecovered,
   smallDirectories,

@@ -1,8 +1,8 @@
 /** Snapshots of etcd. Their SHA-256 is no protection: an attacker can compute it, and an operator can skip it. */
 import fc from 'fast-check';
-import { DatabaseDamaged, PAGE_BYTES } from '../../../core/bbolt/index.js';
-import { bytesOf, fileOf, stringOf, type Contents } from '../../../core/bbolt/testing/files.js';
-import { encodeInteger } from '../../../core/kv/etcd-snapshot/schema.js';
+import { DatabaseDamaged, PAGE_BYTES } from '#core/bbolt/index.js';
+import { bytesOf, fileOf, stringOf, type Contents } from '#core/bbolt/testing/files.js';
+import { encodeInteger } from '#core/kv/etcd-snapshot/schema.js';
 import {
   databaseOf,
   deleteAt,
@@ -10,11 +10,11 @@ import {
   movedStore,
   putAt,
   revisionKey,
-} from '../../../core/kv/etcd-snapshot/testing/databases.js';
-import { EtcdImport } from '../../../core/kv/index.js';
-import { storeFrom } from '../../../core/kv/testing/driver.js';
-import { encode } from '../../../core/protobuf/index.js';
-import { StoredLease, StoredRole, StoredUser } from '../../../proto/generated/messages.js';
+} from '#core/kv/etcd-snapshot/testing/databases.js';
+import { EtcdImport } from '#core/kv/index.js';
+import { storeFrom } from '#core/kv/testing/driver.js';
+import { encode } from '#core/protobuf/index.js';
+import { StoredLease, StoredRole, StoredUser } from '#proto/generated/messages.js';
 import { SECRET } from '../../attacker/inputs/hostile.js';
 import {
   byteChanges,

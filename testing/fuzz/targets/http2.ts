@@ -3,24 +3,24 @@ import { Duplex } from 'node:stream';
 import { setImmediate as turn } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import fc, { type Arbitrary } from 'fast-check';
-import { ClientConnection } from '../../../runtime/rpc/http2/client-connection.js';
-import type { Connection } from '../../../runtime/rpc/http2/connection.js';
-import { Flag, FrameType } from '../../../runtime/rpc/http2/frames.js';
+import { ClientConnection } from '#runtime/rpc/http2/client-connection.js';
+import type { Connection } from '#runtime/rpc/http2/connection.js';
+import { Flag, FrameType } from '#runtime/rpc/http2/frames.js';
 import {
   encodeRequest,
   encodeTrailers,
   OK,
   RESPONSE_HEADERS,
-} from '../../../runtime/rpc/http2/headers.js';
-import { encodeFields, type Field } from '../../../runtime/rpc/http2/hpack.js';
+} from '#runtime/rpc/http2/headers.js';
+import { encodeFields, type Field } from '#runtime/rpc/http2/hpack.js';
 import {
   frame,
   MemorySocket,
   prefixed,
   serveInMemory,
   uint32,
-} from '../../../runtime/rpc/http2/testing/memory-socket.js';
-import { ClientMemory } from '../../../core/memory/client-memory.js';
+} from '#runtime/rpc/http2/testing/memory-socket.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
 import { joined } from '../../attacker/inputs/bytes.js';
 import {
   byteChanges,

@@ -1,6 +1,6 @@
 /** The requests of all methods, through admission to the log's text, the state and the response. */
 import fc from 'fast-check';
-import { methodWithNumber } from '../../../core/api/methods.js';
+import { methodWithNumber } from '#core/api/methods.js';
 import {
   decodeCommand,
   encodeCommand,
@@ -10,10 +10,10 @@ import {
   Store,
   type Refused,
   type WriteOperation,
-} from '../../../core/kv/index.js';
-import { decode, type MessageType } from '../../../core/protobuf/index.js';
-import { validateRequest } from '../../../services/node/core/requests/validation.js';
-import type { EncodedRequest } from '../../../services/client/core/session-types.js';
+} from '#core/kv/index.js';
+import { decode, type MessageType } from '#core/protobuf/index.js';
+import { validateRequest } from '#services/node/core/requests/validation.js';
+import type { EncodedRequest } from '#services/client/core/session-types.js';
 import { encodedRequests } from '../inputs/frames.js';
 import { splices, weighted, wireChanges } from '../inputs/mutations.js';
 import { checkMessage, checkSame, holds, type Target } from '../target.js';

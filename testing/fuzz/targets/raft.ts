@@ -6,10 +6,10 @@ import {
   term,
   type Effect,
   type Message,
-} from '../../../core/raft/index.js';
-import { validateMessage } from '../../../core/raft/message-validation.js';
-import { entriesOf, Solo } from '../../../core/raft/testing/solo.js';
-import { toEnglish } from '../../../core/events/phrase.js';
+} from '#core/raft/index.js';
+import { validateMessage } from '#core/raft/message-validation.js';
+import { entriesOf, Solo } from '#core/raft/testing/solo.js';
+import { toEnglish } from '#core/events/phrase.js';
 import { raftMessages } from '../inputs/messages.js';
 import { checkCounts, checkMessage, checkSame, holds, plain, type Target } from '../target.js';
 

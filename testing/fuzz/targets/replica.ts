@@ -1,23 +1,23 @@
 /** A whole replica on a disk in memory, with peers and clients that send anything. */
 import fc, { type Arbitrary } from 'fast-check';
-import { AdmittedStreams } from '../../../simulator/cluster/admitted-streams.js';
+import { AdmittedStreams } from '#simulator/cluster/admitted-streams.js';
 import {
   Replica,
   type Ports,
   type ReplicaConfig,
   type ReplicaEvent,
-} from '../../../services/node/index.js';
-import { InvariantBroken, nodeId } from '../../../core/raft/index.js';
-import { awaitsReply, RequestKind } from '../../../core/session/frames.js';
-import { Storage, type DiskCompletion } from '../../../core/storage/index.js';
+} from '#services/node/index.js';
+import { InvariantBroken, nodeId } from '#core/raft/index.js';
+import { awaitsReply, RequestKind } from '#core/session/frames.js';
+import { Storage, type DiskCompletion } from '#core/storage/index.js';
 import {
   decodeRequests,
   encodeReplies,
   encodeRequests,
-} from '../../../runtime/rpc/session/codec.js';
-import { SimulatedDisk } from '../../../simulator/cluster/disk/disk.js';
-import { MalformedMessage } from '../../../core/protobuf/index.js';
-import { Random } from '../../../simulator/cluster/random.js';
+} from '#runtime/rpc/session/codec.js';
+import { SimulatedDisk } from '#simulator/cluster/disk/disk.js';
+import { MalformedMessage } from '#core/protobuf/index.js';
+import { Random } from '#simulator/cluster/random.js';
 import { requests } from '../inputs/frames.js';
 import { encodedPeerMessages } from '../inputs/messages.js';
 import { changed, wireChanges } from '../inputs/mutations.js';

@@ -1,9 +1,9 @@
 /** The state that the lines of a snapshot make. The targets `backup` and `recovery` read whole files. */
 import fc from 'fast-check';
-import { CommandMalformed, SnapshotMalformed } from '../../../core/kv/index.js';
-import { parseJsonLine, parseStateLine } from '../../../core/kv/snapshot/state-lines.js';
-import { Malformed } from '../../../core/kv/text/json-readers.js';
-import { storeFrom } from '../../../core/kv/testing/driver.js';
+import { CommandMalformed, SnapshotMalformed } from '#core/kv/index.js';
+import { parseJsonLine, parseStateLine } from '#core/kv/snapshot/state-lines.js';
+import { Malformed } from '#core/kv/text/json-readers.js';
+import { storeFrom } from '#core/kv/testing/driver.js';
 import { changed, lineChanges, weighted } from '../inputs/mutations.js';
 import { commandTexts, stateLines } from '../inputs/storage.js';
 import { bytesOf, checkSame, holds, textOf, unlessRefused, type Target } from '../target.js';

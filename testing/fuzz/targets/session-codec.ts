@@ -5,10 +5,10 @@ import {
   encodeReplies,
   encodeState,
   encodeWelcome,
-} from '../../../runtime/rpc/session/codec.js';
-import { sendable } from '../../../runtime/rpc/session/sendable.js';
-import { MalformedMessage } from '../../../core/protobuf/index.js';
-import { NO_BYTES } from '../../../core/session/frames.js';
+} from '#runtime/rpc/session/codec.js';
+import { sendable } from '#runtime/rpc/session/sendable.js';
+import { MalformedMessage } from '#core/protobuf/index.js';
+import { NO_BYTES } from '#core/session/frames.js';
 import { joined } from '../../attacker/inputs/bytes.js';
 import { replies, statesOf, welcomes } from '../inputs/frames.js';
 import { damagedMessages, weighted } from '../inputs/mutations.js';

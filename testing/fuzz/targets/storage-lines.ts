@@ -1,10 +1,10 @@
 /** The lines of the storage, one by one. */
 import fc, { type Arbitrary } from 'fast-check';
-import { decodeLines, encodeEntries, LinesMalformed } from '../../../core/storage/index.js';
+import { decodeLines, encodeEntries, LinesMalformed } from '#core/storage/index.js';
 import {
   encodeSnapshotHeader,
   readSnapshotHeader,
-} from '../../../core/storage/snapshot/snapshot-file.js';
+} from '#core/storage/snapshot/snapshot-file.js';
 import {
   encodeTruncation,
   encodeIdentity,
@@ -12,15 +12,15 @@ import {
   readIdentity,
   readVote,
   encodeVote,
-} from '../../../core/storage/metadata-files.js';
+} from '#core/storage/metadata-files.js';
 import {
   encodeHeader,
   encodeNote,
   readHeader,
   readNote,
-} from '../../../core/storage/log/notes-and-headers.js';
-import { describeOtherFormat } from '../../../core/storage/other-format.js';
-import { logIndex, nodeId, term } from '../../../core/raft/index.js';
+} from '#core/storage/log/notes-and-headers.js';
+import { describeOtherFormat } from '#core/storage/other-format.js';
+import { logIndex, nodeId, term } from '#core/raft/index.js';
 import { byteChanges, changed, splices, weighted } from '../inputs/mutations.js';
 import { bodies, linesOfEntries, rechainings, resealings } from '../inputs/storage.js';
 import { checkSame, holds, textOf, unlessRefused, type Target } from '../target.js';

@@ -1,8 +1,8 @@
 /** Unary calls with encoded messages to a server with etcd's API. It uses grpc-js, so it shares no code with the HTTP/2 of our servers. */
 import { promisify } from 'node:util';
 import { Client, connectivityState, credentials, Metadata } from '@grpc/grpc-js';
-import { METHODS } from '../../../core/api/methods.js';
-import { encode } from '../../../core/protobuf/index.js';
+import { METHODS } from '#core/api/methods.js';
+import { encode } from '#core/protobuf/index.js';
 
 /** Each client has a connection of its own, sends each call once, and leaves the limits on sizes to the server. */
 const OPTIONS = {

@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { Relevo } from '../../../services/client/index.js';
+import type { Relevo } from '#services/client/index.js';
 
 export interface Client {
   put(key: string, value: Buffer): Promise<unknown>;

@@ -1,6 +1,6 @@
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { followersOf, leaderOf, ownCluster, until } from '../../../testing/end-to-end/fixture.js';
+import { followersOf, leaderOf, ownCluster, until } from '#testing/end-to-end/fixture.js';
 import { withPrompt } from '../testing/typing.js';
 
 test('the prompt takes the words that people try', async () => {

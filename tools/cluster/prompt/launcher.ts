@@ -1,5 +1,5 @@
 /** Gives the command line control of the processes of `npm start`. The commands are in services/client/cli/commands. */
-import { PreconditionFailed, type Launcher } from '../../../services/client/cli/index.js';
+import { PreconditionFailed, type Launcher } from '#services/client/cli/index.js';
 import type { Cluster } from '../cluster.js';
 import { ClusterError } from '../error.js';
 import { wrapLines } from '../wrap.js';

@@ -1,7 +1,7 @@
 /** Carries out `logs`, from the files to which the processes write. It also works for a process that has ended. */
-import { ExitCode } from '../../../services/client/cli/index.js';
+import { ExitCode } from '#services/client/cli/index.js';
 import type { Cluster } from '../cluster.js';
-import { formatSentence } from '../../../runtime/telemetry/log-line.js';
+import { formatSentence } from '#runtime/telemetry/log-line.js';
 import { LogReader, type LogLine } from '../log-reader.js';
 import { poll } from '../until.js';
 import { print } from './output.js';

@@ -2,14 +2,14 @@
  * Carries out the commands that cut links and expire timers. A node drops what it sends over a cut link (services/node/faults), so a
  * cut takes one request to each end, and a node that starts again has forgotten its half.
  */
-import type { InflictRequest } from '../../../proto/generated/relevo/v1/observe.js';
-import { NodeObserver } from '../../../runtime/rpc/admin/observer.js';
+import type { InflictRequest } from '#proto/generated/relevo/v1/observe.js';
+import { NodeObserver } from '#runtime/rpc/admin/observer.js';
 import {
   ExitCode,
   PreconditionFailed,
   type Invocation,
-} from '../../../services/client/cli/index.js';
-import { loadIdentity } from '../../../services/client/library/tls.js';
+} from '#services/client/cli/index.js';
+import { loadIdentity } from '#services/client/library/tls.js';
 import type { Cluster, ClusterNode } from '../cluster.js';
 import { print } from './output.js';
 import { findClusterNodes, findProcesses, type Actions } from './targets.js';

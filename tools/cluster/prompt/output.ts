@@ -1,5 +1,5 @@
 /** Prints the reports of the launcher's actions. */
-import type { Invocation } from '../../../services/client/cli/index.js';
+import type { Invocation } from '#services/client/cli/index.js';
 import { wrapLines } from '../wrap.js';
 
 /** When to show a note while a command waits. Even a failover from a paused leader is usually faster. */

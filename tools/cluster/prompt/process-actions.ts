@@ -4,7 +4,7 @@ import {
   findNode,
   PreconditionFailed,
   type Invocation,
-} from '../../../services/client/cli/index.js';
+} from '#services/client/cli/index.js';
 import type { Cluster } from '../cluster.js';
 import { describeEnd, endNode, endProxy, type StopSignal } from '../failover.js';
 import { addMember, promote, removeMember } from '../members.js';

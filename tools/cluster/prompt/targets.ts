@@ -8,7 +8,7 @@ import {
   type LauncherAction,
   type Service,
   type Services,
-} from '../../../services/client/cli/index.js';
+} from '#services/client/cli/index.js';
 import type { Cluster, ClusterNode } from '../cluster.js';
 import type { ClusterProcess, ProcessState } from '../process.js';
 

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { newestSnapshot } from '../../../services/client/cli/index.js';
+import { newestSnapshot } from '#services/client/cli/index.js';
 
 const POLL_MS = 100;
 

@@ -9,7 +9,7 @@ import {
   checkSettingName,
   PER_PROCESS_SETTINGS,
   prefixedName,
-} from '../../../runtime/config/index.js';
+} from '#runtime/config/index.js';
 import { Cluster } from '../cluster.js';
 import { reservePorts } from '../ports.js';
 import { findReadinessProblemOverHttp } from '../readiness.js';

@@ -7,8 +7,8 @@ import {
   EXERCISE_NAMES,
   EXERCISES,
   isExerciseName,
-} from '../../../simulator/exercises/catalogue.js';
-import { worldRules, type Wrong } from '../../../simulator/mutants/bugs/wrong.js';
+} from '#simulator/exercises/catalogue.js';
+import { worldRules, type Wrong } from '#simulator/mutants/bugs/wrong.js';
 import { ORDER_VARIABLE, type ExerciseOrder } from '../../cluster/exercise.js';
 import { compileExercise, ExerciseError, exerciseFile, loadExercise } from '../loader.js';
 
@@ -21,10 +21,10 @@ const words = exercises.flatMap((word): readonly string[] =>
 const rules = worldRules(words.map(loadRules).reduce(merge));
 
 if (role === 'proxy') {
-  const { runProxy } = await import('../../../services/proxy/process/run.js');
+  const { runProxy } = await import('#services/proxy/process/run.js');
   await runProxy([], rules.router);
 } else if (role !== 'check') {
-  const { runBreakableNode } = await import('../../../services/node/faults/breakable-node.js');
+  const { runBreakableNode } = await import('#services/node/faults/breakable-node.js');
   await runBreakableNode({ asksToLead: role === 'leader' }, rules);
 }
 

@@ -1,14 +1,14 @@
 /** This is not part of `npm test`, which must still pass after a student has changed the starting files. */
-import { EXERCISE_NAMES, EXERCISES } from '../../../simulator/exercises/catalogue.js';
-import { exerciseRules } from '../../../simulator/exercises/recording.js';
-import { rulesOf } from '../../../simulator/mutants/rules.js';
+import { EXERCISE_NAMES, EXERCISES } from '#simulator/exercises/catalogue.js';
+import { exerciseRules } from '#simulator/exercises/recording.js';
+import { rulesOf } from '#simulator/mutants/rules.js';
 import {
   parseScenario,
   parseTexts,
   PlaygroundStage,
   splitLesson,
-} from '../../../simulator/scenarios/index.js';
-import { IS_FULL_SIZE } from '../../../testing/jest/size.js';
+} from '#simulator/scenarios/index.js';
+import { IS_FULL_SIZE } from '#testing/jest/size.js';
 import { grade } from '../grade.js';
 import { compileExercise, exerciseFile, loadExercise } from '../loader.js';
 import { SOLUTIONS, toCode } from './solutions.js';

@@ -1,5 +1,5 @@
 /** The inputs alone tell right from wrong. solutions.long.test.ts adds the simulated clusters. */
-import { EXERCISE_NAMES } from '../../../simulator/exercises/catalogue.js';
+import { EXERCISE_NAMES } from '#simulator/exercises/catalogue.js';
 import { findMistake } from '../grade.js';
 import { describeCall } from '../loader.js';
 import { BROKEN, SOLUTIONS, toCode } from './solutions.js';

@@ -6,8 +6,8 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { cpus, release, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { writeAtomically } from '../../../runtime/lifecycle/atomic-file.js';
-import { rulesOf } from '../../../simulator/mutants/rules.js';
+import { writeAtomically } from '#runtime/lifecycle/atomic-file.js';
+import { rulesOf } from '#simulator/mutants/rules.js';
 import {
   formatDuration,
   formatRunTitle,
@@ -21,7 +21,7 @@ import {
   type Report,
   type RunObserver,
   type ScenarioRunRecord,
-} from '../../../simulator/scenarios/index.js';
+} from '#simulator/scenarios/index.js';
 import type { Lesson } from '../files.js';
 import { runOnProcesses } from '../processes/run-on-processes.js';
 import { Narrator, type Print } from './narrator.js';

@@ -1,5 +1,5 @@
 /** Formats the output of `npm run scenario -- --list`: each scenario, where it can run, and what its steps prove. */
-import { whySimulatorOnly, type Language } from '../../../simulator/scenarios/index.js';
+import { whySimulatorOnly, type Language } from '#simulator/scenarios/index.js';
 import type { Lesson } from '../files.js';
 
 export function formatList(lessons: readonly Lesson[], language: Language): readonly string[] {

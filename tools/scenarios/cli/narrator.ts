@@ -11,7 +11,7 @@ import {
   type ScenarioTexts,
   type StatementRecord,
   type StepRecord,
-} from '../../../simulator/scenarios/index.js';
+} from '#simulator/scenarios/index.js';
 
 export type Print = (line: string) => void;
 

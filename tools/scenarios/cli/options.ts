@@ -1,6 +1,6 @@
 /** Parses the command line of `npm run scenario`, and defines its help text. */
 import { Command, Option } from 'commander';
-import { LANGUAGES, type Language } from '../../../simulator/scenarios/index.js';
+import { LANGUAGES, type Language } from '#simulator/scenarios/index.js';
 
 /** A stage is where a scenario runs. */
 export type StageName = 'processes' | 'simulator';

@@ -2,9 +2,9 @@
  * Injects the faults of a scenario into the links, timers and disks of real nodes, through their service `Observer`.
  * The nodes must run the entry point that allows fault injection (services/node/faults).
  */
-import type { InflictRequest } from '../../../proto/generated/relevo/v1/observe.js';
-import { NodeObserver } from '../../../runtime/rpc/admin/observer.js';
-import type { StageAction, StageResult } from '../../../simulator/scenarios/index.js';
+import type { InflictRequest } from '#proto/generated/relevo/v1/observe.js';
+import { NodeObserver } from '#runtime/rpc/admin/observer.js';
+import type { StageAction, StageResult } from '#simulator/scenarios/index.js';
 import type { Cluster } from '../../cluster/index.js';
 
 export type FaultAction = Extract<

@@ -4,7 +4,7 @@
  */
 import { copyFile, mkdir, readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { DIRECTORY_MODE } from '../../../runtime/config/index.js';
+import { DIRECTORY_MODE } from '#runtime/config/index.js';
 
 interface ArchivedNode {
   readonly name: string;

@@ -4,7 +4,7 @@
  */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { LogView } from '../../../simulator/scenarios/index.js';
+import type { LogView } from '#simulator/scenarios/index.js';
 
 const ENTRY = /^\{"index":(\d+),"term":(\d+),/;
 

@@ -2,7 +2,7 @@
  * Collects the events of real nodes and proxies from their log files. A scenario prints them after
  * each step, and searches them for its condition `reported`.
  */
-import type { NodeEvent } from '../../../simulator/scenarios/index.js';
+import type { NodeEvent } from '#simulator/scenarios/index.js';
 import { LogReader, type Cluster, type LogLine } from '../../cluster/index.js';
 
 export class NodeEvents {

@@ -2,9 +2,9 @@
  * Reads the status of each real node from its own port, for the conditions of a scenario. A node that is paused or down
  * cannot answer, so it keeps its last known status.
  */
-import { NodeRole } from '../../../proto/generated/relevo/v1/session.js';
-import { StatusClient, type NodeState } from '../../../services/client/cli/index.js';
-import type { NodeView, ProcessState } from '../../../simulator/scenarios/index.js';
+import { NodeRole } from '#proto/generated/relevo/v1/session.js';
+import { StatusClient, type NodeState } from '#services/client/cli/index.js';
+import type { NodeView, ProcessState } from '#simulator/scenarios/index.js';
 import type { Cluster, ClusterNode } from '../../cluster/index.js';
 
 const TIMEOUT_MS = 500;

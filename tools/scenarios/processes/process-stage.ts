@@ -6,8 +6,8 @@ import { rmSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { newestSnapshot } from '../../../services/client/cli/index.js';
-import { Relevo } from '../../../services/client/index.js';
+import { newestSnapshot } from '#services/client/cli/index.js';
+import { Relevo } from '#services/client/index.js';
 import type {
   Answer,
   StageAction,
@@ -16,7 +16,7 @@ import type {
   SnapshotFile,
   View,
   WorldSpec,
-} from '../../../simulator/scenarios/index.js';
+} from '#simulator/scenarios/index.js';
 import { Cluster, ClusterError } from '../../cluster/index.js';
 import { ProcessCalls, type CallAction } from './calls.js';
 import { FaultControl, type FaultAction } from './fault-control.js';

@@ -7,7 +7,7 @@ import {
   type RunObserver,
   type Scenario,
   type ScenarioRunRecord,
-} from '../../../simulator/scenarios/index.js';
+} from '#simulator/scenarios/index.js';
 import { ProcessStage, type ProcessStageOptions } from './process-stage.js';
 
 /** Multiplies the time limits of the simulator, because real hosts may be busy. */

@@ -1,7 +1,7 @@
 /** etcd's databases in memory, for tests. */
-import { KeyValue } from '../../../../proto/generated/messages.js';
-import { fileOf, joined, stringOf, written, type Contents } from '../../../bbolt/testing/files.js';
-import { encode } from '../../../protobuf/index.js';
+import { KeyValue } from '#proto/generated/messages.js';
+import { fileOf, joined, stringOf, written, type Contents } from '#core/bbolt/testing/files.js';
+import { encode } from '#core/protobuf/index.js';
 import type { Store } from '../../store.js';
 import { storeFrom } from '../../testing/driver.js';
 import type { LeaseId } from '../../types.js';

@@ -2,8 +2,8 @@
  * The controls of the Cluster view, with which the user sends requests, stops nodes, injects faults and changes the
  * members. A control appears only where it works: some need a cluster of `npm start`, and some the playground.
  */
-import type { ClusterStatus, MemberStatus } from '../../../../proto/generated/relevo/v1/status.js';
-import type { Action } from '../../../../simulator/playground/index.js';
+import type { ClusterStatus, MemberStatus } from '#proto/generated/relevo/v1/status.js';
+import type { Action } from '#simulator/playground/index.js';
 import { applyAction } from '../../state/commands.js';
 import { findLeader } from '../../state/consistent-view.js';
 import {

@@ -3,7 +3,7 @@
  * Nodes read their timers only at the start, so a change of those starts a new playground.
  */
 import { useState } from 'preact/hooks';
-import type { SimulatedConditions } from '../../../../proto/generated/relevo/v1/status.js';
+import type { SimulatedConditions } from '#proto/generated/relevo/v1/status.js';
 import { applyAction, restartWith } from '../../state/commands.js';
 import { checkConditions } from '../../state/conditions.js';
 import { frame } from '../../state/store.js';

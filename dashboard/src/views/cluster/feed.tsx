@@ -3,9 +3,9 @@
  * click on an event shows the cluster at that moment.
  */
 import { computed, signal } from '@preact/signals';
-import { isTraffic } from '../../../../core/events/phrase.js';
-import type { FeedLine } from '../../../../proto/generated/relevo/v1/status.js';
-import { named } from '../../../../simulator/playground/index.js';
+import { isTraffic } from '#core/events/phrase.js';
+import type { FeedLine } from '#proto/generated/relevo/v1/status.js';
+import { named } from '#simulator/playground/index.js';
 import { NO_NODE } from '../../sources/source.js';
 import { isElectionLine } from '../../state/elections.js';
 import { seek } from '../../state/playback.js';

@@ -2,7 +2,7 @@
  * The table of links in the Cluster view, from the row's node to the column's node. A click on a cell cuts or restores
  * one direction, so the user can make partitions that are not symmetric.
  */
-import type { LinkStatus, MemberStatus } from '../../../../proto/generated/relevo/v1/status.js';
+import type { LinkStatus, MemberStatus } from '#proto/generated/relevo/v1/status.js';
 import { applyAction } from '../../state/commands.js';
 import { controlsNodes, frame } from '../../state/store.js';
 import { t } from '../../texts/translations.js';

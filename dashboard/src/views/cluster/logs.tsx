@@ -3,7 +3,7 @@
  * committed entry is filled, an uncommitted one outlined, and a missing one dashed. Each shows its term.
  * Internal entries are folded away. Lessons and the details show them as narrow cells, and the leader's indexes too.
  */
-import type { LogCell, MemberStatus } from '../../../../proto/generated/relevo/v1/status.js';
+import type { LogCell, MemberStatus } from '#proto/generated/relevo/v1/status.js';
 import { findLeader } from '../../state/consistent-view.js';
 import { cellsIn, selectColumns, type Column } from '../../state/log-columns.js';
 import { createLabeller } from '../../state/log-labels.js';

@@ -7,7 +7,7 @@ import type {
   MemberStatus,
   NodeStatus,
   TimerStatus,
-} from '../../../../proto/generated/relevo/v1/status.js';
+} from '#proto/generated/relevo/v1/status.js';
 import { NO_NODE } from '../../sources/source.js';
 import {
   frame,

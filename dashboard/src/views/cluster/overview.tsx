@@ -7,7 +7,7 @@ import type {
   ClusterStatus,
   Failover,
   MemberStatus,
-} from '../../../../proto/generated/relevo/v1/status.js';
+} from '#proto/generated/relevo/v1/status.js';
 import { findLeader } from '../../state/consistent-view.js';
 import { frame, nodeName } from '../../state/store.js';
 import { t } from '../../texts/translations.js';

@@ -3,8 +3,8 @@
  * proxy. The user can send them to the selected node instead, to see what a follower or an isolated leader does.
  */
 import { useRef, useState } from 'preact/hooks';
-import type { MemberStatus } from '../../../../proto/generated/relevo/v1/status.js';
-import { describeFailure, type CallStatus } from '../../../../simulator/playground/index.js';
+import type { MemberStatus } from '#proto/generated/relevo/v1/status.js';
+import { describeFailure, type CallStatus } from '#simulator/playground/index.js';
 import { NO_NODE } from '../../sources/source.js';
 import { applyAction, leaveLesson } from '../../state/commands.js';
 import { calls, isDetailed, isTrafficOn, sourceKind, nodeName } from '../../state/store.js';

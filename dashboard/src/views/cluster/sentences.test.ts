@@ -1,4 +1,4 @@
-import type { ClusterStatus, Failover } from '../../../../proto/generated/relevo/v1/status.js';
+import type { ClusterStatus, Failover } from '#proto/generated/relevo/v1/status.js';
 import { failoverSpan, summariseHealth, tellAnswer, tellStory } from './sentences.js';
 
 const NAMES = ['ada', 'bob', 'cy'];

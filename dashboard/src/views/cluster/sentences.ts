@@ -2,7 +2,7 @@
  * Tells in a few sentences what has just happened to a cluster. It reads only one status, so it says the same for a
  * running cluster, the playground and a recording, at any moment of their history.
  */
-import type { ClusterStatus, Failover } from '../../../../proto/generated/relevo/v1/status.js';
+import type { ClusterStatus, Failover } from '#proto/generated/relevo/v1/status.js';
 import type { ActionAnswer, CallStatus } from '../../sources/source.js';
 import { counted, t, type Text } from '../../texts/translations.js';
 import { formatMs } from '../formats.js';

@@ -1,5 +1,5 @@
 /** The words beside the picture: who leads, how healthy the cluster is, and what has just happened. */
-import type { ClusterStatus } from '../../../../proto/generated/relevo/v1/status.js';
+import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
 import { findLeader } from '../../state/consistent-view.js';
 import { replay } from '../../state/playback.js';
 import {

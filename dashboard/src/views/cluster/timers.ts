@@ -2,7 +2,7 @@
  * Computes the remaining time of a node's timers, for the ring and the table of nodes. A status is always a little old,
  * so the timers are counted down from it to the time that is being drawn.
  */
-import type { MemberStatus, TimerStatus } from '../../../../proto/generated/relevo/v1/status.js';
+import type { MemberStatus, TimerStatus } from '#proto/generated/relevo/v1/status.js';
 import { drawnMs } from '../../state/clock.js';
 import { sourceKind } from '../../state/store.js';
 

@@ -3,8 +3,8 @@
  * afterwards what that proves. It has the buttons that move between the steps.
  */
 import { useEffect } from 'preact/hooks';
-import { isRecording } from '../../../../simulator/exercises/recording.js';
-import { conclusionOf } from '../../../../simulator/scenarios/index.js';
+import { isRecording } from '#simulator/exercises/recording.js';
+import { conclusionOf } from '#simulator/scenarios/index.js';
 import type { LessonStep } from '../../sources/messages.js';
 import { leaveLesson, playStep, startLesson } from '../../state/commands.js';
 import { findShownStep, isReached, showsConclusion } from '../../state/lesson-progress.js';

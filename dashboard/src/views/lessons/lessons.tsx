@@ -3,7 +3,7 @@
  * the scenarios that also run as tests. lesson-strip.tsx guides the user through the chosen one.
  */
 import { useEffect } from 'preact/hooks';
-import { COURSE, LANGUAGES } from '../../../../simulator/scenarios/index.js';
+import { COURSE, LANGUAGES } from '#simulator/scenarios/index.js';
 import { loadError } from '../../state/assets.js';
 import { openPlayground, startLesson } from '../../state/commands.js';
 import { lessons, loadLessons, type LessonSource } from '../../state/lessons.js';

@@ -2,9 +2,9 @@
  * The warnings that appear above every view, so that the user cannot miss them: errors of the source, violated safety
  * properties, an unhealthy cluster, injected faults, and a proxy that does not answer.
  */
-import { phrase, type Phrase } from '../../../../core/events/phrase.js';
-import type { ClusterStatus } from '../../../../proto/generated/relevo/v1/status.js';
-import { describeCuts, named } from '../../../../simulator/playground/index.js';
+import { phrase, type Phrase } from '#core/events/phrase.js';
+import type { ClusterStatus } from '#proto/generated/relevo/v1/status.js';
+import { describeCuts, named } from '#simulator/playground/index.js';
 import { applyAction } from '../../state/commands.js';
 import { isSimulated } from '../../state/consistent-view.js';
 import {

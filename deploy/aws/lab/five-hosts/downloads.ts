@@ -5,7 +5,7 @@ import { createReadStream, existsSync, mkdirSync, readFileSync, writeFileSync } 
 import { createServer } from 'node:https';
 import { join } from 'node:path';
 import process from 'node:process';
-import { REPOSITORY } from '../../../../testing/fault-injection/repository.js';
+import { REPOSITORY } from '#testing/fault-injection/repository.js';
 import { must, run } from '../machine/commands.js';
 
 export const BUCKET = 'https://bucket.example';

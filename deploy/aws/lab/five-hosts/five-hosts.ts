@@ -5,7 +5,7 @@
 import { mkdirSync, mkdtempSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
-import { REPOSITORY } from '../../../../testing/fault-injection/repository.js';
+import { REPOSITORY } from '#testing/fault-injection/repository.js';
 import { must } from '../machine/commands.js';
 import type { Rule } from '../machine/firewall.js';
 import { Instance } from '../machine/instance.js';

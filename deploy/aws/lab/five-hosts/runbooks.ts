@@ -1,7 +1,7 @@
 /** Takes commands from the text of the runbooks, so that the lab tests exactly what is documented. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPOSITORY } from '../../../../testing/fault-injection/repository.js';
+import { REPOSITORY } from '#testing/fault-injection/repository.js';
 
 const FOLDER = join(REPOSITORY, 'docs/runbooks');
 

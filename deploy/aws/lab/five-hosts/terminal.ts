@@ -4,7 +4,7 @@ import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { REPOSITORY } from '../../../../testing/fault-injection/repository.js';
+import { REPOSITORY } from '#testing/fault-injection/repository.js';
 import type { Instance } from '../machine/instance.js';
 import { until } from '../machine/until.js';
 

@@ -15,7 +15,7 @@ import { GrpcServer, type GrpcServerOptions } from '../../server/grpc-server.js'
 import { ConnectionGate } from '../../server/connection-gate.js';
 import { guardHandler, type Handler } from '../../server/call-boundary.js';
 import { sanitizeMetadata } from '../../caller.js';
-import type { TlsIdentity } from '../../../tls/index.js';
+import type { TlsIdentity } from '#runtime/tls/index.js';
 import { StreamingCall } from '../server-call.js';
 
 type Unary = (call: ServerUnaryCall<Buffer, Buffer>, respond: sendUnaryData<Buffer>) => void;

@@ -8,7 +8,7 @@ import { FrameReader } from '../frame-reader.js';
 import { FrameBuffer, INT31_MAX, NO_BYTES } from '../frames.js';
 import type { Method } from '../server-call.js';
 import { ServerConnection, type ServerLimits } from '../server-connection.js';
-import { ClientMemory } from '../../../../core/memory/client-memory.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
 
 export interface Frame {
   readonly type: number;

@@ -1,11 +1,11 @@
 /** A session server and its callers in one process, over real sockets. The tests in this folder use it. */
-import type { TlsIdentity } from '../../../tls/index.js';
+import type { TlsIdentity } from '#runtime/tls/index.js';
 import { Journal } from '../../transport/testing/journal.js';
 import { SERVER_OPTIONS, SESSION_LIMITS } from '../../server/port-options.js';
 import type { StreamEnd } from '../../transport/stream-end.js';
 import { GrpcServer } from '../../server/grpc-server.js';
-import { PeerKind } from '../../../../proto/generated/relevo/v1/session.js';
-import { PROGRAM } from '../../../../core/session/versions.js';
+import { PeerKind } from '#proto/generated/relevo/v1/session.js';
+import { PROGRAM } from '#core/session/versions.js';
 import { type DialedSession, dialSession } from '../dial.js';
 import {
   emptyReply,
@@ -16,9 +16,9 @@ import {
   type Request,
   RequestKind,
   type Welcome,
-} from '../../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import { serveSession, type SessionConnection } from '../server.js';
-import { ClientMemory } from '../../../../core/memory/client-memory.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
 
 export const WELCOME: Welcome = {
   protocol: 1,

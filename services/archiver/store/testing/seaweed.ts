@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { S3 } from '@aws-sdk/client-s3';
-import { until, type PortRange } from '../../../../tools/cluster/index.js';
+import { until, type PortRange } from '#tools/cluster/index.js';
 
 export const HAS_SEAWEED = spawnSync('weed', ['version']).status === 0;
 export const KEYS = { AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'only/for+tests' };

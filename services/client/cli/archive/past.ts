@@ -6,17 +6,17 @@ import {
   NO_LEASE,
   type LeaseId,
   type Pair,
-} from '../../../../core/kv/index.js';
-import { describePosition } from '../../../archiver/core/archive.js';
-import { lifeName } from '../../../archiver/core/layout.js';
-import { readChangesAfter, readMoment } from '../../../archiver/core/moments.js';
+} from '#core/kv/index.js';
+import { describePosition } from '#services/archiver/core/archive.js';
+import { lifeName } from '#services/archiver/core/layout.js';
+import { readChangesAfter, readMoment } from '#services/archiver/core/moments.js';
 import {
   NEWEST,
   type KeyConsumer,
   type SeriesState,
-} from '../../../archiver/core/series-reader.js';
-import { UNKNOWN_TTL_SECONDS } from '../../../archiver/core/series-writer.js';
-import { readIdentity } from '../../../archiver/process/cluster-port.js';
+} from '#services/archiver/core/series-reader.js';
+import { UNKNOWN_TTL_SECONDS } from '#services/archiver/core/series-writer.js';
+import { readIdentity } from '#services/archiver/process/cluster-port.js';
 import { BackupWriter } from '../backup/backup-writer.js';
 import { withScratchFile } from '../backup/plain-file.js';
 import type { Invocation } from '../invocation.js';

@@ -9,12 +9,12 @@ import {
   SnapshotMalformed,
   restoredLine,
   type RestorePlan,
-} from '../../../../core/kv/index.js';
+} from '#core/kv/index.js';
 import {
   backupReader,
   type BackupHeader,
   type LineFileReader,
-} from '../../../../core/storage/index.js';
+} from '#core/storage/index.js';
 import { PreconditionFailed, UsageError } from '../exit-code.js';
 import type { Progress } from '../output/progress.js';
 

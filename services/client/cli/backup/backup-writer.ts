@@ -1,6 +1,6 @@
 /** Writes a backup to a file or to standard output, for `relevo backup` and `relevo recover`. */
 import { createHash } from 'node:crypto';
-import type { AtomicFile } from '../../../../runtime/lifecycle/atomic-file.js';
+import type { AtomicFile } from '#runtime/lifecycle/atomic-file.js';
 import {
   backupHead,
   tableLines,
@@ -8,8 +8,8 @@ import {
   NO_LEASE,
   type BackupTables,
   type Pair,
-} from '../../../../core/kv/index.js';
-import { backupWriter, type LineFileWriter } from '../../../../core/storage/index.js';
+} from '#core/kv/index.js';
+import { backupWriter, type LineFileWriter } from '#core/storage/index.js';
 import { UsageError } from '../exit-code.js';
 import type { Output } from '../environment.js';
 

@@ -1,5 +1,5 @@
 /** Reads the keys and the users of a running cluster, for `relevo backup` and `relevo archive`. */
-import { Auth, fromBytes, type Pair as KvPair } from '../../../../core/kv/index.js';
+import { Auth, fromBytes, type Pair as KvPair } from '#core/kv/index.js';
 import {
   RelevoError,
   type AuthStatus,

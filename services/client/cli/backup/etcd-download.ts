@@ -4,14 +4,14 @@
  */
 import { createHash } from 'node:crypto';
 import type { ServiceError } from '@grpc/grpc-js';
-import { METHODS } from '../../../../core/api/methods.js';
-import { CHECKSUM_BYTES } from '../../../../core/kv/index.js';
-import { decodeViews } from '../../../../core/protobuf/index.js';
-import { NO_BYTES } from '../../../../core/session/frames.js';
-import { adminClient } from '../../../../runtime/rpc/admin/admin.js';
-import { metadataOf } from '../../../../runtime/rpc/caller.js';
-import { OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
-import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
+import { METHODS } from '#core/api/methods.js';
+import { CHECKSUM_BYTES } from '#core/kv/index.js';
+import { decodeViews } from '#core/protobuf/index.js';
+import { NO_BYTES } from '#core/session/frames.js';
+import { adminClient } from '#runtime/rpc/admin/admin.js';
+import { metadataOf } from '#runtime/rpc/caller.js';
+import { OUTCOME_TRAILER } from '#runtime/rpc/errors.js';
+import { asBuffer } from '#runtime/rpc/transport/encoded-message.js';
 import { RelevoError } from '../../index.js';
 import { loadIdentity } from '../../library/tls.js';
 import type { Invocation } from '../invocation.js';

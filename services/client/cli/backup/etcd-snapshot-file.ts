@@ -1,8 +1,8 @@
 /** Reads a file of `etcdctl snapshot save` for `relevo restore`, and verifies its checksum. `EtcdImport` decodes it. */
 import { createHash } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readSync, type Stats } from 'node:fs';
-import { DatabaseDamaged, isDatabase, type FileBytes } from '../../../../core/bbolt/index.js';
-import { CHECKSUM_BYTES, EtcdImport, hasChecksum } from '../../../../core/kv/index.js';
+import { DatabaseDamaged, isDatabase, type FileBytes } from '#core/bbolt/index.js';
+import { CHECKSUM_BYTES, EtcdImport, hasChecksum } from '#core/kv/index.js';
 import { UsageError } from '../exit-code.js';
 import type { Progress } from '../output/progress.js';
 import { tryRead } from './backup-reader.js';

@@ -10,9 +10,9 @@ import {
   LineTooLong,
   restoreDirectory,
   RESTORING,
-} from '../../../../core/storage/index.js';
-import { quorumSize } from '../../../../runtime/config/node-list.js';
-import { isLockFile } from '../../../../runtime/lifecycle/index.js';
+} from '#core/storage/index.js';
+import { quorumSize } from '#runtime/config/node-list.js';
+import { isLockFile } from '#runtime/lifecycle/index.js';
 import { UsageError } from '../exit-code.js';
 import { makeDirectory } from '../files/disk-operations.js';
 import { whileLocked } from '../files/locked-directory.js';

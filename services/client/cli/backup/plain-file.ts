@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
-import { AtomicFile, WriteFailed } from '../../../../runtime/lifecycle/atomic-file.js';
+import { AtomicFile, WriteFailed } from '#runtime/lifecycle/atomic-file.js';
 import { Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 

@@ -2,15 +2,15 @@
  * Compares the data that `relevo restore` has read with the limits of the new cluster. The operator learns before the
  * nodes start whether the data fits, and which parts of an etcd snapshot are left out.
  */
-import { REQUEST_BYTES_CEILING } from '../../../../core/api/sizes.js';
+import { REQUEST_BYTES_CEILING } from '#core/api/sizes.js';
 import {
   BCRYPT_COST_MAX,
   parseCost,
   quoteText,
   type EtcdImport,
-} from '../../../../core/kv/index.js';
-import { memoryForData } from '../../../../core/memory/budget.js';
-import type { NodeConfig } from '../../../../runtime/config/index.js';
+} from '#core/kv/index.js';
+import { memoryForData } from '#core/memory/budget.js';
+import type { NodeConfig } from '#runtime/config/index.js';
 import { UsageError } from '../exit-code.js';
 import type { Printer } from '../output/printer.js';
 

@@ -12,7 +12,7 @@ import {
   type BackupTables,
   type Command,
   type Range,
-} from '../../../../core/kv/index.js';
+} from '#core/kv/index.js';
 import {
   parseBody,
   extractContent,
@@ -20,7 +20,7 @@ import {
   type Identity,
   type InspectedEntry,
   type Inspection,
-} from '../../../../core/storage/index.js';
+} from '#core/storage/index.js';
 import { BackupReader } from './backup-reader.js';
 import { readDirectory } from '../files/disk-operations.js';
 import { UsageError } from '../exit-code.js';

@@ -5,17 +5,17 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { status, type ServiceError } from '@grpc/grpc-js';
-import { parseEndpoint } from '../../../../runtime/config/index.js';
+import { parseEndpoint } from '#runtime/config/index.js';
 import {
   connectionCauses,
   isPartitioned,
   mayNodeBeRestarting,
-} from '../../../../runtime/rpc/admin/connection-causes.js';
-import { streamEnd } from '../../../../runtime/rpc/transport/stream-end.js';
-import { probeCause } from '../../../../runtime/rpc/transport/port-probe.js';
+} from '#runtime/rpc/admin/connection-causes.js';
+import { streamEnd } from '#runtime/rpc/transport/stream-end.js';
+import { probeCause } from '#runtime/rpc/transport/port-probe.js';
 import { hasCode, RelevoError } from '../../index.js';
 import type { CliEnvironment } from '../environment.js';
-import { printable } from '../../../../core/text/safe-text.js';
+import { printable } from '#core/text/safe-text.js';
 import { ExitCode, Interrupted } from '../exit-code.js';
 import type { Settings } from '../settings.js';
 import { StatusUnavailable } from './status-client.js';

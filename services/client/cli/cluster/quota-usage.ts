@@ -1,6 +1,6 @@
 /** Describes how much of its data quota the cluster uses, for `relevo cluster` and `relevo doctor`. */
-import type { NodeState } from '../../../../proto/generated/relevo/v1/session.js';
-import type { ClusterView } from '../../../../runtime/rpc/admin/admin.js';
+import type { NodeState } from '#proto/generated/relevo/v1/session.js';
+import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 
 export interface QuotaUsage {
   /** How much room is left. In the state `refused`, the cluster refuses writes that add data. */

@@ -1,5 +1,5 @@
 /** Finds the nodes and proxies that the words of a command mean, such as `bob`, `the leader`, `followers` or `proxy`. */
-import type { ClusterResponse } from '../../../../proto/generated/relevo/v1/admin.js';
+import type { ClusterResponse } from '#proto/generated/relevo/v1/admin.js';
 import { PreconditionFailed } from '../exit-code.js';
 import { findLeader, isEtcdMember } from './status-client.js';
 

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { Server, ServerCredentials, type sendUnaryData } from '@grpc/grpc-js';
-import { AdminService, ClusterResponse } from '../../../../proto/generated/relevo/v1/admin.js';
+import { AdminService, ClusterResponse } from '#proto/generated/relevo/v1/admin.js';
 import { StatusClient } from './status-client.js';
 
 test('an endpoint that accepts no connection does not use up the timeout', async () => {

@@ -10,26 +10,26 @@ import {
   type CallOptions,
   type ServiceError,
 } from '@grpc/grpc-js';
-import type { Profile, TlsIdentity } from '../../../../runtime/tls/index.js';
+import type { Profile, TlsIdentity } from '#runtime/tls/index.js';
 import { loadIdentity } from '../../library/tls.js';
 import {
   adminClient,
   evaluateHealth,
   type ClusterView,
-} from '../../../../runtime/rpc/admin/admin.js';
-import { metadataOf } from '../../../../runtime/rpc/caller.js';
-import { OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
-import { explainBareEtcd } from '../../../../runtime/rpc/transport/stream-end.js';
+} from '#runtime/rpc/admin/admin.js';
+import { metadataOf } from '#runtime/rpc/caller.js';
+import { OUTCOME_TRAILER } from '#runtime/rpc/errors.js';
+import { explainBareEtcd } from '#runtime/rpc/transport/stream-end.js';
 import type {
   AdminClient,
   ClusterResponse,
   HashKeysRequest,
   HashKeysResponse,
   MemberList,
-} from '../../../../proto/generated/relevo/v1/admin.js';
-import { matchesCluster } from '../../../../core/session/cluster-id.js';
-import { NodeRole, type NodeState } from '../../../../proto/generated/relevo/v1/session.js';
-import { printable } from '../../../../core/text/safe-text.js';
+} from '#proto/generated/relevo/v1/admin.js';
+import { matchesCluster } from '#core/session/cluster-id.js';
+import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/session.js';
+import { printable } from '#core/text/safe-text.js';
 
 /** The endpoint belongs to a different cluster than expected. No other request was sent to it. */
 export class WrongCluster extends Error {

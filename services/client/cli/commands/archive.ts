@@ -1,8 +1,8 @@
 /** `relevo archive` writes and verifies a continuous backup. docs/archive.md has its rules. */
-import { describePosition } from '../../../archiver/core/archive.js';
-import { listLives } from '../../../archiver/core/moments.js';
-import { verifyLife, type Verification } from '../../../archiver/core/verify.js';
-import { runArchiver } from '../../../archiver/process/run.js';
+import { describePosition } from '#services/archiver/core/archive.js';
+import { listLives } from '#services/archiver/core/moments.js';
+import { verifyLife, type Verification } from '#services/archiver/core/verify.js';
+import { runArchiver } from '#services/archiver/process/run.js';
 import { readArchive } from '../archive/archive.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';

@@ -1,5 +1,5 @@
 /** `relevo auth`, `relevo user` and `relevo role` manage logins and permissions, with the same model as etcd. */
-import { toUtf8 } from '../../../../runtime/text/encoding.js';
+import { toUtf8 } from '#runtime/text/encoding.js';
 import type { Access, Auth, KeySelector, Permission, WriteOptions } from '../../index.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Invocation } from '../invocation.js';

@@ -2,9 +2,9 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { BackupCheck } from '../../../../core/kv/index.js';
-import { storeFrom } from '../../../../core/kv/testing/driver.js';
-import { posixTest } from '../../../../testing/jest/needs.js';
+import { BackupCheck } from '#core/kv/index.js';
+import { storeFrom } from '#core/kv/testing/driver.js';
+import { posixTest } from '#testing/jest/needs.js';
 import { ExitCode } from '../exit-code.js';
 import { TestWorld } from '../testing/test-world.js';
 

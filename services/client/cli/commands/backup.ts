@@ -3,13 +3,13 @@
  * the client library, so it works from any host while the cluster serves.
  */
 import { existsSync } from 'node:fs';
-import { TERMINATED_STATUS } from '../../../../runtime/lifecycle/signals.js';
-import { AtomicFile } from '../../../../runtime/lifecycle/atomic-file.js';
+import { TERMINATED_STATUS } from '#runtime/lifecycle/signals.js';
+import { AtomicFile } from '#runtime/lifecycle/atomic-file.js';
 import { BackupStream, BackupWriter, type BackupOutput } from '../backup/backup-writer.js';
 import { copyKeys, readAuth, toStoredAuth } from '../backup/cluster-state.js';
 import { saveEtcdSnapshot } from '../backup/etcd-download.js';
 import { isEtcdMember } from '../cluster/status-client.js';
-import type { ClusterView } from '../../../../runtime/rpc/admin/admin.js';
+import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, PreconditionFailed, UsageError } from '../exit-code.js';
 import { refuseExisting, type Command } from '../command.js';

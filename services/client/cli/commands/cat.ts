@@ -2,7 +2,7 @@
 import { createReadStream, existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { SNAPSHOTS, KEYS, LOG } from '../../../../core/storage/index.js';
+import { SNAPSHOTS, KEYS, LOG } from '#core/storage/index.js';
 import type { Command } from '../command.js';
 import { ExitCode, PreconditionFailed } from '../exit-code.js';
 import { findDirectories } from '../files/node-directories.js';

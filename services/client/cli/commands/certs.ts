@@ -6,8 +6,8 @@ import type {
   Certificate,
   CertificateDirectory,
   Process,
-} from '../../../../runtime/tls/authority/index.js';
-import { nodeName } from '../../../../runtime/config/index.js';
+} from '#runtime/tls/authority/index.js';
+import { nodeName } from '#runtime/config/index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { whileLocked } from '../files/locked-directory.js';
@@ -65,7 +65,7 @@ export const certs: Command<[string], CertsOptions> = {
     }
     // The X.509 library is loaded late, because only this command needs it.
     const { CertificateDirectory, IncompleteDirectory } =
-      await import('../../../../runtime/tls/authority/index.js');
+      await import('#runtime/tls/authority/index.js');
     const validity = { days, renewDays, authorityDays: AUTHORITY_DAYS, now: Date.now() };
     const store = new CertificateDirectory(directory, validity);
     const hasProcessOptions = ['nodes', 'proxies', 'clients'].some((name) => name in options);
@@ -108,7 +108,7 @@ async function rotateAuthorities(
   store: CertificateDirectory,
   stepArgument: string,
 ): Promise<ExitCode> {
-  const { OutOfOrder, ROTATION_STEPS } = await import('../../../../runtime/tls/authority/index.js');
+  const { OutOfOrder, ROTATION_STEPS } = await import('#runtime/tls/authority/index.js');
   const step = ROTATION_STEPS.find((each) => each === stepArgument);
   if (step === undefined) {
     throw new UsageError(

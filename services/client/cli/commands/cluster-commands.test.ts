@@ -2,8 +2,8 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { ReportedNode } from '../../../../runtime/rpc/admin/admin.js';
-import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
+import type { ReportedNode } from '#runtime/rpc/admin/admin.js';
+import { NodeRole } from '#proto/generated/relevo/v1/session.js';
 import { RelevoError, transferLeadership } from '../../index.js';
 import { AdminRefused } from '../cluster/status-client.js';
 import { TestWorld, type HeardCluster } from '../testing/test-world.js';
@@ -11,7 +11,7 @@ import { Connections } from '../connections.js';
 import { Invocation, type Launcher } from '../invocation.js';
 import { settingsForEndpoints } from '../settings.js';
 import { cluster as clusterCommand } from './cluster.js';
-import { needs } from '../../../../testing/jest/needs.js';
+import { needs } from '#testing/jest/needs.js';
 
 let world: TestWorld;
 

@@ -11,9 +11,9 @@ import {
   type EtcdBackend,
   type HostRole,
   type NodeAddress,
-} from '../../../../runtime/config/index.js';
-import type { ClusterView } from '../../../../runtime/rpc/admin/admin.js';
-import { nodeProfiles, proxyProfiles, TlsProblem } from '../../../../runtime/tls/index.js';
+} from '#runtime/config/index.js';
+import type { ClusterView } from '#runtime/rpc/admin/admin.js';
+import { nodeProfiles, proxyProfiles, TlsProblem } from '#runtime/tls/index.js';
 import type { Invocation } from '../invocation.js';
 import { checkArchive } from '../doctor/archive.js';
 import { checkCertificates, tryLoadProfiles, type Profiles } from '../doctor/certificates.js';

@@ -1,5 +1,5 @@
 /** `relevo export` prints keys in the format of keys.txt, which `relevo import` reads. */
-import { NO_LEASE, ReadableBytes } from '../../../../core/kv/index.js';
+import { NO_LEASE, ReadableBytes } from '#core/kv/index.js';
 import type { Command } from '../command.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { momentOption, NEWEST_REVISION, resolveMoment, type Moment } from '../moment.js';

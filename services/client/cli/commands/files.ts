@@ -1,6 +1,6 @@
 /** `relevo files` lists the files of a node with their checksums. It must run on the host of that node. */
 import { resolve } from 'node:path';
-import { printableLine } from '../../../../core/text/safe-text.js';
+import { printableLine } from '#core/text/safe-text.js';
 import type { Invocation } from '../invocation.js';
 import { findDirectories } from '../files/node-directories.js';
 import { listDataFiles, type DataFile } from '../files/data-files.js';

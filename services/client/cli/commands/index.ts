@@ -1,5 +1,5 @@
 /** The table of all commands. The shell, the client's prompt and the prompt of `npm start` all use it. */
-import { COMMAND_NAMES } from '../../../../runtime/text/command-names.js';
+import { COMMAND_NAMES } from '#runtime/text/command-names.js';
 import type { Command } from '../command.js';
 import { archive } from './archive.js';
 import { auth, role, user } from './auth.js';

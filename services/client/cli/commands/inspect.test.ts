@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { AtomicFile } from '../../../../runtime/lifecycle/atomic-file.js';
+import { AtomicFile } from '#runtime/lifecycle/atomic-file.js';
 import { BackupWriter } from '../backup/backup-writer.js';
 import { readDirectory } from '../files/disk-operations.js';
 import { TestWorld } from '../testing/test-world.js';

@@ -3,7 +3,7 @@
  * between them. It only reads, so the nodes may keep running. `../inspect/` implements `--follow` and `--cluster`.
  */
 import { Option } from 'commander';
-import { escapeControl, escapeLines } from '../../../../core/text/safe-text.js';
+import { escapeControl, escapeLines } from '#core/text/safe-text.js';
 import {
   compare,
   extractContent,
@@ -14,7 +14,7 @@ import {
   type NamedInspection,
   type EntryStatus,
   type InspectedEntry,
-} from '../../../../core/storage/index.js';
+} from '#core/storage/index.js';
 import type { Invocation } from '../invocation.js';
 import { streamDirectory } from '../files/disk-operations.js';
 import { compareNodes } from '../inspect/compare-nodes.js';

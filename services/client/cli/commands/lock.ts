@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import type { LockOptions, Ownership } from '../../index.js';
 import { formatBytes } from '../output/bytes.js';
-import { printableLine } from '../../../../core/text/safe-text.js';
+import { printableLine } from '#core/text/safe-text.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { Job } from '../lock/job.js';

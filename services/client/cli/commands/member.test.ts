@@ -1,6 +1,6 @@
-import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
-import type { Member, MemberList } from '../../../../proto/generated/relevo/v1/admin.js';
-import { unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
+import { NodeRole } from '#proto/generated/relevo/v1/session.js';
+import type { Member, MemberList } from '#proto/generated/relevo/v1/admin.js';
+import { unknownNodeState } from '#runtime/rpc/admin/admin.js';
 import { RelevoError, type MemberChange } from '../../index.js';
 import { TestWorld } from '../testing/test-world.js';
 

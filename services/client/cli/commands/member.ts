@@ -3,8 +3,8 @@
  * voter when it has caught up (Raft dissertation, section 4.2.1), so that it never delays commits.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Member, MemberList } from '../../../../proto/generated/relevo/v1/admin.js';
-import { shellQuote } from '../../../../core/text/shell-quote.js';
+import type { Member, MemberList } from '#proto/generated/relevo/v1/admin.js';
+import { shellQuote } from '#core/text/shell-quote.js';
 import { hasCode, RelevoError, type MemberChange } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';

@@ -2,7 +2,7 @@
  * The commands that need control of the processes, such as `kill`, `isolate` and `logs`. The launcher of `npm start`
  * carries them out. Everywhere else they say what to do instead.
  */
-import { COMMAND_NAMES } from '../../../../runtime/text/command-names.js';
+import { COMMAND_NAMES } from '#runtime/text/command-names.js';
 import { ANY_STATE, findServices } from '../cluster/services.js';
 import type { Command } from '../command.js';
 import { PreconditionFailed } from '../exit-code.js';

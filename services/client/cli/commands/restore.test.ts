@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { databaseOf, putAt } from '../../../../core/kv/etcd-snapshot/testing/databases.js';
+import { databaseOf, putAt } from '#core/kv/etcd-snapshot/testing/databases.js';
 import { ExitCode } from '../exit-code.js';
 import { TestWorld } from '../testing/test-world.js';
 

@@ -3,8 +3,8 @@
  * snapshot file or an etcd snapshot.
  */
 import { existsSync } from 'node:fs';
-import { loadNodeConfig, type NodeConfig } from '../../../../runtime/config/index.js';
-import type { BackupTables } from '../../../../core/kv/index.js';
+import { loadNodeConfig, type NodeConfig } from '#runtime/config/index.js';
+import type { BackupTables } from '#core/kv/index.js';
 import { isArchiveLocation } from '../archive/archive.js';
 import { withArchivedBackup } from '../archive/past.js';
 import { parseMoment, type Moment } from '../moment.js';

@@ -1,7 +1,7 @@
 /** `undo`, `import` and the question of `del`, on a node in memory. Its first write has revision 2. */
 import { copyFileSync, existsSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
-import { unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
-import { WINDOWS_ENCODINGS } from '../../../../runtime/text/testing/encodings.js';
+import { unknownNodeState } from '#runtime/rpc/admin/admin.js';
+import { WINDOWS_ENCODINGS } from '#runtime/text/testing/encodings.js';
 import type { RelevoClient } from '../../index.js';
 import { splitWords } from '../prompt/shell-words.js';
 import { TestWorld } from '../testing/test-world.js';

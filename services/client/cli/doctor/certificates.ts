@@ -5,7 +5,7 @@ import {
   TlsProblem,
   type NodeProfiles,
   type Profile,
-} from '../../../../runtime/tls/index.js';
+} from '#runtime/tls/index.js';
 import { badFinding, warnFinding, okFinding, type Finding } from './finding.js';
 
 /** The TLS settings of a process, for each role that it has in a connection. */

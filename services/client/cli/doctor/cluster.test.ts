@@ -1,6 +1,6 @@
-import type { NodeState } from '../../../../proto/generated/relevo/v1/session.js';
-import { evaluateHealth, unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
-import { parseNodeList } from '../../../../runtime/config/index.js';
+import type { NodeState } from '#proto/generated/relevo/v1/session.js';
+import { evaluateHealth, unknownNodeState } from '#runtime/rpc/admin/admin.js';
+import { parseNodeList } from '#runtime/config/index.js';
 import { checkHealth, combineNodeViews, currentNodes } from './cluster.js';
 import { checkHistory } from './history.js';
 

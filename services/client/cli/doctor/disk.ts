@@ -12,8 +12,8 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { userName } from '../../../../runtime/lifecycle/file-owner.js';
-import { shellQuote } from '../../../../core/text/shell-quote.js';
+import { userName } from '#runtime/lifecycle/file-owner.js';
+import { shellQuote } from '#core/text/shell-quote.js';
 import { badFinding, warnFinding, skippedFinding, okFinding, type Finding } from './finding.js';
 
 const SYNC_COUNT = 30;

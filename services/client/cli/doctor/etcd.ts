@@ -1,18 +1,18 @@
 /** The check of `relevo doctor` for a proxy in front of etcd. It asks each member for its status, as the proxy would. */
 import type { Client, ServiceError } from '@grpc/grpc-js';
-import { ERRORS } from '../../../../core/api/errors.js';
+import { ERRORS } from '#core/api/errors.js';
 import {
   METHODS,
   type Method,
   type NewRequest,
   type ResponseOf,
-} from '../../../../core/api/methods.js';
-import { decode, encode } from '../../../../core/protobuf/index.js';
-import { printable } from '../../../../core/text/safe-text.js';
-import type { EtcdBackend } from '../../../../runtime/config/index.js';
-import { adminClient } from '../../../../runtime/rpc/admin/admin.js';
-import { metadataOf } from '../../../../runtime/rpc/caller.js';
-import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
+} from '#core/api/methods.js';
+import { decode, encode } from '#core/protobuf/index.js';
+import { printable } from '#core/text/safe-text.js';
+import type { EtcdBackend } from '#runtime/config/index.js';
+import { adminClient } from '#runtime/rpc/admin/admin.js';
+import { metadataOf } from '#runtime/rpc/caller.js';
+import { asBuffer } from '#runtime/rpc/transport/encoded-message.js';
 import { loadIdentity } from '../../library/tls.js';
 import { badFinding, okFinding, type Finding } from './finding.js';
 import { retryIfSlow } from './slow-server.js';

@@ -1,5 +1,5 @@
 /** Reports how far back `relevo undo` can go, and warns if heavy writers have made that short. */
-import type { ClusterView } from '../../../../runtime/rpc/admin/admin.js';
+import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import { okFinding, warnFinding, type Finding } from './finding.js';
 
 /** A history that its size has limited should cover this time, because people often notice a mistake only on the next day. */

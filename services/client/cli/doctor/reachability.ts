@@ -1,8 +1,8 @@
 /** The network checks of `relevo doctor`: whether host names resolve, and whether ports accept connections quickly. */
 import { lookup } from 'node:dns/promises';
-import type { Destination } from '../../../../core/diagnostics/connection-cause.js';
-import { endpointText } from '../../../../runtime/config/index.js';
-import { probeCause, probePort } from '../../../../runtime/rpc/transport/port-probe.js';
+import type { Destination } from '#core/diagnostics/connection-cause.js';
+import { endpointText } from '#runtime/config/index.js';
+import { probeCause, probePort } from '#runtime/rpc/transport/port-probe.js';
 import { badFinding, warnFinding, okFinding, type Finding } from './finding.js';
 
 /** Only the fastest attempt counts, because the others include the start of this program and pauses of this host. */

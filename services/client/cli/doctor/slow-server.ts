@@ -1,7 +1,7 @@
 /** The timeout of the calls of `relevo doctor`. It is short for a server that is gone, and longer for a slow one. */
 import { status, type ServiceError } from '@grpc/grpc-js';
-import { connectTimeoutMs } from '../../../../core/failure-detector/connect-timeout.js';
-import { isPortOpen } from '../../../../runtime/rpc/transport/port-probe.js';
+import { connectTimeoutMs } from '#core/failure-detector/connect-timeout.js';
+import { isPortOpen } from '#runtime/rpc/transport/port-probe.js';
 
 const FIRST_TIMEOUT_MS = 3_000;
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { TestWorld } from '../testing/test-world.js';
-import { posixTest } from '../../../../testing/jest/needs.js';
+import { posixTest } from '#testing/jest/needs.js';
 
 const NOBODY = 65_534;
 

@@ -17,8 +17,8 @@ import {
   type InspectedEntry,
   type Inspection,
   type Steps,
-} from '../../../../core/storage/index.js';
-import { DATA_ROOT, dataDirectorySetting } from '../../../../runtime/config/index.js';
+} from '#core/storage/index.js';
+import { DATA_ROOT, dataDirectorySetting } from '#runtime/config/index.js';
 import { readDirectory } from './disk-operations.js';
 import type { CliEnvironment } from '../environment.js';
 import { PreconditionFailed, UsageError } from '../exit-code.js';

@@ -19,15 +19,15 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import zlib from 'node:zlib';
-import { DIRECTORY_MODE, FILE_MODE } from '../../../../runtime/config/index.js';
-import { syncDirectory } from '../../../../runtime/lifecycle/atomic-file.js';
-import { collectGarbage } from '../../../../runtime/lifecycle/heap-growth.js';
+import { DIRECTORY_MODE, FILE_MODE } from '#runtime/config/index.js';
+import { syncDirectory } from '#runtime/lifecycle/atomic-file.js';
+import { collectGarbage } from '#runtime/lifecycle/heap-growth.js';
 import {
   useNativeCrc32,
   type DiskOperation,
   type DiskResult,
   type Steps,
-} from '../../../../core/storage/index.js';
+} from '#core/storage/index.js';
 import type { Output } from '../environment.js';
 
 useNativeCrc32(zlib.crc32);

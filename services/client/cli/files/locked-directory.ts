@@ -4,10 +4,10 @@
  */
 import { mkdirSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { Refused } from '../../../../core/storage/index.js';
-import { DIRECTORY_MODE } from '../../../../runtime/config/index.js';
-import { syncDirectory, WriteFailed } from '../../../../runtime/lifecycle/atomic-file.js';
-import { DirectoryHeld, lockDirectory } from '../../../../runtime/lifecycle/index.js';
+import { Refused } from '#core/storage/index.js';
+import { DIRECTORY_MODE } from '#runtime/config/index.js';
+import { syncDirectory, WriteFailed } from '#runtime/lifecycle/atomic-file.js';
+import { DirectoryHeld, lockDirectory } from '#runtime/lifecycle/index.js';
 import { PreconditionFailed } from '../exit-code.js';
 
 /**

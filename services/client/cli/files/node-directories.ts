@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import process from 'node:process';
-import { IDENTITY, LOG, readIdentity, type Identity } from '../../../../core/storage/index.js';
+import { IDENTITY, LOG, readIdentity, type Identity } from '#core/storage/index.js';
 import { findNodes, type NodeService, type Service, type Services } from '../cluster/services.js';
 import { StatusUnavailable } from '../cluster/status-client.js';
 import { PreconditionFailed, UsageError } from '../exit-code.js';

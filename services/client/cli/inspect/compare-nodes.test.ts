@@ -1,4 +1,4 @@
-import { unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
+import { unknownNodeState } from '#runtime/rpc/admin/admin.js';
 import { AdminRefused, StatusUnavailable } from '../cluster/status-client.js';
 import { TestWorld, type Ran } from '../testing/test-world.js';
 

@@ -2,7 +2,7 @@
  * `relevo inspect --cluster` verifies that all nodes have the same keys. While clients write, the nodes are at
  * different revisions. So it first asks for their revisions, and then for their checksums at the highest one.
  */
-import type { NodeView } from '../../../../proto/generated/relevo/v1/admin.js';
+import type { NodeView } from '#proto/generated/relevo/v1/admin.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, PreconditionFailed } from '../exit-code.js';
 import { AdminRefused, StatusUnavailable } from '../cluster/status-client.js';

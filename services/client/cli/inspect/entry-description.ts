@@ -1,8 +1,8 @@
 /** Describes a Raft log entry in one readable line, for the tables of `relevo inspect`. */
-import { FAILOVER_PROBE_KEY } from '../../../../core/api/reserved.js';
-import { CommandMalformed, describeCommand, decodeCommand } from '../../../../core/kv/index.js';
-import { parseBody } from '../../../../core/storage/index.js';
-import { printableLine } from '../../../../core/text/safe-text.js';
+import { FAILOVER_PROBE_KEY } from '#core/api/reserved.js';
+import { CommandMalformed, describeCommand, decodeCommand } from '#core/kv/index.js';
+import { parseBody } from '#core/storage/index.js';
+import { printableLine } from '#core/text/safe-text.js';
 
 const UNREADABLE = 'an entry that this release cannot read';
 

@@ -1,5 +1,5 @@
 /** `relevo inspect --follow` polls the log files of a node, and prints new entries, like `tail -f`. */
-import { LogTail, type LogEvent } from '../../../../core/storage/index.js';
+import { LogTail, type LogEvent } from '#core/storage/index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import {

@@ -4,9 +4,9 @@ import {
   decodeCommand,
   Malformed,
   parseStateLine,
-} from '../../../../core/kv/index.js';
-import type { StateReader } from '../../../../core/storage/index.js';
-import { printableLine } from '../../../../core/text/safe-text.js';
+} from '#core/kv/index.js';
+import type { StateReader } from '#core/storage/index.js';
+import { printableLine } from '#core/text/safe-text.js';
 
 export class MemberNames implements StateReader {
   readonly #names = new Map<number, string>();

@@ -1,5 +1,5 @@
 /** Converts keys and values between the text of the command line and the bytes of the store. */
-import { printableLine } from '../../../../core/text/safe-text.js';
+import { printableLine } from '#core/text/safe-text.js';
 import { UsageError } from '../exit-code.js';
 import { decodeUtf8 } from '../../library/results.js';
 

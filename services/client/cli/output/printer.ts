@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import Table from 'cli-table3';
-import { escapeLines, printable, printableLine } from '../../../../core/text/safe-text.js';
+import { escapeLines, printable, printableLine } from '#core/text/safe-text.js';
 import type { OutputFormat } from '../settings.js';
 import type { Output, CliEnvironment } from '../environment.js';
 

@@ -1,5 +1,5 @@
 /** Prints the output of `relevo probe`: a line for each event, a live status line on a terminal, and a summary. */
-import { shellQuote } from '../../../../core/text/shell-quote.js';
+import { shellQuote } from '#core/text/shell-quote.js';
 import type { KeyState, NodeName, ProbeEvent, Violation } from './core/events.js';
 import type { WriteCounts } from './core/ledger.js';
 import { PAUSE_MS_MIN } from './core/pauses.js';

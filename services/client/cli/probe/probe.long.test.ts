@@ -1,6 +1,6 @@
-import { RequestKind } from '../../../../core/session/frames.js';
-import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
-import { unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
+import { RequestKind } from '#core/session/frames.js';
+import { NodeRole } from '#proto/generated/relevo/v1/session.js';
+import { unknownNodeState } from '#runtime/rpc/admin/admin.js';
 import { StatusUnavailable } from '../cluster/status-client.js';
 import { TestWorld, type Ran } from '../testing/test-world.js';
 

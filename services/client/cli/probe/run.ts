@@ -2,8 +2,8 @@
  * The main loop of `relevo probe`: it writes, reads the keys back, and polls the state of the nodes. This file does the
  * I/O; the classes in `core/` verify the results and measure the pauses.
  */
-import type { NodeView } from '../../../../proto/generated/relevo/v1/admin.js';
-import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
+import type { NodeView } from '#proto/generated/relevo/v1/admin.js';
+import { NodeRole } from '#proto/generated/relevo/v1/session.js';
 import { ClusterChanges, type NodeStatus } from './core/cluster-changes.js';
 import type { ProbeEvent } from './core/events.js';
 import { Ledger, type WriteCounts } from './core/ledger.js';

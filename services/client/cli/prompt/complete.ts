@@ -1,7 +1,7 @@
 /** Tab completion for the prompt. It offers commands and options, and asks the cluster for keys and node names. */
 import { Command as Parser, type Option } from 'commander';
-import { printableLine } from '../../../../core/text/safe-text.js';
-import { shellQuote } from '../../../../core/text/shell-quote.js';
+import { printableLine } from '#core/text/safe-text.js';
+import { shellQuote } from '#core/text/shell-quote.js';
 import { reportedServices, type ServiceState } from '../cluster/services.js';
 import type { Launcher } from '../invocation.js';
 import type { Connections } from '../connections.js';

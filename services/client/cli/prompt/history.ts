@@ -4,8 +4,8 @@
  */
 import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { DIRECTORY_MODE } from '../../../../runtime/config/index.js';
-import { writeAtomically } from '../../../../runtime/lifecycle/atomic-file.js';
+import { DIRECTORY_MODE } from '#runtime/config/index.js';
+import { writeAtomically } from '#runtime/lifecycle/atomic-file.js';
 import { mayHavePassword } from './shell-words.js';
 
 /** Returns the lines with the newest first, as node:readline expects. The list is empty if the file cannot be read. */

@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { toTlsProfile } from '../../library/tls.js';
-import { printable } from '../../../../core/text/safe-text.js';
+import { printable } from '#core/text/safe-text.js';
 import { ExitCode, UsageError } from '../exit-code.js';
 import { runCommand, type CommandContext } from '../run-command.js';
 import type { Settings } from '../settings.js';

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { shellQuote } from '../../../../core/text/shell-quote.js';
+import { shellQuote } from '#core/text/shell-quote.js';
 import { splitWords } from './shell-words.js';
 
 describe('the words of a line', () => {

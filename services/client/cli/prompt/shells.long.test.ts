@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { shellQuote } from '../../../../core/text/shell-quote.js';
-import { needs } from '../../../../testing/jest/needs.js';
+import { shellQuote } from '#core/text/shell-quote.js';
+import { needs } from '#testing/jest/needs.js';
 import { TestWorld } from '../testing/test-world.js';
 
 const home = mkdtempSync(join(tmpdir(), 'relevo-shell-'));

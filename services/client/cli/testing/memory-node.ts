@@ -2,21 +2,21 @@
  * The server for tests of the library and the command: a real node that is the only voter, on a disk in memory. Its
  * clock advances only a few milliseconds per request, so leases and sessions do not expire.
  */
-import { asAdmitted } from '../../../../core/admission/admission.js';
+import { asAdmitted } from '#core/admission/admission.js';
 import {
   emptyReply,
   Outcome,
   RequestKind,
   type Reply,
   type Request,
-} from '../../../../core/session/frames.js';
-import { encode } from '../../../../core/protobuf/index.js';
-import { nodeId, term } from '../../../../core/raft/index.js';
-import { Storage, type DiskCompletion } from '../../../../core/storage/index.js';
-import { PutResponse } from '../../../../proto/generated/messages.js';
-import { SimulatedDisk } from '../../../../simulator/cluster/disk/disk.js';
-import { Random } from '../../../../simulator/cluster/random.js';
-import { Replica, type ReplicaConfig, type ReplicaEvent } from '../../../node/core/replica.js';
+} from '#core/session/frames.js';
+import { encode } from '#core/protobuf/index.js';
+import { nodeId, term } from '#core/raft/index.js';
+import { Storage, type DiskCompletion } from '#core/storage/index.js';
+import { PutResponse } from '#proto/generated/messages.js';
+import { SimulatedDisk } from '#simulator/cluster/disk/disk.js';
+import { Random } from '#simulator/cluster/random.js';
+import { Replica, type ReplicaConfig, type ReplicaEvent } from '#services/node/core/replica.js';
 import type { Link, LinkEvents, Transport } from '../../index.js';
 
 /** Long enough for the answers that a node delays, such as the messages of watches. */

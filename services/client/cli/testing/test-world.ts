@@ -7,13 +7,13 @@ import { Readable } from 'node:stream';
 import { Relevo, type MemberChange, type Transfer } from '../../index.js';
 import { runCli, type Terminal } from '../run-cli.js';
 import { COMMANDS } from '../commands/index.js';
-import type { Failover } from '../../../../proto/generated/relevo/v1/status.js';
-import { evaluateHealth, type ReportedNode } from '../../../../runtime/rpc/admin/admin.js';
+import type { Failover } from '#proto/generated/relevo/v1/status.js';
+import { evaluateHealth, type ReportedNode } from '#runtime/rpc/admin/admin.js';
 import type {
   HashKeysRequest,
   HashKeysResponse,
   MemberList,
-} from '../../../../proto/generated/relevo/v1/admin.js';
+} from '#proto/generated/relevo/v1/admin.js';
 import type { ExitCode } from '../exit-code.js';
 import { StatusUnavailable } from '../cluster/status-client.js';
 import type { Output, CliEnvironment } from '../environment.js';

@@ -1,7 +1,7 @@
 /** Reads the input of `relevo import`, whose first bytes tell its format. */
 import { readFileSync } from 'node:fs';
-import { parseStateLine } from '../../../../core/kv/index.js';
-import { toUtf8 } from '../../../../runtime/text/encoding.js';
+import { parseStateLine } from '#core/kv/index.js';
+import { toUtf8 } from '#runtime/text/encoding.js';
 import { BackupReader, tryRead } from '../backup/backup-reader.js';
 import { EtcdSnapshotFile } from '../backup/etcd-snapshot-file.js';
 import { readHead, withPlainFile } from '../backup/plain-file.js';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
-import { ReadableBytes } from '../../../../core/kv/index.js';
-import { sized } from '../../../../testing/jest/size.js';
+import { ReadableBytes } from '#core/kv/index.js';
+import { sized } from '#testing/jest/size.js';
 import { parseEtcdJson, parseKeyText } from './key-text.js';
 
 const parse = (text: string) =>

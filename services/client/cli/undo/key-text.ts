@@ -1,5 +1,5 @@
 /** Parses the text of `export` and keys.txt (`core/kv/text/readable-bytes.ts`), and the JSON of `etcdctl get`. */
-import { int64Of } from '../../../../core/protobuf/index.js';
+import { int64Of } from '#core/protobuf/index.js';
 import { PreconditionFailed } from '../exit-code.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Entry } from './plan.js';

@@ -26,7 +26,7 @@ import {
   AtomicFile,
   writeAtomically,
   WriteFailed,
-} from '../../../../runtime/lifecycle/atomic-file.js';
+} from '#runtime/lifecycle/atomic-file.js';
 import { tryRead } from '../backup/backup-reader.js';
 import { PreconditionFailed } from '../exit-code.js';
 import type { Edit, Step } from './plan.js';

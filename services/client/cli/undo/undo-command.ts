@@ -1,5 +1,5 @@
 /** Builds the `undo` commands that the command line prints. */
-import { shellQuote } from '../../../../core/text/shell-quote.js';
+import { shellQuote } from '#core/text/shell-quote.js';
 import type { Invocation } from '../invocation.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Scope } from './scope.js';

@@ -11,20 +11,20 @@ import {
   type SnapshotRestorer,
   CommandMalformed,
   unitsOf,
-} from '../../../../core/kv/index.js';
-import type { LogGrowth } from '../../../leader/core/snapshot-schedule.js';
+} from '#core/kv/index.js';
+import type { LogGrowth } from '#services/leader/core/snapshot-schedule.js';
 import {
   type SnapshotMeta,
   type Entry,
   type Membership,
   logIndex,
   type Raft,
-} from '../../../../core/raft/index.js';
-import type { Storage } from '../../../../core/storage/index.js';
+} from '#core/raft/index.js';
+import type { Storage } from '#core/storage/index.js';
 import { entryBytes } from './event-work.js';
 import { memoryOf, unitsPerSlice, type ReplicaConfig } from '../replica-config.js';
-import type { LeaderDuties } from '../../../leader/core/duties.js';
-import type { Writes } from '../../../leader/core/writes.js';
+import type { LeaderDuties } from '#services/leader/core/duties.js';
+import type { Writes } from '#services/leader/core/writes.js';
 import type { Failure } from '../health/problems.js';
 import type { ReplicaCounters } from '../replica-counters.js';
 import { NODE_RULES } from '../rules.js';

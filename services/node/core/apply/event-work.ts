@@ -3,8 +3,8 @@
  * node cannot handle other events meanwhile, so too much work would delay heartbeats. Each kind of work has a limit,
  * which the simulator checks (`simulator/cluster/invariants/bounded-work.ts`).
  */
-import { unitsOf, type WorkCounter } from '../../../../core/kv/index.js';
-import type { Entry } from '../../../../core/raft/index.js';
+import { unitsOf, type WorkCounter } from '#core/kv/index.js';
+import type { Entry } from '#core/raft/index.js';
 
 /** The units of work of one event, by kind. */
 export interface WorkDone {

@@ -1,5 +1,5 @@
-import { METHODS } from '../../../../core/api/methods.js';
-import { RequestKind } from '../../../../core/session/frames.js';
+import { METHODS } from '#core/api/methods.js';
+import { RequestKind } from '#core/session/frames.js';
 import { LoneLeader } from '../testing/leader.js';
 
 test('only root gets a snapshot, and the audit log has each attempt', () => {

@@ -3,16 +3,16 @@
  * starts one at each marker, an entry that the leader proposes for this purpose. A snapshot is a text file. It is
  * written in slices of a few hundred lines while later entries are applied, so a large snapshot does not stop the node.
  */
-import { SnapshotMalformed, type Store, type SnapshotCursor } from '../../../../core/kv/index.js';
+import { SnapshotMalformed, type Store, type SnapshotCursor } from '#core/kv/index.js';
 import {
   type SnapshotMeta,
   type LogIndex,
   logIndex,
   type Raft,
   type RaftEvent,
-} from '../../../../core/raft/index.js';
-import { LineTooLong, type Storage } from '../../../../core/storage/index.js';
-import type { CatchUp } from '../../../leader/core/catch-up.js';
+} from '#core/raft/index.js';
+import { LineTooLong, type Storage } from '#core/storage/index.js';
+import type { CatchUp } from '#services/leader/core/catch-up.js';
 import { unitsPerSlice, type ReplicaConfig } from '../replica-config.js';
 import type { ReplicaCounters } from '../replica-counters.js';
 import type { StateCheck } from '../health/state-check.js';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
-import { KeyListing, type DatabaseCursor, type SnapshotCursor } from '../../../../core/kv/index.js';
-import { Driver, put, remove } from '../../../../core/kv/testing/driver.js';
+import { KeyListing, type DatabaseCursor, type SnapshotCursor } from '#core/kv/index.js';
+import { Driver, put, remove } from '#core/kv/testing/driver.js';
 import { StateMemory } from './state-memory.js';
 
 const QUOTA = 1024 * 1024;

@@ -8,8 +8,8 @@
  * 3. If that does not help, the node applies no entry until it has freed memory. This needs no leader, so it also
  *    protects a follower, and a node that replays its log.
  */
-import type { Store } from '../../../../core/kv/index.js';
-import { rateForDebt } from '../../../leader/core/write-throttle.js';
+import type { Store } from '#core/kv/index.js';
+import { rateForDebt } from '#services/leader/core/write-throttle.js';
 import { memoryOf, type ReplicaConfig } from '../replica-config.js';
 
 export class StateMemory {

@@ -12,7 +12,7 @@ import {
   type Guarded,
   type Refused,
   type Write,
-} from '../../../../core/kv/index.js';
+} from '#core/kv/index.js';
 import type { AuditRecord, Ports } from '../ports.js';
 
 /** The error codes that mean "access denied". Other refusals, such as a compacted revision, are not audited. */

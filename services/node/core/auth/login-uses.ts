@@ -5,8 +5,8 @@
  * leader renews a login at each use, and a follower reports the use to the leader, at most once in each period of
  * `reportMs`.
  */
-import { emptyRequest, RequestKind } from '../../../../core/session/frames.js';
-import { deriveLoginTimes, type LeaderConfig } from '../../../leader/core/duties.js';
+import { emptyRequest, RequestKind } from '#core/session/frames.js';
+import { deriveLoginTimes, type LeaderConfig } from '#services/leader/core/duties.js';
 import type { Ports } from '../ports.js';
 import type { ReadHandler } from '../reads/read-handler.js';
 import type { RequestContext } from '../requests/request-context.js';

@@ -2,8 +2,8 @@
  * Finds the user who sends a request. Reads, writes and the services for operators all use it, so that they agree.
  * A token of a login takes precedence over the name in the client's certificate.
  */
-import { LOGIN_ENDED, NO_LOGIN, type RequestUser, type Store } from '../../../../core/kv/index.js';
-import type { Caller } from '../../../../core/session/frames.js';
+import { LOGIN_ENDED, NO_LOGIN, type RequestUser, type Store } from '#core/kv/index.js';
+import type { Caller } from '#core/session/frames.js';
 import type { Ports } from '../ports.js';
 
 /** Returns the name of the user, or undefined if the caller is anonymous or its token is not valid. */

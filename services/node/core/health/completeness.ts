@@ -5,8 +5,8 @@
  * A node that replays its log, joins, or receives a snapshot passes through old states. These lack keys, and may date
  * from before authentication was enabled, so they would let every caller in. See docs/decisions/incomplete-state.md.
  */
-import { isCommand, type Store } from '../../../../core/kv/index.js';
-import type { Entry, NodeId, Raft } from '../../../../core/raft/index.js';
+import { isCommand, type Store } from '#core/kv/index.js';
+import type { Entry, NodeId, Raft } from '#core/raft/index.js';
 
 /**
  * After this time without an answer from a leader, a node serves the state that it has. The time is longer than a usual

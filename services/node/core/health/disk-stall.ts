@@ -2,7 +2,7 @@
  * Detects a disk that hangs, which reports no error. `NodeHealth` checks it periodically. On a leader it also
  * compares the disk with those of the other voters, to decide whether to hand over. All times are in ms.
  */
-import type { Raft } from '../../../../core/raft/index.js';
+import type { Raft } from '#core/raft/index.js';
 
 /** A leader tolerates this multiple of its mean write time, so a disk that is always slow is not stalled. */
 const MEAN_MULTIPLE_MAX = 8;

@@ -3,7 +3,7 @@
  * hardware causes such a difference, and it must not reach clients or other nodes. `Replica` runs the guard
  * periodically, and `StateCheck` does the comparison.
  */
-import type { NodeId, Raft, RaftEvent } from '../../../../core/raft/index.js';
+import type { NodeId, Raft, RaftEvent } from '#core/raft/index.js';
 import type { NodeHealth } from './node-health.js';
 import type { Ports } from '../ports.js';
 import type { ReadHandler } from '../reads/read-handler.js';

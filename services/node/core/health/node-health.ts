@@ -2,9 +2,9 @@
  * Decides whether this node is healthy, or which of the problems in `problems.ts` it has. `Replica` checks it
  * periodically and publishes the result. Proxies, readiness probes and metrics all use this one definition.
  */
-import { type NodeId, type Raft, isQuorum } from '../../../../core/raft/index.js';
-import { STATE_INTERVAL_MS } from '../../../../core/session/frames.js';
-import { LeaderContact } from '../../../follower/core/leader-contact.js';
+import { type NodeId, type Raft, isQuorum } from '#core/raft/index.js';
+import { STATE_INTERVAL_MS } from '#core/session/frames.js';
+import { LeaderContact } from '#services/follower/core/leader-contact.js';
 import type { Founding } from '../founding.js';
 import { findRemoval, type PeerRefusal } from '../removal.js';
 import type { ReplicaConfig } from '../replica-config.js';

@@ -1,4 +1,4 @@
-import { nodeId, type Membership } from '../../../../core/raft/index.js';
+import { nodeId, type Membership } from '#core/raft/index.js';
 import { StateCheck } from './state-check.js';
 
 const membersOf = (voters: number[], learners: number[] = []): Membership => ({

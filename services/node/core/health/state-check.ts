@@ -4,8 +4,8 @@
  * sends its newest hashes to all members, and verifies only its own state. The leader has no special role, because it
  * may be wrong.
  */
-import { type Membership, type NodeId, allMembers, isQuorum } from '../../../../core/raft/index.js';
-import type { SnapshotHash } from '../../../../core/storage/index.js';
+import { type Membership, type NodeId, allMembers, isQuorum } from '#core/raft/index.js';
+import type { SnapshotHash } from '#core/storage/index.js';
 
 /** The state of this node differs from that of another one. */
 export interface Difference {

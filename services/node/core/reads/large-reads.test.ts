@@ -1,8 +1,8 @@
 /** Reads of much at once: their answers leave in slices, whatever the number of keys. */
-import { encodeCommand, Store } from '../../../../core/kv/index.js';
-import { nodeId } from '../../../../core/raft/index.js';
-import { encodeRequest } from '../../../client/core/encoded-request.js';
-import { emptyRequest, Outcome, RequestKind, type Reply } from '../../../../core/session/frames.js';
+import { encodeCommand, Store } from '#core/kv/index.js';
+import { nodeId } from '#core/raft/index.js';
+import { encodeRequest } from '#services/client/core/encoded-request.js';
+import { emptyRequest, Outcome, RequestKind, type Reply } from '#core/session/frames.js';
 import type { Ports } from '../ports.js';
 import type { ReplicaConfig } from '../replica-config.js';
 import { ReplicaCounters } from '../replica-counters.js';

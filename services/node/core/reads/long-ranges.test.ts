@@ -1,4 +1,4 @@
-import { compaction, encodeCommand, Store, type Range } from '../../../../core/kv/index.js';
+import { compaction, encodeCommand, Store, type Range } from '#core/kv/index.js';
 import {
   LongRanges,
   OPEN_PER_CALLER_MAX,
@@ -6,7 +6,7 @@ import {
   type LongRead,
   type Part,
 } from './long-ranges.js';
-import { ClientMemory } from '../../../../core/memory/client-memory.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
 
 const KEYS = 2_500;
 const ALL: Range = {

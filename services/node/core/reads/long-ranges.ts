@@ -22,8 +22,8 @@ import {
   type Txn,
   type TxnCursor,
   type TxnPart,
-} from '../../../../core/kv/index.js';
-import { ClientMemory, type Reservation } from '../../../../core/memory/client-memory.js';
+} from '#core/kv/index.js';
+import { ClientMemory, type Reservation } from '#core/memory/client-memory.js';
 import type { ConnectionId } from '../ports.js';
 import { addressOf } from '../requests/open-requests.js';
 import { type WaitingRead, hasCredit } from './pending-reads.js';

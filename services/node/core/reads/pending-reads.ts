@@ -4,10 +4,10 @@
  * has applied the returned index. Reads that wait for a revision are in two heaps, by revision and by timeout, so
  * that no event has to check all of them.
  */
-import type { Operation, Query, SaveSnapshot, Watch } from '../../../../core/kv/index.js';
-import type { Caller } from '../../../../core/session/frames.js';
-import { Heap, type HeapEntry } from '../../../../core/collections/heap.js';
-import { IdMap } from '../../../../core/collections/id-map.js';
+import type { Operation, Query, SaveSnapshot, Watch } from '#core/kv/index.js';
+import type { Caller } from '#core/session/frames.js';
+import { Heap, type HeapEntry } from '#core/collections/heap.js';
+import { IdMap } from '#core/collections/id-map.js';
 import type { ConnectionId } from '../ports.js';
 import { NODE_RULES, type NodeRules } from '../rules.js';
 

@@ -1,4 +1,4 @@
-import type { AnyOperation, Range, Watch } from '../../../../core/kv/index.js';
+import type { AnyOperation, Range, Watch } from '#core/kv/index.js';
 import {
   encodePosition,
   isFromOtherHistory,
@@ -7,7 +7,7 @@ import {
   seenAt,
   type Position,
 } from './positions.js';
-import { Driver, put } from '../../../../core/kv/testing/driver.js';
+import { Driver, put } from '#core/kv/testing/driver.js';
 
 const KEYS = { key: 'pub/', end: 'pub0' };
 const RANGE: Range = {

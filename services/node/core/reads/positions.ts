@@ -19,9 +19,9 @@ import {
   type SeenRevision,
   type Store,
   type Watch,
-} from '../../../../core/kv/index.js';
-import { decode, encode, MalformedMessage } from '../../../../core/protobuf/index.js';
-import { Position as PositionMessage } from '../../../../proto/generated/messages.js';
+} from '#core/kv/index.js';
+import { decode, encode, MalformedMessage } from '#core/protobuf/index.js';
+import { Position as PositionMessage } from '#proto/generated/messages.js';
 
 /** A watch uses only `revision`, `nextKey` and `counted`, where it stores its index within the revision. */
 export type Position = RangeProgress;

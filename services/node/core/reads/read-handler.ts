@@ -9,7 +9,7 @@
  * Permissions are checked after the short wait for the leader, when this node knows all earlier logins and grants.
  * Only then may a read wait for a revision.
  */
-import { CLUSTER_REPLACED } from '../../../../core/api/errors.js';
+import { CLUSTER_REPLACED } from '#core/api/errors.js';
 import {
   isQuery,
   needsLeader,
@@ -24,14 +24,14 @@ import {
   type Store,
   type Txn,
   type AnyOperation,
-} from '../../../../core/kv/index.js';
-import type { NodeId } from '../../../../core/raft/index.js';
+} from '#core/kv/index.js';
+import type { NodeId } from '#core/raft/index.js';
 import {
   ANONYMOUS,
   NO_BYTES,
   effectiveTimeoutMs,
   type Request,
-} from '../../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import { auditRecord } from '../auth/audit.js';
 import { findUser, identifyUser } from '../auth/users.js';
 import type { ConnectionId, Ports } from '../ports.js';

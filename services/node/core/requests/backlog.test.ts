@@ -1,4 +1,4 @@
-import { emptyRequest, RequestKind } from '../../../../core/session/frames.js';
+import { emptyRequest, RequestKind } from '#core/session/frames.js';
 import { Backlog } from './backlog.js';
 
 const burst = (connection: number, from: number, count: number) => ({

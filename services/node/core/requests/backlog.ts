@@ -2,7 +2,7 @@
  * Keeps the requests that `Replica` has received and not handled yet, first in, first out. One event handles them only
  * up to a budget. When that is spent, the others wait for the next tick, so the process sends heartbeats in between.
  */
-import type { Request } from '../../../../core/session/frames.js';
+import type { Request } from '#core/session/frames.js';
 import type { ConnectionId } from '../ports.js';
 import { detachRequest } from './open-requests.js';
 

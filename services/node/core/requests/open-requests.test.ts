@@ -1,18 +1,18 @@
 /** Attacks on the memory of a node. All callers are behind one proxy. */
-import { SHARE_BYTES } from '../../../../core/admission/fair-queue.js';
-import { Driver, put } from '../../../../core/kv/testing/driver.js';
-import { divideMemory } from '../../../../core/memory/budget.js';
-import { ClientMemory } from '../../../../core/memory/client-memory.js';
-import { decode } from '../../../../core/protobuf/index.js';
+import { SHARE_BYTES } from '#core/admission/fair-queue.js';
+import { Driver, put } from '#core/kv/testing/driver.js';
+import { divideMemory } from '#core/memory/budget.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
+import { decode } from '#core/protobuf/index.js';
 import {
   emptyRequest,
   Outcome,
   RequestKind,
   type Reply,
   type Request,
-} from '../../../../core/session/frames.js';
-import { TxnResponse } from '../../../../proto/generated/messages.js';
-import { encodeRequest } from '../../../client/core/encoded-request.js';
+} from '#core/session/frames.js';
+import { TxnResponse } from '#proto/generated/messages.js';
+import { encodeRequest } from '#services/client/core/encoded-request.js';
 import { encodePosition, positionOfWatch } from '../reads/positions.js';
 import { clientUnitsPerEvent, type ReplicaConfig } from '../replica-config.js';
 import { LoneLeader } from '../testing/leader.js';

@@ -6,18 +6,18 @@
  * A request above the share of its client's address is rejected before it is decoded. It cannot wait here, because its
  * bytes have arrived already. The fair queue keeps an ordinary load far below that share.
  */
-import { decodedBytes, requestShape, TooComplex } from '../../../../core/admission/message-cost.js';
-import { pathOf } from '../../../../core/admission/session-admission.js';
-import { unitsOf } from '../../../../core/kv/index.js';
-import type { ClientMemory, Reservation } from '../../../../core/memory/client-memory.js';
-import { MalformedMessage } from '../../../../core/protobuf/index.js';
+import { decodedBytes, requestShape, TooComplex } from '#core/admission/message-cost.js';
+import { pathOf } from '#core/admission/session-admission.js';
+import { unitsOf } from '#core/kv/index.js';
+import type { ClientMemory, Reservation } from '#core/memory/client-memory.js';
+import { MalformedMessage } from '#core/protobuf/index.js';
 import {
   copyRequest,
   countedRequestBytes,
   RequestKind,
   type Caller,
   type Request,
-} from '../../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import type { ConnectionId } from '../ports.js';
 
 /** Identifies a request at this node. */

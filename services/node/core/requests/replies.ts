@@ -6,7 +6,7 @@
  * A failed request has one of three outcomes: `refused` (a retry would fail too), `notDone` (a retry is safe), or
  * `unknown`.
  */
-import { isAnswerMissing } from '../../../../core/api/errors.js';
+import { isAnswerMissing } from '#core/api/errors.js';
 import {
   BYTES_OF_UNIT,
   encodeResponse,
@@ -27,9 +27,9 @@ import {
   type TxnPart,
   type WriteOperation,
   type WriteResult,
-} from '../../../../core/kv/index.js';
-import { ClientMemory } from '../../../../core/memory/client-memory.js';
-import { encode } from '../../../../core/protobuf/index.js';
+} from '#core/kv/index.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
+import { encode } from '#core/protobuf/index.js';
 import {
   emptyReply,
   NO_BYTES,
@@ -37,12 +37,12 @@ import {
   type Reply,
   type ErrorCode,
   failure,
-} from '../../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import {
   SnapshotResponse,
   WatchDetails,
   WatchResponse,
-} from '../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import { type ConnectionId, type Ports, forwarderOf } from '../ports.js';
 import { encodePosition, positionOfWatch } from '../reads/positions.js';
 import { RequestEvents } from '../status/request-events.js';

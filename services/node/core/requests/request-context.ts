@@ -2,9 +2,9 @@
  * The facts about this node on which the answer to a request depends. `Replica` collects them when it handles
  * requests. So the handlers of both roles need no reference to Raft or to the replica.
  */
-import type { ClusterContext, Store } from '../../../../core/kv/index.js';
-import type { NodeId, Role } from '../../../../core/raft/index.js';
-import type { LeaderDuties } from '../../../leader/core/duties.js';
+import type { ClusterContext, Store } from '#core/kv/index.js';
+import type { NodeId, Role } from '#core/raft/index.js';
+import type { LeaderDuties } from '#services/leader/core/duties.js';
 import type { Completeness } from '../health/completeness.js';
 import type { Failure, Problem } from '../health/problems.js';
 

@@ -1,9 +1,9 @@
 /** An unexpected error while a node reads or answers a request ends only that request. */
-import { Outcome, type Reply } from '../../../../core/session/frames.js';
-import { StoredPair } from '../../../../core/kv/data/stored-pair.js';
-import { copies, useCopies } from '../../../../core/protobuf/index.js';
-import { encodeRequest } from '../../../client/core/encoded-request.js';
-import type { EncodedRequest } from '../../../client/index.js';
+import { Outcome, type Reply } from '#core/session/frames.js';
+import { StoredPair } from '#core/kv/data/stored-pair.js';
+import { copies, useCopies } from '#core/protobuf/index.js';
+import { encodeRequest } from '#services/client/core/encoded-request.js';
+import type { EncodedRequest } from '#services/client/index.js';
 import { LoneLeader } from '../testing/leader.js';
 
 const PUT = encodeRequest('Put', { key: 'a', value: '2', prevKv: true });

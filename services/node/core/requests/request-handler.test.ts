@@ -1,7 +1,7 @@
 /** The request handler by itself: a test plays the leader, the peers and the clock. */
-import { encodeCommand, Store } from '../../../../core/kv/index.js';
-import { decode } from '../../../../core/protobuf/index.js';
-import { nodeId } from '../../../../core/raft/index.js';
+import { encodeCommand, Store } from '#core/kv/index.js';
+import { decode } from '#core/protobuf/index.js';
+import { nodeId } from '#core/raft/index.js';
 import {
   Outcome,
   emptyRequest,
@@ -9,10 +9,10 @@ import {
   emptyReply,
   type Reply,
   type Request,
-} from '../../../../core/session/frames.js';
-import { WatchResponse } from '../../../../proto/generated/messages.js';
-import { encodeRequest } from '../../../client/core/encoded-request.js';
-import { LeaderDuties, type LeaderConfig } from '../../../leader/core/duties.js';
+} from '#core/session/frames.js';
+import { WatchResponse } from '#proto/generated/messages.js';
+import { encodeRequest } from '#services/client/core/encoded-request.js';
+import { LeaderDuties, type LeaderConfig } from '#services/leader/core/duties.js';
 import { digest } from '../../process/digest.js';
 import type { PeerMessage, Ports, Report } from '../ports.js';
 import { CLIENT_BOUNDS, type ClientBounds, type ReplicaConfig } from '../replica-config.js';

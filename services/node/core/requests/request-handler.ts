@@ -8,16 +8,16 @@
  *
  * An unexpected error ends only its request. That is safe because nothing here changes the replicated state.
  */
-import type { ClusterContext } from '../../../../core/kv/index.js';
+import type { ClusterContext } from '#core/kv/index.js';
 import {
   awaitsReply,
   countsTowardRequestsMax,
   RequestKind,
   type Request,
   type ErrorCode,
-} from '../../../../core/session/frames.js';
-import { Forwarding } from '../../../follower/core/forwarding.js';
-import { Writes } from '../../../leader/core/writes.js';
+} from '#core/session/frames.js';
+import { Forwarding } from '#services/follower/core/forwarding.js';
+import { Writes } from '#services/leader/core/writes.js';
 import { LoginUses, LOGIN_REPORT_ID } from '../auth/login-uses.js';
 import { type ConnectionId, type Ports, forwarderOf, type PasswordResult } from '../ports.js';
 import { ReadHandler } from '../reads/read-handler.js';

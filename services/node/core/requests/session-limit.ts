@@ -3,8 +3,8 @@
  * cannot take all sessions of the cluster. `RequestHandler` uses it in every role, because the leader does not see the
  * connection of a forwarded request. A proxy limits its own clients.
  */
-import { RequestKind, type Reply, type Request } from '../../../../core/session/frames.js';
-import { OpenSessions, ConnectionSessions } from '../../../../core/session/open-sessions.js';
+import { RequestKind, type Reply, type Request } from '#core/session/frames.js';
+import { OpenSessions, ConnectionSessions } from '#core/session/open-sessions.js';
 import type { ConnectionId } from '../ports.js';
 import type { Sender } from './backlog.js';
 

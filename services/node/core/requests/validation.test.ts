@@ -1,8 +1,8 @@
-import { METHODS, type NewRequest } from '../../../../core/api/methods.js';
-import { RequestKind } from '../../../../core/session/frames.js';
-import { encode } from '../../../../core/protobuf/index.js';
-import { TxnRequest } from '../../../../proto/generated/messages.js';
-import { encodeRequest } from '../../../client/core/encoded-request.js';
+import { METHODS, type NewRequest } from '#core/api/methods.js';
+import { RequestKind } from '#core/session/frames.js';
+import { encode } from '#core/protobuf/index.js';
+import { TxnRequest } from '#proto/generated/messages.js';
+import { encodeRequest } from '#services/client/core/encoded-request.js';
 import { validateRequest } from './validation.js';
 
 const LIMITS = { requestBytesMax: 200, txnOperationsMax: 4 };

@@ -5,15 +5,15 @@
  * A request names a method of the API, such as Put, and a `RequestKind`, such as `write` or `staleRead`. The request
  * kind selects the handler, so it must fit the method: a Put must not reach the handler of reads.
  */
-import { methodWithNumber, type Method } from '../../../../core/api/methods.js';
-import { RequestKind, type Request } from '../../../../core/session/frames.js';
+import { methodWithNumber, type Method } from '#core/api/methods.js';
+import { RequestKind, type Request } from '#core/session/frames.js';
 import {
   parseRequest,
   refused,
   type AnyOperation,
   type Refused,
   type RequestLimits,
-} from '../../../../core/kv/index.js';
+} from '#core/kv/index.js';
 
 /** Returns the operation, or a refusal if the request is not valid. Never throws, whatever the payload is. */
 export function validateRequest(

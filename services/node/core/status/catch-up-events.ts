@@ -2,8 +2,8 @@
  * Reports that a follower lacks committed entries, and that it has caught up, on the leader and on that follower. Raft
  * has no such state: it replicates old entries like new ones. So this class observes the indexes.
  */
-import { phrase, type Phrase } from '../../../../core/events/phrase.js';
-import type { Message, NodeId, Raft } from '../../../../core/raft/index.js';
+import { phrase, type Phrase } from '#core/events/phrase.js';
+import type { Message, NodeId, Raft } from '#core/raft/index.js';
 import type { Ports } from '../ports.js';
 
 /** A follower always lacks the newest entries for a moment. It is behind if it lacks one that was committed this long ago. */

@@ -2,15 +2,15 @@
  * Reports the way of a log entry through this node: appended, sent, acknowledged, committed and applied. It only
  * observes. The limiter decides once for each entry, so an entry has all of its lines or none.
  */
-import { EventLimiter, REQUEST_LIMITS, type Summary } from '../../../../core/events/limiter.js';
+import { EventLimiter, REQUEST_LIMITS, type Summary } from '#core/events/limiter.js';
 import {
   formatNodes,
   phrase,
   type Arguments,
   type Phrase,
-} from '../../../../core/events/phrase.js';
-import { CommandMalformed, decodeCommand, type Applied } from '../../../../core/kv/index.js';
-import type { Entry, NodeId, Raft } from '../../../../core/raft/index.js';
+} from '#core/events/phrase.js';
+import { CommandMalformed, decodeCommand, type Applied } from '#core/kv/index.js';
+import type { Entry, NodeId, Raft } from '#core/raft/index.js';
 import type { Ports } from '../ports.js';
 import { nameOperation } from './request-events.js';
 

@@ -2,7 +2,7 @@
  * Counts the bytes that a node exchanges with one peer, and measures round trips. `Peers` updates it, and the
  * metrics `etcd_network_peer_*` read it.
  */
-import { addDuration, newDurations } from '../../../../core/diagnostics/durations.js';
+import { addDuration, newDurations } from '#core/diagnostics/durations.js';
 import type { PeerMessage } from '../ports.js';
 
 /** etcd's buckets: 0.1 ms to 3.3 s. */

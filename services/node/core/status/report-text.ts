@@ -1,5 +1,5 @@
 /** Turns the reports of a replica into the events that the log, the dashboard and the simulator show. */
-import type { FeedLine } from '../../../../proto/generated/relevo/v1/status.js';
+import type { FeedLine } from '#proto/generated/relevo/v1/status.js';
 import type { Report } from '../ports.js';
 import {
   describeRole,
@@ -7,7 +7,7 @@ import {
   formatNodes,
   phrase,
   type ClusterEvent,
-} from '../../../../core/events/phrase.js';
+} from '#core/events/phrase.js';
 
 export type ReportDescription = ClusterEvent & Pick<FeedLine, 'role' | 'vote'>;
 

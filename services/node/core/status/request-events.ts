@@ -1,16 +1,16 @@
 /** Reports the reads that a node answers, and the writes that fail. entry-events.ts reports the other writes. */
-import { loggedRequestId } from '../../../../core/diagnostics/request-id.js';
-import { formatKey } from '../../../../core/events/key-text.js';
+import { loggedRequestId } from '#core/diagnostics/request-id.js';
+import { formatKey } from '#core/events/key-text.js';
 import {
   EventLimiter,
   formatCounts,
   isPolling,
   REQUEST_LIMITS,
   type Summary,
-} from '../../../../core/events/limiter.js';
-import { phrase, type Phrase } from '../../../../core/events/phrase.js';
-import type { AnyOperation, Store } from '../../../../core/kv/index.js';
-import type { Request } from '../../../../core/session/frames.js';
+} from '#core/events/limiter.js';
+import { phrase, type Phrase } from '#core/events/phrase.js';
+import type { AnyOperation, Store } from '#core/kv/index.js';
+import type { Request } from '#core/session/frames.js';
 import type { Ports } from '../ports.js';
 
 type Topic = 'read' | 'refused' | 'unknown';

@@ -1,5 +1,5 @@
-import { NodeStatus } from '../../../../proto/generated/relevo/v1/status.js';
-import { drawPlan, Trace, World } from '../../../../simulator/cluster/index.js';
+import { NodeStatus } from '#proto/generated/relevo/v1/status.js';
+import { drawPlan, Trace, World } from '#simulator/cluster/index.js';
 
 /** No snapshot shortens it. */
 const LONG_LOG = { snapshotEntries: 100_000, snapshotQuietMs: 100_000 };

@@ -3,23 +3,23 @@
  * second, and use for routing. The status adds timers, peers and log entries, for the dashboard. Both are protobuf
  * messages, so 0 or an empty string means "none".
  */
-import { FAILOVER_PROBE_KEY } from '../../../../core/api/reserved.js';
-import type { Store } from '../../../../core/kv/index.js';
+import { FAILOVER_PROBE_KEY } from '#core/api/reserved.js';
+import type { Store } from '#core/kv/index.js';
 import {
   logIndex,
   type Entry,
   type Raft,
   type Role,
   allMembers,
-} from '../../../../core/raft/index.js';
-import { NodeRole, type LeaderTimeout, type NodeState } from '../../../../core/session/frames.js';
-import { PROGRAM } from '../../../../core/session/versions.js';
-import { withoutVerifiers } from '../../../../core/text/hidden-verifiers.js';
+} from '#core/raft/index.js';
+import { NodeRole, type LeaderTimeout, type NodeState } from '#core/session/frames.js';
+import { PROGRAM } from '#core/session/versions.js';
+import { withoutVerifiers } from '#core/text/hidden-verifiers.js';
 import type {
   LogCell,
   NodeStatus,
   TimerStatus,
-} from '../../../../proto/generated/relevo/v1/status.js';
+} from '#proto/generated/relevo/v1/status.js';
 import type { NodeHealth } from '../health/node-health.js';
 import { describeDifference, type Difference } from '../health/state-check.js';
 import type { Members } from '../members.js';

@@ -20,7 +20,7 @@ import {
   type Store,
   type Watch,
   type WatchResult,
-} from '../../../../core/kv/index.js';
+} from '#core/kv/index.js';
 import type { WaitingRead } from '../reads/pending-reads.js';
 import type { NodeRules } from '../rules.js';
 

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
-import { inRange } from '../../../../core/kv/data/key-range.js';
-import type { Change, HistoryPosition, Store, Watch } from '../../../../core/kv/index.js';
-import { Driver, put, remove, txn } from '../../../../core/kv/testing/driver.js';
+import { inRange } from '#core/kv/data/key-range.js';
+import type { Change, HistoryPosition, Store, Watch } from '#core/kv/index.js';
+import { Driver, put, remove, txn } from '#core/kv/testing/driver.js';
 import { NODE_RULES } from '../rules.js';
 import type { WatchMessage, WatchRead } from './watch-feed.js';
 import { PROGRESS_EVERY_MS, Watches } from './watches.js';
-import { sized } from '../../../../testing/jest/size.js';
+import { sized } from '#testing/jest/size.js';
 
 const CREDIT = 2;
 

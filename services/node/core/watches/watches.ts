@@ -8,7 +8,7 @@
  *
  * A compaction ends no watch that keeps up, even after a failover, because each node holds the recent changes (`hold`).
  */
-import { isBefore, startOf, type HistoryPosition, type Store } from '../../../../core/kv/index.js';
+import { isBefore, startOf, type HistoryPosition, type Store } from '#core/kv/index.js';
 import { RecentRevisions } from '../recent-revisions.js';
 import type { ConnectionId } from '../ports.js';
 import { NODE_RULES, type NodeRules } from '../rules.js';

@@ -2,26 +2,26 @@
  * Implements the gRPC service relevo.v1.Admin, which the `relevo` command and the proxies call. Every node
  * describes the cluster as it sees it. None of these calls needs a leader.
  */
-import { type NodeId, allMembers } from '../../../../core/raft/index.js';
+import { type NodeId, allMembers } from '#core/raft/index.js';
 import type {
   AdminServer,
   ClusterResponse,
   MemberList,
-} from '../../../../proto/generated/relevo/v1/admin.js';
-import { NodeRole } from '../../../../proto/generated/relevo/v1/session.js';
+} from '#proto/generated/relevo/v1/admin.js';
+import { NodeRole } from '#proto/generated/relevo/v1/session.js';
 import {
   endpointText,
   parseNodeAddress,
   type NodeConfig,
-} from '../../../../runtime/config/index.js';
+} from '#runtime/config/index.js';
 import {
   evaluateHealth,
   unknownNodeState,
   type ReportedNode,
-} from '../../../../runtime/rpc/admin/admin.js';
-import { forwardHashKeys, wasForwarded } from '../../../../runtime/rpc/admin/hash-keys.js';
-import { internalError } from '../../../../runtime/rpc/server/call-boundary.js';
-import type { TlsIdentity } from '../../../../runtime/tls/index.js';
+} from '#runtime/rpc/admin/admin.js';
+import { forwardHashKeys, wasForwarded } from '#runtime/rpc/admin/hash-keys.js';
+import { internalError } from '#runtime/rpc/server/call-boundary.js';
+import type { TlsIdentity } from '#runtime/tls/index.js';
 import { describeOwnCluster } from '../../core/cluster-choice.js';
 import type { Replica } from '../../core/replica.js';
 import type { Peers } from '../peers/peers.js';

@@ -5,8 +5,8 @@
 import { createHash } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
-import { KeyListing, type Store } from '../../../../core/kv/index.js';
-import type { HashKeysResponse } from '../../../../proto/generated/relevo/v1/admin.js';
+import { KeyListing, type Store } from '#core/kv/index.js';
+import type { HashKeysResponse } from '#proto/generated/relevo/v1/admin.js';
 
 /** How long a call waits for a revision that this node has not applied yet. */
 const CATCH_UP_MS_MAX = 2_000;

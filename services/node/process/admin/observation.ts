@@ -5,21 +5,21 @@
  */
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import { performance } from 'node:perf_hooks';
-import { addToFeed } from '../../../../core/events/feed.js';
-import { allMembers } from '../../../../core/raft/index.js';
-import { UpdateThrottle } from '../../../../runtime/lifecycle/index.js';
-import type { NodeReport, ObserveRequest } from '../../../../proto/generated/relevo/v1/observe.js';
+import { addToFeed } from '#core/events/feed.js';
+import { allMembers } from '#core/raft/index.js';
+import { UpdateThrottle } from '#runtime/lifecycle/index.js';
+import type { NodeReport, ObserveRequest } from '#proto/generated/relevo/v1/observe.js';
 import type {
   FeedLine,
   CountersStatus,
   Sendings,
-} from '../../../../proto/generated/relevo/v1/status.js';
+} from '#proto/generated/relevo/v1/status.js';
 import type { PeerMessage } from '../../core/ports.js';
 import type { Replica } from '../../core/replica.js';
 import type { ReportDescription } from '../../core/status/report-text.js';
 import type { Peers } from '../peers/peers.js';
-import { callerOf } from '../../../../runtime/rpc/caller.js';
-import { unaryError } from '../../../../runtime/rpc/errors.js';
+import { callerOf } from '#runtime/rpc/caller.js';
+import { unaryError } from '#runtime/rpc/errors.js';
 import { findDenial } from './operators.js';
 import type { FaultInjector, NodeDisk } from '../environment.js';
 

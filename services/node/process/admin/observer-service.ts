@@ -7,18 +7,18 @@ import { status, type sendUnaryData } from '@grpc/grpc-js';
 import type {
   ObserverServer,
   ReadFileRequest,
-} from '../../../../proto/generated/relevo/v1/observe.js';
-import type { Purpose } from '../../../../core/api/purposes.js';
+} from '#proto/generated/relevo/v1/observe.js';
+import type { Purpose } from '#core/api/purposes.js';
 import {
   listDataFiles,
   readDataFile,
   allowedPath,
-} from '../../../../runtime/rpc/admin/data-files.js';
+} from '#runtime/rpc/admin/data-files.js';
 import type { OperatorCall, Operators } from './operators.js';
 import { SUBSCRIBERS_MAX, type Observation } from './observation.js';
 import type { FaultInjector } from '../environment.js';
-import { toEnglish } from '../../../../core/events/phrase.js';
-import { COMMAND_NAMES } from '../../../../runtime/text/command-names.js';
+import { toEnglish } from '#core/events/phrase.js';
+import { COMMAND_NAMES } from '#runtime/text/command-names.js';
 
 export interface ObserverDependencies {
   readonly operators: Operators;

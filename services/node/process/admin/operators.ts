@@ -4,18 +4,18 @@
  * they read the replica's state directly.
  */
 import type { ServerUnaryCall } from '@grpc/grpc-js';
-import { asAdmitted } from '../../../../core/admission/admission.js';
-import { METHODS } from '../../../../core/api/methods.js';
-import type { Purpose } from '../../../../core/api/purposes.js';
-import type { Refused } from '../../../../core/kv/index.js';
+import { asAdmitted } from '#core/admission/admission.js';
+import { METHODS } from '#core/api/methods.js';
+import type { Purpose } from '#core/api/purposes.js';
+import type { Refused } from '#core/kv/index.js';
 import {
   emptyRequest,
   RequestKind,
   type Caller,
   type Reply,
-} from '../../../../core/session/frames.js';
-import { callerOf } from '../../../../runtime/rpc/caller.js';
-import { unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
+} from '#core/session/frames.js';
+import { callerOf } from '#runtime/rpc/caller.js';
+import { unaryError, type UnaryError } from '#runtime/rpc/errors.js';
 import { auditRecord } from '../../core/auth/audit.js';
 import { findUser, identifyUser } from '../../core/auth/users.js';
 import type { AuditRecord, ReplicaEvent } from '../../core/ports.js';

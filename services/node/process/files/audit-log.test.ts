@@ -2,7 +2,7 @@ import { mkdtemp, readdir, readFile, rename, rm, stat, truncate } from 'node:fs/
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { AuditLog } from './audit-log.js';
-import { IS_POSIX } from '../../../../testing/jest/needs.js';
+import { IS_POSIX } from '#testing/jest/needs.js';
 
 let directory: string;
 beforeEach(async () => {

@@ -7,10 +7,10 @@ import { existsSync } from 'node:fs';
 import { appendFile, lstat, open, rename } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
-import { FILE_MODE } from '../../../../runtime/config/index.js';
-import { TokenBucket } from '../../../../core/collections/token-bucket.js';
-import { escapeControl, LostLines, type Log } from '../../../../runtime/telemetry/index.js';
-import { ownerProblem, StartRefused } from '../../../../runtime/lifecycle/index.js';
+import { FILE_MODE } from '#runtime/config/index.js';
+import { TokenBucket } from '#core/collections/token-bucket.js';
+import { escapeControl, LostLines, type Log } from '#runtime/telemetry/index.js';
+import { ownerProblem, StartRefused } from '#runtime/lifecycle/index.js';
 import type { AuditRecord } from '../../core/ports.js';
 
 const RETRY_MS = 1_000;

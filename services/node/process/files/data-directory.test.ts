@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { makeDataDirectory } from './data-directory.js';
-import { IS_POSIX } from '../../../../testing/jest/needs.js';
+import { IS_POSIX } from '#testing/jest/needs.js';
 
 let root = '';
 

@@ -5,13 +5,13 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { DIRECTORY_MODE } from '../../../../runtime/config/index.js';
-import { ownerProblem, StartRefused, userName } from '../../../../runtime/lifecycle/index.js';
-import { isLockFile } from '../../../../runtime/lifecycle/lock/record.js';
+import { DIRECTORY_MODE } from '#runtime/config/index.js';
+import { ownerProblem, StartRefused, userName } from '#runtime/lifecycle/index.js';
+import { isLockFile } from '#runtime/lifecycle/lock/record.js';
 import { syncDirectory, errorCode } from './disk.js';
 import process from 'node:process';
-import { CHANGED_FILES } from '../../../../core/storage/index.js';
-import { shellQuote } from '../../../../core/text/shell-quote.js';
+import { CHANGED_FILES } from '#core/storage/index.js';
+import { shellQuote } from '#core/text/shell-quote.js';
 
 /**
  * Creates `directory` and its missing parents, and syncs each parent that got a new entry. If the directory exists, its

@@ -4,7 +4,7 @@
  */
 import { copyFile } from 'node:fs/promises';
 import path from 'node:path';
-import { replaceFile } from '../../../../runtime/lifecycle/replace-file.js';
+import { replaceFile } from '#runtime/lifecycle/replace-file.js';
 import { listDirectory, syncDirectory, syncPath } from './disk.js';
 
 /**

@@ -3,7 +3,7 @@ import * as fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { jest } from '@jest/globals';
-import type { DiskOperation, Steps } from '../../../../core/storage/index.js';
+import type { DiskOperation, Steps } from '#core/storage/index.js';
 
 /** Another program has a file open until the disk warns, so this call fails with this code. */
 let refusal: { syscall: string; code: string } | null = null;

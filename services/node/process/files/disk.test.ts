@@ -6,12 +6,12 @@ import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { logIndex, nodeId, term, type Entry } from '../../../../core/raft/index.js';
-import { Storage, type DiskCompletion, type StorageEvent } from '../../../../core/storage/index.js';
-import { recoverWithLines, type RecoveredWithLines } from '../../../../simulator/cluster/index.js';
+import { logIndex, nodeId, term, type Entry } from '#core/raft/index.js';
+import { Storage, type DiskCompletion, type StorageEvent } from '#core/storage/index.js';
+import { recoverWithLines, type RecoveredWithLines } from '#simulator/cluster/index.js';
 import { detachLog } from './detach-log.js';
 import { FileDisk } from './disk.js';
-import { posixTest } from '../../../../testing/jest/needs.js';
+import { posixTest } from '#testing/jest/needs.js';
 
 const EXPECT = { clusterId: 'a1b2', nodeId: nodeId(1), name: 'ada' };
 const IDENTITY = { ...EXPECT, format: 1, storeId: '77', voters: [], askedToLead: false };

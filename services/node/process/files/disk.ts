@@ -11,14 +11,14 @@ import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 import zlib from 'node:zlib';
-import { DIRECTORY_MODE } from '../../../../runtime/config/index.js';
-import { addDuration, newDurations } from '../../../../core/diagnostics/durations.js';
+import { DIRECTORY_MODE } from '#runtime/config/index.js';
+import { addDuration, newDurations } from '#core/diagnostics/durations.js';
 import {
   isOutOfDescriptors,
   NO_DESCRIPTOR_PAUSE_MS,
   PERMANENT_LEASE,
   type DirectoryLease,
-} from '../../../../runtime/lifecycle/index.js';
+} from '#runtime/lifecycle/index.js';
 import {
   SNAPSHOTS,
   LOG,
@@ -35,8 +35,8 @@ import {
   type DiskRequest,
   type DiskResult,
   type Steps,
-} from '../../../../core/storage/index.js';
-import { isFileBusy, replaceFile } from '../../../../runtime/lifecycle/replace-file.js';
+} from '#core/storage/index.js';
+import { isFileBusy, replaceFile } from '#runtime/lifecycle/replace-file.js';
 import { GuardedFile, statOrUndefined, type Change, type RepairPorts } from './guarded-file.js';
 
 useNativeCrc32(zlib.crc32);

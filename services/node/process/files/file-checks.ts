@@ -7,12 +7,12 @@ import { constants } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { COMMITTED, encodeCommitted, type Owner } from '../../../../core/storage/index.js';
-import { FILE_MODE } from '../../../../runtime/config/index.js';
-import type { DirectoryLease } from '../../../../runtime/lifecycle/index.js';
+import { COMMITTED, encodeCommitted, type Owner } from '#core/storage/index.js';
+import { FILE_MODE } from '#runtime/config/index.js';
+import type { DirectoryLease } from '#runtime/lifecycle/index.js';
 import type { NodeDisk } from '../environment.js';
 import type { KeysFile } from './keys-file.js';
-import { startPolling } from '../../../../runtime/lifecycle/polling.js';
+import { startPolling } from '#runtime/lifecycle/polling.js';
 
 const CHECK_INTERVAL_MS = 1_000;
 const SAVE_INTERVAL_MS_MIN = 500;

@@ -3,7 +3,7 @@
  * uses it to detect and repair a change by another program. The copy is kept in blocks, so that appending never
  * moves it.
  */
-import { crc32 } from '../../../../core/storage/index.js';
+import { crc32 } from '#core/storage/index.js';
 
 const BLOCK_BYTES = 64 * 1024;
 /** Enough for one segment of the log. */

@@ -5,7 +5,7 @@
 import { statfsSync, type StatsFs } from 'node:fs';
 import { readdir, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import { SNAPSHOTS, PARTIAL, UNFINISHED } from '../../../../core/storage/index.js';
+import { SNAPSHOTS, PARTIAL, UNFINISHED } from '#core/storage/index.js';
 
 const GIB = 1024 ** 3;
 /** A disk has room if this fraction of it is free, or a GiB if that is less. */

@@ -3,13 +3,13 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { logIndex, nodeId, term, type Entry } from '../../../../core/raft/index.js';
+import { logIndex, nodeId, term, type Entry } from '#core/raft/index.js';
 import {
   encodeCommitted,
   inspect,
   Storage,
   type StorageEvent,
-} from '../../../../core/storage/index.js';
+} from '#core/storage/index.js';
 import {
   COMMITTED,
   SNAPSHOTS,
@@ -17,10 +17,10 @@ import {
   README,
   segmentPath,
   snapshotPath,
-} from '../../../../core/storage/paths.js';
-import { PERMANENT_LEASE } from '../../../../runtime/lifecycle/index.js';
-import { IS_POSIX } from '../../../../testing/jest/needs.js';
-import { IS_FULL_SIZE } from '../../../../testing/jest/size.js';
+} from '#core/storage/paths.js';
+import { PERMANENT_LEASE } from '#runtime/lifecycle/index.js';
+import { IS_POSIX } from '#testing/jest/needs.js';
+import { IS_FULL_SIZE } from '#testing/jest/size.js';
 import { FileDisk } from './disk.js';
 import { SMALL_FILE_BYTES } from './guarded-file.js';
 import { DESTROYING, filesIn, HARMLESS, SPARING } from '../testing/edits.js';

@@ -19,11 +19,11 @@ import { dirname, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { UNFINISHED } from '../../../../core/storage/index.js';
-import { FILE_MODE } from '../../../../runtime/config/index.js';
-import { isOutOfDescriptors, NO_DESCRIPTOR_PAUSE_MS } from '../../../../runtime/lifecycle/index.js';
-import { isFileBusy, replaceFile } from '../../../../runtime/lifecycle/replace-file.js';
-import { shellQuote } from '../../../../core/text/shell-quote.js';
+import { UNFINISHED } from '#core/storage/index.js';
+import { FILE_MODE } from '#runtime/config/index.js';
+import { isOutOfDescriptors, NO_DESCRIPTOR_PAUSE_MS } from '#runtime/lifecycle/index.js';
+import { isFileBusy, replaceFile } from '#runtime/lifecycle/replace-file.js';
+import { shellQuote } from '#core/text/shell-quote.js';
 import { FileContent } from './file-content.js';
 
 /** Each file up to this size has a copy in memory. */

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { KeyListing, Store } from '../../../../core/kv/index.js';
-import { Driver, put, remove } from '../../../../core/kv/testing/driver.js';
-import { PERMANENT_LEASE } from '../../../../runtime/lifecycle/index.js';
+import { KeyListing, Store } from '#core/kv/index.js';
+import { Driver, put, remove } from '#core/kv/testing/driver.js';
+import { PERMANENT_LEASE } from '#runtime/lifecycle/index.js';
 import { KeysFile } from './keys-file.js';
 
 let directory = '';

@@ -4,9 +4,9 @@
  */
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { FILE_MODE } from '../../../../runtime/config/index.js';
-import { HostNames } from '../../../../runtime/rpc/peer/index.js';
-import type { Log } from '../../../../runtime/telemetry/index.js';
+import { FILE_MODE } from '#runtime/config/index.js';
+import { HostNames } from '#runtime/rpc/peer/index.js';
+import type { Log } from '#runtime/telemetry/index.js';
 
 const FILE = 'addresses.json';
 

@@ -1,8 +1,8 @@
 import type { sendUnaryData } from '@grpc/grpc-js';
-import { loadNodeConfig, type NodeConfig } from '../../../../runtime/config/index.js';
-import { PEER_PORT_LIMITS, PeerPort } from '../../../../runtime/rpc/peer/index.js';
-import { AdminService, type MemberList } from '../../../../proto/generated/relevo/v1/admin.js';
-import { Relay } from '../../../../testing/etcd/relay.js';
+import { loadNodeConfig, type NodeConfig } from '#runtime/config/index.js';
+import { PEER_PORT_LIMITS, PeerPort } from '#runtime/rpc/peer/index.js';
+import { AdminService, type MemberList } from '#proto/generated/relevo/v1/admin.js';
+import { Relay } from '#testing/etcd/relay.js';
 import { findCluster } from './find-cluster.js';
 
 const servers: PeerPort[] = [];

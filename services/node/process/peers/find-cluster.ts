@@ -4,15 +4,15 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
-import { ConnectTimeout } from '../../../../core/failure-detector/connect-timeout.js';
-import { endpointText, type NodeConfig } from '../../../../runtime/config/index.js';
-import { nodeId, type Entry } from '../../../../core/raft/index.js';
-import { listMembers } from '../../../../runtime/rpc/admin/admin.js';
-import { isPortOpen } from '../../../../runtime/rpc/transport/port-probe.js';
-import { StartRefused } from '../../../../runtime/lifecycle/index.js';
-import { clusterNameOf } from '../../../../core/session/cluster-id.js';
-import type { TlsIdentity } from '../../../../runtime/tls/index.js';
-import type { Log } from '../../../../runtime/telemetry/index.js';
+import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
+import { endpointText, type NodeConfig } from '#runtime/config/index.js';
+import { nodeId, type Entry } from '#core/raft/index.js';
+import { listMembers } from '#runtime/rpc/admin/admin.js';
+import { isPortOpen } from '#runtime/rpc/transport/port-probe.js';
+import { StartRefused } from '#runtime/lifecycle/index.js';
+import { clusterNameOf } from '#core/session/cluster-id.js';
+import type { TlsIdentity } from '#runtime/tls/index.js';
+import type { Log } from '#runtime/telemetry/index.js';
 import {
   chooseCluster,
   clusterToEnter,

@@ -5,8 +5,8 @@
  */
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { NodeConfig } from '../../../../runtime/config/index.js';
-import { LOCK_FILE, readLock } from '../../../../runtime/lifecycle/lock/record.js';
+import type { NodeConfig } from '#runtime/config/index.js';
+import { LOCK_FILE, readLock } from '#runtime/lifecycle/lock/record.js';
 
 /** A lock file that is older than this has no owner, because a running node writes it each second. */
 const LOCK_STALE_MS = 5_000;

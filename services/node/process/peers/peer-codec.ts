@@ -2,7 +2,7 @@
  * Maps the messages of a replica to the types that ts-proto generates from peer.proto, and back. Most fields have the
  * same names on both sides. Log entries travel as the lines of the log file, with their checksums.
  */
-import { MalformedMessage } from '../../../../core/protobuf/index.js';
+import { MalformedMessage } from '#core/protobuf/index.js';
 import {
   logIndex,
   nodeId,
@@ -10,12 +10,12 @@ import {
   type LogPosition,
   type Message,
   type Term,
-} from '../../../../core/raft/index.js';
-import { NO_BYTES } from '../../../../core/session/frames.js';
-import { decodeLines, type Storage } from '../../../../core/storage/index.js';
-import type { Envelope } from '../../../../runtime/rpc/peer/codec.js';
-import { restoreReply, restoreRequest } from '../../../../runtime/rpc/session/codec.js';
-import { sendable } from '../../../../runtime/rpc/session/sendable.js';
+} from '#core/raft/index.js';
+import { NO_BYTES } from '#core/session/frames.js';
+import { decodeLines, type Storage } from '#core/storage/index.js';
+import type { Envelope } from '#runtime/rpc/peer/codec.js';
+import { restoreReply, restoreRequest } from '#runtime/rpc/session/codec.js';
+import { sendable } from '#runtime/rpc/session/sendable.js';
 import type { PeerMessage } from '../../core/ports.js';
 
 type LineSource = Pick<Storage, 'linesBetween' | 'chainAt'>;

@@ -6,9 +6,9 @@
  * messages are exchanged with a peer whose data directory the replica rejects (`core/members.ts`), or that it
  * refuses as a stranger (`core/removal.ts`).
  */
-import { isMember, nodeId, type NodeId, allMembers } from '../../../../core/raft/index.js';
-import type { NodeState } from '../../../../core/session/frames.js';
-import { describeRelease, PROGRAM } from '../../../../core/session/versions.js';
+import { isMember, nodeId, type NodeId, allMembers } from '#core/raft/index.js';
+import type { NodeState } from '#core/session/frames.js';
+import { describeRelease, PROGRAM } from '#core/session/versions.js';
 import {
   endpointText,
   listsConflict,
@@ -17,8 +17,8 @@ import {
   parseNodeList,
   type NodeAddress,
   type NodeConfig,
-} from '../../../../runtime/config/index.js';
-import { StartRefused } from '../../../../runtime/lifecycle/index.js';
+} from '#runtime/config/index.js';
+import { StartRefused } from '#runtime/lifecycle/index.js';
 import {
   type PeerPort,
   type Envelope,
@@ -29,19 +29,19 @@ import {
   servePeers,
   logRejections,
   type PeerGreeting,
-} from '../../../../runtime/rpc/peer/index.js';
+} from '#runtime/rpc/peer/index.js';
 import {
   ConnectionWatch,
   type MissingConnection,
-} from '../../../../runtime/rpc/transport/connection-watch.js';
-import type { Log } from '../../../../runtime/telemetry/index.js';
-import type { TlsIdentity } from '../../../../runtime/tls/index.js';
+} from '#runtime/rpc/transport/connection-watch.js';
+import type { Log } from '#runtime/telemetry/index.js';
+import type { TlsIdentity } from '#runtime/tls/index.js';
 import type { PeerMessage, ReplicaEvent } from '../../core/ports.js';
 import type { Replica } from '../../core/replica.js';
 import { replicationLimits } from '../../core/replica-config.js';
 import { PeerTraffic } from '../../core/status/peer-traffic.js';
 import { fromWire, toWire } from './peer-codec.js';
-import { startPolling } from '../../../../runtime/lifecycle/polling.js';
+import { startPolling } from '#runtime/lifecycle/polling.js';
 
 export interface PeersConfig extends Pick<
   NodeConfig,

@@ -2,14 +2,14 @@
  * Exports the metrics of a node that have etcd's names, labels and buckets, so that dashboards and alerts for etcd
  * work with Relevo. None of them has a second name in `node-metrics.ts`.
  */
-import { bucketReading } from '../../../../runtime/lifecycle/index.js';
-import { isHalted } from '../../../../runtime/rpc/admin/cluster-health.js';
+import { bucketReading } from '#runtime/lifecycle/index.js';
+import { isHalted } from '#runtime/rpc/admin/cluster-health.js';
 import {
   addEtcdServerMetrics,
   memberLabel,
   type Metrics,
-} from '../../../../runtime/telemetry/index.js';
-import { allMembers } from '../../../../core/raft/index.js';
+} from '#runtime/telemetry/index.js';
+import { allMembers } from '#core/raft/index.js';
 import { ROUND_TRIP_BOUNDS_MS, type PeerTraffic } from '../../core/status/peer-traffic.js';
 import type { RunningNode } from '../start.js';
 

@@ -3,16 +3,16 @@
  * the metrics are scraped, so a request costs at most the increment of a counter.
  */
 import { statfsSync } from 'node:fs';
-import type { LeaderTimeout } from '../../../../core/session/frames.js';
-import type { NodeConfig } from '../../../../runtime/config/index.js';
+import type { LeaderTimeout } from '#core/session/frames.js';
+import type { NodeConfig } from '#runtime/config/index.js';
 import {
   addClientMemoryMetric,
   addMemoryMetrics,
   addProcessMetrics,
-} from '../../../../runtime/lifecycle/index.js';
-import type { TlsIdentity } from '../../../../runtime/tls/index.js';
-import type { Metrics } from '../../../../runtime/telemetry/index.js';
-import { allMembers } from '../../../../core/raft/index.js';
+} from '#runtime/lifecycle/index.js';
+import type { TlsIdentity } from '#runtime/tls/index.js';
+import type { Metrics } from '#runtime/telemetry/index.js';
+import { allMembers } from '#core/raft/index.js';
 import { addEtcdMetrics } from './etcd-metrics.js';
 import type { RunningNode } from '../start.js';
 

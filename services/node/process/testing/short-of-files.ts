@@ -4,7 +4,7 @@
  */
 import { closeSync, openSync } from 'node:fs';
 import process from 'node:process';
-import type { DiskCompletion, DiskOperation, DiskLane } from '../../../../core/storage/index.js';
+import type { DiskCompletion, DiskOperation, DiskLane } from '#core/storage/index.js';
 import { FileDisk } from '../files/disk.js';
 
 const [, , directory = ''] = process.argv;

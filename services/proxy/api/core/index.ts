@@ -7,7 +7,7 @@ import type { CallMachine, CallPorts } from './machine.js';
 import { LOCKS_AND_ELECTIONS } from './locks-and-elections.js';
 import { ProcedureCall } from './procedure.js';
 import { WatchStream, type WatchDependencies } from './watches/watch-stream.js';
-import type { MemoryOwner } from '../../../../core/memory/client-memory.js';
+import type { MemoryOwner } from '#core/memory/client-memory.js';
 
 export type * from './machine.js';
 export { OutputMemory, SMALL_BYTES_MAX } from './output-memory.js';

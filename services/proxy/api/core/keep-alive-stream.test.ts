@@ -1,9 +1,9 @@
-import { MalformedMessage } from '../../../../core/protobuf/index.js';
+import { MalformedMessage } from '#core/protobuf/index.js';
 import {
   LeaseKeepAliveRequest,
   LeaseKeepAliveResponse,
   RenewLeasesResponse,
-} from '../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import { RecordedCall } from '../../testing/recorded-call.js';
 import { KeepAliveStream } from './keep-alive-stream.js';
 

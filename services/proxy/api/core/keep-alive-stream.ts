@@ -5,15 +5,15 @@
  * Renewals that arrive while one is on its way to Relevo's leader follow in one batch. etcd has no batches, so it gets
  * several requests at the same time instead.
  */
-import { METHODS } from '../../../../core/api/methods.js';
-import { RENEWED_LEASES_MAX } from '../../../../core/api/sizes.js';
-import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
+import { METHODS } from '#core/api/methods.js';
+import { RENEWED_LEASES_MAX } from '#core/api/sizes.js';
+import { decode, encode, type Int64 } from '#core/protobuf/index.js';
 import {
   LeaseKeepAliveRequest,
   LeaseKeepAliveResponse,
   RenewLeasesRequest,
   RenewLeasesResponse,
-} from '../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import {
   createFailure,
   type CallEvent,

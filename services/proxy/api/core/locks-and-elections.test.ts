@@ -8,7 +8,7 @@ import {
   ResignRequest,
   TxnResponse,
   WatchResponse,
-} from '../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import { RecordedCall } from '../../testing/recorded-call.js';
 import { LOCKS_AND_ELECTIONS } from './locks-and-elections.js';
 import { ProcedureCall } from './procedure.js';

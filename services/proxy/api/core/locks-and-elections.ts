@@ -5,9 +5,9 @@
  * Each candidate puts a key below the name of the lock, and the oldest key wins. The keys are those of etcd's Go client
  * (concurrency/mutex.go, election.go), so a lock taken here also excludes clients that lock with that library.
  */
-import { KEY_IN_USE, type ErrorCode } from '../../../../core/api/errors.js';
-import type { NewRequest } from '../../../../core/api/methods.js';
-import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
+import { KEY_IN_USE, type ErrorCode } from '#core/api/errors.js';
+import type { NewRequest } from '#core/api/methods.js';
+import { decode, encode, type Int64 } from '#core/protobuf/index.js';
 import {
   CampaignRequest,
   CampaignResponse,
@@ -34,7 +34,7 @@ import {
   type KeyValue,
   type LeaderKey,
   type ResponseHeader,
-} from '../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import { createFailure } from './machine.js';
 import { send, StepFailed, type Procedure } from './procedure.js';
 

@@ -3,9 +3,9 @@
  * stands between one client and the back end. It gets events and calls *ports* (output callbacks), so that the proxy's
  * process (../machines.ts) and the simulator can both run it. All messages are encoded.
  */
-import { ERRORS, type ErrorCode } from '../../../../core/api/errors.js';
-import type { Method } from '../../../../core/api/methods.js';
-import type { ResponseHeader } from '../../../../proto/generated/messages.js';
+import { ERRORS, type ErrorCode } from '#core/api/errors.js';
+import type { Method } from '#core/api/methods.js';
+import type { ResponseHeader } from '#proto/generated/messages.js';
 
 export interface Failure {
   readonly outcome: 'not-done' | 'refused' | 'unknown';

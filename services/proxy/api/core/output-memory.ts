@@ -3,7 +3,7 @@ import type {
   ClientMemory,
   MemoryOwner,
   Reservation,
-} from '../../../../core/memory/client-memory.js';
+} from '#core/memory/client-memory.js';
 
 /** Output up to this size never waits. The port counts it while it is unsent. */
 export const SMALL_BYTES_MAX = 32 * 1024;

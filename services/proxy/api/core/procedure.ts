@@ -5,9 +5,9 @@
  * A step that fails throws `StepFailed` into the generator. After the call is cancelled, so does every step except a
  * detached request.
  */
-import { METHODS, type MethodName, type NewRequest } from '../../../../core/api/methods.js';
-import { NO_BYTES } from '../../../../core/session/frames.js';
-import { encode, type MessageType } from '../../../../core/protobuf/index.js';
+import { METHODS, type MethodName, type NewRequest } from '#core/api/methods.js';
+import { NO_BYTES } from '#core/session/frames.js';
+import { encode, type MessageType } from '#core/protobuf/index.js';
 import {
   createFailure,
   type CallEvent,

@@ -3,7 +3,7 @@
  * passes each reply to the listener of its call. The router does all the rest: sessions, retries and timeouts.
  * The proxy's process (../upstream.ts) and the simulator both use it.
  */
-import { IdMap } from '../../../../core/collections/id-map.js';
+import { IdMap } from '#core/collections/id-map.js';
 import {
   emptyRequest,
   failure,
@@ -11,7 +11,7 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '../../../../core/session/frames.js';
+} from '#core/session/frames.js';
 
 /** Gets the messages of a call, which have `more`, and then its one result. It must not throw. */
 export type ReplyListener = (reply: Reply) => void;

@@ -5,19 +5,19 @@
 import type { EventEmitter } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { Readable, Writable } from 'node:stream';
-import { ERRORS, type ErrorCode } from '../../../../core/api/errors.js';
-import { tokenIn, type KnownCaller } from '../../../../runtime/rpc/caller.js';
-import { CODE_TRAILER, OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
-import type { CallStatus } from '../../../../runtime/rpc/http2/stream.js';
-import { CallMemory, type RequestLimits } from '../../../../runtime/rpc/limits/call-memory.js';
-import { TooComplex } from '../../../../core/admission/message-cost.js';
-import { callerNames } from '../../../../runtime/tls/index.js';
+import { ERRORS, type ErrorCode } from '#core/api/errors.js';
+import { tokenIn, type KnownCaller } from '#runtime/rpc/caller.js';
+import { CODE_TRAILER, OUTCOME_TRAILER } from '#runtime/rpc/errors.js';
+import type { CallStatus } from '#runtime/rpc/http2/stream.js';
+import { CallMemory, type RequestLimits } from '#runtime/rpc/limits/call-memory.js';
+import { TooComplex } from '#core/admission/message-cost.js';
+import { callerNames } from '#runtime/tls/index.js';
 import {
   asBuffer,
   joined,
   LongMessage,
   type EncodedMessage,
-} from '../../../../runtime/rpc/transport/encoded-message.js';
+} from '#runtime/rpc/transport/encoded-message.js';
 import type { Endpoint } from '../dispatch.js';
 import { toApiFailure } from '../errors.js';
 import { HAS_LEADER, OpenCall, REQUEST_ID } from '../open-call.js';
@@ -27,7 +27,7 @@ import { readDeadline, readAuthorization, readMetadata, usesCertificate } from '
 import { encodeJson, InvalidJson, ObjectSplitter } from './json-requests.js';
 import { toJson, toJsonChunks, UNSPLIT_BYTES_MAX } from './json-responses.js';
 import type { Failure, Output } from './responses.js';
-import { peerOf } from '../../../../runtime/rpc/limits/port-memory.js';
+import { peerOf } from '#runtime/rpc/limits/port-memory.js';
 
 /** A larger body stays in the client and the kernel until it has its memory. */
 const SMALL_BODY_BYTES_MAX = 32 * 1024;

@@ -2,18 +2,18 @@ import { once } from 'node:events';
 import { request } from 'node:https';
 import type { IncomingMessage } from 'node:http';
 import { json } from 'node:stream/consumers';
-import { asAdmitted } from '../../../../core/admission/admission.js';
-import { METHODS } from '../../../../core/api/methods.js';
-import { encode } from '../../../../core/protobuf/index.js';
-import { SERVER_OPTIONS, SESSION_LIMITS } from '../../../../runtime/rpc/server/port-options.js';
-import { GrpcServer } from '../../../../runtime/rpc/server/grpc-server.js';
-import { proxyProfiles } from '../../../../runtime/tls/index.js';
-import { NO_TLS } from '../../../../runtime/tls/testing/certificates.js';
-import { fixedIdentity } from '../../../../runtime/tls/testing/handshake.js';
-import { hasOpenssl, LOOPBACK, OpensslFolder } from '../../../../runtime/tls/testing/openssl.js';
+import { asAdmitted } from '#core/admission/admission.js';
+import { METHODS } from '#core/api/methods.js';
+import { encode } from '#core/protobuf/index.js';
+import { SERVER_OPTIONS, SESSION_LIMITS } from '#runtime/rpc/server/port-options.js';
+import { GrpcServer } from '#runtime/rpc/server/grpc-server.js';
+import { proxyProfiles } from '#runtime/tls/index.js';
+import { NO_TLS } from '#runtime/tls/testing/certificates.js';
+import { fixedIdentity } from '#runtime/tls/testing/handshake.js';
+import { hasOpenssl, LOOPBACK, OpensslFolder } from '#runtime/tls/testing/openssl.js';
 import type { Endpoint } from '../dispatch.js';
 import { createJsonGateway } from './server.js';
-import { needs } from '../../../../testing/jest/needs.js';
+import { needs } from '#testing/jest/needs.js';
 
 const { Authenticate } = METHODS;
 /** Its token is the name in the certificate. */

@@ -3,7 +3,7 @@
  * timeout. It also decides which web pages may call the API (CORS).
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { MS_PER_TIMEOUT_UNIT } from '../../../../runtime/rpc/http2/headers.js';
+import { MS_PER_TIMEOUT_UNIT } from '#runtime/rpc/http2/headers.js';
 import { apiError } from '../errors.js';
 
 /** The gateway passes a header with this prefix on as gRPC metadata. */

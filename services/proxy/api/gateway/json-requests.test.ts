@@ -2,9 +2,9 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
-import { ALL_METHODS } from '../../../../core/api/methods.js';
-import type { MessageType } from '../../../../core/protobuf/index.js';
-import { TooComplex } from '../../../../core/admission/message-cost.js';
+import { ALL_METHODS } from '#core/api/methods.js';
+import type { MessageType } from '#core/protobuf/index.js';
+import { TooComplex } from '#core/admission/message-cost.js';
 import { encodeJson, InvalidJson, ObjectSplitter } from './json-requests.js';
 import { referenceOf } from './testing/reference.js';
 

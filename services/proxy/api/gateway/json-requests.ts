@@ -6,8 +6,8 @@
  * of objects from a hostile text.
  */
 import { isUtf8 } from 'node:buffer';
-import { encode, type Field, type MessageType } from '../../../../core/protobuf/index.js';
-import { DEPTH_MAX, TooComplex } from '../../../../core/admission/message-cost.js';
+import { encode, type Field, type MessageType } from '#core/protobuf/index.js';
+import { DEPTH_MAX, TooComplex } from '#core/admission/message-cost.js';
 import { TextBuffer } from './text-buffer.js';
 
 /** The text is not a message of the wanted type. The error never quotes a value, which may be a secret. */

@@ -9,8 +9,8 @@ import {
   totalLength,
   type Field,
   type MessageType,
-} from '../../../../core/protobuf/index.js';
-import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
+} from '#core/protobuf/index.js';
+import { asBuffer } from '#runtime/rpc/transport/encoded-message.js';
 
 /** Converts a whole response, with the .proto names and without default values. Throws a `MalformedMessage`. */
 export function toJson(type: MessageType, response: Uint8Array): string {

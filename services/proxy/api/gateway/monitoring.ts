@@ -3,8 +3,8 @@
  * probes and scrapers that were set up for etcd work with the proxy. Both the client port and the HTTP port serve them.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '../../../../core/api/version.js';
-import { failResponse, send, type Metrics } from '../../../../runtime/telemetry/index.js';
+import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '#core/api/version.js';
+import { failResponse, send, type Metrics } from '#runtime/telemetry/index.js';
 import {
   findChecks,
   renderChecks,

@@ -4,9 +4,9 @@
  */
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { status } from '@grpc/grpc-js';
-import { CODE_TRAILER, OUTCOME_TRAILER } from '../../../../runtime/rpc/errors.js';
+import { CODE_TRAILER, OUTCOME_TRAILER } from '#runtime/rpc/errors.js';
 import type { ApiFailure } from '../errors.js';
-import { countUnsent, type PortMemory } from '../../../../runtime/rpc/limits/port-memory.js';
+import { countUnsent, type PortMemory } from '#runtime/rpc/limits/port-memory.js';
 
 export interface Failure extends ApiFailure {
   /** The default is the one that etcd has for the gRPC `status`. */

@@ -1,15 +1,15 @@
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { setImmediate as turn } from 'node:timers/promises';
-import { asAdmitted } from '../../../../core/admission/admission.js';
-import { METHODS } from '../../../../core/api/methods.js';
-import { encode } from '../../../../core/protobuf/index.js';
-import { listen } from '../../../../runtime/rpc/server/connection-gate.js';
-import { joined } from '../../../../runtime/rpc/transport/encoded-message.js';
+import { asAdmitted } from '#core/admission/admission.js';
+import { METHODS } from '#core/api/methods.js';
+import { encode } from '#core/protobuf/index.js';
+import { listen } from '#runtime/rpc/server/connection-gate.js';
+import { joined } from '#runtime/rpc/transport/encoded-message.js';
 import type { Endpoint } from '../dispatch.js';
 import type { UnaryHandler as Handler } from '../handler.js';
 import { createJsonGateway } from './server.js';
-import { ClientMemory } from '../../../../core/memory/client-memory.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
 
 const silent: Handler = () => new Promise(() => undefined);
 

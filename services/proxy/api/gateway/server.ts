@@ -5,8 +5,8 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import process from 'node:process';
 import { WebSocketServer } from 'ws';
-import type { GrpcServer } from '../../../../runtime/rpc/server/grpc-server.js';
-import { guardedHttp, HTTP_OPTIONS, send } from '../../../../runtime/telemetry/index.js';
+import type { GrpcServer } from '#runtime/rpc/server/grpc-server.js';
+import { guardedHttp, HTTP_OPTIONS, send } from '#runtime/telemetry/index.js';
 import type { Endpoint } from '../dispatch.js';
 import { answerCall, createRefusal } from './calls.js';
 import { addCorsHeaders, checkOrigin } from './headers.js';

@@ -2,15 +2,15 @@ import { once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { createServer } from 'node:net';
 import { WebSocket } from 'ws';
-import { asAdmitted } from '../../../../core/admission/admission.js';
-import { METHODS } from '../../../../core/api/methods.js';
-import { decode, encode } from '../../../../core/protobuf/index.js';
-import { listen } from '../../../../runtime/rpc/server/connection-gate.js';
-import { admit, ConnectionLimit } from '../../../../runtime/rpc/limits/connection-limit.js';
+import { asAdmitted } from '#core/admission/admission.js';
+import { METHODS } from '#core/api/methods.js';
+import { decode, encode } from '#core/protobuf/index.js';
+import { listen } from '#runtime/rpc/server/connection-gate.js';
+import { admit, ConnectionLimit } from '#runtime/rpc/limits/connection-limit.js';
 import type { Endpoint } from '../dispatch.js';
 import { apiError } from '../errors.js';
 import { createJsonGateway } from './server.js';
-import { ClientMemory } from '../../../../core/memory/client-memory.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
 
 const { LeaseKeepAlive, Authenticate } = METHODS;
 const ENDPOINTS: Endpoint[] = [

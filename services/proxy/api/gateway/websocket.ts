@@ -5,12 +5,12 @@
 import { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import type { WebSocket } from 'ws';
-import { guardListeners, requestErrors } from '../../../../runtime/rpc/request-errors.js';
-import { findSlot } from '../../../../runtime/rpc/limits/connection-limit.js';
+import { guardListeners, requestErrors } from '#runtime/rpc/request-errors.js';
+import { findSlot } from '#runtime/rpc/limits/connection-limit.js';
 import { answerCall, createCallMemory, type Exchange } from './calls.js';
 import { toErrorBody, writeChunks, type Output } from './responses.js';
-import { countUnsent } from '../../../../runtime/rpc/limits/port-memory.js';
-import { countHttpCall } from '../../../../runtime/telemetry/index.js';
+import { countUnsent } from '#runtime/rpc/limits/port-memory.js';
+import { countHttpCall } from '#runtime/telemetry/index.js';
 
 /** The approximate memory that a chunk from the socket takes in addition to its bytes. */
 const CHUNK_OVERHEAD_BYTES = 256;

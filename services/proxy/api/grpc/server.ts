@@ -9,11 +9,11 @@ import type {
   ServerUnaryCall,
   UntypedHandleCall,
 } from '@grpc/grpc-js';
-import type { GrpcServer } from '../../../../runtime/rpc/server/grpc-server.js';
-import { grpcStatus, unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
-import { StreamingCall } from '../../../../runtime/rpc/http2/server-call.js';
-import { callerOf } from '../../../../runtime/rpc/caller.js';
-import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
+import type { GrpcServer } from '#runtime/rpc/server/grpc-server.js';
+import { grpcStatus, unaryError, type UnaryError } from '#runtime/rpc/errors.js';
+import { StreamingCall } from '#runtime/rpc/http2/server-call.js';
+import { callerOf } from '#runtime/rpc/caller.js';
+import { asBuffer } from '#runtime/rpc/transport/encoded-message.js';
 import { NO_CONNECTION_MESSAGE, RefusedCall } from '../cut-off-calls.js';
 import type { Endpoint } from '../dispatch.js';
 import { toApiFailure } from '../errors.js';

@@ -3,8 +3,8 @@
  * or bytes that it can't decode. The client port calls this, because those errors lack our trailers and etcd's texts.
  */
 import { status } from '@grpc/grpc-js';
-import { receivedBytesMax } from '../../../../core/api/sizes.js';
-import { unaryError, type UnaryError } from '../../../../runtime/rpc/errors.js';
+import { receivedBytesMax } from '#core/api/sizes.js';
+import { unaryError, type UnaryError } from '#runtime/rpc/errors.js';
 import { formatTooLarge } from '../queueing.js';
 
 // The statuses arrive as plain numbers, which may not be compared with an enum.

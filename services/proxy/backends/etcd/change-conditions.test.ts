@@ -1,10 +1,10 @@
 import fc from 'fast-check';
-import { ModelEtcd } from '../../../../simulator/over-etcd/etcd.js';
-import { etcdWire } from '../../../../simulator/over-etcd/wire.js';
-import type { EtcdResult } from '../../../../simulator/over-etcd/codecs.js';
+import { ModelEtcd } from '#simulator/over-etcd/etcd.js';
+import { etcdWire } from '#simulator/over-etcd/wire.js';
+import type { EtcdResult } from '#simulator/over-etcd/codecs.js';
 import { EtcdWriteCodec } from './write-codec.js';
-import { encode } from '../../../../core/protobuf/index.js';
-import { DeleteRangeRequest, TxnRequest } from '../../../../proto/generated/messages.js';
+import { encode } from '#core/protobuf/index.js';
+import { DeleteRangeRequest, TxnRequest } from '#proto/generated/messages.js';
 import { onlyIfChanged } from './change-conditions.js';
 import type { Operation } from './transactions.js';
 

@@ -6,14 +6,14 @@
  * To compare a range, every member loads all its values. So the proxy first reads a *sample*: one key of that range.
  * If the sample still exists, the deletion changes something, and etcd skips the comparison of the range.
  */
-import { decodeViews, encode } from '../../../../core/protobuf/index.js';
+import { decodeViews, encode } from '#core/protobuf/index.js';
 import {
   Compare,
   CompareTarget,
   DeleteRangeRequest,
   RangeRequest,
   RangeResponse,
-} from '../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import type { Branch } from './core/exactly-once/types.js';
 import type { Operation, OperationResult, Txn } from './transactions.js';
 

@@ -3,12 +3,12 @@
  * that the proxy hides the keys that it reserves for deduplication. This class also decides whether a write may be
  * retried, or is sent only once.
  */
-import { ERRORS } from '../../../../core/api/errors.js';
-import type { Method } from '../../../../core/api/methods.js';
-import { decodeViews } from '../../../../core/protobuf/index.js';
-import type { Reply } from '../../../../core/session/frames.js';
-import { MemberListRequest, type ResponseHeader } from '../../../../proto/generated/messages.js';
-import { ONCE, RelevoError } from '../../../client/index.js';
+import { ERRORS } from '#core/api/errors.js';
+import type { Method } from '#core/api/methods.js';
+import { decodeViews } from '#core/protobuf/index.js';
+import type { Reply } from '#core/session/frames.js';
+import { MemberListRequest, type ResponseHeader } from '#proto/generated/messages.js';
+import { ONCE, RelevoError } from '#services/client/index.js';
 import { apiError } from '../../api/errors.js';
 import type { ApiCall, Cluster } from '../../api/handler.js';
 import { REQUEST_ID } from '../../api/open-call.js';

@@ -6,8 +6,8 @@
  * the metadata `hasleader`. So each `EtcdMember` keeps such a stream open, without any watch on it.
  */
 import { Metadata, type Client, type ClientDuplexStream } from '@grpc/grpc-js';
-import { METHODS } from '../../../../core/api/methods.js';
-import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
+import { METHODS } from '#core/api/methods.js';
+import { asBuffer } from '#runtime/rpc/transport/encoded-message.js';
 import { HAS_LEADER } from '../../api/open-call.js';
 
 /** The longest election timeout that etcd accepts. */

@@ -1,5 +1,5 @@
 import { status } from '@grpc/grpc-js';
-import { Outcome } from '../../../../core/session/frames.js';
+import { Outcome } from '#core/session/frames.js';
 import { toErrorReply } from './failures.js';
 
 test.each([

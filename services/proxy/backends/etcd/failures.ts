@@ -3,8 +3,8 @@
  * etcd have applied the request, and may another member succeed with it?
  */
 import { status, type ServiceError } from '@grpc/grpc-js';
-import { emptyReply, failure, Outcome, type Reply } from '../../../../core/session/frames.js';
-import { RelevoError } from '../../../client/index.js';
+import { emptyReply, failure, Outcome, type Reply } from '#core/session/frames.js';
+import { RelevoError } from '#services/client/index.js';
 import { statusError } from '../../api/errors.js';
 import type { CallResult, Reason } from './core/exactly-once/types.js';
 

@@ -2,14 +2,14 @@
  * The handlers for the methods that the proxy can't simply forward to etcd. They hide the proxy's leases, or
  * throttle logins. Those that concern members are in operator-handlers.ts.
  */
-import { METHODS, type MethodName } from '../../../../core/api/methods.js';
-import { isReservedLease } from '../../../../core/api/reserved.js';
-import { decode, decodeViews, encode } from '../../../../core/protobuf/index.js';
+import { METHODS, type MethodName } from '#core/api/methods.js';
+import { isReservedLease } from '#core/api/reserved.js';
+import { decode, decodeViews, encode } from '#core/protobuf/index.js';
 import {
   LeaseLeasesResponse,
   RangeRequest,
   RangeStreamResponse,
-} from '../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import type { Cluster, Handlers } from '../../api/handler.js';
 import { unaryMachineHandler } from '../../api/machines.js';
 import { checkRangeStream, FIRST_MESSAGE_PAIRS_MAX } from '../../api/range-stream.js';

@@ -2,14 +2,14 @@
  * Reserves the memory for a response of etcd as soon as its length is known. etcd sends each response as one message of
  * any size, so the proxy must cancel a call whose response does not fit.
  */
-import type { ClientMemory } from '../../../../core/memory/client-memory.js';
-import type { Caller } from '../../../../core/session/frames.js';
-import type { KnownCaller } from '../../../../runtime/rpc/caller.js';
+import type { ClientMemory } from '#core/memory/client-memory.js';
+import type { Caller } from '#core/session/frames.js';
+import type { KnownCaller } from '#runtime/rpc/caller.js';
 import { SMALL_BYTES_MAX } from '../../api/core/index.js';
 import { apiError } from '../../api/errors.js';
 import { PAGE_BYTES_MAX } from './core/range-pages.js';
 import { responseDroppedError, type ReserveMemory } from '../../api/unread-responses.js';
-import { collectGarbage } from '../../../../runtime/lifecycle/heap-growth.js';
+import { collectGarbage } from '#runtime/lifecycle/heap-growth.js';
 
 /** Makes a call. `tryReserve` gets the size of the arriving response, and cancels the call by returning false. */
 type LimitedCall = (tryReserve: (bytes: number) => boolean) => Promise<Uint8Array>;

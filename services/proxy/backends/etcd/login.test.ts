@@ -1,4 +1,4 @@
-import { tokenIn } from '../../../../runtime/rpc/caller.js';
+import { tokenIn } from '#runtime/rpc/caller.js';
 import { createAuthHeaders, clientToken } from './login.js';
 
 test.each([undefined, '', 'Bearer ', 'Bearer  ', ' ', 'nobody', 'a.1'])(

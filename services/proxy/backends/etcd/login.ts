@@ -3,11 +3,11 @@
  * BACKEND_USER, or as the name in its certificate. A client must never get the proxy's rights.
  */
 import { Metadata } from '@grpc/grpc-js';
-import type { MethodName } from '../../../../core/api/methods.js';
-import { encode } from '../../../../core/protobuf/index.js';
-import type { Caller } from '../../../../core/session/frames.js';
-import { RangeRequest } from '../../../../proto/generated/messages.js';
-import type { Field } from '../../../../runtime/rpc/http2/hpack.js';
+import type { MethodName } from '#core/api/methods.js';
+import { encode } from '#core/protobuf/index.js';
+import type { Caller } from '#core/session/frames.js';
+import { RangeRequest } from '#proto/generated/messages.js';
+import type { Field } from '#runtime/rpc/http2/hpack.js';
 import { isTokenError, type OwnUser } from './core/own-user.js';
 
 /** This stands for the token of a client that has not logged in. */

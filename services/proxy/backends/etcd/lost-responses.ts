@@ -2,8 +2,8 @@
  * Rebuilds the response of a transaction that etcd has applied, but whose response was lost in a failover. The write
  * must not run again. So its results are read from etcd's history, at its revision and the one before.
  */
-import { NO_BYTES } from '../../../../core/session/frames.js';
-import { decodeViews, encode, type Encodable } from '../../../../core/protobuf/index.js';
+import { NO_BYTES } from '#core/session/frames.js';
+import { decodeViews, encode, type Encodable } from '#core/protobuf/index.js';
 import {
   DeleteRangeRequest,
   DeleteRangeResponse,
@@ -12,7 +12,7 @@ import {
   RangeRequest,
   RangeResponse,
   TxnRequest,
-} from '../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import type { RebuildPlan } from './core/exactly-once/types.js';
 import { isUnbounded, type Keys } from './reserved-keys.js';
 import {

@@ -1,10 +1,10 @@
 import { status } from '@grpc/grpc-js';
-import { decode, encode } from '../../../../core/protobuf/index.js';
+import { decode, encode } from '#core/protobuf/index.js';
 import {
   MemberListResponse,
   MemberRemoveRequest,
   MemberRemoveResponse,
-} from '../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import { apiError, statusError } from '../../api/errors.js';
 import type { ApiCall, Cluster } from '../../api/handler.js';
 import { createRemovalHandler } from './member-removal.js';

@@ -1,8 +1,8 @@
 /** Does the I/O for the watches at one member of etcd. core/watches/ has the decisions. */
 import type { Client } from '@grpc/grpc-js';
-import { CLUSTER_REPLACED } from '../../../../core/api/errors.js';
-import type { ClientMemory } from '../../../../core/memory/client-memory.js';
-import { decode } from '../../../../core/protobuf/index.js';
+import { CLUSTER_REPLACED } from '#core/api/errors.js';
+import type { ClientMemory } from '#core/memory/client-memory.js';
+import { decode } from '#core/protobuf/index.js';
 import {
   failure,
   NO_BYTES,
@@ -10,9 +10,9 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '../../../../core/session/frames.js';
-import { Position, type StatusResponse } from '../../../../proto/generated/messages.js';
-import type { ClientConnection } from '../../../../runtime/rpc/session/index.js';
+} from '#core/session/frames.js';
+import { Position, type StatusResponse } from '#proto/generated/messages.js';
+import type { ClientConnection } from '#runtime/rpc/session/index.js';
 import type { EtcdHistory } from './core/history.js';
 import { isTokenError } from './core/own-user.js';
 import { hasOrderedProgress } from './core/releases.js';

@@ -9,9 +9,9 @@ import {
   type ChannelOptions,
   type ClientReadableStream,
 } from '@grpc/grpc-js';
-import { ConnectTimeout } from '../../../../core/failure-detector/connect-timeout.js';
-import { RECORDS_PREFIX } from '../../../../core/api/reserved.js';
-import { METHODS, methodWithNumber, type MethodName } from '../../../../core/api/methods.js';
+import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
+import { RECORDS_PREFIX } from '#core/api/reserved.js';
+import { METHODS, methodWithNumber, type MethodName } from '#core/api/methods.js';
 import {
   emptyReply,
   NO_BYTES,
@@ -23,26 +23,26 @@ import {
   type Request,
   type Welcome,
   failure,
-} from '../../../../core/session/frames.js';
-import type { SeenRevision } from '../../../../core/kv/index.js';
-import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
+} from '#core/session/frames.js';
+import type { SeenRevision } from '#core/kv/index.js';
+import { decode, encode, type Int64 } from '#core/protobuf/index.js';
 import {
   AuthenticateResponse,
   RangeRequest,
   RangeResponse,
   StatusResponse,
   type ResponseHeader,
-} from '../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import {
   CHANNEL_OPTIONS,
   ClientConnection,
   openClient,
   type HostNames,
-} from '../../../../runtime/rpc/session/index.js';
-import { unknownNodeState } from '../../../../runtime/rpc/admin/admin.js';
-import { clientTlsOptions } from '../../../../runtime/rpc/transport/client-tls.js';
-import type { TlsIdentity } from '../../../../runtime/tls/index.js';
-import { asBuffer } from '../../../../runtime/rpc/transport/encoded-message.js';
+} from '#runtime/rpc/session/index.js';
+import { unknownNodeState } from '#runtime/rpc/admin/admin.js';
+import { clientTlsOptions } from '#runtime/rpc/transport/client-tls.js';
+import type { TlsIdentity } from '#runtime/tls/index.js';
+import { asBuffer } from '#runtime/rpc/transport/encoded-message.js';
 import { collectBeforeHuge, ReadingCaller, receiveWriteResponse } from './incoming-responses.js';
 import type { RouterEvent } from '../../core/types.js';
 import { ElectionWatch } from './election-watch.js';
@@ -67,9 +67,9 @@ import {
   WriteTarget,
   type WriteSessions,
 } from './write-sessions.js';
-import { isPortOpen } from '../../../../runtime/rpc/transport/port-probe.js';
-import type { Log } from '../../../../runtime/telemetry/index.js';
-import type { ClientMemory } from '../../../../core/memory/client-memory.js';
+import { isPortOpen } from '#runtime/rpc/transport/port-probe.js';
+import type { Log } from '#runtime/telemetry/index.js';
+import type { ClientMemory } from '#core/memory/client-memory.js';
 
 /** The interval of status polls. It is shorter during an election, so that the new leader is found quickly. */
 const POLL_MS = 150;

@@ -6,18 +6,18 @@
  * answered.
  */
 import { EventEmitter, once } from 'node:events';
-import type { MethodName } from '../../../../core/api/methods.js';
-import { NO_BYTES, type Request } from '../../../../core/session/frames.js';
-import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
+import type { MethodName } from '#core/api/methods.js';
+import { NO_BYTES, type Request } from '#core/session/frames.js';
+import { decode, encode, type Int64 } from '#core/protobuf/index.js';
 import {
   MemberListRequest,
   MemberListResponse,
   StatusResponse,
   type Member,
   type ResponseHeader,
-} from '../../../../proto/generated/messages.js';
-import type { EtcdBackend } from '../../../../runtime/config/index.js';
-import { HostNames } from '../../../../runtime/rpc/session/index.js';
+} from '#proto/generated/messages.js';
+import type { EtcdBackend } from '#runtime/config/index.js';
+import { HostNames } from '#runtime/rpc/session/index.js';
 import { apiError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';
 import { timeLeftMs } from '../../api/open-call.js';
@@ -34,10 +34,10 @@ import { checksRightsWithinTransactions } from './core/releases.js';
 import { FAILURE_DETECTION } from './core/slow-reads.js';
 import { EtcdViewers } from './viewers.js';
 import { SESSION_TTL_SECONDS, WriteSessions } from './write-sessions.js';
-import { loadIdentity } from '../../../../runtime/lifecycle/index.js';
-import type { TlsIdentity } from '../../../../runtime/tls/index.js';
-import type { DataSize, Log } from '../../../../runtime/telemetry/index.js';
-import type { ClientMemory } from '../../../../core/memory/client-memory.js';
+import { loadIdentity } from '#runtime/lifecycle/index.js';
+import type { TlsIdentity } from '#runtime/tls/index.js';
+import type { DataSize, Log } from '#runtime/telemetry/index.js';
+import type { ClientMemory } from '#core/memory/client-memory.js';
 
 const REFRESH_INTERVAL_MS = 5_000;
 const CALL_TIMEOUT_MS = 5_000;

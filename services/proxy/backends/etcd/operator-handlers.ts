@@ -3,17 +3,17 @@
  * (core/member-list.ts). At its plain address, the proxy answers as the leader would, and refuses a call that an operator
  * must send to each member (docs/over-etcd.md).
  */
-import { Status } from '../../../../core/api/errors.js';
-import { METHODS, type Method } from '../../../../core/api/methods.js';
-import { decodeViews, encode, type MessageType } from '../../../../core/protobuf/index.js';
-import { NO_BYTES } from '../../../../core/session/frames.js';
+import { Status } from '#core/api/errors.js';
+import { METHODS, type Method } from '#core/api/methods.js';
+import { decodeViews, encode, type MessageType } from '#core/protobuf/index.js';
+import { NO_BYTES } from '#core/session/frames.js';
 import {
   MemberListResponse,
   MoveLeaderRequest,
   StatusResponse,
   type Member,
-} from '../../../../proto/generated/messages.js';
-import { shellQuote } from '../../../../core/text/shell-quote.js';
+} from '#proto/generated/messages.js';
+import { shellQuote } from '#core/text/shell-quote.js';
 import { apiError, statusError } from '../../api/errors.js';
 import type {
   ApiCall,

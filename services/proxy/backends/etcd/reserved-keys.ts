@@ -5,15 +5,15 @@
  * The reserved keys sort last, so the proxy can truncate any range before them. Our decoder either reads a message
  * exactly as etcd does, or refuses the message. So a client can't show one key to the proxy, and another to etcd.
  */
-import type { MethodName } from '../../../../core/api/methods.js';
-import { isReservedLease, RECORDS_PREFIX } from '../../../../core/api/reserved.js';
-import { WATCH_PARTS_MAX } from '../../../../core/api/sizes.js';
+import type { MethodName } from '#core/api/methods.js';
+import { isReservedLease, RECORDS_PREFIX } from '#core/api/reserved.js';
+import { WATCH_PARTS_MAX } from '#core/api/sizes.js';
 import {
   decodeViews,
   encode,
   type Int64,
   type MessageType,
-} from '../../../../core/protobuf/index.js';
+} from '#core/protobuf/index.js';
 import {
   Compare,
   DeleteRangeRequest,
@@ -25,7 +25,7 @@ import {
   RangeRequest,
   TxnRequest,
   WatchRequest,
-} from '../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import { apiError } from '../../api/errors.js';
 import { decodeTxn, type Operation, type Txn } from './transactions.js';
 

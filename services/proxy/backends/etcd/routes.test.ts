@@ -1,5 +1,5 @@
-import { METHODS } from '../../../../core/api/methods.js';
-import { MalformedMessage } from '../../../../core/protobuf/index.js';
+import { METHODS } from '#core/api/methods.js';
+import { MalformedMessage } from '#core/protobuf/index.js';
 import { routeOverEtcd } from './routes.js';
 import { checksRightsWithinTransactions } from './core/releases.js';
 

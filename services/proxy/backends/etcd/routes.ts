@@ -2,9 +2,9 @@
  * Chooses the route of a request in front of etcd, for `EtcdCluster`. A write is normally wrapped in a transaction that
  * makes its retry safe (write-codec.ts). With the route `sentOnce`, it goes to etcd unchanged, and is never retried.
  */
-import type { Method, Route } from '../../../../core/api/methods.js';
-import { decodeViews } from '../../../../core/protobuf/index.js';
-import { PutRequest } from '../../../../proto/generated/messages.js';
+import type { Method, Route } from '#core/api/methods.js';
+import { decodeViews } from '#core/protobuf/index.js';
+import { PutRequest } from '#proto/generated/messages.js';
 import { findRoute } from '../../api/upstream.js';
 import { decodeTxn } from './transactions.js';
 

@@ -5,7 +5,7 @@
  * - That wait has no time limit, so forged tokens with a huge index would fill the proxy's streams and windows.
  * - In newer releases, it ends one entry before the login. A follower that lags would refuse a valid token.
  */
-import type { StatusResponse } from '../../../../proto/generated/messages.js';
+import type { StatusResponse } from '#proto/generated/messages.js';
 import { waitsForLogin } from './core/releases.js';
 import { isMemberDown, isTimeout, notConnectedError } from './failures.js';
 

@@ -3,8 +3,8 @@
  * Comparisons and simple operations stay encoded. So no value is copied, and etcd gets even the fields that this
  * release does not know. `encode` accepts these half-decoded forms.
  */
-import { decodeViews, type Field, type MessageType } from '../../../../core/protobuf/index.js';
-import * as etcd from '../../../../proto/generated/messages.js';
+import { decodeViews, type Field, type MessageType } from '#core/protobuf/index.js';
+import * as etcd from '#proto/generated/messages.js';
 
 export interface Txn {
   readonly compare: readonly Uint8Array[];

@@ -1,7 +1,7 @@
 /** A call of etcd's method Watch, with our own HTTP/2. */
 import { status } from '@grpc/grpc-js';
-import { METHODS } from '../../../../core/api/methods.js';
-import type { ClientConnection } from '../../../../runtime/rpc/session/index.js';
+import { METHODS } from '#core/api/methods.js';
+import type { ClientConnection } from '#runtime/rpc/session/index.js';
 import type { WatchCall, WatchCallEvents } from './core/watches/ports.js';
 import { toErrorReply } from './failures.js';
 import { createAuthHeaders } from './login.js';

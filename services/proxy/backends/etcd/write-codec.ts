@@ -6,8 +6,8 @@
  * has not changed. If the guard holds, the transaction executes the write, and puts a *tag* into the record. If not, it
  * reads the record, which shows whether an earlier attempt was applied.
  */
-import type { MethodName } from '../../../../core/api/methods.js';
-import { decode, decodeViews, encode, type Int64 } from '../../../../core/protobuf/index.js';
+import type { MethodName } from '#core/api/methods.js';
+import { decode, decodeViews, encode, type Int64 } from '#core/protobuf/index.js';
 import {
   CompareTarget,
   LeaseGrantRequest,
@@ -20,7 +20,7 @@ import {
   TxnRequest,
   TxnResponse,
   type ResponseHeader,
-} from '../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import type {
   AttemptResult,
   Branch,

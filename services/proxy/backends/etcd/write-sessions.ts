@@ -6,16 +6,16 @@
  * write in flight. Records are reused, and disappear with the lease when the proxy is gone.
  */
 import { createHmac, createSecretKey, randomBytes, randomInt } from 'node:crypto';
-import type { Request } from '../../../../core/session/frames.js';
-import { FIRST_LEASE, RESERVED_LEASE_COUNT } from '../../../../core/api/reserved.js';
-import { decode, encode } from '../../../../core/protobuf/index.js';
+import type { Request } from '#core/session/frames.js';
+import { FIRST_LEASE, RESERVED_LEASE_COUNT } from '#core/api/reserved.js';
+import { decode, encode } from '#core/protobuf/index.js';
 import {
   LeaseGrantRequest,
   LeaseKeepAliveRequest,
   LeaseKeepAliveResponse,
   LeaseRevokeRequest,
-} from '../../../../proto/generated/messages.js';
-import type { Log } from '../../../../runtime/telemetry/index.js';
+} from '#proto/generated/messages.js';
+import type { Log } from '#runtime/telemetry/index.js';
 import { apiError } from '../../api/errors.js';
 import { ExactlyOnceSession, type SessionResult } from './core/exactly-once/session.js';
 import type { CallResult, EtcdCall, Member, WritePorts, Step } from './core/exactly-once/types.js';

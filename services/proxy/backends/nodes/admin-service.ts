@@ -1,10 +1,10 @@
 /** The gRPC service relevo.v1.Admin of a proxy in front of Relevo's nodes. The `relevo` command shows the cluster with it. */
-import type { AdminServer } from '../../../../proto/generated/relevo/v1/admin.js';
-import type { ClusterView } from '../../../../runtime/rpc/admin/admin.js';
-import { forwardHashKeys } from '../../../../runtime/rpc/admin/hash-keys.js';
-import { unaryError } from '../../../../runtime/rpc/errors.js';
-import type { TlsIdentity } from '../../../../runtime/tls/index.js';
-import { RelevoError } from '../../../client/index.js';
+import type { AdminServer } from '#proto/generated/relevo/v1/admin.js';
+import type { ClusterView } from '#runtime/rpc/admin/admin.js';
+import { forwardHashKeys } from '#runtime/rpc/admin/hash-keys.js';
+import { unaryError } from '#runtime/rpc/errors.js';
+import type { TlsIdentity } from '#runtime/tls/index.js';
+import { RelevoError } from '#services/client/index.js';
 import { adaptUnaryHandler, openCall, toGrpcError } from '../../api/grpc/server.js';
 import type { NodeCluster } from './cluster.js';
 

@@ -3,8 +3,8 @@
  * these in the header of every response, but a node sends only the revision.
  */
 import { createHash } from 'node:crypto';
-import { NodeRole, type NodeState } from '../../../../core/session/frames.js';
-import type { ResponseHeader } from '../../../../proto/generated/messages.js';
+import { NodeRole, type NodeState } from '#core/session/frames.js';
+import type { ResponseHeader } from '#proto/generated/messages.js';
 import type { RouterView } from '../../core/types.js';
 import type { ClusterIdentity } from './core/cluster-identity.js';
 

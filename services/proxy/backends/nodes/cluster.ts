@@ -2,12 +2,12 @@
  * Sends the requests of the API to Relevo's nodes, through the router. The nodes check and answer them. This class
  * completes the header of each response, and joins the parts of a large one, without decoding the key-value pairs.
  */
-import { METHODS, type Method, type Route } from '../../../../core/api/methods.js';
-import { mayOmitPairs } from '../../../../core/api/omitted-pairs.js';
-import type { Purpose } from '../../../../core/api/purposes.js';
-import { NO_BYTES, type Reply } from '../../../../core/session/frames.js';
-import { alarmName } from '../../../../core/kv/index.js';
-import { decode, encode } from '../../../../core/protobuf/index.js';
+import { METHODS, type Method, type Route } from '#core/api/methods.js';
+import { mayOmitPairs } from '#core/api/omitted-pairs.js';
+import type { Purpose } from '#core/api/purposes.js';
+import { NO_BYTES, type Reply } from '#core/session/frames.js';
+import { alarmName } from '#core/kv/index.js';
+import { decode, encode } from '#core/protobuf/index.js';
 import {
   AlarmResponse,
   CheckRightsRequest,
@@ -16,15 +16,15 @@ import {
   DescribeMembersResponse,
   RangeRequest,
   ResponseHeader,
-} from '../../../../proto/generated/messages.js';
-import { FRAME_BYTES_MAX } from '../../../../runtime/rpc/http2/frames.js';
+} from '#proto/generated/messages.js';
+import { FRAME_BYTES_MAX } from '#runtime/rpc/http2/frames.js';
 import {
   detached,
   joined,
   LongMessage,
   type EncodedMessage,
-} from '../../../../runtime/rpc/transport/encoded-message.js';
-import { RelevoError } from '../../../client/index.js';
+} from '#runtime/rpc/transport/encoded-message.js';
+import { RelevoError } from '#services/client/index.js';
 import { AdjustedError, apiError } from '../../api/errors.js';
 import type { ApiCall, Cluster } from '../../api/handler.js';
 import { extractPairs } from '../../api/range-stream.js';

@@ -2,16 +2,16 @@
  * Collects the handlers for the methods that the proxy answers itself in front of Relevo's nodes, mostly by combining
  * other requests. The compiler demands one for each method with the route `proxy` (core/api/methods.ts).
  */
-import { METHODS, type ProxyMethodName } from '../../../../core/api/methods.js';
-import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
+import { METHODS, type ProxyMethodName } from '#core/api/methods.js';
+import { decode, encode, type Int64 } from '#core/protobuf/index.js';
 import {
   ListLeasesRequest,
   ListLeasesResponse,
   RangeStreamResponse,
   type LeaseDescription,
-} from '../../../../proto/generated/messages.js';
-import { NO_BYTES, RequestKind } from '../../../../core/session/frames.js';
-import { RelevoError } from '../../../client/index.js';
+} from '#proto/generated/messages.js';
+import { NO_BYTES, RequestKind } from '#core/session/frames.js';
+import { RelevoError } from '#services/client/index.js';
 import { withDecoding } from '../../api/dispatch.js';
 import { apiError } from '../../api/errors.js';
 import type { Handlers, ServerStreamHandler, UnaryHandler } from '../../api/handler.js';

@@ -5,15 +5,15 @@
  * A node may leave the key-value pairs out of a response, and then sets `pairsOmitted`. etcd's clients expect the pairs. So
  * the proxy reads them from the history, within its memory for large responses (docs/decisions/large-responses.md).
  */
-import { Status } from '../../../../core/api/errors.js';
-import { METHODS } from '../../../../core/api/methods.js';
-import { withoutPairs, type PairsMethod } from '../../../../core/api/omitted-pairs.js';
-import { decodeViews, encode, totalLength } from '../../../../core/protobuf/index.js';
-import type { Reply } from '../../../../core/session/frames.js';
+import { Status } from '#core/api/errors.js';
+import { METHODS } from '#core/api/methods.js';
+import { withoutPairs, type PairsMethod } from '#core/api/omitted-pairs.js';
+import { decodeViews, encode, totalLength } from '#core/protobuf/index.js';
+import type { Reply } from '#core/session/frames.js';
 import {
   LeaseTimeToLiveRequest,
   LeaseTimeToLiveResponse,
-} from '../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import {
   completeResponse,
   hasCode,
@@ -21,7 +21,7 @@ import {
   RelevoError,
   type EncodedRequest,
   type Read,
-} from '../../../client/index.js';
+} from '#services/client/index.js';
 import { statusError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';
 import type { ReserveMemory } from '../../api/unread-responses.js';
@@ -31,7 +31,7 @@ import {
   detached,
   LongMessage,
   type EncodedMessage,
-} from '../../../../runtime/rpc/transport/encoded-message.js';
+} from '#runtime/rpc/transport/encoded-message.js';
 
 const PAIRS_UNAVAILABLE =
   'the write was carried out, but the pairs that it read are not in the answer: they were compacted, or could not be read';

@@ -4,10 +4,10 @@
  * Snapshot is in snapshot.ts.
  */
 import { createHash } from 'node:crypto';
-import { METHODS } from '../../../../core/api/methods.js';
-import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '../../../../core/api/version.js';
-import { alarmName } from '../../../../core/kv/index.js';
-import { decode, decodeViews, encode } from '../../../../core/protobuf/index.js';
+import { METHODS } from '#core/api/methods.js';
+import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '#core/api/version.js';
+import { alarmName } from '#core/kv/index.js';
+import { decode, decodeViews, encode } from '#core/protobuf/index.js';
 import {
   AlarmAction,
   AlarmRequest,
@@ -20,9 +20,9 @@ import {
   type DescribeClusterResponse,
   type HashKVResponse,
   type StatusResponse,
-} from '../../../../proto/generated/messages.js';
-import { UINT32_MAX } from '../../../../runtime/rpc/transport/generated-codecs.js';
-import { transferLeadership } from '../../../client/index.js';
+} from '#proto/generated/messages.js';
+import { UINT32_MAX } from '#runtime/rpc/transport/generated-codecs.js';
+import { transferLeadership } from '#services/client/index.js';
 import { withDecoding } from '../../api/dispatch.js';
 import { apiError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';

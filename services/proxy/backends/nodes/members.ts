@@ -2,17 +2,17 @@
  * The handlers of etcd's service Cluster in front of Relevo's nodes, which `etcdctl member` calls. Each change is one
  * write. Each member is listed with the addresses of the proxies, because clients take their endpoints from that list.
  */
-import { Status } from '../../../../core/api/errors.js';
-import { METHODS, type NewRequest } from '../../../../core/api/methods.js';
-import { decode, encode, type Int64 } from '../../../../core/protobuf/index.js';
+import { Status } from '#core/api/errors.js';
+import { METHODS, type NewRequest } from '#core/api/methods.js';
+import { decode, encode, type Int64 } from '#core/protobuf/index.js';
 import type {
   ChangeMemberResponse,
   Member,
   MemberDescription,
-} from '../../../../proto/generated/messages.js';
-import { normalizePeerUrls, listPeerUrls } from '../../../../runtime/config/peer-urls.js';
-import { UINT32_MAX } from '../../../../runtime/rpc/transport/generated-codecs.js';
-import { hasCode } from '../../../client/index.js';
+} from '#proto/generated/messages.js';
+import { normalizePeerUrls, listPeerUrls } from '#runtime/config/peer-urls.js';
+import { UINT32_MAX } from '#runtime/rpc/transport/generated-codecs.js';
+import { hasCode } from '#services/client/index.js';
 import { withDecoding } from '../../api/dispatch.js';
 import { AdjustedError, apiError } from '../../api/errors.js';
 import type { ApiCall } from '../../api/handler.js';

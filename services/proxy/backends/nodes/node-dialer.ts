@@ -2,22 +2,22 @@
  * Keeps a session stream open to one node. `Nodes` has one dialer per node. The dialer verifies that the expected node
  * answers at the address. When the stream breaks, it reconnects: first at once, and then with exponential backoff.
  */
-import { ConnectTimeout } from '../../../../core/failure-detector/connect-timeout.js';
+import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import {
   dialSession,
   type HostNames,
   PeerKind,
   type DialedSession,
   type SessionEvents,
-} from '../../../../runtime/rpc/session/index.js';
-import { dialFastStream } from '../../../../runtime/rpc/http2/dial-fast-stream.js';
-import { GREETING_TIMEOUT_MS } from '../../../../runtime/rpc/transport/channel-options.js';
-import type { NodeState, Welcome } from '../../../../core/session/frames.js';
-import type { DialFailure } from '../../../../core/diagnostics/outage.js';
-import { PROGRAM } from '../../../../core/session/versions.js';
-import { shortenNodeList, type ProxyConfig } from '../../../../runtime/config/index.js';
-import type { TlsIdentity } from '../../../../runtime/tls/index.js';
-import type { Log } from '../../../../runtime/telemetry/index.js';
+} from '#runtime/rpc/session/index.js';
+import { dialFastStream } from '#runtime/rpc/http2/dial-fast-stream.js';
+import { GREETING_TIMEOUT_MS } from '#runtime/rpc/transport/channel-options.js';
+import type { NodeState, Welcome } from '#core/session/frames.js';
+import type { DialFailure } from '#core/diagnostics/outage.js';
+import { PROGRAM } from '#core/session/versions.js';
+import { shortenNodeList, type ProxyConfig } from '#runtime/config/index.js';
+import type { TlsIdentity } from '#runtime/tls/index.js';
+import type { Log } from '#runtime/telemetry/index.js';
 
 const BACKOFF_MS_MIN = 20;
 const BACKOFF_MS_MAX = 250;

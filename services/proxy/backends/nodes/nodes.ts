@@ -9,21 +9,21 @@ import {
   parseNodeList,
   type NodeAddress,
   type ProxyConfig,
-} from '../../../../runtime/config/index.js';
-import { isHalted } from '../../../../runtime/rpc/admin/cluster-health.js';
-import { HostNames } from '../../../../runtime/rpc/session/index.js';
+} from '#runtime/config/index.js';
+import { isHalted } from '#runtime/rpc/admin/cluster-health.js';
+import { HostNames } from '#runtime/rpc/session/index.js';
 import {
   ConnectionWatch,
   type MissingConnection,
-} from '../../../../runtime/rpc/transport/connection-watch.js';
+} from '#runtime/rpc/transport/connection-watch.js';
 import type {
   ConnectionProblems,
   NodeState,
   Request,
   Welcome,
-} from '../../../../core/session/frames.js';
-import type { NodeReport, SeenCluster } from '../../../../core/session/seen-clusters.js';
-import type { TlsIdentity } from '../../../../runtime/tls/index.js';
+} from '#core/session/frames.js';
+import type { NodeReport, SeenCluster } from '#core/session/seen-clusters.js';
+import type { TlsIdentity } from '#runtime/tls/index.js';
 import type { RouterEvent } from '../../core/types.js';
 import type { Backend, BackendServices, BackendStatus, ProxyContext } from '../backend.js';
 import { createAdminService } from './admin-service.js';
@@ -32,7 +32,7 @@ import { NodeCluster } from './cluster.js';
 import { ClusterIdentity } from './core/cluster-identity.js';
 import { createNodeHandlers } from './handlers.js';
 import { NodeDialer } from './node-dialer.js';
-import type { DataSize, Log } from '../../../../runtime/telemetry/index.js';
+import type { DataSize, Log } from '#runtime/telemetry/index.js';
 
 /** This applies until a node has reported how long an idle session lives. */
 const DEFAULT_SESSION_TIMEOUT_MS = 60_000;

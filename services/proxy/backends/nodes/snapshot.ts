@@ -3,13 +3,13 @@
  * etcd's database. The proxy streams it to the client, and appends its SHA-256, as etcd does.
  */
 import { createHash } from 'node:crypto';
-import { Status } from '../../../../core/api/errors.js';
-import { METHODS } from '../../../../core/api/methods.js';
-import { ETCD_CLUSTER_VERSION } from '../../../../core/api/version.js';
-import { SNAPSHOT_TIMEOUT_MS_MAX } from '../../../../core/session/frames.js';
-import { decodeViews, encode } from '../../../../core/protobuf/index.js';
-import { SnapshotResponse } from '../../../../proto/generated/messages.js';
-import { hasCode } from '../../../client/index.js';
+import { Status } from '#core/api/errors.js';
+import { METHODS } from '#core/api/methods.js';
+import { ETCD_CLUSTER_VERSION } from '#core/api/version.js';
+import { SNAPSHOT_TIMEOUT_MS_MAX } from '#core/session/frames.js';
+import { decodeViews, encode } from '#core/protobuf/index.js';
+import { SnapshotResponse } from '#proto/generated/messages.js';
+import { hasCode } from '#services/client/index.js';
 import { statusError } from '../../api/errors.js';
 import type { ServerStreamHandler } from '../../api/handler.js';
 import { isWholeResponse, createEnvelope, type Upstream } from '../../api/upstream.js';

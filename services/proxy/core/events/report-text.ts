@@ -5,7 +5,7 @@ import {
   phrase,
   type ClusterEvent,
   type Phrase,
-} from '../../../../core/events/phrase.js';
+} from '#core/events/phrase.js';
 import type { RouterReport } from '../types.js';
 
 /** The states of health that have a sentence of their own. For any other, the node explains its problem. */

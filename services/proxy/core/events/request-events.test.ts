@@ -1,6 +1,6 @@
-import { METHODS } from '../../../../core/api/methods.js';
-import { encode } from '../../../../core/protobuf/index.js';
-import { NodeRole, Outcome, RequestKind } from '../../../../core/session/frames.js';
+import { METHODS } from '#core/api/methods.js';
+import { encode } from '#core/protobuf/index.js';
+import { NodeRole, Outcome, RequestKind } from '#core/session/frames.js';
 import { CLIENT, read, reply, threeNodes, write } from '../../testing/bench.js';
 import { describeRouterReport } from './report-text.js';
 

@@ -1,4 +1,4 @@
-import { NodeRole } from '../../../../core/session/frames.js';
+import { NodeRole } from '#core/session/frames.js';
 import { CLIENT, threeNodes, write, type Bench } from '../../testing/bench.js';
 import { failoverStatus } from './failover-meter.js';
 

@@ -6,8 +6,8 @@
  * leader in a newer term, and *resumption* until the first write is answered. Times are milliseconds on the router's
  * clock.
  */
-import { NodeRole, type NodeState } from '../../../../core/session/frames.js';
-import type { Failover } from '../../../../proto/generated/relevo/v1/status.js';
+import { NodeRole, type NodeState } from '#core/session/frames.js';
+import type { Failover } from '#proto/generated/relevo/v1/status.js';
 
 /** Nodes report every 100 ms, and members of etcd are asked every 150 ms. After a longer gap, reports were missed. */
 const REPORT_GAP_MS_MAX = 500;

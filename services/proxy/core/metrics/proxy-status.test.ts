@@ -1,4 +1,4 @@
-import { RequestKind } from '../../../../core/session/frames.js';
+import { RequestKind } from '#core/session/frames.js';
 import { CLIENT, read, threeNodes, write, type Bench } from '../../testing/bench.js';
 import { proxyStatus } from './proxy-status.js';
 

@@ -1,4 +1,4 @@
-import { Outcome } from '../../../../core/session/frames.js';
+import { Outcome } from '#core/session/frames.js';
 import { CLIENT, read, reply, threeNodes, write } from '../../testing/bench.js';
 import { LATENCY_BOUNDS_MS } from './request-metrics.js';
 

@@ -6,8 +6,8 @@ import {
   addDuration,
   newDurations,
   type Durations,
-} from '../../../../core/diagnostics/durations.js';
-import { Outcome } from '../../../../core/session/frames.js';
+} from '#core/diagnostics/durations.js';
+import { Outcome } from '#core/session/frames.js';
 import type { RequestType } from '../requests/request-type.js';
 
 /** Upper bounds of the histogram buckets, in milliseconds. */

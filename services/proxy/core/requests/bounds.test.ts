@@ -1,4 +1,4 @@
-import { NodeRole, Outcome, RequestKind, type Request } from '../../../../core/session/frames.js';
+import { NodeRole, Outcome, RequestKind, type Request } from '#core/session/frames.js';
 import {
   CLIENT,
   Bench,

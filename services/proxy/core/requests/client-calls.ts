@@ -3,9 +3,9 @@
  * gives each call exactly one result, and counts and logs the results.
  * The replies of one event go to each client in one batch.
  */
-import { ClientMemory } from '../../../../core/memory/client-memory.js';
-import { Outcome, RequestKind, type Reply, type Request } from '../../../../core/session/frames.js';
-import { OpenSessions } from '../../../../core/session/open-sessions.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
+import { Outcome, RequestKind, type Reply, type Request } from '#core/session/frames.js';
+import { OpenSessions } from '#core/session/open-sessions.js';
 import * as replies from './error-replies.js';
 import { ClientLink, hasCredit, copyWithId, type PendingRequest } from './pending-request.js';
 import { ProxySession } from './proxy-session.js';

@@ -13,8 +13,8 @@ import {
   effectiveTimeoutMs,
   type Reply,
   type Request,
-} from '../../../../core/session/frames.js';
-import { CREDIT_MAX } from '../../../../core/session/outgoing-calls.js';
+} from '#core/session/frames.js';
+import { CREDIT_MAX } from '#core/session/outgoing-calls.js';
 import type { Duties } from '../duties.js';
 import type { TrackedNode } from '../health.js';
 import type { RouterRules } from '../rules.js';

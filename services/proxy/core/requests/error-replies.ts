@@ -9,7 +9,7 @@ import {
   type ErrorCode,
   type Request,
   failure,
-} from '../../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import type { PendingRequest } from './pending-request.js';
 import { isIdempotent } from './request-type.js';
 import type { Health } from '../health.js';

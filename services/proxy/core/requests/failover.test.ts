@@ -1,4 +1,4 @@
-import { NodeRole, Outcome } from '../../../../core/session/frames.js';
+import { NodeRole, Outcome } from '#core/session/frames.js';
 import { ROUTER_RULES } from '../rules.js';
 import {
   CLIENT,

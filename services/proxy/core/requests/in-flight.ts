@@ -8,8 +8,8 @@ import {
   mayWaitLong,
   RequestKind,
   type Welcome,
-} from '../../../../core/session/frames.js';
-import { OutgoingCalls, type NextId } from '../../../../core/session/outgoing-calls.js';
+} from '#core/session/frames.js';
+import { OutgoingCalls, type NextId } from '#core/session/outgoing-calls.js';
 import { createFrame, type AssignedNode, type PendingRequest } from './pending-request.js';
 
 /** No attempt has this id. */

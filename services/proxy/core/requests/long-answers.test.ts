@@ -1,4 +1,4 @@
-import { RequestKind, type Reply, type Request } from '../../../../core/session/frames.js';
+import { RequestKind, type Reply, type Request } from '#core/session/frames.js';
 import { CLIENT, read, reply, threeNodes, type Bench } from '../../testing/bench.js';
 
 /** Asks for one long answer, and takes `credit` messages of it; the frame that node 2 gets. */

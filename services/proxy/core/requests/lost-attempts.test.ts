@@ -1,5 +1,5 @@
 /** A request that makes its nodes fail does not end them all, and one that only was in flight survives. */
-import { Outcome, RequestKind, type Request } from '../../../../core/session/frames.js';
+import { Outcome, RequestKind, type Request } from '#core/session/frames.js';
 import { CLIENT, Bench, codes, read, reply, threeNodes, write } from '../../testing/bench.js';
 
 const REQUESTS: [string, Request, number][] = [

@@ -4,7 +4,7 @@
  * The router can't tell such a request from one that was only in flight when its nodes were killed. So the request
  * first waits until a majority is back, and fails only if its nodes keep crashing.
  */
-import { NodeRole } from '../../../../core/session/frames.js';
+import { NodeRole } from '#core/session/frames.js';
 import type { TrackedNode } from '../health.js';
 import type { LostConnection, PendingRequest } from './pending-request.js';
 

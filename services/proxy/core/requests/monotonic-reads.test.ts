@@ -1,13 +1,13 @@
-import { ERRORS } from '../../../../core/api/errors.js';
-import { METHODS } from '../../../../core/api/methods.js';
-import { decode, encode } from '../../../../core/protobuf/index.js';
-import { Outcome, RequestKind, type Reply, type Request } from '../../../../core/session/frames.js';
+import { ERRORS } from '#core/api/errors.js';
+import { METHODS } from '#core/api/methods.js';
+import { decode, encode } from '#core/protobuf/index.js';
+import { Outcome, RequestKind, type Reply, type Request } from '#core/session/frames.js';
 import {
   Position,
   RangeRequest,
   RangeResponse,
   TxnRequest,
-} from '../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import { CLIENT, read, reply, threeNodes, write, type Bench } from '../../testing/bench.js';
 
 const KEY = { key: 'k', serializable: true };

@@ -8,21 +8,21 @@
  * Without a leader, an older answer is better than none. Only "future revision" is never taken from a stale read: the
  * revision may exist, and etcd's clients do not retry that error.
  */
-import { ERRORS } from '../../../../core/api/errors.js';
-import { METHODS } from '../../../../core/api/methods.js';
-import { decodeViews, encode, MalformedMessage } from '../../../../core/protobuf/index.js';
+import { ERRORS } from '#core/api/errors.js';
+import { METHODS } from '#core/api/methods.js';
+import { decodeViews, encode, MalformedMessage } from '#core/protobuf/index.js';
 import {
   RequestKind,
   type NodeState,
   type Reply,
   type Request,
-} from '../../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import {
   CompactionResponse as OnlyHeader,
   Position,
   RangeRequest,
   TxnRequest,
-} from '../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import type { Duties } from '../duties.js';
 import type { RouterRules } from '../rules.js';
 import type { PendingRequest } from './pending-request.js';

@@ -11,18 +11,18 @@ import {
   countedRequestBytes,
   type Reply,
   type Request,
-} from '../../../../core/session/frames.js';
-import type { HeapEntry } from '../../../../core/collections/heap.js';
-import type { Reservation } from '../../../../core/memory/client-memory.js';
-import { IdMap } from '../../../../core/collections/id-map.js';
-import { ConnectionSessions } from '../../../../core/session/open-sessions.js';
+} from '#core/session/frames.js';
+import type { HeapEntry } from '#core/collections/heap.js';
+import type { Reservation } from '#core/memory/client-memory.js';
+import { IdMap } from '#core/collections/id-map.js';
+import { ConnectionSessions } from '#core/session/open-sessions.js';
 import {
   loadPosition,
   storePosition,
   type StoredPosition,
   type OutgoingCall,
   type OutgoingCalls,
-} from '../../../../core/session/outgoing-calls.js';
+} from '#core/session/outgoing-calls.js';
 import type { ClientId } from '../types.js';
 import type { RequestType } from './request-type.js';
 

@@ -4,7 +4,7 @@ import {
   UNANSWERED_WRITES_MAX,
   type Reply,
   type Request,
-} from '../../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import {
   CLIENT,
   codes,

@@ -15,7 +15,7 @@ import {
   type ErrorCode,
   type Reply,
   type Request,
-} from '../../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import type { PendingRequest } from './pending-request.js';
 
 const NO_SESSION = 0;

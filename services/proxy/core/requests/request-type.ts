@@ -2,7 +2,7 @@
  * Sorts the many kinds of requests of the session protocol into four types, by the nodes that may answer them. The
  * router routes and queues requests by these types.
  */
-import { RequestKind, type Request } from '../../../../core/session/frames.js';
+import { RequestKind, type Request } from '#core/session/frames.js';
 
 /**
  * A `write` goes to the leader. A linearizable `read` and a `watch` go to a follower. A `stale` read goes to any node.

@@ -2,7 +2,7 @@
  * Decides which requests are taken back from a node that is still connected, but will probably not answer them. The
  * router checks each node after every update of the routes. The dispatcher then retries the requests at other nodes.
  */
-import { METHODS } from '../../../../core/api/methods.js';
+import { METHODS } from '#core/api/methods.js';
 import type { TrackedNode } from '../health.js';
 import type { RouterRules } from '../rules.js';
 import type { RetryReason } from '../types.js';

@@ -1,5 +1,5 @@
-import { divideMemory } from '../../../../core/memory/budget.js';
-import { Outcome, RequestKind, type Reply, type Request } from '../../../../core/session/frames.js';
+import { divideMemory } from '#core/memory/budget.js';
+import { Outcome, RequestKind, type Reply, type Request } from '#core/session/frames.js';
 import { CLIENT, Bench, read, reply, threeNodes } from '../../testing/bench.js';
 
 const watch = (id: number, change: Partial<Request> = {}): Request =>

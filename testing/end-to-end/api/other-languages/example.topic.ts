@@ -3,9 +3,9 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { REPOSITORY } from '../../../fault-injection/repository.js';
+import { REPOSITORY } from '#testing/fault-injection/repository.js';
 import { afterTest, emptyCluster, leaderOf, until } from '../../fixture.js';
-import { needs } from '../../../jest/needs.js';
+import { needs } from '#testing/jest/needs.js';
 
 /** Debian's packages are installed for this interpreter. */
 const PYTHON = '/usr/bin/python3';

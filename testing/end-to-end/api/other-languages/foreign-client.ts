@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { REPOSITORY } from '../../../fault-injection/repository.js';
+import { REPOSITORY } from '#testing/fault-injection/repository.js';
 
 const BUF = join(REPOSITORY, 'node_modules/@bufbuild/buf/bin/buf');
 const PYTHON_CLIENT = join(

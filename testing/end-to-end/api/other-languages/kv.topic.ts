@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { emptyCluster } from '../../fixture.js';
 import { buf, goClient, pythonClient, type Answer, type ForeignCall } from './foreign-client.js';
-import { needs } from '../../../jest/needs.js';
-import { IS_FULL_SIZE } from '../../../jest/size.js';
+import { needs } from '#testing/jest/needs.js';
+import { IS_FULL_SIZE } from '#testing/jest/size.js';
 
 const bytes = (text: string): string => Buffer.from(text).toString('base64');
 const CLIENTS = [

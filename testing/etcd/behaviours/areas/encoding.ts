@@ -1,5 +1,5 @@
 /** Messages that no usual encoder writes. */
-import { Status } from '../../../../core/api/errors.js';
+import { Status } from '#core/api/errors.js';
 import type { Fields, Json } from '../../program.js';
 import type { Area, Behaviour } from '../behaviour.js';
 

@@ -1,5 +1,5 @@
 /** What Relevo refuses to protect its processes, and the records of a proxy in front of etcd. */
-import { Status } from '../../../../core/api/errors.js';
+import { Status } from '#core/api/errors.js';
 import type { Area } from '../behaviour.js';
 
 /** The field `key` of a put, with the value "a". */

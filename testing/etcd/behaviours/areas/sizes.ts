@@ -1,7 +1,7 @@
 /** The sizes of requests and responses, and the number of operations, around each default limit of etcd. */
 import { createHash } from 'node:crypto';
-import { encode } from '../../../../core/protobuf/index.js';
-import { TxnRequest } from '../../../../proto/generated/messages.js';
+import { encode } from '#core/protobuf/index.js';
+import { TxnRequest } from '#proto/generated/messages.js';
 import { PASSWORD, type Fields, type Json } from '../../program.js';
 import type { Area } from '../behaviour.js';
 import type { Headers, Subject } from '../subject.js';

@@ -1,7 +1,7 @@
 /** Maintenance.Snapshot. The bytes of two servers differ, so the results describe what the file contains. */
 import { createHash } from 'node:crypto';
-import { movedStore } from '../../../../core/kv/etcd-snapshot/testing/databases.js';
-import { Driver } from '../../../../core/kv/testing/driver.js';
+import { movedStore } from '#core/kv/etcd-snapshot/testing/databases.js';
+import { Driver } from '#core/kv/testing/driver.js';
 import type { Fields } from '../../program.js';
 import type { Area } from '../behaviour.js';
 import type { Headers, Subject } from '../subject.js';

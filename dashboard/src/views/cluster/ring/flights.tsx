@@ -2,11 +2,11 @@
  * Draws the messages in flight in the ring (ring.tsx), as dots that move from sender to receiver. Only the playground
  * knows single messages. A click on a Raft message drops it.
  */
-import type { FlightStatus } from '../../../../../proto/generated/relevo/v1/status.js';
-import { drawnMs } from '../../../state/clock.js';
-import { applyAction } from '../../../state/commands.js';
-import { sourceKind } from '../../../state/store.js';
-import { language, t } from '../../../texts/translations.js';
+import type { FlightStatus } from '#proto/generated/relevo/v1/status.js';
+import { drawnMs } from '#dashboard/src/state/clock.js';
+import { applyAction } from '#dashboard/src/state/commands.js';
+import { sourceKind } from '#dashboard/src/state/store.js';
+import { language, t } from '#dashboard/src/texts/translations.js';
 import { flightClass, isDroppable, MESSAGE_NAMES } from '../../labels.js';
 import { between, perpendicular, type Layout, type Point } from './geometry.js';
 

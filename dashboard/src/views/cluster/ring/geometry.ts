@@ -3,7 +3,7 @@
  * route reaches its node from the inside, and crosses no other route and no label. All lengths are in the units of the
  * SVG's view box. On a laptop, a unit is one pixel.
  */
-import type { MemberStatus } from '../../../../../proto/generated/relevo/v1/status.js';
+import type { MemberStatus } from '#proto/generated/relevo/v1/status.js';
 
 /** The distance of each direction of a link from the straight line. */
 export const LANE_OFFSET = 4;

@@ -2,10 +2,10 @@
  * Draws one node of the ring (ring.tsx): a disc with its role and term, an arc for its timer, and during an election its
  * votes. A click selects the node.
  */
-import type { MemberStatus } from '../../../../../proto/generated/relevo/v1/status.js';
-import { NO_NODE } from '../../../sources/source.js';
-import { selectedNode } from '../../../state/store.js';
-import { t } from '../../../texts/translations.js';
+import type { MemberStatus } from '#proto/generated/relevo/v1/status.js';
+import { NO_NODE } from '#dashboard/src/sources/source.js';
+import { selectedNode } from '#dashboard/src/state/store.js';
+import { t } from '#dashboard/src/texts/translations.js';
 import { displayRole, roleIcon, shortName, termClass, termLabel } from '../../labels.js';
 import { hidesCountdown, leftMs } from '../timers.js';
 import { NODE_RADIUS, TIMER_RADIUS, type Position } from './geometry.js';

@@ -4,9 +4,9 @@
  *
  * All of this is the router's own view, which may be behind the real state of the nodes.
  */
-import type { ProxyStatus, RouteStatus } from '../../../../../proto/generated/relevo/v1/status.js';
-import { frame, nodeName, timeline } from '../../../state/store.js';
-import { counted, formatNumber, t, type Text } from '../../../texts/translations.js';
+import type { ProxyStatus, RouteStatus } from '#proto/generated/relevo/v1/status.js';
+import { frame, nodeName, timeline } from '#dashboard/src/state/store.js';
+import { counted, formatNumber, t, type Text } from '#dashboard/src/texts/translations.js';
 import { formatMs } from '../../formats.js';
 import { shortName } from '../../labels.js';
 import { CARD, cardHeight, type Layout, type Position } from './geometry.js';

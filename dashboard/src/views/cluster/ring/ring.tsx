@@ -7,10 +7,10 @@ import type {
   FeedLine,
   LinkStatus,
   MemberStatus,
-} from '../../../../../proto/generated/relevo/v1/status.js';
-import { named } from '../../../../../simulator/playground/index.js';
-import { applyAction } from '../../../state/commands.js';
-import { voteRepliesAt } from '../../../state/elections.js';
+} from '#proto/generated/relevo/v1/status.js';
+import { named } from '#simulator/playground/index.js';
+import { applyAction } from '#dashboard/src/state/commands.js';
+import { voteRepliesAt } from '#dashboard/src/state/elections.js';
 import {
   controlsNodes,
   cursor,
@@ -19,8 +19,8 @@ import {
   names,
   nodeName,
   visibleLines,
-} from '../../../state/store.js';
-import { t } from '../../../texts/translations.js';
+} from '#dashboard/src/state/store.js';
+import { t } from '#dashboard/src/texts/translations.js';
 import { formatEvent } from '../../formats.js';
 import { displayRole, flightClass, TERM_COLOURS, termClass } from '../../labels.js';
 import { useWidth } from '../../widgets/hooks.js';

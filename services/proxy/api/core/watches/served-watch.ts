@@ -3,8 +3,8 @@
  * depend on that. Each new revision is one response. *Past* revisions, from before the creation of the watch, are
  * gathered into responses of up to 1,000. Source: etcd's server/storage/mvcc/watchable_store.go.
  */
-import type { Int64 } from '../../../../../core/protobuf/index.js';
-import type { WatchCreateRequest } from '../../../../../proto/generated/messages.js';
+import type { Int64 } from '#core/protobuf/index.js';
+import type { WatchCreateRequest } from '#proto/generated/messages.js';
 import { groupByRevision, type EventGroup, type WatchUpdate } from './watch-updates.js';
 
 /** etcd's `watchBatchMaxRevs`. */

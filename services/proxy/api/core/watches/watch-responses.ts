@@ -2,8 +2,8 @@
  * Encodes and writes the responses of one `WatchStream`, and records which revisions its client has seen. Clients match
  * on the fields and texts, so these are exactly etcd's. Source: server/etcdserver/api/v3rpc/watch.go.
  */
-import { encode, totalLength, type Int64 } from '../../../../../core/protobuf/index.js';
-import { WatchResponse } from '../../../../../proto/generated/messages.js';
+import { encode, totalLength, type Int64 } from '#core/protobuf/index.js';
+import { WatchResponse } from '#proto/generated/messages.js';
 import type { CallPorts, Failure, Headers } from '../machine.js';
 import type { ServedWatch } from './served-watch.js';
 import { splitIntoFragments, type EncodedEvent, type EventGroup } from './watch-updates.js';

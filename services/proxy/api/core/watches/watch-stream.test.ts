@@ -1,14 +1,14 @@
-import { encode, type Encodable } from '../../../../../core/protobuf/index.js';
+import { encode, type Encodable } from '#core/protobuf/index.js';
 import {
   WatchDetails,
   WatchRequest,
   WatchResponse,
   type WatchCreateRequest,
-} from '../../../../../proto/generated/messages.js';
-import { RecordedCall } from '../../../testing/recorded-call.js';
+} from '#proto/generated/messages.js';
+import { RecordedCall } from '#services/proxy/testing/recorded-call.js';
 import { WatchStream } from './watch-stream.js';
 import { WatchUpdates } from './watch-updates.js';
-import { ClientMemory, type MemoryOwner } from '../../../../../core/memory/client-memory.js';
+import { ClientMemory, type MemoryOwner } from '#core/memory/client-memory.js';
 import { OutputMemory } from '../output-memory.js';
 
 /** A stream at a proxy that knows revision 50. Its watches have the call ids 1, 2, and so on. */

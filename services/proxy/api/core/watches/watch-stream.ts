@@ -6,14 +6,14 @@
  * watch's *position* names a revision that it has seen, so that the back end can detect a wiped or restored cluster.
  * Source: etcd's API guarantees, and server/etcdserver/api/v3rpc/watch.go.
  */
-import { WATCH_PARTS_MAX } from '../../../../../core/api/sizes.js';
-import { NO_BYTES } from '../../../../../core/session/frames.js';
-import { decode, encode, type Int64 } from '../../../../../core/protobuf/index.js';
+import { WATCH_PARTS_MAX } from '#core/api/sizes.js';
+import { NO_BYTES } from '#core/session/frames.js';
+import { decode, encode, type Int64 } from '#core/protobuf/index.js';
 import {
   Position,
   WatchRequest,
   type WatchCreateRequest,
-} from '../../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import {
   createFailure,
   type CallEvent,
@@ -33,7 +33,7 @@ import {
   type WatchUpdate,
   type WatchUpdates,
 } from './watch-updates.js';
-import type { MemoryOwner } from '../../../../../core/memory/client-memory.js';
+import type { MemoryOwner } from '#core/memory/client-memory.js';
 import type { OutputMemory } from '../output-memory.js';
 
 export interface WatchConfig {

@@ -2,8 +2,8 @@
  * Parses *updates*: the messages that the back end sends for a watch. Watch streams and locks use it. The events stay
  * encoded, and are only split and regrouped, because one event may go to thousands of watches.
  */
-import { decode, decodeViews, MessageReader } from '../../../../../core/protobuf/index.js';
-import { WatchDetails, WatchResponse } from '../../../../../proto/generated/messages.js';
+import { decode, decodeViews, MessageReader } from '#core/protobuf/index.js';
+import { WatchDetails, WatchResponse } from '#proto/generated/messages.js';
 
 /** A field `events` of a WatchResponse, with its tag. So it is a WatchResponse with one event. */
 export type EncodedEvent = Uint8Array;

@@ -1,7 +1,7 @@
 /** The messages of the API as protobufjs reads them from the .proto files, to compare the gateway with. */
 import protobuf from 'protobufjs';
-import type { MessageType } from '../../../../../core/protobuf/index.js';
-import { ETCD_FILES, protoDirectory } from '../../../../../runtime/telemetry/index.js';
+import type { MessageType } from '#core/protobuf/index.js';
+import { ETCD_FILES, protoDirectory } from '#runtime/telemetry/index.js';
 
 const root = new protobuf.Root();
 root.resolvePath = (_origin, target) => `${protoDirectory()}/${target}`;

@@ -2,7 +2,7 @@
  * Compares the proxy's connections with etcd's list of members, and decides which to close and which to open.
  * `EtcdMembers` calls it regularly, so that the proxy follows a change of the members without a restart.
  */
-import type { Int64 } from '../../../../../core/protobuf/index.js';
+import type { Int64 } from '#core/protobuf/index.js';
 
 export interface Connection {
   /** The router's id for this connection. */

@@ -6,8 +6,8 @@
  * earlier response, whichever member answers it. The proxy numbers the histories that it has seen, and calls them
  * *epochs*. These numbers mean nothing to another process.
  */
-import type { SeenRevision } from '../../../../../core/kv/index.js';
-import { KnownRevisions } from '../../../api/core/known-revisions.js';
+import type { SeenRevision } from '#core/kv/index.js';
+import { KnownRevisions } from '#services/proxy/api/core/known-revisions.js';
 
 export class EtcdHistory {
   readonly revisions = new KnownRevisions();

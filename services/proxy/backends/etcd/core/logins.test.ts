@@ -1,6 +1,6 @@
-import { WAITING_MAX } from '../../../../../core/session/password-queue.js';
-import { AuthenticateRequest } from '../../../../../proto/generated/messages.js';
-import { RecordedCall } from '../../../testing/recorded-call.js';
+import { WAITING_MAX } from '#core/session/password-queue.js';
+import { AuthenticateRequest } from '#proto/generated/messages.js';
+import { RecordedCall } from '#services/proxy/testing/recorded-call.js';
 import { LoginCall, LoginThrottle } from './logins.js';
 
 const FAILED = 'etcdserver: authentication failed, invalid user ID or password';

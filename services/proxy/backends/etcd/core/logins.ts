@@ -3,18 +3,18 @@
  * proxy. Each call of Authenticate waits in a `PasswordQueue`, which delays the next login of a client after a wrong
  * password.
  */
-import { METHODS } from '../../../../../core/api/methods.js';
-import { PasswordQueue, type Attempt } from '../../../../../core/session/password-queue.js';
-import { decode } from '../../../../../core/protobuf/index.js';
-import { AuthenticateRequest } from '../../../../../proto/generated/messages.js';
+import { METHODS } from '#core/api/methods.js';
+import { PasswordQueue, type Attempt } from '#core/session/password-queue.js';
+import { decode } from '#core/protobuf/index.js';
+import { AuthenticateRequest } from '#proto/generated/messages.js';
 import {
   createFailure,
   type CallEvent,
   type CallMachine,
   type CallPorts,
   type Failure,
-} from '../../../api/core/machine.js';
-import { NO_BYTES } from '../../../../../core/session/frames.js';
+} from '#services/proxy/api/core/machine.js';
+import { NO_BYTES } from '#core/session/frames.js';
 
 /** How many logins are in flight at a time. etcd checks passwords on all its processors. */
 const IN_FLIGHT_MAX = 16;

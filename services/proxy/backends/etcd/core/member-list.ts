@@ -6,8 +6,8 @@
  * A *member URL* is the URL of a proxy with zeros before its port: `:02379` for the first member of the list, `:002379`
  * for the second. It reaches the same port, and the `:authority` of a call then shows which member the call means.
  */
-import type { Int64 } from '../../../../../core/protobuf/index.js';
-import type { Member } from '../../../../../proto/generated/messages.js';
+import type { Int64 } from '#core/protobuf/index.js';
+import type { Member } from '#proto/generated/messages.js';
 
 /** Matches the colon before the port, and captures the port's leading zeros. */
 const PORT_ZEROS = /:(0*)(?=[1-9]\d*$)/;

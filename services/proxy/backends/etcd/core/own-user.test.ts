@@ -1,5 +1,5 @@
-import { encode } from '../../../../../core/protobuf/index.js';
-import { AuthenticateResponse } from '../../../../../proto/generated/messages.js';
+import { encode } from '#core/protobuf/index.js';
+import { AuthenticateResponse } from '#proto/generated/messages.js';
 import { OwnUser } from './own-user.js';
 
 const USER = { name: 'relevo', password: 'secret' };

@@ -2,11 +2,11 @@
  * Keeps the proxy logged in to etcd as BACKEND_USER, for its own calls, such as status polls. It holds the token, and
  * decides when to get a new one. It is pure code: ../login.ts and the simulator make the calls.
  */
-import { decode, encode } from '../../../../../core/protobuf/index.js';
+import { decode, encode } from '#core/protobuf/index.js';
 import {
   AuthenticateRequest,
   AuthenticateResponse,
-} from '../../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 
 /** The next call to make: the caller's request with this token (empty before a login), or a login. */
 export type LoginStep =

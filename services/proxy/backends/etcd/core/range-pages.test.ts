@@ -1,12 +1,12 @@
 import fc from 'fast-check';
-import { decode, decodeViews, encode, type Encodable } from '../../../../../core/protobuf/index.js';
+import { decode, decodeViews, encode, type Encodable } from '#core/protobuf/index.js';
 import {
   RangeRequest,
   RangeResponse,
   SortOrder,
   SortTarget,
-} from '../../../../../proto/generated/messages.js';
-import { NO_BYTES } from '../../../../../core/session/frames.js';
+} from '#proto/generated/messages.js';
+import { NO_BYTES } from '#core/session/frames.js';
 import { RangePages, splitPage } from './range-pages.js';
 
 const REVISION = 7;

@@ -3,16 +3,16 @@
  * of the first. Any member of any release can answer a page, so a failover repeats only that page.
  * docs/decisions/large-responses.md says why the proxy does not call etcd's RangeStream.
  */
-import type { PageOptions } from '../../../api/core/machine.js';
-import type { ErrorCode } from '../../../../../core/api/errors.js';
-import { decode, decodeViews, encode, iterateFields } from '../../../../../core/protobuf/index.js';
+import type { PageOptions } from '#services/proxy/api/core/machine.js';
+import type { ErrorCode } from '#core/api/errors.js';
+import { decode, decodeViews, encode, iterateFields } from '#core/protobuf/index.js';
 import {
   KeyValue,
   RangeRequest,
   RangeResponse,
   SortOrder,
   SortTarget,
-} from '../../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 
 /** The size of one message to a client. */
 export const PART_BYTES = 256 * 1024;

@@ -3,24 +3,24 @@
  * and command get the same rights, hidden records, deduplication, limits and metrics as those of any other client.
  */
 import { Readable } from 'node:stream';
-import type { ErrorCode } from '../../../../../core/api/errors.js';
+import type { ErrorCode } from '#core/api/errors.js';
 import {
   METHODS,
   type Method,
   type MethodName,
   type NewRequest,
   type ResponseOf,
-} from '../../../../../core/api/methods.js';
-import { decode, encode } from '../../../../../core/protobuf/index.js';
+} from '#core/api/methods.js';
+import { decode, encode } from '#core/protobuf/index.js';
 import {
   asBuffer,
   type EncodedMessage,
-} from '../../../../../runtime/rpc/transport/encoded-message.js';
-import { RelevoError } from '../../../../client/index.js';
-import type { Failure } from '../../../api/core/machine.js';
-import type { Endpoint } from '../../../api/dispatch.js';
-import { apiError, toApiFailure } from '../../../api/errors.js';
-import type { ApiCall } from '../../../api/handler.js';
+} from '#runtime/rpc/transport/encoded-message.js';
+import { RelevoError } from '#services/client/index.js';
+import type { Failure } from '#services/proxy/api/core/machine.js';
+import type { Endpoint } from '#services/proxy/api/dispatch.js';
+import { apiError, toApiFailure } from '#services/proxy/api/errors.js';
+import type { ApiCall } from '#services/proxy/api/handler.js';
 import { findCode } from '../core/library/error-codes.js';
 
 export class ApiClient {

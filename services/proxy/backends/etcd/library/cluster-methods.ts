@@ -2,19 +2,19 @@
  * Answers `relevo cluster`, `member` and `transfer` with etcd's API, and with the rights of the caller. etcd cannot
  * deduplicate a change, so each is sent once. A linearizable read before it waits for a leader.
  */
-import { ERRORS } from '../../../../../core/api/errors.js';
-import type { NewResponse } from '../../../../../core/api/methods.js';
+import { ERRORS } from '#core/api/errors.js';
+import type { NewResponse } from '#core/api/methods.js';
 import type {
   Member,
   MemberChange,
   TransferLeadershipRequest,
-} from '../../../../../proto/generated/messages.js';
-import type { AdminServer } from '../../../../../proto/generated/relevo/v1/admin.js';
-import { unaryError } from '../../../../../runtime/rpc/errors.js';
-import { RelevoError, transferLeadership } from '../../../../client/index.js';
-import { apiError } from '../../../api/errors.js';
-import { adaptUnaryHandler } from '../../../api/grpc/server.js';
-import type { ApiCall } from '../../../api/handler.js';
+} from '#proto/generated/messages.js';
+import type { AdminServer } from '#proto/generated/relevo/v1/admin.js';
+import { unaryError } from '#runtime/rpc/errors.js';
+import { RelevoError, transferLeadership } from '#services/client/index.js';
+import { apiError } from '#services/proxy/api/errors.js';
+import { adaptUnaryHandler } from '#services/proxy/api/grpc/server.js';
+import type { ApiCall } from '#services/proxy/api/handler.js';
 import type { ProxyContext } from '../../backend.js';
 import { findCode } from '../core/library/error-codes.js';
 import { ONLY_ETCD } from '../failures.js';

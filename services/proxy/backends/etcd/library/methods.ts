@@ -8,12 +8,12 @@ import {
   methodWithNumber,
   type NewResponse,
   type RequestOf,
-} from '../../../../../core/api/methods.js';
-import { isReservedLease } from '../../../../../core/api/reserved.js';
-import { decode, encode } from '../../../../../core/protobuf/index.js';
-import { RequestKind, type Caller, type Request } from '../../../../../core/session/frames.js';
-import { apiError } from '../../../api/errors.js';
-import type { ApiCall } from '../../../api/handler.js';
+} from '#core/api/methods.js';
+import { isReservedLease } from '#core/api/reserved.js';
+import { decode, encode } from '#core/protobuf/index.js';
+import { RequestKind, type Caller, type Request } from '#core/session/frames.js';
+import { apiError } from '#services/proxy/api/errors.js';
+import type { ApiCall } from '#services/proxy/api/handler.js';
 import { nullIf, type ApiClient } from './api-client.js';
 import type { ClusterMethods } from './cluster-methods.js';
 

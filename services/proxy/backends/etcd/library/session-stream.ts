@@ -4,10 +4,10 @@
  */
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { requestMemory } from '../../../../../core/admission/message-cost.js';
-import { pathOf } from '../../../../../core/admission/session-admission.js';
-import { METHODS } from '../../../../../core/api/methods.js';
-import { decode, decodeViews, encode } from '../../../../../core/protobuf/index.js';
+import { requestMemory } from '#core/admission/message-cost.js';
+import { pathOf } from '#core/admission/session-admission.js';
+import { METHODS } from '#core/api/methods.js';
+import { decode, decodeViews, encode } from '#core/protobuf/index.js';
 import {
   copyRequest,
   countedRequestBytes,
@@ -21,15 +21,15 @@ import {
   type Caller,
   type Reply,
   type Request,
-} from '../../../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import {
   BATCH_BYTES_MAX,
   SERVER_MESSAGE_BYTES_MAX,
-} from '../../../../../runtime/rpc/transport/channel-options.js';
-import { SMALL_BYTES_MAX } from '../../../api/core/index.js';
-import { apiError } from '../../../api/errors.js';
-import { OpenCall } from '../../../api/open-call.js';
-import * as errorReplies from '../../../core/requests/error-replies.js';
+} from '#runtime/rpc/transport/channel-options.js';
+import { SMALL_BYTES_MAX } from '#services/proxy/api/core/index.js';
+import { apiError } from '#services/proxy/api/errors.js';
+import { OpenCall } from '#services/proxy/api/open-call.js';
+import * as errorReplies from '#services/proxy/core/requests/error-replies.js';
 import type { ProxyContext, SessionFilter, SessionPorts } from '../../backend.js';
 import { findCode, toFailureReply } from '../core/library/error-codes.js';
 import type { SessionTable } from '../core/library/session-table.js';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
-import { NodeRole, Outcome, type NodeState } from '../../../../../core/session/frames.js';
-import { sized } from '../../../../../testing/jest/size.js';
-import { Bench, CLIENT, codes, createWelcome, nodeState, write } from '../../../testing/bench.js';
+import { NodeRole, Outcome, type NodeState } from '#core/session/frames.js';
+import { sized } from '#testing/jest/size.js';
+import { Bench, CLIENT, codes, createWelcome, nodeState, write } from '#services/proxy/testing/bench.js';
 import { ASK_ALL_MS, ClusterIdentity } from './cluster-identity.js';
 
 type Report = Partial<NodeState> & { readonly cluster: string };

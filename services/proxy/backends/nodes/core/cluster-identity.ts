@@ -9,7 +9,7 @@
  *
  * It needs no timer, because each node reports its state ten times a second. Times are ms of one monotonic clock.
  */
-import type { NodeState, Welcome } from '../../../../../core/session/frames.js';
+import type { NodeState, Welcome } from '#core/session/frames.js';
 import {
   canLead,
   clustersWithData,
@@ -19,9 +19,9 @@ import {
   nameCluster,
   type NodeReport,
   type SeenCluster,
-} from '../../../../../core/session/seen-clusters.js';
-import { KnownRevisions } from '../../../api/core/known-revisions.js';
-import type { RouterEvent } from '../../../core/types.js';
+} from '#core/session/seen-clusters.js';
+import { KnownRevisions } from '#services/proxy/api/core/known-revisions.js';
+import type { RouterEvent } from '#services/proxy/core/types.js';
 
 /**
  * How long the proxy waits for the nodes that do not answer, after it has found a cluster. A refused connection is no

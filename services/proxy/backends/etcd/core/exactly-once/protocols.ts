@@ -6,7 +6,7 @@
  * and most lease operations can be retried without records. Everything else is sent once, and has an unknown outcome if
  * its response is lost.
  */
-import type { Int64 } from '../../../../../../core/protobuf/index.js';
+import type { Int64 } from '#core/protobuf/index.js';
 import { repeat } from './exchange.js';
 import type { Records } from './records.js';
 import {

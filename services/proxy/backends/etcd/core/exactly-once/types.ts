@@ -5,8 +5,8 @@
  * A *record* is a key of the proxy in etcd. A *guard* is the condition that a record has not changed. A *tag* is the
  * value with which a write marks its record. README.md explains how they work together.
  */
-import type { MethodName } from '../../../../../../core/api/methods.js';
-import type { Int64 } from '../../../../../../core/protobuf/index.js';
+import type { MethodName } from '#core/api/methods.js';
+import type { Int64 } from '#core/protobuf/index.js';
 
 export interface EtcdCall {
   readonly method: MethodName;

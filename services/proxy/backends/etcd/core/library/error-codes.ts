@@ -2,9 +2,9 @@
  * Gives the errors of etcd the codes that Relevo's nodes use, so that a program sees the same error with both. etcd
  * identifies an error only by its text.
  */
-import { errorRule, ERRORS, Status, type ErrorCode } from '../../../../../../core/api/errors.js';
-import { failure, Outcome, type Reply } from '../../../../../../core/session/frames.js';
-import type { Failure } from '../../../../api/core/machine.js';
+import { errorRule, ERRORS, Status, type ErrorCode } from '#core/api/errors.js';
+import { failure, Outcome, type Reply } from '#core/session/frames.js';
+import type { Failure } from '#services/proxy/api/core/machine.js';
 
 /** The first text that an error contains decides. The prefix `etcdserver: ` is left out, because releases differ in it. */
 const CODES_BY_TEXT: readonly (readonly [text: string, code: ErrorCode])[] = [

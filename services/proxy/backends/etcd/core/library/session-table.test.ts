@@ -1,5 +1,5 @@
-import { ClientMemory } from '../../../../../../core/memory/client-memory.js';
-import { emptyReply, failure, Outcome, type Reply } from '../../../../../../core/session/frames.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
+import { emptyReply, failure, Outcome, type Reply } from '#core/session/frames.js';
 import { SessionTable, type NumberedWrite } from './session-table.js';
 
 const OK = emptyReply(0, Outcome.ok);

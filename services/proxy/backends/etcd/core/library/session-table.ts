@@ -9,7 +9,7 @@ import {
   ClientMemory,
   type MemoryOwner,
   type Reservation,
-} from '../../../../../../core/memory/client-memory.js';
+} from '#core/memory/client-memory.js';
 import {
   emptyReply,
   failure,
@@ -17,7 +17,7 @@ import {
   Outcome,
   type Reply,
   type Request,
-} from '../../../../../../core/session/frames.js';
+} from '#core/session/frames.js';
 
 /** All sessions together take at most this part of the clients' memory. Beyond it, the largest client loses a session. */
 const POOL_FRACTION = 1 / 8;

@@ -1,7 +1,7 @@
 /** Translates the beginning and the end of a library's watch. Its messages already have the form of session.proto. */
-import { decode, encode } from '../../../../../../core/protobuf/index.js';
-import { Outcome, type Reply } from '../../../../../../core/session/frames.js';
-import { Position, WatchResponse } from '../../../../../../proto/generated/messages.js';
+import { decode, encode } from '#core/protobuf/index.js';
+import { Outcome, type Reply } from '#core/session/frames.js';
+import { Position, WatchResponse } from '#proto/generated/messages.js';
 import { toFailureReply } from './error-codes.js';
 
 /** A position may come from another proxy, whose epochs mean nothing here (../history.ts). Throws a `MalformedMessage`. */

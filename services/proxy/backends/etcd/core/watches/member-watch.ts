@@ -1,16 +1,16 @@
 /** The router's side of one watch: how far it is, its flow control, and the messages that wait for its client. */
-import { decode } from '../../../../../../core/protobuf/index.js';
+import { decode } from '#core/protobuf/index.js';
 import {
   emptyReply,
   NO_BYTES,
   Outcome,
   type Request,
-} from '../../../../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import {
   Position,
   WatchCreateRequest,
   WatchRequest,
-} from '../../../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import { WatchMessage, type EventMessage } from './messages.js';
 import type { Outbox } from './outbox.js';
 import type { WatchPorts } from './ports.js';

@@ -2,20 +2,20 @@
  * Encodes the messages that the router expects from a node. Each has a *position*, from which any member can resume the
  * watch without missing or repeating an event.
  */
-import { concatenate } from '../../../../../../core/collections/concatenate.js';
-import type { SeenRevision } from '../../../../../../core/kv/index.js';
-import type { ClientMemory, Reservation } from '../../../../../../core/memory/client-memory.js';
-import { encode } from '../../../../../../core/protobuf/index.js';
-import { NO_BYTES } from '../../../../../../core/session/frames.js';
+import { concatenate } from '#core/collections/concatenate.js';
+import type { SeenRevision } from '#core/kv/index.js';
+import type { ClientMemory, Reservation } from '#core/memory/client-memory.js';
+import { encode } from '#core/protobuf/index.js';
+import { NO_BYTES } from '#core/session/frames.js';
 import {
   Position,
   WatchDetails,
   WatchResponse,
-} from '../../../../../../proto/generated/messages.js';
+} from '#proto/generated/messages.js';
 import {
   readEventRevision,
   type EncodedEvent,
-} from '../../../../api/core/watches/watch-updates.js';
+} from '#services/proxy/api/core/watches/watch-updates.js';
 
 /** The estimated memory of a queued message without its payload. */
 const OVERHEAD_BYTES = 1024;

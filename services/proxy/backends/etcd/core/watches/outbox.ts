@@ -2,8 +2,8 @@
  * Spreads the replies of one group over turns of the event loop. One response of etcd may become thousands of replies.
  * In a single turn they would delay all other clients, and the router would conclude that the members are silent.
  */
-import type { Reservation } from '../../../../../../core/memory/client-memory.js';
-import type { Reply } from '../../../../../../core/session/frames.js';
+import type { Reservation } from '#core/memory/client-memory.js';
+import type { Reply } from '#core/session/frames.js';
 import type { WatchPorts } from './ports.js';
 
 /** A reply counts with its payload, and at least with the minimum. So a turn has at most 512 replies. */

@@ -1,8 +1,8 @@
 /** What the watches at one member of etcd need from the process, or from the simulator. */
-import type { SeenRevision } from '../../../../../../core/kv/index.js';
-import type { ClientMemory } from '../../../../../../core/memory/client-memory.js';
-import type { Reply } from '../../../../../../core/session/frames.js';
-import type { ResponseHeader } from '../../../../../../proto/generated/messages.js';
+import type { SeenRevision } from '#core/kv/index.js';
+import type { ClientMemory } from '#core/memory/client-memory.js';
+import type { Reply } from '#core/session/frames.js';
+import type { ResponseHeader } from '#proto/generated/messages.js';
 
 /** None of these comes before `openCall` has returned. */
 export interface WatchCallEvents {

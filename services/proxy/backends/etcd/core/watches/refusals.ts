@@ -1,5 +1,5 @@
 /** Decides what a client learns when a member refuses its watch. */
-import { failure, Outcome, type Reply } from '../../../../../../core/session/frames.js';
+import { failure, Outcome, type Reply } from '#core/session/frames.js';
 
 /** What a member says about a token. `unknown` means that it has not answered. */
 export type LoginState = 'valid' | 'invalid' | 'unknown';

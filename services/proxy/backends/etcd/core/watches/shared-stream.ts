@@ -3,25 +3,25 @@
  * responses to watchers, joins fragments, and stays within the proxy's memory. Source: etcd's
  * server/etcdserver/api/v3rpc/watch.go.
  */
-import type { Reservation } from '../../../../../../core/memory/client-memory.js';
+import type { Reservation } from '#core/memory/client-memory.js';
 import {
   encode,
   totalLength,
   type Encodable,
   type Int64,
-} from '../../../../../../core/protobuf/index.js';
-import { failure, NO_BYTES, Outcome, type Reply } from '../../../../../../core/session/frames.js';
+} from '#core/protobuf/index.js';
+import { failure, NO_BYTES, Outcome, type Reply } from '#core/session/frames.js';
 import {
   WatchRequest,
   type WatchCreateRequest,
-} from '../../../../../../proto/generated/messages.js';
-import { SMALL_BYTES_MAX } from '../../../../api/core/output-memory.js';
+} from '#proto/generated/messages.js';
+import { SMALL_BYTES_MAX } from '#services/proxy/api/core/output-memory.js';
 import {
   parseUpdate,
   readEventRevision,
   type EncodedEvent,
   type WatchUpdate,
-} from '../../../../api/core/watches/watch-updates.js';
+} from '#services/proxy/api/core/watches/watch-updates.js';
 import type { WatchCall, WatchPorts } from './ports.js';
 
 /** etcd uses this watch id in responses that concern all watchers of a stream. */

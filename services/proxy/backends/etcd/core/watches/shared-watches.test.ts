@@ -1,11 +1,11 @@
 /** The costs of many watches. simulator/over-etcd checks their events under faults. */
-import { ClientMemory } from '../../../../../../core/memory/client-memory.js';
-import { encode } from '../../../../../../core/protobuf/index.js';
-import { emptyRequest, RequestKind, type Reply } from '../../../../../../core/session/frames.js';
-import { WatchRequest } from '../../../../../../proto/generated/messages.js';
-import { Random } from '../../../../../../simulator/cluster/random.js';
-import { ModelEtcd } from '../../../../../../simulator/over-etcd/etcd.js';
-import { ModelMember } from '../../../../../../simulator/over-etcd/watches/member.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
+import { encode } from '#core/protobuf/index.js';
+import { emptyRequest, RequestKind, type Reply } from '#core/session/frames.js';
+import { WatchRequest } from '#proto/generated/messages.js';
+import { Random } from '#simulator/cluster/random.js';
+import { ModelEtcd } from '#simulator/over-etcd/etcd.js';
+import { ModelMember } from '#simulator/over-etcd/watches/member.js';
 import { hasOrderedProgress } from '../releases.js';
 import { SharedWatches } from './shared-watches.js';
 

@@ -4,7 +4,7 @@ import {
   Outcome,
   type Reply,
   type Request,
-} from '../../../../../../core/session/frames.js';
+} from '#core/session/frames.js';
 import { MemberWatch } from './member-watch.js';
 import type { WatchPorts } from './ports.js';
 import { WatchGroup } from './watch-group.js';

@@ -4,13 +4,13 @@
  * Each attached watch has a *live* watcher, which started "from now on". A watch that needs earlier events reads a
  * *replay* watcher on another stream, until it has caught up with its live watcher.
  */
-import { emptyReply, Outcome, type Reply } from '../../../../../../core/session/frames.js';
-import type { WatchCreateRequest } from '../../../../../../proto/generated/messages.js';
+import { emptyReply, Outcome, type Reply } from '#core/session/frames.js';
+import type { WatchCreateRequest } from '#proto/generated/messages.js';
 import {
   readEventRevision,
   type EncodedEvent,
   type WatchUpdate,
-} from '../../../../api/core/watches/watch-updates.js';
+} from '#services/proxy/api/core/watches/watch-updates.js';
 import { ALL_FILTERS, type MemberWatch, type Selection } from './member-watch.js';
 import { EventMessage } from './messages.js';
 import { Outbox } from './outbox.js';

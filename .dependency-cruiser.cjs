@@ -1,7 +1,7 @@
 // Which code may import which. Each rule says why in its comment, which is printed when the rule is broken.
 // Tests may import anything; nothing imports tests.
 
-const { isPure, isNotPure } = require('./scripts/pure-files.cjs');
+const { isPure, isNotPure } = require('./tools/build/pure-files.cjs');
 
 const TEST = '\\.(test|topic)\\.ts$|^testing/|/testing/|^deploy/aws/(lab|test)/';
 const MAIN = '(^|/)main\\.ts$';
@@ -13,7 +13,7 @@ const API = ['core/api', 'core/protobuf', MESSAGES];
 const BASICS = [
   'core/admission',
   'core/memory',
-  'core/session',
+  'core/envelope',
   'core/collections',
   'core/text',
   'core/diagnostics',
@@ -21,7 +21,7 @@ const BASICS = [
   'core/failure-detector',
 ];
 /** The state machine of a node, with its two roles. */
-const REPLICA = ['services/node/core', 'services/leader/core', 'services/follower/core'];
+const REPLICA = ['services/node', 'services/leader', 'services/follower'];
 
 /** The files of the node that a role may import: its ports, its configuration, and the handling of single requests. */
 const FOR_ROLES = [
@@ -59,7 +59,7 @@ const ALLOWED = [
   ['core/text', [], 'Functions on text depend on nothing.'],
   ['core/diagnostics', [...BASICS, 'core/api'], 'Every program explains failures in the same way.'],
   [
-    'core/session',
+    'core/envelope',
     [...BASICS, 'core/api', 'core/protobuf'],
     'Requests and replies do not depend on their payloads. They use only the byte functions of the codec.',
   ],
@@ -69,27 +69,27 @@ const ALLOWED = [
     'The storage keeps entries and votes; their text is opaque to it. It uses only the byte functions of the codec.',
   ],
   [
-    'services/leader/core',
-    ['core', 'services/node/core', MESSAGES],
+    'services/leader',
+    ['core', 'services/node', MESSAGES],
     'What a leader does is decided without I/O.',
   ],
   [
-    'services/follower/core',
-    ['core', 'services/node/core', MESSAGES],
+    'services/follower',
+    ['core', 'services/node', MESSAGES],
     'What a follower does is decided without I/O.',
   ],
   [
-    'services/node/core',
+    'services/node',
     ['core', ...REPLICA, MESSAGES],
     'A node composes the core modules into one state machine.',
   ],
   [
-    'services/proxy/core',
+    'services/proxy',
     [...BASICS, 'core/kv', ...API],
     'The router sees nodes from outside, through requests and replies.',
   ],
   [
-    'services/client/core',
+    'services/client/session',
     [...BASICS, ...API],
     'The client session depends only on requests and replies.',
   ],
@@ -109,7 +109,7 @@ const ALLOWED = [
     'A proxy reaches nodes over the network only, so that it can run on a host of its own.',
   ],
   [
-    'services/archiver/core',
+    'services/archiver',
     ['core'],
     'What the archiver saves, deletes and restores is decided without I/O.',
   ],
@@ -186,7 +186,7 @@ module.exports = {
       from: { path: '^services/(leader|follower)/', pathNot: `${TEST}|${MAIN}` },
       to: {
         path: '^services/node/',
-        pathNot: `^services/node/core/(${FOR_ROLES.join('|')})[.]ts$`,
+        pathNot: `^services/node/(${FOR_ROLES.join('|')})[.]ts$`,
       },
     },
     {

@@ -25,6 +25,6 @@ plugins:
       - outputPartialMethods=false
       - outputJsonMethods=false
   # etcd's API and our extensions of it as tables, for core/protobuf.
-  - local: [node, scripts/messages-plugin.js]
+  - local: [node, tools/build/messages-plugin.js]
     out: proto/generated
     strategy: all

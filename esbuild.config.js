@@ -2,8 +2,8 @@
 import { build } from 'esbuild';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { buildDashboard } from './dashboard/build.js';
-import { BUNDLED_PROTOS, PROGRAM_OPTIONS } from './scripts/package/bundle.js';
-import { BUILD, sources } from './scripts/sources.js';
+import { BUNDLED_PROTOS, PROGRAM_OPTIONS } from './tools/package/bundle.js';
+import { BUILD, sources } from './tools/build/sources.js';
 
 // A source that changes during the build must cause another one.
 const stamp = BUILD.stamp();
@@ -31,7 +31,7 @@ await build({
   entryPoints: [
     'tools/command/main.ts',
     ...['leader', 'follower', 'proxy', 'client'].map((name) => `services/${name}/main.ts`),
-    ...['leader', 'follower'].map((name) => `services/node/faults/${name}/main.ts`),
+    ...['leader', 'follower'].map((name) => `services/node/process/faults/${name}/main.ts`),
   ],
   outdir: 'dist',
   outbase: '.',

@@ -3,7 +3,7 @@
 import { defineConfig } from 'eslint/config';
 import jest from 'eslint-plugin-jest';
 import tseslint from 'typescript-eslint';
-import { files as pureFiles, ignores as notPure } from './scripts/pure-files.cjs';
+import { files as pureFiles, ignores as notPure } from './tools/build/pure-files.cjs';
 
 // Globals that would make pure code nondeterministic: clocks, random numbers, timers, promises, the process, and
 // sorting that depends on the host's locale.

@@ -1,4 +1,4 @@
-# scripts/setup.js runs this before the tests. Its output is not committed.
+# tools/build/setup.js runs this before the tests. Its output is not committed.
 version: v2
 clean: true
 plugins:

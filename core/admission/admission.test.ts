@@ -7,10 +7,10 @@ import {
   type Caller,
   type Reply,
   type Request,
-} from '../session/frames.js';
+} from '../envelope/frames.js';
 import { Admission } from './admission.js';
 import { REQUEST_BYTES_MIN, SHARE_BYTES } from './fair-queue.js';
-import { SessionAdmission } from './session-admission.js';
+import { SessionAdmission } from './stream-admission.js';
 
 const MIB = 2 ** 20;
 const USER = { address: '10.0.0.1', token: 'valid' };

@@ -8,7 +8,7 @@ import { ERRORS, type ErrorCode } from '../api/errors.js';
 import { METHODS, type Method } from '../api/methods.js';
 import { receivedBytesMax } from '../api/sizes.js';
 import { MalformedMessage } from '../protobuf/index.js';
-import { RequestKind, type Caller } from '../session/frames.js';
+import { RequestKind, type Caller } from '../envelope/frames.js';
 import { FairQueue, type Lane, type Ticket } from './fair-queue.js';
 import { requestMemory, TooComplex } from './message-cost.js';
 

@@ -19,7 +19,7 @@ export type NewResponse<Name extends MethodName> = Encodable<
 >;
 
 /**
- * Where a request goes. The names are those of `RequestKind` (core/session/frames.ts).
+ * Where a request goes. The names are those of `RequestKind` (core/envelope/frames.ts).
  * - `write`: to the leader, through the log. A retry has the same sequence number, and is deduplicated.
  * - `read`: to a follower, linearizably. `staleRead`: to any node. All routes but `write` need no deduplication.
  * - `leaderRead`: to the leader, but not through the log.

@@ -1,6 +1,6 @@
 /**
  * The leases of the replicated state. When a lease expires or is revoked, the keys attached to it are deleted. The
- * state has no deadlines: the leader measures them on its own clock (`services/leader/core/expiry.ts`).
+ * state has no deadlines: the leader measures them on its own clock (`services/leader/expiry.ts`).
  */
 import type { Items } from './data/item.js';
 import { KeyIndex } from './data/key-index.js';

@@ -5,7 +5,7 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '#core/session/frames.js';
+} from '#core/envelope/frames.js';
 import type { Link, LinkEvents } from '#services/client/index.js';
 import { withAnswerLimit } from './answer-limit.js';
 

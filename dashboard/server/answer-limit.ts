@@ -8,7 +8,7 @@ import {
   Outcome,
   RequestKind,
   type Reply,
-} from '#core/session/frames.js';
+} from '#core/envelope/frames.js';
 import type { Link, Transport } from '#services/client/index.js';
 
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;

@@ -6,11 +6,11 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { MethodName } from '#core/api/methods.js';
 import { decode } from '#core/protobuf/index.js';
 import { AlarmAction, AlarmRequest } from '#proto/generated/messages.js';
-import type { Endpoint } from '#services/proxy/api/dispatch.js';
-import { apiError } from '#services/proxy/api/errors.js';
-import { answerCall, type Exchange } from '#services/proxy/api/gateway/calls.js';
-import { GatewayResponse } from '#services/proxy/api/gateway/responses.js';
-import type { UnaryHandler } from '#services/proxy/api/handler.js';
+import type { Endpoint } from '#services/proxy/process/api/dispatch.js';
+import { apiError } from '#services/proxy/process/api/errors.js';
+import { answerCall, type Exchange } from '#services/proxy/process/api/gateway/calls.js';
+import { GatewayResponse } from '#services/proxy/process/api/gateway/responses.js';
+import type { UnaryHandler } from '#services/proxy/process/api/handler.js';
 
 export const DATA_PATH = '/api/v3/';
 

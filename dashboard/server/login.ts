@@ -4,11 +4,11 @@
  */
 import { METHODS } from '#core/api/methods.js';
 import { encode } from '#core/protobuf/index.js';
-import type { NodeState } from '#core/session/frames.js';
+import type { NodeState } from '#core/envelope/frames.js';
 import { RelevoError } from '#services/client/index.js';
-import { OpenCall } from '#services/proxy/api/open-call.js';
-import { createEnvelope, type Upstream } from '#services/proxy/api/upstream.js';
-import type { Viewers } from '#services/proxy/backends/backend.js';
+import { OpenCall } from '#services/proxy/process/api/open-call.js';
+import { createEnvelope, type Upstream } from '#services/proxy/process/api/upstream.js';
+import type { Viewers } from '#services/proxy/process/backend.js';
 import type { ClusterAccess } from './status/cluster-watch.js';
 
 /** While the cluster does not answer, a token stays valid for this time after its last successful check. */

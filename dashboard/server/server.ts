@@ -19,9 +19,9 @@ import type { ProxyConfig } from '#runtime/config/index.js';
 import { allowedPath, readBeginning } from '#runtime/rpc/admin/data-files.js';
 import { failResponse, send, type KeepOpen, type Log } from '#runtime/telemetry/index.js';
 import type { Transport } from '#services/client/index.js';
-import type { Upstream } from '#services/proxy/api/upstream.js';
-import type { Viewers } from '#services/proxy/backends/backend.js';
-import { ONLY_ETCD } from '#services/proxy/backends/etcd/failures.js';
+import type { Upstream } from '#services/proxy/process/api/upstream.js';
+import type { Viewers } from '#services/proxy/process/backend.js';
+import { ONLY_ETCD } from '#services/proxy/process/over-etcd/failures.js';
 import {
   describeAction,
   NO_NODE,
@@ -39,7 +39,7 @@ import { readBuiltDashboard } from './static-files.js';
 import { ClusterWatch, type ClusterAccess } from './status/cluster-watch.js';
 import { EventStreams, VIEWERS_MAX } from './status/event-streams.js';
 import { Supervisor, type ProcessListener } from './supervisor.js';
-import { TextBuffer } from '#services/proxy/api/gateway/text-buffer.js';
+import { TextBuffer } from '#services/proxy/process/api/gateway/text-buffer.js';
 import { peerOf, reserveFor, type PortMemory } from '#runtime/rpc/limits/port-memory.js';
 
 /** `URL` needs a base to parse a path. Nothing connects to this one. */

@@ -142,6 +142,6 @@ test('.env.example begins with the settings for several hosts, and has each sett
 });
 
 test('Node.js 12, which Ubuntu 22.04 has, can parse the script that says that it is too old', () => {
-  const script = readFileSync(new URL('../../scripts/setup.js', import.meta.url), 'utf8');
+  const script = readFileSync(new URL('../../tools/build/setup.js', import.meta.url), 'utf8');
   expect(transformSync(script, { target: 'node12.22' }).code).toBe(transformSync(script).code);
 });

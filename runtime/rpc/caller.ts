@@ -4,7 +4,7 @@
  * client.
  */
 import { Metadata, type ServerUnaryCall } from '@grpc/grpc-js';
-import type { Caller } from '#core/session/frames.js';
+import type { Caller } from '#core/envelope/frames.js';
 import type { CertificateNames } from '../tls/index.js';
 
 /** etcd's clients send their token under this key. */

@@ -7,7 +7,7 @@ import {
   statusOf,
   unaryError,
 } from './errors.js';
-import { Outcome } from '#core/session/frames.js';
+import { Outcome } from '#core/envelope/frames.js';
 
 const CODES = [
   'no-leader',

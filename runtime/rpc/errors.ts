@@ -4,11 +4,11 @@
  *
  * Ordinary gRPC clients retry UNAVAILABLE. So here it always means that the operation was *not done*. An unknown outcome
  * is DEADLINE_EXCEEDED if the time ran out, and UNKNOWN otherwise. The methods of etcd differ in this, because its
- * clients expect etcd's statuses (see services/proxy/api).
+ * clients expect etcd's statuses (see services/proxy/process/api).
  */
 import { Metadata, status } from '@grpc/grpc-js';
 import { errorRule } from '#core/api/errors.js';
-import { Outcome } from '#core/session/frames.js';
+import { Outcome } from '#core/envelope/frames.js';
 
 /** After `not-done` a retry may succeed, and after `refused` it cannot. After `unknown` the operation may have taken effect. */
 export type OutcomeName = 'ok' | 'not-done' | 'refused' | 'unknown';

@@ -7,7 +7,7 @@ import {
 } from '@grpc/grpc-js';
 import { loadSync, type MethodDefinition } from '@grpc/proto-loader';
 import { protoPath, service as healthService } from 'grpc-health-check';
-import { clientPortOptions, GrpcServer, SESSION_LIMITS } from '../rpc/session/index.js';
+import { clientPortOptions, GrpcServer, SESSION_LIMITS } from '../rpc/envelope/index.js';
 import { addHealth, addReflection, type HttpPort, Metrics, startHttpPort } from './index.js';
 
 const cleanups: (() => unknown)[] = [];

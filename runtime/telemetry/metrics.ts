@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
-import { PROGRAM } from '#core/session/versions.js';
+import { PROGRAM } from '#core/identity/versions.js';
 
 /** A single number, or one number for each set of labels. An empty list omits the metric. */
 export type MetricValue = number | readonly { readonly labels: Labels; readonly value: number }[];
@@ -40,7 +40,7 @@ function toSamples(name: string, bounds: readonly number[], reading: BucketReadi
  */
 const EVENT_LOOP_SAMPLE_MS = 1_000;
 
-/** The commit from which an artefact was built. `scripts/package/bundle.js` replaces this expression. */
+/** The commit from which an artefact was built. `tools/package/bundle.js` replaces this expression. */
 const COMMIT = process.env.RELEVO_COMMIT ?? '';
 
 /** The pause after gathering the metrics is this multiple of the time that it took, but at most `PAUSE_MS_MAX`. */

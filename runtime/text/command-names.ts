@@ -1,6 +1,6 @@
 /** The commands that messages recommend. A clone has npm scripts, and the installed package has programs. */
 
-/** Whether this code runs from the package. `scripts/package/bundle.js` replaces the variable. */
+/** Whether this code runs from the package. `tools/package/bundle.js` replaces the variable. */
 export const IS_PACKAGED = process.env['RELEVO_PACKAGED'] === 'true';
 
 export const COMMAND_NAMES = IS_PACKAGED

@@ -3,7 +3,7 @@
  * proxy and the tools build on.
  */
 export * from './package/index.js';
-export { encodeRequest } from './core/encoded-request.js';
+export { encodeRequest } from './session/encoded-request.js';
 export {
   Calls,
   DEFAULT_CALL,
@@ -14,7 +14,7 @@ export {
   type WatchListener,
 } from './library/calls.js';
 export { transferLeadership, type MemberChange, type Transfer } from './library/cluster.js';
-export { ONCE } from './core/session-types.js';
+export { ONCE } from './session/session-types.js';
 export { hasCode } from './library/error.js';
 export { completeResponse, keysOfLease, type Read } from './library/large-responses.js';
 export { parseRequestId, type Done } from './library/results.js';
@@ -25,4 +25,4 @@ export {
   type LinkEvents,
   type Transport,
 } from './library/transport.js';
-export type { EncodedRequest } from './core/session-types.js';
+export type { EncodedRequest } from './session/session-types.js';

@@ -3,6 +3,6 @@
  * time.
  */
 import process from 'node:process';
-import { runNode } from '#services/node/launch.js';
+import { runNode } from '#services/node/process/launch.js';
 
 await runNode({ asksToLead: false }, process.argv.slice(2));

@@ -3,6 +3,6 @@
  * start. Later elections may give the role to any other node.
  */
 import process from 'node:process';
-import { runNode } from '#services/node/launch.js';
+import { runNode } from '#services/node/process/launch.js';
 
 await runNode({ asksToLead: true }, process.argv.slice(2));

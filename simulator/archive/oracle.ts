@@ -3,9 +3,9 @@
  * saved only if files were lost, or the moment has expired.
  */
 import { keyLine } from '#core/kv/index.js';
-import { Refusal } from '#services/archiver/core/archive.js';
-import { readChangesAfter, readMoment } from '#services/archiver/core/moments.js';
-import type { Moment } from '#services/archiver/core/series-reader.js';
+import { Refusal } from '#services/archiver/archive.js';
+import { readChangesAfter, readMoment } from '#services/archiver/moments.js';
+import type { Moment } from '#services/archiver/series-reader.js';
 import type { History } from './history.js';
 import type { MemoryStore } from './store.js';
 

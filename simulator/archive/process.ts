@@ -1,15 +1,15 @@
 /** Drives one production `Archiver`. Each of its calls takes simulated time, and may fail. */
 import { concatenate } from '#core/collections/concatenate.js';
-import { Archiver } from '#services/archiver/core/archiver.js';
-import type { ArchiverConfig, Outcome } from '#services/archiver/core/archiver.js';
-import { CallFailed, Compacted, dispatch } from '#services/archiver/core/ports.js';
+import { Archiver } from '#services/archiver/archiver.js';
+import type { ArchiverConfig, Outcome } from '#services/archiver/archiver.js';
+import { CallFailed, Compacted, dispatch } from '#services/archiver/ports.js';
 import type {
   Call,
   ClusterCalls,
   Report,
   Steps,
   WatchMessage,
-} from '#services/archiver/core/ports.js';
+} from '#services/archiver/ports.js';
 import type { Random } from '../cluster/random.js';
 import type { History } from './history.js';
 import { createHash, type MemoryStore } from './store.js';

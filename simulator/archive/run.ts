@@ -2,10 +2,10 @@
 import { concatenate } from '#core/collections/concatenate.js';
 import { backupHead, formatTime } from '#core/kv/index.js';
 import { backupWriter, changesFile } from '#core/storage/index.js';
-import { Refusal } from '#services/archiver/core/archive.js';
-import { fileName, groupByLife, lastFileOf } from '#services/archiver/core/layout.js';
-import { NEWEST, type Moment } from '#services/archiver/core/series-reader.js';
-import { verifyLife } from '#services/archiver/core/verify.js';
+import { Refusal } from '#services/archiver/archive.js';
+import { fileName, groupByLife, lastFileOf } from '#services/archiver/layout.js';
+import { NEWEST, type Moment } from '#services/archiver/series-reader.js';
+import { verifyLife } from '#services/archiver/verify.js';
 import { Random } from '../cluster/random.js';
 import type { History, Write } from './history.js';
 import { checkChanges, checkClaim, checkExact, NOTICE_MS, restore, Violation } from './oracle.js';

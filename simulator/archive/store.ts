@@ -1,8 +1,8 @@
 /** An object store in memory, which counts what it is asked. */
 import { crc32 } from '#core/storage/index.js';
-import { Archive } from '#services/archiver/core/archive.js';
-import { dispatch } from '#services/archiver/core/ports.js';
-import type { Hash, Steps, StoreCalls } from '#services/archiver/core/ports.js';
+import { Archive } from '#services/archiver/archive.js';
+import { dispatch } from '#services/archiver/ports.js';
+import type { Hash, Steps, StoreCalls } from '#services/archiver/ports.js';
 
 export const LOCATION = 'archive';
 /** As in S3. */

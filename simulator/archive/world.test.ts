@@ -1,12 +1,12 @@
 /** Chosen faults, with the default settings. */
 import { changesFile } from '#core/storage/index.js';
-import { Refusal } from '#services/archiver/core/archive.js';
-import { findExpired, Inventory } from '#services/archiver/core/inventory.js';
-import { fileName } from '#services/archiver/core/layout.js';
-import { readChangesAfter } from '#services/archiver/core/moments.js';
-import { NEWEST } from '#services/archiver/core/series-reader.js';
-import type { SeriesWriter } from '#services/archiver/core/series-writer.js';
-import { verifyLife } from '#services/archiver/core/verify.js';
+import { Refusal } from '#services/archiver/archive.js';
+import { findExpired, Inventory } from '#services/archiver/inventory.js';
+import { fileName } from '#services/archiver/layout.js';
+import { readChangesAfter } from '#services/archiver/moments.js';
+import { NEWEST } from '#services/archiver/series-reader.js';
+import type { SeriesWriter } from '#services/archiver/series-writer.js';
+import { verifyLife } from '#services/archiver/verify.js';
 import { Random } from '../cluster/random.js';
 import { restore } from './oracle.js';
 import type { ArchiverProcess } from './process.js';

@@ -1,8 +1,8 @@
 /** A cluster, a store and archivers in simulated time. `run.ts` adds random faults, and tests add chosen ones. */
 import { formatTime } from '#core/kv/index.js';
-import { UNKNOWN_TIME } from '#services/archiver/core/archive.js';
-import { SIZES, STOP_MS, type ArchiverConfig } from '#services/archiver/core/archiver.js';
-import type { Report } from '#services/archiver/core/ports.js';
+import { UNKNOWN_TIME } from '#services/archiver/archive.js';
+import { SIZES, STOP_MS, type ArchiverConfig } from '#services/archiver/archiver.js';
+import type { Report } from '#services/archiver/ports.js';
 import type { Random } from '../cluster/random.js';
 import { History, type Write } from './history.js';
 import { Violation, type Claim } from './oracle.js';

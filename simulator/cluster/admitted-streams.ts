@@ -1,9 +1,9 @@
 /** Runs the production admission for the session streams of a simulated node or proxy. */
 import { Admission, type Admitted } from '#core/admission/admission.js';
 import { SHARE_BYTES } from '#core/admission/fair-queue.js';
-import { SessionAdmission } from '#core/admission/session-admission.js';
+import { SessionAdmission } from '#core/admission/stream-admission.js';
 import { REQUEST_BYTES_CEILING } from '#core/api/sizes.js';
-import type { Reply, Request } from '#core/session/frames.js';
+import type { Reply, Request } from '#core/envelope/frames.js';
 import { PropertyBroken } from './invariants/broken.js';
 
 /** A share then has room for only eight requests, so that ordinary clients must also wait for their turn. */

@@ -2,9 +2,9 @@
 import { asAdmitted } from '#core/admission/admission.js';
 import type { NewRequest } from '#core/api/methods.js';
 import { decode } from '#core/protobuf/index.js';
-import { emptyRequest, RequestKind, type Reply, type Request } from '#core/session/frames.js';
+import { emptyRequest, RequestKind, type Reply, type Request } from '#core/envelope/frames.js';
 import { AlarmAction, AlarmType, ChangeMemberResponse } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/core/encoded-request.js';
+import { encodeRequest } from '#services/client/session/encoded-request.js';
 import { SEED } from '#testing/jest/seed.js';
 import { sized } from '#testing/jest/size.js';
 import { ApiClient, encoded, type Script } from './etcd-api/client.js';

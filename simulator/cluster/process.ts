@@ -12,7 +12,7 @@ import type {
   ReplicaConfig,
   WorldRules,
 } from './state-machines.js';
-import type { NodeState, Reply, Request, Welcome } from '#core/session/frames.js';
+import type { NodeState, Reply, Request, Welcome } from '#core/envelope/frames.js';
 import type { DiskCompletion } from '#core/storage/index.js';
 import type { Candidates } from './etcd-api/candidates.js';
 import type { CallMessage } from './etcd-api/messages.js';

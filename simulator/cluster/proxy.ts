@@ -1,7 +1,7 @@
 /** A proxy process: runs the production router with its sessions to the nodes and the streams of its clients. */
 import { WINDOW_BYTES } from '#core/api/sizes.js';
 import { AdmittedStreams } from './admitted-streams.js';
-import type { Welcome } from '#core/session/frames.js';
+import type { Welcome } from '#core/envelope/frames.js';
 import { ApiServer } from './etcd-api/server.js';
 import { checkRouting, QUEUE_REQUESTS_AT_ONCE } from './invariants/bounded-routing.js';
 import { MonotonicReads } from './invariants/monotonic-reads.js';
@@ -12,7 +12,7 @@ import type { Side, Stream } from './network.js';
 import type { SimulatedNode } from './node/node.js';
 import { Process } from './process.js';
 import type { WireMessage, Signal, Environment } from './process.js';
-import { PROGRAM } from '#core/session/versions.js';
+import { PROGRAM } from '#core/identity/versions.js';
 
 interface NodeSession {
   readonly node: SimulatedNode;

@@ -1,12 +1,12 @@
 /** The production state machines that run in the simulated world, and their types. All of them are pure. */
-import { ClientSession } from '#services/client/core/session.js';
-import type { ReplicaRules } from '#services/node/core/replica.js';
-import type { IdentityRules } from '#services/proxy/backends/nodes/core/cluster-identity.js';
-import { Router } from '#services/proxy/core/router.js';
+import { ClientSession } from '#services/client/session/session.js';
+import type { ReplicaRules } from '#services/node/replica.js';
+import type { IdentityRules } from '#services/proxy/cluster-identity.js';
+import { Router } from '#services/proxy/router.js';
 
 export { named } from '#core/events/phrase.js';
-export { describeRouterReport } from '#services/proxy/core/events/report-text.js';
-export { Replica, describeReport } from '#services/node/core/replica.js';
+export { describeRouterReport } from '#services/proxy/events/report-text.js';
+export { Replica, describeReport } from '#services/node/replica.js';
 export { Storage } from '#core/storage/index.js';
 export { ClientSession, Router };
 export type {
@@ -16,12 +16,12 @@ export type {
   ReplicaConfig,
   ReplicaRules,
   Report,
-} from '#services/node/core/replica.js';
-export { ClusterIdentity } from '#services/proxy/backends/nodes/core/cluster-identity.js';
-export { proxyStatus } from '#services/proxy/core/metrics/proxy-status.js';
-export { ROUTER_DEFAULTS } from '#services/proxy/core/router.js';
-export type { RouterConfig, RouterReport } from '#services/proxy/core/router.js';
-export { ONCE, SESSION_DEFAULTS } from '#services/client/core/session.js';
+} from '#services/node/replica.js';
+export { ClusterIdentity } from '#services/proxy/cluster-identity.js';
+export { proxyStatus } from '#services/proxy/metrics/proxy-status.js';
+export { ROUTER_DEFAULTS } from '#services/proxy/router.js';
+export type { RouterConfig, RouterReport } from '#services/proxy/router.js';
+export { ONCE, SESSION_DEFAULTS } from '#services/client/session/session.js';
 
 /** The rules of production, except those that a test replaces. */
 export interface WorldRules extends ReplicaRules {

@@ -3,9 +3,9 @@ import {
   NodeState as WireState,
   Reply as WireReply,
   Request as WireRequest,
-} from '#proto/generated/relevo/v1/session.js';
-import type { NodeState, Reply, Request } from '#core/session/frames.js';
-import { decodeEnvelope, encodeEnvelope, fromWire, toWire } from '#services/node/index.js';
+} from '#proto/generated/relevo/v1/envelope.js';
+import type { NodeState, Reply, Request } from '#core/envelope/frames.js';
+import { decodeEnvelope, encodeEnvelope, fromWire, toWire } from '#services/node/process/index.js';
 import type { Wire } from './codecs.js';
 
 export const productionWire: Wire = {

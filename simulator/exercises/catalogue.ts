@@ -2,8 +2,8 @@
  * The exercises, in the order of a course. Each connects the function in a student's file (exercises/NAME.ts) to rules
  * of production. The function gets only plain data, in the terms of the Raft paper.
  */
-import { NodeRole, RequestKind } from '#core/session/frames.js';
-import type { TrackedNode } from '#services/proxy/core/health.js';
+import { NodeRole, RequestKind } from '#core/envelope/frames.js';
+import type { TrackedNode } from '#services/proxy/health.js';
 import type { Wrong } from '../mutants/bugs/wrong.js';
 
 export type Answer = boolean | number | null;

@@ -1,10 +1,10 @@
 /** Combines the wrong rules of mutants into tables for a whole world. Lessons and the playground use them. */
-import { SESSION_RULES } from '#services/client/core/session.js';
+import { SESSION_RULES } from '#services/client/session/session.js';
 import { DETECTOR_RULES } from '#core/failure-detector/index.js';
 import { productionRules } from '#core/kv/index.js';
-import { NODE_RULES } from '#services/node/core/replica.js';
-import { IDENTITY_RULES } from '#services/proxy/backends/nodes/core/cluster-identity.js';
-import { ROUTER_RULES } from '#services/proxy/core/router.js';
+import { NODE_RULES } from '#services/node/replica.js';
+import { IDENTITY_RULES } from '#services/proxy/cluster-identity.js';
+import { ROUTER_RULES } from '#services/proxy/router.js';
 import { RULES, type Rules } from '#core/raft/index.js';
 import type { WorldRules } from '../cluster/index.js';
 import { RULES as STORAGE_RULES } from '#core/storage/index.js';

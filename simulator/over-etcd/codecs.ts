@@ -14,7 +14,7 @@ import type {
 import type {
   EtcdCall,
   WriteCodec,
-} from '#services/proxy/backends/etcd/core/exactly-once/types.js';
+} from '#services/proxy/over-etcd/exactly-once/types.js';
 
 export type EtcdWrite = Operation | Grant | Revoke | Compact;
 export type EtcdRequest = EtcdWrite | { readonly kind: 'time-to-live'; readonly lease: LeaseId };

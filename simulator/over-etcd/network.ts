@@ -8,7 +8,7 @@ import type {
   Member,
   Reason,
   Step,
-} from '#services/proxy/backends/etcd/core/exactly-once/types.js';
+} from '#services/proxy/over-etcd/exactly-once/types.js';
 import type { Random } from '../cluster/random.js';
 import type { EtcdWire } from './codecs.js';
 import type { ModelEtcd } from './etcd.js';

@@ -1,6 +1,6 @@
 /** Compares what etcd did for each write with the answer that its client got. */
 import { isReadOnly, type OperationResult, type Txn } from '#core/kv/index.js';
-import type { SessionResult } from '#services/proxy/backends/etcd/core/exactly-once/session.js';
+import type { SessionResult } from '#services/proxy/over-etcd/exactly-once/session.js';
 import type { EtcdRequest, EtcdResult, EtcdWire } from './codecs.js';
 import { RECORDS } from './etcd.js';
 import type { Wanted } from './workload.js';

@@ -3,7 +3,7 @@ import type { MethodName } from '#core/api/methods.js';
 import type { Compare, KeyRange, Operation } from '#core/kv/index.js';
 import { decode, encode, type Encodable, type MessageType } from '#core/protobuf/index.js';
 import * as etcd from '#proto/generated/messages.js';
-import { EtcdWriteCodec } from '#services/proxy/backends/etcd/write-codec.js';
+import { EtcdWriteCodec } from '#services/proxy/process/over-etcd/write-codec.js';
 import type { EtcdRequest, EtcdResult, EtcdWire, EtcdWrite } from './codecs.js';
 
 /** The method of each operation. Its fields in a transaction have the same name after `request` or `response`. */

@@ -1,4 +1,4 @@
-import { ROUTER_RULES } from '#services/proxy/core/router.js';
+import { ROUTER_RULES } from '#services/proxy/router.js';
 import { etcdWire } from './wire.js';
 import { EVENTS, runOverEtcd, type WorldEvent } from './world.js';
 import { sized } from '#testing/jest/size.js';

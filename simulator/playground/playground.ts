@@ -6,7 +6,7 @@
 import { phrase } from '#core/events/phrase.js';
 import type { RangeResult } from '#core/kv/index.js';
 import type { ClusterStatus, FeedLine } from '#proto/generated/relevo/v1/status.js';
-import type { RouterView } from '#services/proxy/core/types.js';
+import type { RouterView } from '#services/proxy/types.js';
 import type { WorldRules } from '../cluster/state-machines.js';
 import { Trace } from '../cluster/trace.js';
 import { ActionExecutor } from './action-executor.js';

@@ -3,7 +3,7 @@
  * with the same views. Only the playground also knows the messages in flight.
  */
 import { describeProperty } from '#core/events/phrase.js';
-import { Outcome } from '#core/session/frames.js';
+import { Outcome } from '#core/envelope/frames.js';
 import type {
   ClusterStatus,
   CountersStatus,

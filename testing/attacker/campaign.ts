@@ -5,7 +5,7 @@ import { attackCalls } from './attacks/calls.js';
 import { attackFiles } from './attacks/files.js';
 import { attackRepeats } from './attacks/repeats.js';
 import { Round, type Arsenal } from './attacks/round.js';
-import { attackSession } from './attacks/session.js';
+import { attackSession } from './attacks/envelopes.js';
 import { Inspector, type Attacker } from './checks/inspector.js';
 import { Secrets } from './checks/secrets.js';
 import { Violation, violationOf } from './checks/violation.js';

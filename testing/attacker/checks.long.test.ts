@@ -10,7 +10,7 @@ import { attackCalls } from './attacks/calls.js';
 import { Channel } from './attacks/channel.js';
 import { attackHttp } from './attacks/http.js';
 import { Round, type Attack } from './attacks/round.js';
-import { attackSession } from './attacks/session.js';
+import { attackSession } from './attacks/envelopes.js';
 import { bytesOf } from './attacks/tactics.js';
 import { clearScene, setScene, type Scene } from './campaign.js';
 import { violationOf, type Violation } from './checks/violation.js';

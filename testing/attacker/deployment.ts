@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { CertificateDirectory } from '#runtime/tls/authority/index.js';
-import { EtcdCluster } from '#tools/bench/etcd/etcd-cluster.js';
+import { EtcdCluster } from '../bench/etcd/etcd-cluster.js';
 import { certificateDirectory, ensureCertificates } from '#tools/cluster/certificates.js';
 import { Cluster, type ClusterNode, type ClusterProcess } from '#tools/cluster/index.js';
 import { tailOfLog } from '#tools/cluster/log-reader.js';

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import process from 'node:process';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { Random } from '#simulator/cluster/random.js';
-import { EtcdCluster } from '#tools/bench/etcd/etcd-cluster.js';
+import { EtcdCluster } from '../bench/etcd/etcd-cluster.js';
 import { isNewest } from '../etcd/releases.js';
 import { REPOSITORY } from '../fault-injection/repository.js';
 import { Campaign } from './campaign.js';

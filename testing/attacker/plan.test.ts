@@ -1,6 +1,6 @@
 import protobuf from 'protobufjs';
 import { ALL_METHODS } from '#core/api/methods.js';
-import { RequestKind } from '#core/session/frames.js';
+import { RequestKind } from '#core/envelope/frames.js';
 import { Random } from '#simulator/cluster/random.js';
 import { REPOSITORY } from '../fault-injection/repository.js';
 import { jsonOf } from './inputs/http.js';

@@ -1,6 +1,6 @@
 /** Lists the ways in: each method on each transport that carries it, and each kind of frame. It names none of them. */
 import { ALL_METHODS } from '#core/api/methods.js';
-import { RequestKind } from '#core/session/frames.js';
+import { RequestKind } from '#core/envelope/frames.js';
 import type { Method, Schema } from './inputs/schema.js';
 
 export type Transport = 'session' | 'grpc' | 'gateway' | 'websocket';

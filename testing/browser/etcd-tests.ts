@@ -1,7 +1,7 @@
 /** The dashboard of a proxy in front of a real etcd cluster. */
-import { answers, EtcdCluster } from '#tools/bench/etcd/etcd-cluster.js';
-import { EtcdConnection } from '#tools/bench/etcd/etcd-connection.js';
-import { proxyFor } from '#tools/bench/etcd/etcd-proxy.js';
+import { answers, EtcdCluster } from '../bench/etcd/etcd-cluster.js';
+import { EtcdConnection } from '../bench/etcd/etcd-connection.js';
+import { proxyFor } from '../bench/etcd/etcd-proxy.js';
 import { afterTest, temporaryDirectory, until } from '../end-to-end/fixture.js';
 import { needs } from '../jest/needs.js';
 import { browses, keepsToRights } from './data-tests.js';

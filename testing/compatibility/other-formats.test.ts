@@ -17,7 +17,7 @@ import { lineFile } from '#core/storage/snapshot/line-file.js';
 import { inspectDirectory } from '#services/client/cli/files/data-directory.js';
 import { readDirectory } from '#services/client/cli/files/disk-operations.js';
 import { TestWorld } from '#services/client/cli/testing/test-world.js';
-import { Replica } from '#services/node/core/replica.js';
+import { Replica } from '#services/node/replica.js';
 import { FIXTURES, hashFolder } from './fixtures.js';
 
 const FIXTURE = join(FIXTURES, '1.0.0');

@@ -1,7 +1,7 @@
 /** Calls of etcd's v3 API. */
 import { join } from 'node:path';
 import { loadSync, type MethodDefinition } from '@grpc/proto-loader';
-import { EtcdConnection } from '#tools/bench/etcd/etcd-connection.js';
+import { EtcdConnection } from '../bench/etcd/etcd-connection.js';
 import { REPOSITORY } from '../fault-injection/repository.js';
 
 /** The unary methods that a program may call, with their paths. */

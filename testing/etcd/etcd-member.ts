@@ -1,6 +1,6 @@
 /** An `EtcdCluster` of one member, whose data is removed when it ends. */
 import { join } from 'node:path';
-import { EtcdCluster } from '#tools/bench/etcd/etcd-cluster.js';
+import { EtcdCluster } from '../bench/etcd/etcd-cluster.js';
 
 export class EtcdMember {
   private constructor(

@@ -2,7 +2,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
-import { NO_BYTES, NodeRole, RequestKind } from '#core/session/frames.js';
+import { NO_BYTES, NodeRole, RequestKind } from '#core/envelope/frames.js';
 import { decode } from '#core/protobuf/index.js';
 import {
   DeleteRangeResponse,
@@ -15,10 +15,10 @@ import {
   WatchService,
 } from '../generated/etcd/rpc.js';
 import { Position } from '#proto/generated/messages.js';
-import { hasOrderedProgress } from '#services/proxy/backends/etcd/core/releases.js';
+import { hasOrderedProgress } from '#services/proxy/over-etcd/releases.js';
 import type { PortsDecorator } from '#services/proxy/process/start.js';
-import { answers, untilItAnswers } from '#tools/bench/etcd/etcd-cluster.js';
-import { EtcdConnection } from '#tools/bench/etcd/etcd-connection.js';
+import { answers, untilItAnswers } from '../bench/etcd/etcd-cluster.js';
+import { EtcdConnection } from '../bench/etcd/etcd-connection.js';
 import {
   ETCD_VERSION,
   needsEtcd,

@@ -1,5 +1,5 @@
 /** Empties a server with etcd's API, so that the next test depends on nothing before it. */
-import { StatusError } from '#tools/bench/etcd/etcd-connection.js';
+import { StatusError } from '../bench/etcd/etcd-connection.js';
 import type { Connection } from './connection.js';
 import { PASSWORD } from './program.js';
 

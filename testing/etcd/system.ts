@@ -1,5 +1,5 @@
 /** A server with etcd's API that plays programs, each on an empty store. */
-import { StatusError } from '#tools/bench/etcd/etcd-connection.js';
+import { StatusError } from '../bench/etcd/etcd-connection.js';
 import { Connection } from './connection.js';
 import { fromWire, toWire } from './json-form.js';
 import {

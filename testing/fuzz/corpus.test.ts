@@ -7,9 +7,9 @@ import {
   NodeRole,
   Outcome,
   RequestKind,
-} from '#core/session/frames.js';
+} from '#core/envelope/frames.js';
 import { seal } from '#core/storage/sealed-line.js';
-import { encodeEnvelope } from '#services/node/index.js';
+import { encodeEnvelope } from '#services/node/process/index.js';
 import { nodeState } from '#services/proxy/testing/bench.js';
 import { SECRET } from '../attacker/inputs/hostile.js';
 import { examine } from './fuzz.js';

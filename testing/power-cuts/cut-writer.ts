@@ -14,7 +14,7 @@ import {
   type StorageRules,
 } from '#core/storage/index.js';
 import { makeDataDirectory } from '#services/node/process/files/data-directory.js';
-import { FileDisk } from '#services/node/process/files/disk.js';
+import { FileDisk } from '#services/node/process/disk.js';
 import { Random } from '#simulator/cluster/random.js';
 import {
   recoverWithLines,

@@ -85,12 +85,12 @@ export const PROGRAMS: readonly Program[] = [
   },
   {
     name: 'moto',
-    file: 'dist/deploy/aws/test/moto/main.js',
+    file: 'dist/testing/aws/moto/main.js',
     checks: 'the template and each call of npm run aws, against a model of AWS',
   },
   {
     name: 'lab',
-    file: 'dist/deploy/aws/lab/main.js',
+    file: 'dist/testing/aws/lab/main.js',
     checks: 'the commands of docs/ec2.md, on five hosts with systemd',
   },
 ];

@@ -23,7 +23,7 @@ export interface Plan {
 }
 
 /** The oldest release that package.json allows, with the npm that it ships. */
-const ON_OLDEST_NODE = 'bash scripts/on-node.sh 20.12.0 10.5.0';
+const ON_OLDEST_NODE = 'bash tools/build/on-node.sh 20.12.0 10.5.0';
 /** The stage `etcd-clients` builds it. */
 const NEWEST_ETCD = 'results/etcd-clients/go/bin/etcd';
 /** The stage `kubernetes` builds it. */

@@ -34,7 +34,7 @@ test.each(['18.20.8', '20.9.0'])(
   'Node %s gets one sentence, with the release that the README names',
   (version) => {
     const pretend = `data:text/javascript,Object.defineProperty(process.versions,'node',{value:'${version}'})`;
-    const { status, output } = runNode(ROOT, '--import', pretend, 'scripts/setup.js');
+    const { status, output } = runNode(ROOT, '--import', pretend, 'tools/build/setup.js');
     const needed = /Node\.js \S+ or later/.exec(textOf('README.md'))?.[0];
     expect(output).toMatch(new RegExp(`^Relevo needs ${needed}, but this is ${version}: .*\n$`));
     expect(status).toBe(2);
@@ -46,7 +46,7 @@ test('commands that start together install and build one at a time, also after o
   const program = `
     import { appendFileSync } from 'node:fs';
     import { setTimeout } from 'node:timers/promises';
-    import { alone } from ${JSON.stringify(pathToFileURL(join(ROOT, 'scripts/setup-lock.js')))};
+    import { alone } from ${JSON.stringify(pathToFileURL(join(ROOT, 'tools/build/setup-lock.js')))};
     await alone(async () => {
       if (process.argv[2] === 'die') process.kill(process.pid, 'SIGKILL');
       appendFileSync('order', '(');

@@ -1,5 +1,5 @@
 /** The programs report the version of package.json. */
-import { PROGRAM } from '#core/session/versions.js';
+import { PROGRAM } from '#core/identity/versions.js';
 import { packageJson } from './tree.js';
 
 test('the release in greetings is that of package.json', () => {

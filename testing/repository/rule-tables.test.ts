@@ -2,9 +2,9 @@
 import { productionRules } from '#core/kv/index.js';
 import { RULES } from '#core/raft/index.js';
 import { RULES as STORAGE_RULES } from '#core/storage/index.js';
-import { SESSION_RULES } from '#services/client/core/session.js';
-import { NODE_RULES } from '#services/node/core/replica.js';
-import { ROUTER_RULES } from '#services/proxy/core/router.js';
+import { SESSION_RULES } from '#services/client/session/session.js';
+import { NODE_RULES } from '#services/node/replica.js';
+import { ROUTER_RULES } from '#services/proxy/router.js';
 
 test('the tables that production uses are frozen', () => {
   const tables = [RULES, STORAGE_RULES, productionRules, NODE_RULES, ROUTER_RULES, SESSION_RULES];

@@ -1,6 +1,6 @@
 /**
  * The write that adds, promotes, removes or updates a member. Raft uses a membership as soon as it is in the log, so the
- * leader decides before it appends (services/leader/core/member-changes.ts). The entry records that decision, and the
+ * leader decides before it appends (services/leader/member-changes.ts). The entry records that decision, and the
  * session stores it for a retry. `definition.ts` explains the parts of an operation.
  */
 import type { MemberDescription } from '#proto/generated/messages.js';

@@ -1,6 +1,6 @@
 /**
  * The request and the response of etcd's `Watch` call, which streams the changes of a range of keys. This file only
- * converts the messages and checks the rights. The node serves the stream (services/node/core/watches/) from `History`.
+ * converts the messages and checks the rights. The node serves the stream (services/follower/watches/) from `History`.
  */
 import { EventType, FilterType } from '#proto/generated/messages.js';
 import { describeForAudit } from '../text/descriptions.js';

@@ -2,7 +2,7 @@
  * Recovers a data directory at the start of a node. It reads and checks all files before it changes anything.
  * Everything that it keeps is synced before the node sends messages. FORMAT.md describes the cases.
  */
-import { matchesCluster } from '../../session/cluster-id.js';
+import { matchesCluster } from '../../identity/cluster-id.js';
 import { logIndex, term, type SnapshotMeta } from '../../raft/index.js';
 import { NO_READER, SnapshotReader, type SnapshotContents } from '../snapshot/snapshot-file.js';
 import {

@@ -13,8 +13,8 @@ import type {
 } from '#proto/generated/relevo/v1/status.js';
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import type { TlsIdentity } from '#runtime/tls/index.js';
-import { proxyStatus } from '#services/proxy/core/metrics/proxy-status.js';
-import type { RouterView } from '#services/proxy/core/types.js';
+import { proxyStatus } from '#services/proxy/metrics/proxy-status.js';
+import type { RouterView } from '#services/proxy/types.js';
 import type { Supervisor } from '../supervisor.js';
 import { NodeWatch, type NodeReports, type WatchedNode } from './node-watch.js';
 import { RouterReports } from './router-reports.js';

@@ -2,8 +2,8 @@ import { jest } from '@jest/globals';
 import { EventEmitter } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { evaluateHealth, type ClusterView } from '#runtime/rpc/admin/admin.js';
-import { emptyMetrics } from '#services/proxy/core/metrics/request-metrics.js';
-import type { RouterView } from '#services/proxy/core/types.js';
+import { emptyMetrics } from '#services/proxy/metrics/request-metrics.js';
+import type { RouterView } from '#services/proxy/types.js';
 import { ClusterWatch } from './cluster-watch.js';
 import { EventStreams } from './event-streams.js';
 

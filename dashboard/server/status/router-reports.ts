@@ -5,7 +5,7 @@
 import { describeRole, feedEvent, phrase } from '#core/events/phrase.js';
 import type { NodeView } from '#proto/generated/relevo/v1/admin.js';
 import { NodeReport } from '#proto/generated/relevo/v1/observe.js';
-import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/session.js';
+import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import { NodeStatus, type FeedLine } from '#proto/generated/relevo/v1/status.js';
 import type { NodeReports } from './node-watch.js';
 

@@ -171,7 +171,7 @@ async function buildArtefact(folder: string): Promise<string> {
   const find = () => readdirSync(folder).find((name) => name.endsWith('.tgz.sha256'));
   if (find() === undefined) {
     console.log('Building the artefact ...');
-    const words = ['scripts/package/pack.js', '--no-types', '--out', folder];
+    const words = ['tools/package/pack.js', '--no-types', '--out', folder];
     await must('The build', process.execPath, words);
   }
   return join(folder, find()?.replace(/\.sha256$/, '') ?? '');

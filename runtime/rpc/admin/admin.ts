@@ -6,8 +6,8 @@ import {
   type NodeView,
   type MemberList,
 } from '#proto/generated/relevo/v1/admin.js';
-import { NodeState } from '#proto/generated/relevo/v1/session.js';
-import { NO_BYTES } from '#core/session/frames.js';
+import { NodeState } from '#proto/generated/relevo/v1/envelope.js';
+import { NO_BYTES } from '#core/envelope/frames.js';
 import { clientTlsOptions } from '../transport/client-tls.js';
 import { openClient } from '../transport/open-client.js';
 

@@ -1,5 +1,5 @@
 import { healthText, evaluateHealth, unknownNodeState, type ReportedNode } from './admin.js';
-import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/session.js';
+import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/envelope.js';
 
 /** A follower, or the leader, of node 1 in term 3. */
 function node(id: number, voters: number, changed: Partial<NodeState> = {}): ReportedNode {

@@ -3,7 +3,7 @@
  * writes need, and how many more may fail. Commands, readiness, metrics, alerts and the dashboard all use it.
  */
 import type { ClusterResponse, NodeView } from '#proto/generated/relevo/v1/admin.js';
-import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/session.js';
+import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import type { ClusterHealth } from '#proto/generated/relevo/v1/status.js';
 
 /** Nodes report every 100 ms. After this time without a report, the last one may be out of date. */

@@ -13,7 +13,7 @@ import {
   TOO_MANY_PINGS,
   type SessionLimits,
   type ServerContext,
-} from '../limits/session-limits.js';
+} from '../limits/http2-limits.js';
 import type { HttpExchange } from '../server/http-bridge.js';
 import { INTERNAL_ERROR, requestErrors } from '../request-errors.js';
 import { Connection, type Http2Limits } from './connection.js';

@@ -17,7 +17,7 @@ import {
   writeUint32,
   type FrameBuffer,
 } from './frames.js';
-import { PROGRESS_FRACTION } from '../limits/session-limits.js';
+import { PROGRESS_FRACTION } from '../limits/http2-limits.js';
 
 export interface CallStatus {
   readonly code: number;

@@ -3,7 +3,7 @@
  * run this check, so that a node with the wrong cluster, id or protocol version never takes part in Raft.
  */
 import type { PeerGreeting } from '#proto/generated/relevo/v1/peer.js';
-import { protocolProblem } from '#core/session/versions.js';
+import { protocolProblem } from '#core/identity/versions.js';
 import { shortenNodeList } from '../../config/node-list.js';
 import { escapeControl } from '#core/text/safe-text.js';
 

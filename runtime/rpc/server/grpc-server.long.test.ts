@@ -13,9 +13,9 @@ import {
   SESSION_LIMITS,
   type GrpcServerLimits,
   type SessionConnection,
-} from '../session/index.js';
-import { emptyReply, Outcome } from '#core/session/frames.js';
-import { PROGRAM } from '#core/session/versions.js';
+} from '../envelope/index.js';
+import { emptyReply, Outcome } from '#core/envelope/frames.js';
+import { PROGRAM } from '#core/identity/versions.js';
 import {
   field,
   FLAG,

@@ -1,5 +1,5 @@
 /** The options and limits with which nodes and proxies create the `GrpcServer` of their client port. */
-import type { SessionLimits } from '../limits/session-limits.js';
+import type { SessionLimits } from '../limits/http2-limits.js';
 import {
   MESSAGE_BYTES_MAX,
   messageBytesMaxFor,

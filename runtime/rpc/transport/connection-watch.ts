@@ -5,7 +5,7 @@
  */
 import { performance } from 'node:perf_hooks';
 import type { Cause, Destination } from '#core/diagnostics/connection-cause.js';
-import type { ConnectionProblems } from '#core/session/frames.js';
+import type { ConnectionProblems } from '#core/envelope/frames.js';
 import { Outage, type DialFailure } from '#core/diagnostics/outage.js';
 import type { Log } from '../../telemetry/index.js';
 import type { HostNames } from './host-names.js';

@@ -1,10 +1,10 @@
 /** Compares our writer and reader with the defaults of ts-proto. */
 import fc from 'fast-check';
 import { MalformedMessage } from '#core/protobuf/index.js';
-import { emptyRequest } from '#core/session/frames.js';
+import { emptyRequest } from '#core/envelope/frames.js';
 import * as peer from '#proto/generated/relevo/v1/peer.js';
 import { ForwardRequest } from '#proto/generated/relevo/v1/peer.js';
-import * as session from '#proto/generated/relevo/v1/session.js';
+import * as session from '#proto/generated/relevo/v1/envelope.js';
 import { sized } from '#testing/jest/size.js';
 import { encode, encodedBytes, Reader, Writer, type Codec } from './generated-codecs.js';
 import { anyCharacter } from '#testing/jest/any-character.js';

@@ -8,7 +8,7 @@
  */
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
 import { MalformedMessage, MessageReader, useCopies } from '#core/protobuf/index.js';
-import { NO_BYTES } from '#core/session/frames.js';
+import { NO_BYTES } from '#core/envelope/frames.js';
 
 /** What ts-proto generates for each message. */
 export interface Codec<Message> {

@@ -23,7 +23,7 @@ import { Invocation } from '#services/client/cli/invocation.js';
 import { Progress } from '#services/client/cli/output/progress.js';
 import { replay } from '#services/client/cli/undo/replay.js';
 import { hasCode, type RelevoClient, type Watcher } from '#services/client/index.js';
-import { isEtcd, type ClusterCalls, type ClusterIdentity, type KeySink } from '../core/ports.js';
+import { isEtcd, type ClusterCalls, type ClusterIdentity, type KeySink } from '../ports.js';
 import type { Async } from './driver.js';
 
 const CONCURRENT_CALLS = 64;

@@ -1,7 +1,7 @@
 /** Runs the steps of the pure code with real I/O. */
 import { createHash } from 'node:crypto';
 import { hasCode } from '#services/client/index.js';
-import { CallFailed, Compacted, type Call, type Hash, type Steps } from '../core/ports.js';
+import { CallFailed, Compacted, type Call, type Hash, type Steps } from '../ports.js';
 
 export type Async<Port> = {
   [Name in keyof Port]: Port[Name] extends (...args: infer Args) => infer Result

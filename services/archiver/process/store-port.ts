@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { FILE_MODE } from '#runtime/config/host/file-modes.js';
 import { WriteFailed } from '#runtime/lifecycle/atomic-file.js';
-import type { StoreCalls } from '../core/ports.js';
-import { FileMissing, FileUnreadable, type Target } from '../store/target.js';
+import type { StoreCalls } from '../ports.js';
+import { FileMissing, FileUnreadable, type Target } from './store/target.js';
 import { toFailure, type Async } from './driver.js';
 
 /** A file in TMPDIR, which exists only while it has content. */

@@ -1,7 +1,7 @@
 /** Defines the exit codes of `relevo` and maps errors to them. They tell a script whether a retry is safe. */
 import { ConfigError } from '#runtime/config/index.js';
 import { WriteFailed } from '#runtime/lifecycle/atomic-file.js';
-import { InvalidLocation } from '#services/archiver/store/target.js';
+import { InvalidLocation } from '#services/archiver/process/store/target.js';
 import { hasCode, RelevoError } from '../index.js';
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import { TlsProblem } from '#runtime/tls/index.js';

@@ -1,7 +1,7 @@
 /** Exports the parts of the command line that other tools use, such as the prompt for `npm start`. */
 export type { ClusterView } from '#runtime/rpc/admin/admin.js';
 export type { ClusterResponse } from '#proto/generated/relevo/v1/admin.js';
-export type { NodeState } from '#proto/generated/relevo/v1/session.js';
+export type { NodeState } from '#proto/generated/relevo/v1/envelope.js';
 export { Invocation } from './invocation.js';
 export { StatusClient, findLeader } from './cluster/status-client.js';
 export { newestSnapshot } from './files/data-files.js';

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { RequestKind } from '#core/session/frames.js';
+import { RequestKind } from '#core/envelope/frames.js';
 import { Relevo, RelevoError } from '../index.js';
 import { AgreeingServer } from '../testing/library-methods.js';
 import { readHistory, saveHistory } from './prompt/history.js';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { logIndex, nodeId, term, type Entry } from '#core/raft/index.js';
 import { readIdentity } from '#core/storage/index.js';
-import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/session.js';
+import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import { unknownNodeState } from '#runtime/rpc/admin/admin.js';
 import { StorageHarness } from '#simulator/cluster/index.js';
 import { StatusUnavailable } from './cluster/status-client.js';

@@ -4,11 +4,11 @@
  */
 import { METHODS, type NewRequest, type NodeMethodName } from '#core/api/methods.js';
 import type { PairsMethod } from '#core/api/omitted-pairs.js';
-import { RequestKind } from '#core/session/frames.js';
+import { RequestKind } from '#core/envelope/frames.js';
 import type { MessageType, ViewsOf } from '#core/protobuf/index.js';
 import { DEFAULT_CALL, type Calls, type CallSettings } from './calls.js';
-import { encodeRequest } from '../core/encoded-request.js';
-import { ONCE } from '../core/session-types.js';
+import { encodeRequest } from '../session/encoded-request.js';
+import { ONCE } from '../session/session-types.js';
 import { completeResponse, type Read } from './large-responses.js';
 import {
   decodeResponse,

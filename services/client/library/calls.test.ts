@@ -1,6 +1,6 @@
 /** A caller that reads a long answer message by message, over a link that the test plays. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { emptyReply, Outcome, RequestKind, type Request } from '#core/session/frames.js';
+import { emptyReply, Outcome, RequestKind, type Request } from '#core/envelope/frames.js';
 import { Calls, DEFAULT_CALL, type MessageReader } from './calls.js';
 import { Relevo } from './relevo.js';
 import { AgreeingServer } from '../testing/library-methods.js';

@@ -11,13 +11,13 @@ import {
   type Reply,
   type Request,
   type Welcome,
-} from '#core/session/frames.js';
+} from '#core/envelope/frames.js';
 import { METHODS } from '#core/api/methods.js';
 import { IdMap } from '#core/collections/id-map.js';
 import { RelevoError } from './error.js';
 import { formatRequestId, type Done } from './results.js';
-import { Inbox } from '../core/inbox.js';
-import { ClientSession } from '../core/session.js';
+import { Inbox } from '../session/inbox.js';
+import { ClientSession } from '../session/session.js';
 import {
   ONCE,
   SESSION_DEFAULTS,
@@ -26,7 +26,7 @@ import {
   type RequestId,
   type SessionEvent,
   type Settlement,
-} from '../core/session-types.js';
+} from '../session/session-types.js';
 import { hasSlept } from './sleep-detection.js';
 import type { Link, Transport } from './transport.js';
 import type { Peer } from './types.js';

@@ -1,5 +1,5 @@
 /** The error with which the library's calls reject. Its outcome tells the program whether a retry is safe. */
-import type { ErrorCode } from '#core/session/frames.js';
+import type { ErrorCode } from '#core/envelope/frames.js';
 import { escapeControl } from '#core/text/safe-text.js';
 
 /**

@@ -4,10 +4,10 @@
  */
 import { METHODS } from '#core/api/methods.js';
 import { withPairs, type PairsMethod } from '#core/api/omitted-pairs.js';
-import { RequestKind } from '#core/session/frames.js';
+import { RequestKind } from '#core/envelope/frames.js';
 import { decodeViews, encode, type Int64 } from '#core/protobuf/index.js';
 import { ListLeaseKeysRequest, ListLeaseKeysResponse } from '#proto/generated/messages.js';
-import type { EncodedRequest } from '../core/session-types.js';
+import type { EncodedRequest } from '../session/session-types.js';
 import { hasCode } from './error.js';
 import type { Done } from './results.js';
 

@@ -2,7 +2,7 @@ import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promi
 import { jest } from '@jest/globals';
 import { MemoryNode } from '../cli/testing/memory-node.js';
 import { Relevo, RelevoError } from '../index.js';
-import { awaitsReply } from '#core/session/frames.js';
+import { awaitsReply } from '#core/envelope/frames.js';
 
 async function connected(): Promise<{ relevo: Relevo; node: MemoryNode }> {
   const node = new MemoryNode();

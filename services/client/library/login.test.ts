@@ -6,7 +6,7 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '#core/session/frames.js';
+} from '#core/envelope/frames.js';
 import { encode } from '#core/protobuf/index.js';
 import { AuthenticateResponse, PutResponse } from '#proto/generated/messages.js';
 import { Relevo, type Transport } from '../index.js';

@@ -1,8 +1,8 @@
 /** Holds the auth token of a client. When the token expires, it logs in again and retries the call transparently. */
-import { ANONYMOUS } from '#core/session/frames.js';
+import { ANONYMOUS } from '#core/envelope/frames.js';
 import { callMethod } from './call-method.js';
 import { DEFAULT_CALL, type Calls, type CallSettings, type UserLogin } from './calls.js';
-import type { RequestId } from '../core/session-types.js';
+import type { RequestId } from '../session/session-types.js';
 import { hasCode, RelevoError } from './error.js';
 import { parseRequestId } from './results.js';
 import type { User } from './types.js';

@@ -1,7 +1,7 @@
 /** From the library's arguments to etcd's requests, and from etcd's responses to its results. */
 import fc from 'fast-check';
 import { METHODS } from '#core/api/methods.js';
-import { emptyReply, Outcome, RequestKind, type Reply } from '#core/session/frames.js';
+import { emptyReply, Outcome, RequestKind, type Reply } from '#core/envelope/frames.js';
 import { decode, encode } from '#core/protobuf/index.js';
 import { anyMessage } from '#core/protobuf/testing/arbitraries.js';
 import * as independent from '#testing/generated/etcd/rpc.js';

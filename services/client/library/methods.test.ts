@@ -1,6 +1,6 @@
 /** What holds for every method of the library. The cases follow from its classes, and from the table of methods. */
 import { ALL_METHODS, methodWithNumber, type NodeMethodName } from '#core/api/methods.js';
-import { RequestKind } from '#core/session/frames.js';
+import { RequestKind } from '#core/envelope/frames.js';
 import { Relevo } from '../index.js';
 import {
   AgreeingServer,

@@ -8,7 +8,7 @@ import { callAndConvert, callMethod, callWithPairs } from './call-method.js';
 import { Calls, type MessageReader } from './calls.js';
 import { ClusterCalls } from './cluster.js';
 import { checkArguments } from './argument-checks.js';
-import { SESSION_DEFAULTS } from '../core/session-types.js';
+import { SESSION_DEFAULTS } from '../session/session-types.js';
 import { parseEndpoints } from './endpoints.js';
 import { readHistory } from './history.js';
 import { Keyspace } from './keyspace.js';

@@ -10,7 +10,7 @@ import {
   type ResponseOp,
   type TxnResponse,
 } from '#proto/generated/messages.js';
-import type { RequestId, Settlement } from '../core/session-types.js';
+import type { RequestId, Settlement } from '../session/session-types.js';
 import { RelevoError } from './error.js';
 import type {
   Change,

@@ -1,5 +1,5 @@
 import { Relevo, RelevoError } from '../index.js';
-import { RequestKind } from '#core/session/frames.js';
+import { RequestKind } from '#core/envelope/frames.js';
 import { MemoryNode } from '../cli/testing/memory-node.js';
 
 let node: MemoryNode;

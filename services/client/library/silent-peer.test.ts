@@ -1,5 +1,5 @@
 /** A proxy that is frozen, gone or cut off from the nodes answers no call, and breaks no connection. */
-import { Outcome, RequestKind, type Reply, type Request } from '#core/session/frames.js';
+import { Outcome, RequestKind, type Reply, type Request } from '#core/envelope/frames.js';
 import { Bench } from '../testing/bench.js';
 
 const CUT_OFF = { outcome: Outcome.notDone, code: 'no-leader' };

@@ -4,11 +4,11 @@
  */
 import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import type { TlsIdentity } from '#runtime/tls/index.js';
-import { PeerKind } from '#proto/generated/relevo/v1/session.js';
-import { dialSession, type SessionEvents } from '#runtime/rpc/session/dial.js';
+import { PeerKind } from '#proto/generated/relevo/v1/envelope.js';
+import { dialSession, type SessionEvents } from '#runtime/rpc/envelope/dial.js';
 import { GREETING_TIMEOUT_MS } from '#runtime/rpc/transport/channel-options.js';
-import type { Reply, Request, Welcome } from '#core/session/frames.js';
-import { PROGRAM } from '#core/session/versions.js';
+import type { Reply, Request, Welcome } from '#core/envelope/frames.js';
+import { PROGRAM } from '#core/identity/versions.js';
 
 /** The events of a link: replies come between `connected` and `lost`. None is called before `dial` has returned. */
 export interface LinkEvents {

@@ -1,5 +1,5 @@
 /** Compare-and-set, and the updates that build on it. */
-import { RequestKind } from '#core/session/frames.js';
+import { RequestKind } from '#core/envelope/frames.js';
 import { MemoryNode } from '../cli/testing/memory-node.js';
 import { withSteppedClock } from '../cli/testing/stepped-clock.js';
 import { Relevo } from '../index.js';

@@ -10,7 +10,7 @@ import {
   WatchResponse,
   type Event,
 } from '#proto/generated/messages.js';
-import { ANONYMOUS } from '#core/session/frames.js';
+import { ANONYMOUS } from '#core/envelope/frames.js';
 import type { Calls, OpenWatch } from './calls.js';
 import { hasCode, RelevoError } from './error.js';
 import { toKeyRange } from './requests.js';

@@ -5,9 +5,9 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '#core/session/frames.js';
-import { ClientSession } from '../core/session.js';
-import type { SessionRules } from '../core/session-rules.js';
+} from '#core/envelope/frames.js';
+import { ClientSession } from '../session/session.js';
+import type { SessionRules } from '../session/session-rules.js';
 import {
   SESSION_DEFAULTS,
   type RequestId,
@@ -15,7 +15,7 @@ import {
   type SessionEvent,
   type SessionPorts,
   type Settlement,
-} from '../core/session-types.js';
+} from '../session/session-types.js';
 
 export class Bench {
   readonly session: ClientSession;

@@ -10,7 +10,7 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '#core/session/frames.js';
+} from '#core/envelope/frames.js';
 import { encode } from '#core/protobuf/index.js';
 import { AuthCalls } from '../library/auth.js';
 import { Relevo, type Transport } from '../index.js';

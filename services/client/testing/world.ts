@@ -6,16 +6,16 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '#core/session/frames.js';
-import { ClientSession } from '../core/session.js';
-import { SESSION_RULES, type SessionRules } from '../core/session-rules.js';
+} from '#core/envelope/frames.js';
+import { ClientSession } from '../session/session.js';
+import { SESSION_RULES, type SessionRules } from '../session/session-rules.js';
 import {
   SESSION_DEFAULTS,
   type SessionConfig,
   type SessionEvent,
   type SessionPorts,
   type Settlement,
-} from '../core/session-types.js';
+} from '../session/session-types.js';
 
 /** The server's replicated state, as simple as possible: which writes were applied, and how often. */
 class ServerModel {

@@ -6,9 +6,9 @@ import type { Durations } from '#core/diagnostics/durations.js';
 import type { DirectoryLease } from '#runtime/lifecycle/index.js';
 import type { InflictRequest } from '#proto/generated/relevo/v1/observe.js';
 import type { Disk, DiskCompletion, Steps } from '#core/storage/index.js';
-import type { Ports, ReplicaEvent } from '../core/ports.js';
-import type { ReplicaRules } from '../core/replica-config.js';
-import { FileDisk, type DiskWarning } from './files/disk.js';
+import type { Ports, ReplicaEvent } from '../ports.js';
+import type { ReplicaRules } from '../replica-config.js';
+import { FileDisk, type DiskWarning } from './disk.js';
 import type { Phrase } from '#core/events/phrase.js';
 
 /** A disk with the operations that only the process needs: recovery before the replica exists, and closing after it. */

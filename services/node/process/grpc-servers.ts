@@ -12,7 +12,7 @@ import {
   GrpcServer,
   SESSION_LIMITS,
   logRejections,
-} from '#runtime/rpc/session/index.js';
+} from '#runtime/rpc/envelope/index.js';
 import { HTTP_CONNECTIONS, type Log } from '#runtime/telemetry/index.js';
 import type { NodeProfiles, TlsIdentity } from '#runtime/tls/index.js';
 

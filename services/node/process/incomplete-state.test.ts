@@ -9,7 +9,7 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '#core/session/frames.js';
+} from '#core/envelope/frames.js';
 import { encodeCommand, SnapshotRestorer, type AuthChange } from '#core/kv/index.js';
 import { logIndex, nodeId, term, type Entry, type Message } from '#core/raft/index.js';
 import type { DiskRequest } from '#core/storage/index.js';
@@ -17,10 +17,10 @@ import { AdminService } from '#proto/generated/relevo/v1/admin.js';
 import { ObserverService, type NodeReport } from '#proto/generated/relevo/v1/observe.js';
 import { metadataOf } from '#runtime/rpc/caller.js';
 import { commandBody, StorageHarness } from '#simulator/cluster/index.js';
-import { encodeRequest } from '#services/client/core/encoded-request.js';
-import { LEADER_WAIT_MS } from '../core/health/completeness.js';
-import { Replica, type ReplicaConfig, type ReplicaEvent } from '../core/replica.js';
-import { WHOLE_HISTORY } from '../core/testing/leader.js';
+import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { LEADER_WAIT_MS } from '../health/completeness.js';
+import { Replica, type ReplicaConfig, type ReplicaEvent } from '../replica.js';
+import { WHOLE_HISTORY } from '../testing/leader.js';
 import { adminService } from './admin/admin-service.js';
 import { digest } from './digest.js';
 import { Observation } from './admin/observation.js';

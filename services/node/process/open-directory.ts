@@ -6,7 +6,7 @@ import { statfs } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
 import type { NodeConfig } from '#runtime/config/index.js';
-import { SESSION_PATH } from '#runtime/rpc/session/dial.js';
+import { SESSION_PATH } from '#runtime/rpc/envelope/dial.js';
 import {
   answerStream,
   streamService,
@@ -21,7 +21,7 @@ import { randomBytes } from 'node:crypto';
 import type { TlsIdentity } from '#runtime/tls/index.js';
 import { nodeId } from '#core/raft/index.js';
 import { findCluster } from './peers/find-cluster.js';
-import { Replica, type RecoveredReplica } from '../core/replica.js';
+import { Replica, type RecoveredReplica } from '../replica.js';
 import type { NodeDisk } from './environment.js';
 import { ClientMemory } from '#core/memory/client-memory.js';
 

@@ -6,7 +6,7 @@ import { randomInt } from 'node:crypto';
 import process from 'node:process';
 import { nodeId } from '#core/raft/index.js';
 import { endpointText, formatNodeAddress, type NodeConfig } from '#runtime/config/index.js';
-import type { ReplicaConfig } from '../core/replica-config.js';
+import type { ReplicaConfig } from '../replica-config.js';
 
 /** Younger revisions are exempt from the limit on their number, so that a watch can resume at another node. */
 const EXEMPT_FROM_COUNT_MS = 10_000;

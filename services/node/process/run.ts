@@ -20,7 +20,7 @@ import {
   type RunningService,
   type ServiceTools,
 } from '#runtime/lifecycle/index.js';
-import { ConnectionLimit } from '#runtime/rpc/session/index.js';
+import { ConnectionLimit } from '#runtime/rpc/envelope/index.js';
 import {
   addHealth,
   addReflection,

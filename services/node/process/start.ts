@@ -22,7 +22,7 @@ import {
   ClientStreams,
   logRejections,
   type GrpcServer,
-} from '#runtime/rpc/session/index.js';
+} from '#runtime/rpc/envelope/index.js';
 import { AdminService } from '#proto/generated/relevo/v1/admin.js';
 import { ObserverService } from '#proto/generated/relevo/v1/observe.js';
 import { Refused } from '#core/storage/index.js';
@@ -34,15 +34,15 @@ import { spareBytesNow } from './files/free-space.js';
 import { FileChecks } from './files/file-checks.js';
 import { createGrpcServers, type GrpcServers, type Identities } from './grpc-servers.js';
 import { KeysFile } from './files/keys-file.js';
-import { resolveAddress } from '#services/leader/member-addresses.js';
+import { resolveAddress } from '#services/leader/process/member-addresses.js';
 import { Observation } from './admin/observation.js';
 import { LOCAL_CONNECTION, Operators } from './admin/operators.js';
 import { observerService } from './admin/observer-service.js';
-import { PasswordThreads } from '#services/leader/password-threads.js';
+import { PasswordThreads } from '#services/leader/process/password-threads.js';
 import { Peers } from './peers/peers.js';
-import type { AuditRecord, Network, Ports, ReplicaEvent } from '../core/ports.js';
-import { Replica } from '../core/replica.js';
-import { describeReport } from '../core/status/report-text.js';
+import type { AuditRecord, Network, Ports, ReplicaEvent } from '../ports.js';
+import { Replica } from '../replica.js';
+import { describeReport } from '../status/report-text.js';
 import { prepareDirectory, explainRefusal, recoverDirectory } from './open-directory.js';
 import { openAddressCache } from './peers/address-cache.js';
 import { toReplicaConfig } from './replica-settings.js';

@@ -8,8 +8,8 @@ import type {
   ArchiveStatus,
 } from '#proto/generated/relevo/v1/admin.js';
 import type { Metrics } from '#runtime/telemetry/index.js';
-import { adaptUnaryHandler } from '../api/grpc/server.js';
-import type { BackendServices } from '../backends/backend.js';
+import { adaptUnaryHandler } from './api/grpc/server.js';
+import type { BackendServices } from './backend.js';
 
 export class ArchiveReports {
   #last: (ArchiveReport & { readonly upToDateAt: number }) | null = null;

@@ -7,11 +7,11 @@ import {
   unknownNodeState,
   type ClusterView,
 } from '#runtime/rpc/admin/admin.js';
-import type { NodeState } from '#core/session/frames.js';
-import type { NodeReport } from '#core/session/seen-clusters.js';
-import type { BackendStatus } from '../backends/backend.js';
-import { failoverStatus } from '../core/metrics/failover-meter.js';
-import type { RouterView } from '../core/types.js';
+import type { NodeState } from '#core/envelope/frames.js';
+import type { NodeReport } from '#core/identity/seen-clusters.js';
+import type { BackendStatus } from './backend.js';
+import { failoverStatus } from '../metrics/failover-meter.js';
+import type { RouterView } from '../types.js';
 
 /** Adds to the router's view the nodes' names and addresses from the back end. `servedBy` names this proxy. */
 export function clusterView(

@@ -1,8 +1,8 @@
 /** Connects the client library, with which the dashboard acts for its user, to the router of the same process. */
 import { asAdmitted } from '#core/admission/admission.js';
 import type { Link, LinkEvents, Transport } from '#services/client/index.js';
-import type { Reply, Welcome } from '#core/session/frames.js';
-import type { ClientId, RouterEvent } from '../core/types.js';
+import type { Reply, Welcome } from '#core/envelope/frames.js';
+import type { ClientId, RouterEvent } from '../types.js';
 
 export class DashboardTransport implements Transport {
   readonly #welcome: () => Welcome;

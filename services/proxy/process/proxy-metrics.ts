@@ -5,11 +5,11 @@
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import { bucketReading } from '#runtime/lifecycle/index.js';
 import { outcomeName } from '#runtime/rpc/errors.js';
-import { Outcome } from '#core/session/frames.js';
+import { Outcome } from '#core/envelope/frames.js';
 import type { Metrics, MetricValue } from '#runtime/telemetry/index.js';
-import { REQUEST_TYPES } from '../core/requests/request-type.js';
-import { LATENCY_BOUNDS_MS } from '../core/metrics/request-metrics.js';
-import type { RouterView } from '../core/types.js';
+import { REQUEST_TYPES } from '../requests/request-type.js';
+import { LATENCY_BOUNDS_MS } from '../metrics/request-metrics.js';
+import type { RouterView } from '../types.js';
 
 /** The metrics that are one field of the router's view: name, field and help. Counters end with `_total`. */
 const ROUTER_METRICS = [

@@ -15,7 +15,7 @@ import {
   type ProxyConfig,
 } from '#runtime/config/index.js';
 import { runService } from '#runtime/lifecycle/index.js';
-import type { RouterRules } from '../core/router.js';
+import type { RouterRules } from '../router.js';
 import { startProxy } from './start.js';
 import type { Log } from '#runtime/telemetry/index.js';
 

@@ -10,7 +10,7 @@ import {
   type ProxyConfig,
 } from '#runtime/config/index.js';
 import { StartRefused } from '#runtime/lifecycle/index.js';
-import { startNode, type RunningNode } from '#services/node/index.js';
+import { startNode, type RunningNode } from '#services/node/process/index.js';
 import { AdminClient, type ClusterResponse } from '#proto/generated/relevo/v1/admin.js';
 import {
   METHODS,

@@ -35,9 +35,9 @@ import {
   logRejections,
   PROXY_KEEPALIVE,
   SESSION_LIMITS,
-} from '#runtime/rpc/session/index.js';
-import type { Reply, Request, Welcome } from '#core/session/frames.js';
-import { PROGRAM } from '#core/session/versions.js';
+} from '#runtime/rpc/envelope/index.js';
+import type { Reply, Request, Welcome } from '#core/envelope/frames.js';
+import { PROGRAM } from '#core/identity/versions.js';
 import {
   addEtcdServerMetrics,
   addHealth,
@@ -51,37 +51,37 @@ import {
 } from '#runtime/telemetry/index.js';
 import { proxyProfiles, type TlsIdentity } from '#runtime/tls/index.js';
 import { clusterView } from './cluster-view.js';
-import { createEndpoints, type Endpoint } from '../api/dispatch.js';
-import { CallMetrics } from '../api/call-metrics.js';
-import { answerMonitoring, type MonitoringDependencies } from '../api/gateway/monitoring.js';
-import { createJsonGateway } from '../api/gateway/server.js';
-import { serveGrpc } from '../api/grpc/server.js';
-import { CutOffCalls } from '../api/cut-off-calls.js';
-import { explainRefusal } from '../api/grpc/transport-errors.js';
-import { Upstream } from '../api/upstream.js';
+import { createEndpoints, type Endpoint } from './api/dispatch.js';
+import { CallMetrics } from './api/call-metrics.js';
+import { answerMonitoring, type MonitoringDependencies } from './api/gateway/monitoring.js';
+import { createJsonGateway } from './api/gateway/server.js';
+import { serveGrpc } from './api/grpc/server.js';
+import { CutOffCalls } from './api/cut-off-calls.js';
+import { explainRefusal } from './api/grpc/transport-errors.js';
+import { Upstream } from './api/upstream.js';
 import type {
   Backend,
   BackendServices,
   BackendStatus,
   SessionFilter,
-} from '../backends/backend.js';
-import { UnreadResponses } from '../api/unread-responses.js';
-import { createMachineHandlers, WatchStreams } from '../api/machines.js';
-import { Nodes } from '../backends/nodes/nodes.js';
-import { OverEtcd } from '../backends/etcd/index.js';
+} from './backend.js';
+import { UnreadResponses } from './api/unread-responses.js';
+import { createMachineHandlers, WatchStreams } from './api/machines.js';
+import { Nodes } from './nodes/nodes.js';
+import { OverEtcd } from './over-etcd/index.js';
 import { ArchiveReports } from './archive-reports.js';
 import { DashboardTransport } from './dashboard-transport.js';
 import { addProxyMetrics } from './proxy-metrics.js';
 import { DashboardServer } from '#dashboard/server/server.js';
-import { describeRouterReport } from '../core/events/report-text.js';
-import { Router, type RouterRules } from '../core/router.js';
+import { describeRouterReport } from '../events/report-text.js';
+import { Router, type RouterRules } from '../router.js';
 import {
   ROUTER_DEFAULTS,
   type RouterEvent,
   type RouterPorts,
   type RouterReport,
   type RouterView,
-} from '../core/types.js';
+} from '../types.js';
 import { ClientMemory } from '#core/memory/client-memory.js';
 
 /** The gRPC services that are not in the table of methods. Health checks and reflection list them too. */

@@ -9,18 +9,18 @@ import {
   type Reply,
   type Request,
   type Welcome,
-} from '#core/session/frames.js';
+} from '#core/envelope/frames.js';
 import { ClientMemory } from '#core/memory/client-memory.js';
-import { Health, type TrackedNode } from '../core/health.js';
-import { Router } from '../core/router.js';
-import type { RouterRules } from '../core/rules.js';
+import { Health, type TrackedNode } from '../health.js';
+import { Router } from '../router.js';
+import type { RouterRules } from '../rules.js';
 import {
   ROUTER_DEFAULTS,
   type RouterConfig,
   type RouterEvent,
   type RouterPorts,
   type RouterReport,
-} from '../core/types.js';
+} from '../types.js';
 
 /** The connection of the usual client. The number differs from all node ids. */
 export const CLIENT = 50;

@@ -4,11 +4,11 @@ import type { MethodName } from '#core/api/methods.js';
 import { REQUEST_BYTES_DEFAULT } from '#core/api/sizes.js';
 import { ClientMemory } from '#core/memory/client-memory.js';
 import { Metrics } from '#runtime/telemetry/index.js';
-import { CallMetrics } from '../api/call-metrics.js';
-import { CutOffCalls } from '../api/cut-off-calls.js';
-import { createEndpoints } from '../api/dispatch.js';
-import type { AnyHandler, Cluster } from '../api/handler.js';
-import { UnreadResponses } from '../api/unread-responses.js';
+import { CallMetrics } from '../process/api/call-metrics.js';
+import { CutOffCalls } from '../process/api/cut-off-calls.js';
+import { createEndpoints } from '../process/api/dispatch.js';
+import type { AnyHandler, Cluster } from '../process/api/handler.js';
+import { UnreadResponses } from '../process/api/unread-responses.js';
 
 /** Returns a function that finds the endpoint of a method. `handlerFor` gives the handler of each. */
 export function serveWith(

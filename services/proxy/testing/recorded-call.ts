@@ -2,7 +2,7 @@
 import type { Method } from '#core/api/methods.js';
 import { decode, encode, type Encodable, type MessageType } from '#core/protobuf/index.js';
 import { Position, WatchRequest } from '#proto/generated/messages.js';
-import type { CallMachine, CallPorts, Failure } from '../api/core/index.js';
+import type { CallMachine, CallPorts, Failure } from '../api/index.js';
 
 export class RecordedCall implements CallPorts {
   readonly machine: CallMachine;

@@ -1,6 +1,6 @@
 /** A client process: runs the production session over simulated streams to its endpoints. */
-import type { Settlement } from '#services/client/core/session.js';
-import type { EncodedRequest, NewCall } from '#services/client/core/session-types.js';
+import type { Settlement } from '#services/client/session/session.js';
+import type { EncodedRequest, NewCall } from '#services/client/session/session-types.js';
 import { requestOf } from './actions.js';
 import { ClientSession, SESSION_DEFAULTS } from '../state-machines.js';
 import { checkUnanswered } from '../invariants/unanswered.js';

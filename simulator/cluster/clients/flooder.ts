@@ -2,8 +2,8 @@
  * An abusive client that uses up a node's resources: sessions that it never uses, reads at revisions far in the future,
  * a range whose parts it does not take, and more requests at once than one event handles.
  */
-import { emptyRequest, Outcome, RequestKind, type Request } from '#core/session/frames.js';
-import { encodeRequest } from '#services/client/core/encoded-request.js';
+import { emptyRequest, Outcome, RequestKind, type Request } from '#core/envelope/frames.js';
+import { encodeRequest } from '#services/client/session/encoded-request.js';
 import type { Stream } from '../network.js';
 import { scaledToFlood } from '../plan.js';
 import { Process } from '../process.js';

@@ -5,8 +5,8 @@
 import type { LeaseId } from '#core/kv/index.js';
 import { decode } from '#core/protobuf/index.js';
 import { LeaseGrantResponse, LeaseKeepAliveResponse } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/core/encoded-request.js';
-import type { EncodedRequest, Settlement } from '#services/client/core/session-types.js';
+import { encodeRequest } from '#services/client/session/encoded-request.js';
+import type { EncodedRequest, Settlement } from '#services/client/session/session-types.js';
 import { ClientProcess } from './client-process.js';
 import type { LeaseTerms } from '../invariants/lease-terms.js';
 import type { Environment, Process, Timer } from '../process.js';

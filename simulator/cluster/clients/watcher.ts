@@ -11,8 +11,8 @@ import {
   WatchResponse,
   type Event,
 } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/core/encoded-request.js';
-import type { EncodedRequest, Settlement } from '#services/client/core/session-types.js';
+import { encodeRequest } from '#services/client/session/encoded-request.js';
+import type { EncodedRequest, Settlement } from '#services/client/session/session-types.js';
 import { revisionOf } from './actions.js';
 import { ClientProcess } from './client-process.js';
 import { PropertyBroken } from '../invariants/index.js';

@@ -8,8 +8,8 @@ import {
   TxnResponse,
   WatchResponse,
 } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/core/encoded-request.js';
-import type { EncodedRequest, Settlement } from '#services/client/core/session-types.js';
+import { encodeRequest } from '#services/client/session/encoded-request.js';
+import type { EncodedRequest, Settlement } from '#services/client/session/session-types.js';
 import { ClientProcess } from '../clients/client-process.js';
 import {
   ApiClient,

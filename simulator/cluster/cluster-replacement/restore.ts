@@ -13,7 +13,7 @@ import {
   clusterToEnter,
   describeOwnCluster,
   type FoundCluster,
-} from '#services/node/core/cluster-choice.js';
+} from '#services/node/cluster-choice.js';
 import type { SimulatedNode } from '../node/node.js';
 
 /** Makes a stopped node the first one of a new cluster of `nodes`. The command is killed after `operationsMax` of its disk. */

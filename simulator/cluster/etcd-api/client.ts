@@ -1,8 +1,8 @@
 /** A client of etcd's API. What it does is written as scripts: generators that wait for responses and timers. */
 import { METHODS, type MethodName, type NewRequest } from '#core/api/methods.js';
 import { encode, type MessageType } from '#core/protobuf/index.js';
-import type { Failure, Result } from '#services/proxy/api/core/index.js';
-import { OwnUser } from '#services/proxy/backends/etcd/core/own-user.js';
+import type { Failure, Result } from '#services/proxy/api/index.js';
+import { OwnUser } from '#services/proxy/over-etcd/own-user.js';
 import { Process, type Environment, type Signal, type WireMessage } from '../process.js';
 import type { Random } from '../random.js';
 import { passwordOf, type UserName } from './users.js';

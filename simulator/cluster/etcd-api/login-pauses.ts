@@ -2,10 +2,10 @@
  * Guessing is slow: after a new wrong password, a proxy sends no login of this user and address for a while. And each guess counts: the
  * proxy waits for its result, even if the client does not. Source: docs/decisions/passwords-and-logins.md.
  */
-import type { Caller } from '#core/session/frames.js';
+import type { Caller } from '#core/envelope/frames.js';
 import { decode } from '#core/protobuf/index.js';
 import { AuthenticateRequest } from '#proto/generated/messages.js';
-import type { Result } from '#services/proxy/api/core/index.js';
+import type { Result } from '#services/proxy/api/index.js';
 import { PropertyBroken } from '../invariants/index.js';
 
 const PAUSE_MS_MIN = 50;

@@ -1,6 +1,6 @@
 /** gRPC between a client of etcd's API and a proxy. Each call has a stream of its own; the client cancels it by closing that. */
 import type { MethodName } from '#core/api/methods.js';
-import type { Failure } from '#services/proxy/api/core/index.js';
+import type { Failure } from '#services/proxy/api/index.js';
 
 export type CallMessage =
   /** The greeting. `token` empty: there is no login. */

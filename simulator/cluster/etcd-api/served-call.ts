@@ -1,13 +1,13 @@
-/** One call of etcd's API at a proxy: connects its machine to the client and to the router, as services/proxy/api/machines.ts does. */
+/** One call of etcd's API at a proxy: connects its machine to the client and to the router, as services/proxy/process/api/machines.ts does. */
 import { METHODS, type Method, type MethodName } from '#core/api/methods.js';
-import { NO_BYTES, type Caller, type Reply } from '#core/session/frames.js';
+import { NO_BYTES, type Caller, type Reply } from '#core/envelope/frames.js';
 import type {
   CallEvent,
   CallMachine,
   CallPorts,
   Failure,
   Result,
-} from '#services/proxy/api/core/index.js';
+} from '#services/proxy/api/index.js';
 import type { Environment, WireMessage } from '../process.js';
 import type { LoginPauses } from './login-pauses.js';
 import { joined, type Upstream, type UpstreamHost } from './upstream.js';

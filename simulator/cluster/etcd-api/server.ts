@@ -1,6 +1,6 @@
-/** etcd's API at one proxy: what all its calls share. The machines of services/proxy/api/core decide. */
+/** etcd's API at one proxy: what all its calls share. The machines of services/proxy/api decide. */
 import { METHODS, type MethodName } from '#core/api/methods.js';
-import type { Caller, Reply } from '#core/session/frames.js';
+import type { Caller, Reply } from '#core/envelope/frames.js';
 import {
   isMachineMethod,
   createMachine,
@@ -9,17 +9,17 @@ import {
   type CallMachine,
   type CallPorts,
   type MachineDependencies,
-} from '#services/proxy/api/core/index.js';
-import { ProcedureCall } from '#services/proxy/api/core/procedure.js';
-import type { RouterView } from '#services/proxy/core/types.js';
+} from '#services/proxy/api/index.js';
+import { ProcedureCall } from '#services/proxy/api/procedure.js';
+import type { RouterView } from '#services/proxy/types.js';
 import { PropertyBroken } from '../invariants/index.js';
 import type { Environment, Signal } from '../process.js';
 import { LoginPauses } from './login-pauses.js';
 import { WATCH_CONFIG } from './messages.js';
 import { Upstream, type UpstreamHost } from './upstream.js';
 import { ServedCall } from './served-call.js';
-import { KnownRevisions } from '#services/proxy/api/core/known-revisions.js';
-import { LoginCall, LoginThrottle } from '#services/proxy/backends/etcd/core/logins.js';
+import { KnownRevisions } from '#services/proxy/api/known-revisions.js';
+import { LoginCall, LoginThrottle } from '#services/proxy/over-etcd/logins.js';
 import { ClientMemory } from '#core/memory/client-memory.js';
 
 /** Small, so that slow clients use up their share. */

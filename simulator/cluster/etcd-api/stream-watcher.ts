@@ -4,7 +4,7 @@
  */
 import { decode, encode, type Int64 } from '#core/protobuf/index.js';
 import { FilterType, WatchResponse } from '#proto/generated/messages.js';
-import { isTokenError } from '#services/proxy/backends/etcd/core/own-user.js';
+import { isTokenError } from '#services/proxy/over-etcd/own-user.js';
 import { PropertyBroken } from '../invariants/index.js';
 import type { ReferenceStore } from '../oracle/index.js';
 import {

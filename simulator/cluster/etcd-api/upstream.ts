@@ -1,4 +1,4 @@
-/** Sends the requests of the API through the fair queue to the router, as services/proxy/api/upstream.ts and queueing.ts do. */
+/** Sends the requests of the API through the fair queue to the router, as services/proxy/process/api/upstream.ts and queueing.ts do. */
 import { asAdmitted, laneOfMethod, type Admission } from '#core/admission/admission.js';
 import { errorRule } from '#core/api/errors.js';
 import { METHODS, type Method } from '#core/api/methods.js';
@@ -11,10 +11,10 @@ import {
   type Caller,
   type Reply,
   type Request,
-} from '#core/session/frames.js';
+} from '#core/envelope/frames.js';
 import { decode } from '#core/protobuf/index.js';
-import { RouterCalls, type Result } from '#services/proxy/api/core/index.js';
-import type { RouterEvent } from '#services/proxy/core/types.js';
+import { RouterCalls, type Result } from '#services/proxy/api/index.js';
+import type { RouterEvent } from '#services/proxy/types.js';
 
 /** What the API needs of its proxy. */
 export interface UpstreamHost {
@@ -98,7 +98,7 @@ export class Upstream {
     });
   }
 
-  /** Reads the pairs that a response lacks, as services/proxy/backends/nodes/large-responses.ts does. */
+  /** Reads the pairs that a response lacks, as services/proxy/process/nodes/large-responses.ts does. */
   private complete(
     caller: Caller,
     listener: Listener,

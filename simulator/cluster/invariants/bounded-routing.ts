@@ -4,7 +4,7 @@
  */
 import { WINDOW_REQUESTS } from '#core/api/sizes.js';
 import { type Router } from '../state-machines.js';
-import { MESSAGE_BYTES_MAX } from '../node/sessions.js';
+import { MESSAGE_BYTES_MAX } from '../node/streams.js';
 import { PropertyBroken } from './broken.js';
 
 type Work = Pick<Router['work'], 'received' | 'sent' | 'bytes'>;

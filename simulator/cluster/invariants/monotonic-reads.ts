@@ -5,14 +5,14 @@
  */
 import { METHODS } from '#core/api/methods.js';
 import { decodeViews } from '#core/protobuf/index.js';
-import { RequestKind, type Reply, type Request } from '#core/session/frames.js';
+import { RequestKind, type Reply, type Request } from '#core/envelope/frames.js';
 import {
   CompactionResponse as OnlyHeader,
   RangeRequest,
   TxnRequest,
   WatchResponse,
 } from '#proto/generated/messages.js';
-import type { ClientId, RouterEvent, RouterReport } from '#services/proxy/core/types.js';
+import type { ClientId, RouterEvent, RouterReport } from '#services/proxy/types.js';
 
 interface Call {
   readonly request: Request;

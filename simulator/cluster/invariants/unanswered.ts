@@ -3,7 +3,7 @@
  * closed.
  */
 import { WINDOW_REQUESTS } from '#core/api/sizes.js';
-import { countsTowardRequestsMax, type Request } from '#core/session/frames.js';
+import { countsTowardRequestsMax, type Request } from '#core/envelope/frames.js';
 import type { Plan } from '../plan.js';
 import { PropertyBroken } from './broken.js';
 

@@ -1,7 +1,7 @@
 /** The configuration of the simulated nodes. */
 import { nodeId, type NodeId } from '#core/raft/index.js';
-import type { Welcome } from '#core/session/frames.js';
-import { PROGRAM } from '#core/session/versions.js';
+import type { Welcome } from '#core/envelope/frames.js';
+import { PROGRAM } from '#core/identity/versions.js';
 import type { ReplicaConfig, ReplicaRules } from '../state-machines.js';
 import { requestsMaxOf } from '../invariants/unanswered.js';
 import { LOGIN_TIMEOUT_MS } from '../etcd-api/users.js';

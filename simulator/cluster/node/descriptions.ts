@@ -1,5 +1,5 @@
 /** Describes the messages of a node for the trace. */
-import type { Reply, Request } from '#core/session/frames.js';
+import type { Reply, Request } from '#core/envelope/frames.js';
 import type { PeerMessage } from '../state-machines.js';
 
 /** A short form of a message, for people. */

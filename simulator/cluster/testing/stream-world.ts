@@ -3,16 +3,16 @@
  * sends, and once the proxy, are lost again and again.
  */
 import { asAdmitted } from '#core/admission/admission.js';
-import type { Reply, Request } from '#core/session/frames.js';
+import type { Reply, Request } from '#core/envelope/frames.js';
 import { encodeCommand, Store } from '#core/kv/index.js';
 import { decode } from '#core/protobuf/index.js';
 import { nodeId } from '#core/raft/index.js';
 import { RangeResponse, SortOrder } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/core/encoded-request.js';
-import { type ReplicaConfig } from '#services/node/core/replica-config.js';
-import { ReplicaCounters } from '#services/node/core/replica-counters.js';
-import { RequestHandler } from '#services/node/core/requests/request-handler.js';
-import type { RequestContext } from '#services/node/core/requests/request-context.js';
+import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { type ReplicaConfig } from '#services/node/replica-config.js';
+import { ReplicaCounters } from '#services/node/replica-counters.js';
+import { RequestHandler } from '#services/node/requests/request-handler.js';
+import type { RequestContext } from '#services/node/requests/request-context.js';
 import { nodeState } from '#services/proxy/testing/bench.js';
 import { ClientSession, Router, ROUTER_DEFAULTS, SESSION_DEFAULTS } from '../state-machines.js';
 

@@ -1,5 +1,5 @@
 /** The checks of the rules for requests: where reads go, what waits in the proxy, and which write is a repeat. */
-import { Outcome } from '#core/session/frames.js';
+import { Outcome } from '#core/envelope/frames.js';
 import type { Playground } from '../../playground/index.js';
 import {
   ADA_LEADS,

@@ -1,5 +1,5 @@
 /** Mutants of the proxy and the client: repeated requests, and the matching of answers. */
-import { hasLeader } from '#core/session/seen-clusters.js';
+import { hasLeader } from '#core/identity/seen-clusters.js';
 import type { Mutant } from '../bug.js';
 import { courseOf, LATE_ANSWERS, RESENT, SENT_AND_GIVEN_UP } from './courses.js';
 import { worldRules } from './wrong.js';

@@ -1,13 +1,13 @@
 /** The wrong rules of a mutant, by table. */
-import { SESSION_RULES, type SessionRules } from '#services/client/core/session.js';
+import { SESSION_RULES, type SessionRules } from '#services/client/session/session.js';
 import { DETECTOR_RULES, type DetectorRules } from '#core/failure-detector/index.js';
 import { productionRules, type StateRules } from '#core/kv/index.js';
-import { NODE_RULES, type NodeRules } from '#services/node/core/replica.js';
+import { NODE_RULES, type NodeRules } from '#services/node/replica.js';
 import {
   IDENTITY_RULES,
   type IdentityRules,
-} from '#services/proxy/backends/nodes/core/cluster-identity.js';
-import { ROUTER_RULES, type RouterRules } from '#services/proxy/core/router.js';
+} from '#services/proxy/cluster-identity.js';
+import { ROUTER_RULES, type RouterRules } from '#services/proxy/router.js';
 import { RULES, type Rules } from '#core/raft/index.js';
 import type { WorldRules } from '../../cluster/index.js';
 import { RULES as STORAGE_RULES, type StorageRules } from '#core/storage/index.js';

@@ -7,13 +7,13 @@ import {
   type Reply,
   type Request,
   type Welcome,
-} from '#core/session/frames.js';
+} from '#core/envelope/frames.js';
 import {
   FAILURE_DETECTION,
   SlowReads,
-} from '#services/proxy/backends/etcd/core/slow-reads.js';
-import { Router, ROUTER_DEFAULTS, type RouterRules } from '#services/proxy/core/router.js';
-import type { RouterEvent } from '#services/proxy/core/types.js';
+} from '#services/proxy/over-etcd/slow-reads.js';
+import { Router, ROUTER_DEFAULTS, type RouterRules } from '#services/proxy/router.js';
+import type { RouterEvent } from '#services/proxy/types.js';
 import { EventQueue } from '../../cluster/event-queue.js';
 import { MonotonicReads } from '../../cluster/invariants/monotonic-reads.js';
 import type { Random } from '../../cluster/random.js';

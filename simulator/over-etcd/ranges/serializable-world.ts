@@ -9,13 +9,13 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '#core/session/frames.js';
+} from '#core/envelope/frames.js';
 import {
   CompactionResponse as OnlyHeader,
   RangeRequest,
   TxnRequest,
 } from '#proto/generated/messages.js';
-import type { RouterRules } from '#services/proxy/core/router.js';
+import type { RouterRules } from '#services/proxy/router.js';
 import type { Random } from '../../cluster/random.js';
 import { RoutedMembers, type RangeNote } from './members.js';
 

@@ -10,9 +10,9 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '#core/session/frames.js';
+} from '#core/envelope/frames.js';
 import { RangeRequest, RangeResponse, type KeyValue } from '#proto/generated/messages.js';
-import { RangePages } from '#services/proxy/backends/etcd/core/range-pages.js';
+import { RangePages } from '#services/proxy/over-etcd/range-pages.js';
 import type { Random } from '../../cluster/random.js';
 import type { EtcdResult, EtcdWire } from '../codecs.js';
 import { ModelEtcd } from '../etcd.js';

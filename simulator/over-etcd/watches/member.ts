@@ -9,11 +9,11 @@ import {
   WatchResponse,
   type WatchCreateRequest,
 } from '#proto/generated/messages.js';
-import type { Selection } from '#services/proxy/backends/etcd/core/watches/member-watch.js';
+import type { Selection } from '#services/proxy/over-etcd/watches/member-watch.js';
 import type {
   WatchCall,
   WatchCallEvents,
-} from '#services/proxy/backends/etcd/core/watches/ports.js';
+} from '#services/proxy/over-etcd/watches/ports.js';
 import type { Random } from '../../cluster/random.js';
 import type { ModelEtcd } from '../etcd.js';
 import type { Note } from './events.js';

@@ -1,8 +1,8 @@
 /** Compares the messages of one watch with etcd's history, across all members that serve it. */
 import { decode, decodeViews } from '#core/protobuf/index.js';
-import type { Reply } from '#core/session/frames.js';
+import type { Reply } from '#core/envelope/frames.js';
 import { Position, WatchResponse } from '#proto/generated/messages.js';
-import type { Selection } from '#services/proxy/backends/etcd/core/watches/member-watch.js';
+import type { Selection } from '#services/proxy/over-etcd/watches/member-watch.js';
 import type { ModelEtcd } from '../etcd.js';
 import { selectChanges } from './member.js';
 

@@ -8,10 +8,10 @@ import {
   Outcome,
   RequestKind,
   type Reply,
-} from '#core/session/frames.js';
+} from '#core/envelope/frames.js';
 import { WatchRequest, WatchResponse } from '#proto/generated/messages.js';
-import type { Selection } from '#services/proxy/backends/etcd/core/watches/member-watch.js';
-import { SharedWatches } from '#services/proxy/backends/etcd/core/watches/shared-watches.js';
+import type { Selection } from '#services/proxy/over-etcd/watches/member-watch.js';
+import { SharedWatches } from '#services/proxy/over-etcd/watches/shared-watches.js';
 import type { Random } from '../../cluster/random.js';
 import { ModelEtcd } from '../etcd.js';
 import type { Note } from './events.js';

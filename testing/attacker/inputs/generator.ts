@@ -1,6 +1,6 @@
 /** Makes plausible messages from descriptors, with values from the dictionary and from earlier responses. */
 import protobuf from 'protobufjs';
-import { RequestKind } from '#core/session/frames.js';
+import { RequestKind } from '#core/envelope/frames.js';
 import type { Random } from '#simulator/cluster/random.js';
 import { LIMITS, NUMBERS, ODD_STRINGS, topicOf, WORDS } from './dictionary.js';
 import {

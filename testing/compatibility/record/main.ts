@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { nodeId, term } from '#core/raft/index.js';
-import { PROGRAM } from '#core/session/versions.js';
+import { PROGRAM } from '#core/identity/versions.js';
 import { encodeEntries, Storage } from '#core/storage/index.js';
 import { segmentPath } from '#core/storage/paths.js';
 import { FORMAT } from '#core/storage/sealed-line.js';

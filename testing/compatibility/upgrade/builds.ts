@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { PROGRAM } from '#core/session/versions.js';
+import { PROGRAM } from '#core/identity/versions.js';
 
 export interface Build {
   readonly release: string;

@@ -4,7 +4,7 @@
 import { Client, credentials, Metadata, status, type ServiceError } from '@grpc/grpc-js';
 import { ALL_METHODS, METHODS, type Method, type MethodName } from '#core/api/methods.js';
 import { encode } from '#core/protobuf/index.js';
-import { toJson } from '#services/proxy/api/gateway/json-responses.js';
+import { toJson } from '#services/proxy/process/api/gateway/json-responses.js';
 import { ETCD_VERSION, needsEtcd, proxyBefore, sharedEtcd } from '../etcd-fixture.js';
 import { ownCluster, sharedCluster } from '../fixture.js';
 

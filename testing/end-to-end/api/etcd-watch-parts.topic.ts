@@ -1,5 +1,5 @@
 /** Watches of etcd's API, for revisions that the nodes send in several messages. No further write follows such a revision. */
-import { NO_BYTES } from '#core/session/frames.js';
+import { NO_BYTES } from '#core/envelope/frames.js';
 import {
   DeleteRangeRequest,
   KVClient,

@@ -1,7 +1,7 @@
 /** More watches than a connection may have unanswered requests (8,192): they begin, and move, in turns. */
 import { decode, encode } from '#core/protobuf/index.js';
 import { PutRequest, WatchRequest, WatchResponse } from '#proto/generated/messages.js';
-import { ClientConnection } from '#runtime/rpc/session/index.js';
+import { ClientConnection } from '#runtime/rpc/envelope/index.js';
 import { emptyCluster, until } from '../fixture.js';
 
 const WATCHES = 9_000;

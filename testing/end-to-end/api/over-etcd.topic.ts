@@ -5,7 +5,7 @@
 import { tmpdir } from 'node:os';
 import { Metadata, status } from '@grpc/grpc-js';
 import { METHODS, type MethodName } from '#core/api/methods.js';
-import { NO_BYTES, emptyRequest, RequestKind } from '#core/session/frames.js';
+import { NO_BYTES, emptyRequest, RequestKind } from '#core/envelope/frames.js';
 import {
   AuthClient,
   DeleteRangeRequest,
@@ -20,14 +20,14 @@ import {
   type RangeStreamResponse,
 } from '../../generated/etcd/rpc.js';
 import { loadProxyConfig } from '#runtime/config/index.js';
-import { notConnectedError } from '#services/proxy/backends/etcd/failures.js';
-import { recordKey } from '#services/proxy/backends/etcd/reserved-keys.js';
+import { notConnectedError } from '#services/proxy/process/over-etcd/failures.js';
+import { recordKey } from '#services/proxy/process/over-etcd/reserved-keys.js';
 import {
   WriteSessions,
   WriteTarget,
-} from '#services/proxy/backends/etcd/write-sessions.js';
+} from '#services/proxy/process/over-etcd/write-sessions.js';
 import { startProxy } from '#services/proxy/process/start.js';
-import { EtcdConnection } from '#tools/bench/etcd/etcd-connection.js';
+import { EtcdConnection } from '../../bench/etcd/etcd-connection.js';
 import { choosePort } from '#tools/cluster/ports.js';
 import { afterTest, emptyCluster, ownCluster, until } from '../fixture.js';
 import { openClient } from './calls.js';

@@ -1,8 +1,8 @@
 /** Large reads and deletions in front of etcd. etcd's own metrics show what they cost there. */
 import { credentials } from '@grpc/grpc-js';
-import { NO_BYTES } from '#core/session/frames.js';
+import { NO_BYTES } from '#core/envelope/frames.js';
 import type { PortsDecorator } from '#services/proxy/process/start.js';
-import type { EtcdCluster } from '#tools/bench/etcd/etcd-cluster.js';
+import type { EtcdCluster } from '../../bench/etcd/etcd-cluster.js';
 import { metricsAt } from '../../etcd/metrics.js';
 import { KVClient, RangeRequest, type RangeStreamResponse } from '../../generated/etcd/rpc.js';
 import { needsEtcd, openRelay, proxyBefore, sharedEtcd, type Backend } from '../etcd-fixture.js';

@@ -3,7 +3,7 @@ import { Load } from '#tools/cluster/index.js';
 import { StatusClient, ExitCode, exitCodeForError } from '#services/client/cli/index.js';
 import { Relevo, type Transfer } from '#services/client/index.js';
 import type { ClusterResponse } from '#proto/generated/relevo/v1/admin.js';
-import { NodeRole } from '#proto/generated/relevo/v1/session.js';
+import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
 import { followersOf, leaderOf, sharedCluster, until } from '../fixture.js';
 
 const TIMEOUT_MS = 10_000;

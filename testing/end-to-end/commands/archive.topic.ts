@@ -5,9 +5,9 @@ import { credentials } from '@grpc/grpc-js';
 import { FIRST_LEASE, RECORDS_PREFIX } from '#core/api/reserved.js';
 import { ArchiveClient, ArchiveReport } from '#proto/generated/relevo/v1/admin.js';
 import { metadataOf } from '#runtime/rpc/caller.js';
-import { fileName } from '#services/archiver/core/layout.js';
+import { fileName } from '#services/archiver/layout.js';
 import type { Relevo } from '#services/client/index.js';
-import { untilItAnswers, type EtcdCluster } from '#tools/bench/etcd/etcd-cluster.js';
+import { untilItAnswers, type EtcdCluster } from '../../bench/etcd/etcd-cluster.js';
 import { IS_FULL_SIZE } from '../../jest/size.js';
 import {
   needsEtcd,

@@ -1,8 +1,8 @@
 /** `relevo probe` against real clusters. */
 import assert from 'node:assert';
 import { createInterface } from 'node:readline';
-import { EtcdCluster, untilItAnswers } from '#tools/bench/etcd/etcd-cluster.js';
-import { EtcdConnection } from '#tools/bench/etcd/etcd-connection.js';
+import { EtcdCluster, untilItAnswers } from '../../bench/etcd/etcd-cluster.js';
+import { EtcdConnection } from '../../bench/etcd/etcd-connection.js';
 import { choosePort } from '#tools/cluster/ports.js';
 import { definitionOf } from '../../etcd/connection.js';
 import { RangeResponse } from '../../generated/etcd/rpc.js';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import { dialFastStream } from '#runtime/rpc/http2/dial-fast-stream.js';
 import { cleanUp, linkTo, listen } from '#runtime/rpc/peer/testing/loopback.js';
-import * as sessions from '#runtime/rpc/session/testing/loopback.js';
+import * as sessions from '#runtime/rpc/envelope/testing/loopback.js';
 import { dialStream } from '#runtime/rpc/transport/dial-stream.js';
 import { cluster, profileIn } from '#runtime/tls/testing/certificates.js';
 import { fixedIdentity } from '#runtime/tls/testing/handshake.js';

@@ -210,7 +210,7 @@ describe('R4 the artefact, unpacked in an empty directory', () => {
     }
     expect(loaded.size).toBeGreaterThan(3);
     const marker = 'unknown disk fault';
-    expect(textOf('services/node/faults/active-faults.ts')).toContain(marker);
+    expect(textOf('services/node/process/faults/active-faults.ts')).toContain(marker);
     expect([...loaded].filter((name) => code(name).includes(marker))).toEqual([]);
   });
 

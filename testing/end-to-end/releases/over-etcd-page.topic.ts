@@ -5,7 +5,7 @@ import process from 'node:process';
 import { execa, execaSync } from 'execa';
 import { CertificateDirectory } from '#runtime/tls/authority/index.js';
 import { TERMS } from '#runtime/tls/testing/certificates.js';
-import type { EtcdCluster } from '#tools/bench/etcd/etcd-cluster.js';
+import type { EtcdCluster } from '../../bench/etcd/etcd-cluster.js';
 import { chooseNodePorts, type NodePorts } from '#tools/cluster/ports.js';
 import { EtcdMember } from '../../etcd/etcd-member.js';
 import { leaderAmong } from '../../etcd/metrics.js';

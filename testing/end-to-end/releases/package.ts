@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { execaSync } from 'execa';
 import ignore from 'ignore';
-import { PROGRAM } from '#core/session/versions.js';
+import { PROGRAM } from '#core/identity/versions.js';
 import { REPOSITORY, repositoryFiles } from '../../fault-injection/repository.js';
 
 export const PACKAGE_NAME = `relevo-${PROGRAM.release}.tgz`;

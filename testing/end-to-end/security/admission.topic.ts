@@ -11,14 +11,14 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '#core/session/frames.js';
+} from '#core/envelope/frames.js';
 import {
   closeAll,
   closeLater,
   dial,
   repliesIn,
-} from '#runtime/rpc/session/testing/loopback.js';
-import { EtcdConnection } from '#tools/bench/etcd/etcd-connection.js';
+} from '#runtime/rpc/envelope/testing/loopback.js';
+import { EtcdConnection } from '../../bench/etcd/etcd-connection.js';
 import { startProxyHere } from '../../etcd/behind-proxy.js';
 import { afterTest, leaderOf, sharedCluster } from '../fixture.js';
 import { ROOT, WITH_USERS } from './clusters.js';

@@ -297,7 +297,7 @@ describe('logins', () => {
 });
 
 describe('the end of logins', () => {
-  // services/leader/core/password-checks.test.ts has the logins that are in use.
+  // services/leader/password-checks.test.ts has the logins that are in use.
   test('an idle login expires, its client logs in again, and none is needed without users', async () => {
     const timeoutMs = 1_000;
     const { connect } = await ownCluster({

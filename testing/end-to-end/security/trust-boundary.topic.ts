@@ -7,11 +7,11 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '#core/session/frames.js';
+} from '#core/envelope/frames.js';
 import { encode } from '#core/protobuf/index.js';
 import { Position } from '#proto/generated/messages.js';
-import { dialSession, PeerKind } from '#runtime/rpc/session/index.js';
-import { GREETING } from '#runtime/rpc/session/testing/loopback.js';
+import { dialSession, PeerKind } from '#runtime/rpc/envelope/index.js';
+import { GREETING } from '#runtime/rpc/envelope/testing/loopback.js';
 import { identityIn } from '#runtime/tls/testing/certificates.js';
 import { encodeRequest } from '#services/client/index.js';
 import { afterTest, sharedCluster } from '../fixture.js';

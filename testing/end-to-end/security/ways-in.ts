@@ -2,7 +2,7 @@
 import { request as requestPlain } from 'node:http';
 import { request as requestTls } from 'node:https';
 import { status, type Client, type Metadata, type ServiceError } from '@grpc/grpc-js';
-import { NO_BYTES } from '#core/session/frames.js';
+import { NO_BYTES } from '#core/envelope/frames.js';
 import { LockClient } from '../../generated/etcd/lock.js';
 import { KVClient, PutRequest, RangeRequest } from '../../generated/etcd/rpc.js';
 import { AdminClient } from '#proto/generated/relevo/v1/admin.js';

@@ -15,12 +15,12 @@ import {
   SERVER_OPTIONS,
   serveSession,
   SESSION_LIMITS,
-} from '#runtime/rpc/session/index.js';
-import { SessionRequests } from '#proto/generated/relevo/v1/session.js';
+} from '#runtime/rpc/envelope/index.js';
+import { SessionRequests } from '#proto/generated/relevo/v1/envelope.js';
 import { Metrics, startHttpPort } from '#runtime/telemetry/index.js';
 import { CLUSTER_SERVER_NAME } from '#runtime/tls/index.js';
 import type { KeyAndCertificate } from '#runtime/tls/authority/index.js';
-import { PROGRAM } from '#core/session/versions.js';
+import { PROGRAM } from '#core/identity/versions.js';
 import {
   cluster,
   DAY_MS,

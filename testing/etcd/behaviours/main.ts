@@ -2,8 +2,8 @@
 import process from 'node:process';
 import { isDeepStrictEqual } from 'node:util';
 import { Command } from 'commander';
-import { EtcdCluster } from '#tools/bench/etcd/etcd-cluster.js';
-import { NEWEST_ETCD } from '#tools/bench/etcd/go-programs.js';
+import { EtcdCluster } from '../../bench/etcd/etcd-cluster.js';
+import { NEWEST_ETCD } from '../../bench/etcd/go-programs.js';
 import type { Json } from '../program.js';
 import { isNewest } from '../releases.js';
 import { AREAS } from './areas/index.js';

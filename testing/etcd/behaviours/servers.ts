@@ -1,8 +1,8 @@
 /** Starts the three kinds of servers that are compared. Each function stops them when `body` ends. */
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { EtcdCluster, untilItAnswers } from '#tools/bench/etcd/etcd-cluster.js';
-import { proxyFor } from '#tools/bench/etcd/etcd-proxy.js';
+import { EtcdCluster, untilItAnswers } from '../../bench/etcd/etcd-cluster.js';
+import { proxyFor } from '../../bench/etcd/etcd-proxy.js';
 import { leaderOf, withCluster } from '../../end-to-end/temporary.js';
 import { leaderAmong } from '../metrics.js';
 import { PASSWORD } from '../program.js';

@@ -1,6 +1,6 @@
 /** The transactions of etcd's Go client (`concurrency.NewSTM`), on both back ends and at etcd alone. */
 import { execa } from 'execa';
-import { GO_STM, NEWEST_ETCD } from '#tools/bench/etcd/go-programs.js';
+import { GO_STM, NEWEST_ETCD } from '../../bench/etcd/go-programs.js';
 import { withEtcd, withProxyOverEtcd, withRelevo } from '../behaviours/servers.js';
 
 const SERVERS = [

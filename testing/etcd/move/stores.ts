@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { EtcdCluster } from '#tools/bench/etcd/etcd-cluster.js';
+import { EtcdCluster } from '../../bench/etcd/etcd-cluster.js';
 import { Cluster, until } from '#tools/cluster/index.js';
 import { peakOfProcess, relevo } from '../../end-to-end/large-backups/measured.js';
 import { Subject } from '../behaviours/subject.js';

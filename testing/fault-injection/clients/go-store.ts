@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { status } from '@grpc/grpc-js';
 import type { Action, Answer } from '#simulator/cluster/oracle/history.js';
-import { GO_HARNESS } from '#tools/bench/etcd/go-programs.js';
+import { GO_HARNESS } from '../../bench/etcd/go-programs.js';
 import { CallFailed, NO_ANSWER, type Store } from './store.js';
 
 interface Response {

@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
-import { GO_HARNESS } from '#tools/bench/etcd/go-programs.js';
+import { GO_HARNESS } from '../../bench/etcd/go-programs.js';
 import { procedure, type Fault, type World } from '../faults/fault.js';
 import type { Cut } from '../hosts/firewall.js';
 

@@ -1,12 +1,12 @@
 /** Callers without a login, or without the right to write. Each function returns a text for the report. */
 import { gzipSync } from 'node:zlib';
 import { ALL_METHODS } from '#core/api/methods.js';
-import { PROGRAM } from '#core/session/versions.js';
+import { PROGRAM } from '#core/identity/versions.js';
 import { until } from '#tools/cluster/index.js';
 import { attackCalls } from '../../attacker/attacks/calls.js';
 import { attackHttp } from '../../attacker/attacks/http.js';
 import { Round } from '../../attacker/attacks/round.js';
-import { attackSession } from '../../attacker/attacks/session.js';
+import { attackSession } from '../../attacker/attacks/envelopes.js';
 import { Secrets } from '../../attacker/checks/secrets.js';
 import { frame, openCall, openConnection } from '../../attacker/grpc.js';
 import { Corpus } from '../../attacker/inputs/corpus.js';

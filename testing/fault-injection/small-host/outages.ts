@@ -1,6 +1,6 @@
 /** Nodes that are killed or replaced under load. Each function returns a text for the report. */
 import { rm } from 'node:fs/promises';
-import { sumOfMetric } from '#tools/bench/metrics.js';
+import { sumOfMetric } from '../../bench/metrics.js';
 import { OPERATOR } from '../hosts/hardware.js';
 import type { Machine } from '../hosts/machine.js';
 import { member, relevo } from '../procedures/operator.js';

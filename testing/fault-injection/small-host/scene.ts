@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { createSecureContext } from 'node:tls';
 import { Relevo } from '#services/client/index.js';
-import { sumOfMetric } from '#tools/bench/metrics.js';
+import { sumOfMetric } from '../../bench/metrics.js';
 import type { Cluster } from '#tools/cluster/index.js';
 import { HonestClient } from '../../attacker/checks/honest-client.js';
 import { frame, type Origin } from '../../attacker/grpc.js';

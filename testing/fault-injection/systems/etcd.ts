@@ -1,7 +1,7 @@
 /** Real members of etcd, with or without Relevo's proxies in front of them. */
 import { join } from 'node:path';
-import { EtcdCluster, untilItAnswers } from '#tools/bench/etcd/etcd-cluster.js';
-import { proxyFor, type ProxyPlace } from '#tools/bench/etcd/etcd-proxy.js';
+import { EtcdCluster, untilItAnswers } from '../../bench/etcd/etcd-cluster.js';
+import { proxyFor, type ProxyPlace } from '../../bench/etcd/etcd-proxy.js';
 import { until } from '#tools/cluster/index.js';
 import type { Case } from '../case.js';
 import { EtcdRpc, type Responses } from '../clients/etcd-rpc.js';

@@ -12,9 +12,9 @@ import {
   type Reply,
   type Request,
   type Welcome,
-} from '#core/session/frames.js';
+} from '#core/envelope/frames.js';
 import { Position } from '#proto/generated/messages.js';
-import { encodeRequest } from '#services/client/core/encoded-request.js';
+import { encodeRequest } from '#services/client/session/encoded-request.js';
 import { SECRET } from '../../attacker/inputs/hostile.js';
 import { hostileTexts, weighted } from './mutations.js';
 

@@ -1,6 +1,6 @@
 /** The client's session, with a peer that sends anything. */
 import fc from 'fast-check';
-import { encodeRequests } from '#runtime/rpc/session/codec.js';
+import { encodeRequests } from '#runtime/rpc/envelope/codec.js';
 import {
   emptyReply,
   Outcome,
@@ -8,16 +8,16 @@ import {
   type Reply,
   type Request,
   type Welcome,
-} from '#core/session/frames.js';
-import { ClientSession } from '#services/client/core/session.js';
+} from '#core/envelope/frames.js';
+import { ClientSession } from '#services/client/session/session.js';
 import {
   SESSION_DEFAULTS,
   type SessionEvent,
-} from '#services/client/core/session-types.js';
+} from '#services/client/session/session-types.js';
 import { replies, WELCOME, welcomes } from '../inputs/frames.js';
 import { weighted } from '../inputs/mutations.js';
 import { holds, type Target } from '../target.js';
-import { bytesOfAll } from './session-codec.js';
+import { bytesOfAll } from './envelope-codec.js';
 
 const CONFIG = { ...SESSION_DEFAULTS, timeoutMs: 800, windowMax: 5, callsMax: 20 };
 

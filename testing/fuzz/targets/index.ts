@@ -13,7 +13,7 @@ import { raft } from './raft.js';
 import { replica } from './replica.js';
 import { restore } from './restore.js';
 import { router } from './router.js';
-import { sessionReplies } from './session-codec.js';
+import { sessionReplies } from './envelope-codec.js';
 
 export const TARGETS: readonly Target<unknown>[] = [
   http2Server,

@@ -12,8 +12,8 @@ import {
   type WriteOperation,
 } from '#core/kv/index.js';
 import { decode, type MessageType } from '#core/protobuf/index.js';
-import { validateRequest } from '#services/node/core/requests/validation.js';
-import type { EncodedRequest } from '#services/client/core/session-types.js';
+import { validateRequest } from '#services/node/requests/validation.js';
+import type { EncodedRequest } from '#services/client/session/session-types.js';
 import { encodedRequests } from '../inputs/frames.js';
 import { splices, weighted, wireChanges } from '../inputs/mutations.js';
 import { checkMessage, checkSame, holds, type Target } from '../target.js';

@@ -1,14 +1,14 @@
 /** The streams between nodes: messages and greetings, as bytes. */
 import fc from 'fast-check';
-import { decodeEnvelope, fromWire } from '#services/node/index.js';
+import { decodeEnvelope, fromWire } from '#services/node/process/index.js';
 import { PeerGreeting } from '#proto/generated/relevo/v1/peer.js';
 import { LinesMalformed } from '#core/storage/index.js';
-import { PROGRAM } from '#core/session/versions.js';
-import type { PeerMessage } from '#services/node/core/ports.js';
+import { PROGRAM } from '#core/identity/versions.js';
+import type { PeerMessage } from '#services/node/ports.js';
 import { MalformedMessage } from '#core/protobuf/index.js';
 import { validateMessage } from '#core/raft/message-validation.js';
 import { greetingMismatch } from '#runtime/rpc/peer/greeting.js';
-import { sendable } from '#runtime/rpc/session/sendable.js';
+import { sendable } from '#runtime/rpc/envelope/sendable.js';
 import { encodedPeerMessages, wireOf } from '../inputs/messages.js';
 import { damagedMessages } from '../inputs/mutations.js';
 import { checkMessage, checkSame, checkText, type Target } from '../target.js';

@@ -6,15 +6,15 @@ import {
   type Ports,
   type ReplicaConfig,
   type ReplicaEvent,
-} from '#services/node/index.js';
+} from '#services/node/process/index.js';
 import { InvariantBroken, nodeId } from '#core/raft/index.js';
-import { awaitsReply, RequestKind } from '#core/session/frames.js';
+import { awaitsReply, RequestKind } from '#core/envelope/frames.js';
 import { Storage, type DiskCompletion } from '#core/storage/index.js';
 import {
   decodeRequests,
   encodeReplies,
   encodeRequests,
-} from '#runtime/rpc/session/codec.js';
+} from '#runtime/rpc/envelope/codec.js';
 import { SimulatedDisk } from '#simulator/cluster/disk/disk.js';
 import { MalformedMessage } from '#core/protobuf/index.js';
 import { Random } from '#simulator/cluster/random.js';
@@ -23,7 +23,7 @@ import { encodedPeerMessages } from '../inputs/messages.js';
 import { changed, wireChanges } from '../inputs/mutations.js';
 import { checkMessage, checkText, holds, type Target } from '../target.js';
 import { peerMessageOf } from './peer-message.js';
-import { bytesOfAll } from './session-codec.js';
+import { bytesOfAll } from './envelope-codec.js';
 
 const CONNECTION = 7;
 const STEP_MS = 5;

@@ -1,7 +1,7 @@
 /** The proxy's router, with clients and nodes that send anything. */
 import fc, { type Arbitrary } from 'fast-check';
 import { AdmittedStreams } from '#simulator/cluster/admitted-streams.js';
-import { encodeReplies, encodeRequests } from '#runtime/rpc/session/codec.js';
+import { encodeReplies, encodeRequests } from '#runtime/rpc/envelope/codec.js';
 import {
   NodeRole,
   Outcome,
@@ -11,15 +11,15 @@ import {
   type Reply,
   type Request,
   type Welcome,
-} from '#core/session/frames.js';
+} from '#core/envelope/frames.js';
 import { ClientMemory } from '#core/memory/client-memory.js';
-import { Router } from '#services/proxy/core/router.js';
-import { ROUTER_DEFAULTS, type RouterEvent } from '#services/proxy/core/types.js';
+import { Router } from '#services/proxy/router.js';
+import { ROUTER_DEFAULTS, type RouterEvent } from '#services/proxy/types.js';
 import { nodeState } from '#services/proxy/testing/bench.js';
 import { replies, requests, statesOf, WELCOME, welcomes } from '../inputs/frames.js';
 import { weighted } from '../inputs/mutations.js';
 import { checkMessage, holds, type Target } from '../target.js';
-import { bytesOfAll } from './session-codec.js';
+import { bytesOfAll } from './envelope-codec.js';
 
 const CONFIG = {
   ...ROUTER_DEFAULTS,

@@ -1,5 +1,5 @@
 /**
- * Carries out the commands that cut links and expire timers. A node drops what it sends over a cut link (services/node/faults), so a
+ * Carries out the commands that cut links and expire timers. A node drops what it sends over a cut link (services/node/process/faults), so a
  * cut takes one request to each end, and a node that starts again has forgotten its half.
  */
 import type { InflictRequest } from '#proto/generated/relevo/v1/observe.js';

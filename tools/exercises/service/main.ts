@@ -24,7 +24,7 @@ if (role === 'proxy') {
   const { runProxy } = await import('#services/proxy/process/run.js');
   await runProxy([], rules.router);
 } else if (role !== 'check') {
-  const { runBreakableNode } = await import('#services/node/faults/breakable-node.js');
+  const { runBreakableNode } = await import('#services/node/process/faults/breakable-node.js');
   await runBreakableNode({ asksToLead: role === 'leader' }, rules);
 }
 

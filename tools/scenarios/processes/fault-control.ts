@@ -1,6 +1,6 @@
 /**
  * Injects the faults of a scenario into the links, timers and disks of real nodes, through their service `Observer`.
- * The nodes must run the entry point that allows fault injection (services/node/faults).
+ * The nodes must run the entry point that allows fault injection (services/node/process/faults).
  */
 import type { InflictRequest } from '#proto/generated/relevo/v1/observe.js';
 import { NodeObserver } from '#runtime/rpc/admin/observer.js';

@@ -2,7 +2,7 @@
  * Reads the status of each real node from its own port, for the conditions of a scenario. A node that is paused or down
  * cannot answer, so it keeps its last known status.
  */
-import { NodeRole } from '#proto/generated/relevo/v1/session.js';
+import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
 import { StatusClient, type NodeState } from '#services/client/cli/index.js';
 import type { NodeView, ProcessState } from '#simulator/scenarios/index.js';
 import type { Cluster, ClusterNode } from '../../cluster/index.js';

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { CLIENT_LIMITS } from '../../transport/channel-options.js';
 import { SESSION_LIMITS } from '../../server/port-options.js';
-import type { ServerContext } from '../../limits/session-limits.js';
+import type { ServerContext } from '../../limits/http2-limits.js';
 import { FrameReader } from '../frame-reader.js';
 import { FrameBuffer, INT31_MAX, NO_BYTES } from '../frames.js';
 import type { Method } from '../server-call.js';

@@ -10,7 +10,7 @@ import {
   type PeerLoss,
   servePeers,
 } from '../index.js';
-import { PROGRAM } from '#core/session/versions.js';
+import { PROGRAM } from '#core/identity/versions.js';
 import { Journal } from '../../transport/testing/journal.js';
 
 const NODE_LIST = '1=127.0.0.1:1,2=127.0.0.1:2';

@@ -1,8 +1,8 @@
 /** gRPC calls over Node's HTTP/2, for tests that use valid frames with a bad content. */
 import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
-import { PeerKind } from '../../session/index.js';
-import { PROGRAM } from '#core/session/versions.js';
-import { encodeGreeting } from '../../session/codec.js';
+import { PeerKind } from '../../envelope/index.js';
+import { PROGRAM } from '#core/identity/versions.js';
+import { encodeGreeting } from '../../envelope/codec.js';
 import { message } from './frames.js';
 import { ATTACKER, type Target } from './raw-connection.js';
 

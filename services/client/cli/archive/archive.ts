@@ -1,12 +1,12 @@
 /** Lets a command read an archive with the code of services/archiver. */
 import { statSync } from 'node:fs';
 import { WriteFailed } from '#runtime/lifecycle/atomic-file.js';
-import { Archive, Refusal } from '#services/archiver/core/archive.js';
-import { SeveralLives } from '#services/archiver/core/moments.js';
-import { CallFailed, dispatch, type Steps } from '#services/archiver/core/ports.js';
+import { Archive, Refusal } from '#services/archiver/archive.js';
+import { SeveralLives } from '#services/archiver/moments.js';
+import { CallFailed, dispatch, type Steps } from '#services/archiver/ports.js';
 import { createSha256, drive } from '#services/archiver/process/driver.js';
 import { createStorePort } from '#services/archiver/process/store-port.js';
-import { openTarget } from '#services/archiver/store/index.js';
+import { openTarget } from '#services/archiver/process/store/index.js';
 import { Interrupted, PreconditionFailed } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 

@@ -7,15 +7,15 @@ import {
   type LeaseId,
   type Pair,
 } from '#core/kv/index.js';
-import { describePosition } from '#services/archiver/core/archive.js';
-import { lifeName } from '#services/archiver/core/layout.js';
-import { readChangesAfter, readMoment } from '#services/archiver/core/moments.js';
+import { describePosition } from '#services/archiver/archive.js';
+import { lifeName } from '#services/archiver/layout.js';
+import { readChangesAfter, readMoment } from '#services/archiver/moments.js';
 import {
   NEWEST,
   type KeyConsumer,
   type SeriesState,
-} from '#services/archiver/core/series-reader.js';
-import { UNKNOWN_TTL_SECONDS } from '#services/archiver/core/series-writer.js';
+} from '#services/archiver/series-reader.js';
+import { UNKNOWN_TTL_SECONDS } from '#services/archiver/series-writer.js';
 import { readIdentity } from '#services/archiver/process/cluster-port.js';
 import { BackupWriter } from '../backup/backup-writer.js';
 import { withScratchFile } from '../backup/plain-file.js';

@@ -7,7 +7,7 @@ import type { ServiceError } from '@grpc/grpc-js';
 import { METHODS } from '#core/api/methods.js';
 import { CHECKSUM_BYTES } from '#core/kv/index.js';
 import { decodeViews } from '#core/protobuf/index.js';
-import { NO_BYTES } from '#core/session/frames.js';
+import { NO_BYTES } from '#core/envelope/frames.js';
 import { adminClient } from '#runtime/rpc/admin/admin.js';
 import { metadataOf } from '#runtime/rpc/caller.js';
 import { OUTCOME_TRAILER } from '#runtime/rpc/errors.js';

@@ -1,5 +1,5 @@
 /** Parses the arguments of `relevo member add`, and builds the instructions for starting the new node. */
-import { clusterNameOf } from '#core/session/cluster-id.js';
+import { clusterNameOf } from '#core/identity/cluster-id.js';
 import type { MemberList } from '#proto/generated/relevo/v1/admin.js';
 import { parseNodeAddress, formatNodeAddress, nodeName } from '#runtime/config/index.js';
 import { isLoopback } from '#runtime/tls/index.js';

@@ -10,7 +10,7 @@ import {
   connectionCauses,
   isPartitioned,
   mayNodeBeRestarting,
-} from '#runtime/rpc/admin/connection-causes.js';
+} from './connection-causes.js';
 import { streamEnd } from '#runtime/rpc/transport/stream-end.js';
 import { probeCause } from '#runtime/rpc/transport/port-probe.js';
 import { hasCode, RelevoError } from '../../index.js';

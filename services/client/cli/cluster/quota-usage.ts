@@ -1,5 +1,5 @@
 /** Describes how much of its data quota the cluster uses, for `relevo cluster` and `relevo doctor`. */
-import type { NodeState } from '#proto/generated/relevo/v1/session.js';
+import type { NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 
 export interface QuotaUsage {

@@ -27,8 +27,8 @@ import type {
   HashKeysResponse,
   MemberList,
 } from '#proto/generated/relevo/v1/admin.js';
-import { matchesCluster } from '#core/session/cluster-id.js';
-import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/session.js';
+import { matchesCluster } from '#core/identity/cluster-id.js';
+import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import { printable } from '#core/text/safe-text.js';
 
 /** The endpoint belongs to a different cluster than expected. No other request was sent to it. */

@@ -1,7 +1,7 @@
 /** `relevo archive` writes and verifies a continuous backup. docs/archive.md has its rules. */
-import { describePosition } from '#services/archiver/core/archive.js';
-import { listLives } from '#services/archiver/core/moments.js';
-import { verifyLife, type Verification } from '#services/archiver/core/verify.js';
+import { describePosition } from '#services/archiver/archive.js';
+import { listLives } from '#services/archiver/moments.js';
+import { verifyLife, type Verification } from '#services/archiver/verify.js';
 import { runArchiver } from '#services/archiver/process/run.js';
 import { readArchive } from '../archive/archive.js';
 import { ExitCode, UsageError } from '../exit-code.js';

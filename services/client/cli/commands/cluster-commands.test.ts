@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ReportedNode } from '#runtime/rpc/admin/admin.js';
-import { NodeRole } from '#proto/generated/relevo/v1/session.js';
+import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
 import { RelevoError, transferLeadership } from '../../index.js';
 import { AdminRefused } from '../cluster/status-client.js';
 import { TestWorld, type HeardCluster } from '../testing/test-world.js';

@@ -1,10 +1,10 @@
 /** `relevo cluster` shows the role, health and log indexes of each node. Its exit code reports the cluster's health. */
 import { healthText, isHalted, type ClusterView } from '#runtime/rpc/admin/admin.js';
-import { connectionCauses } from '#runtime/rpc/admin/connection-causes.js';
-import { explainFailover, explainTimeouts } from '#runtime/rpc/admin/failover-text.js';
+import { connectionCauses } from '../cluster/connection-causes.js';
+import { explainFailover, explainTimeouts } from '../cluster/failover-text.js';
 import type { NodeView } from '#proto/generated/relevo/v1/admin.js';
-import { NodeRole } from '#proto/generated/relevo/v1/session.js';
-import { printableRelease } from '#core/session/versions.js';
+import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
+import { printableRelease } from '#core/identity/versions.js';
 import type { Invocation } from '../invocation.js';
 import { adviseOnOutage, describeConflict } from '../cluster/outage-advice.js';
 import { describeQuotaUsage } from '../cluster/quota-usage.js';

@@ -1,5 +1,5 @@
 /** `relevo leader` prints the name, address and term of the current leader, for scripts that need only this. */
-import { NodeRole } from '#proto/generated/relevo/v1/session.js';
+import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
 import { ExitCode } from '../exit-code.js';
 import type { Command } from '../command.js';
 

@@ -1,4 +1,4 @@
-import { NodeRole } from '#proto/generated/relevo/v1/session.js';
+import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
 import type { Member, MemberList } from '#proto/generated/relevo/v1/admin.js';
 import { unknownNodeState } from '#runtime/rpc/admin/admin.js';
 import { RelevoError, type MemberChange } from '../../index.js';

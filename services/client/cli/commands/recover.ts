@@ -4,7 +4,7 @@
  */
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { clusterNameOf } from '#core/session/cluster-id.js';
+import { clusterNameOf } from '#core/identity/cluster-id.js';
 import { restoredHead, tableLines } from '#core/kv/index.js';
 import {
   AtomicFile,

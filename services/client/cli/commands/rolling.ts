@@ -4,7 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
-import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/session.js';
+import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import { healthText } from '#runtime/rpc/admin/admin.js';
 import { ANY_NODE, type Invocation } from '../invocation.js';
 import { ExitCode, Interrupted, PreconditionFailed, UsageError } from '../exit-code.js';

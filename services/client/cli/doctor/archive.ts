@@ -1,6 +1,6 @@
 /** Checks the state of the continuous backup, which the archiver reports to the proxies. */
 import type { ArchiveStatus } from '#proto/generated/relevo/v1/admin.js';
-import { describePosition } from '#services/archiver/core/archive.js';
+import { describePosition } from '#services/archiver/archive.js';
 import { badFinding, okFinding, skippedFinding, warnFinding, type Finding } from './finding.js';
 
 /** An archive is out of date after this time, which exceeds any RELEVO_ARCHIVE_INTERVAL. The alert RelevoArchiveOld has the same limit. */

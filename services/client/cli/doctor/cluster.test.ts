@@ -1,4 +1,4 @@
-import type { NodeState } from '#proto/generated/relevo/v1/session.js';
+import type { NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import { evaluateHealth, unknownNodeState } from '#runtime/rpc/admin/admin.js';
 import { parseNodeList } from '#runtime/config/index.js';
 import { checkHealth, combineNodeViews, currentNodes } from './cluster.js';

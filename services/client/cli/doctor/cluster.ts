@@ -2,8 +2,8 @@
  * The cluster checks of `relevo doctor`. They read the status of each process, and find clock skew, settings that name
  * another cluster, unhealthy nodes, a full quota and mixed releases.
  */
-import { matchesCluster } from '#core/session/cluster-id.js';
-import { clustersWithData } from '#core/session/seen-clusters.js';
+import { matchesCluster } from '#core/identity/cluster-id.js';
+import { clustersWithData } from '#core/identity/seen-clusters.js';
 import {
   endpointText,
   listsConflict,
@@ -12,15 +12,15 @@ import {
   type NodeAddress,
   type NodeConfig,
 } from '#runtime/config/index.js';
-import { connectionCauses } from '#runtime/rpc/admin/connection-causes.js';
+import { connectionCauses } from '../cluster/connection-causes.js';
 import {
   healthText,
   evaluateHealth,
   unknownNodeState,
   type ClusterView,
 } from '#runtime/rpc/admin/admin.js';
-import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/session.js';
-import { describeRelease, printableRelease } from '#core/session/versions.js';
+import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/envelope.js';
+import { describeRelease, printableRelease } from '#core/identity/versions.js';
 import { adviseOnOutage, describeConflict } from '../cluster/outage-advice.js';
 import { describeQuotaUsage } from '../cluster/quota-usage.js';
 import { ExitCode, exitCodeForHealth } from '../exit-code.js';

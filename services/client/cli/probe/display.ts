@@ -1,8 +1,8 @@
 /** Prints the output of `relevo probe`: a line for each event, a live status line on a terminal, and a summary. */
 import { shellQuote } from '#core/text/shell-quote.js';
-import type { KeyState, NodeName, ProbeEvent, Violation } from './core/events.js';
-import type { WriteCounts } from './core/ledger.js';
-import { PAUSE_MS_MIN } from './core/pauses.js';
+import type { KeyState, NodeName, ProbeEvent, Violation } from '../../probe/events.js';
+import type { WriteCounts } from '../../probe/ledger.js';
+import { PAUSE_MS_MIN } from '../../probe/pauses.js';
 import type { Invocation } from '../invocation.js';
 import { CLEAR_LINE, render } from '../output/printer.js';
 import type { Summary } from './run.js';

@@ -1,5 +1,5 @@
-import { RequestKind } from '#core/session/frames.js';
-import { NodeRole } from '#proto/generated/relevo/v1/session.js';
+import { RequestKind } from '#core/envelope/frames.js';
+import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
 import { unknownNodeState } from '#runtime/rpc/admin/admin.js';
 import { StatusUnavailable } from '../cluster/status-client.js';
 import { TestWorld, type Ran } from '../testing/test-world.js';

@@ -3,11 +3,11 @@
  * I/O; the classes in `core/` verify the results and measure the pauses.
  */
 import type { NodeView } from '#proto/generated/relevo/v1/admin.js';
-import { NodeRole } from '#proto/generated/relevo/v1/session.js';
-import { ClusterChanges, type NodeStatus } from './core/cluster-changes.js';
-import type { ProbeEvent } from './core/events.js';
-import { Ledger, type WriteCounts } from './core/ledger.js';
-import { Pauses } from './core/pauses.js';
+import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
+import { ClusterChanges, type NodeStatus } from '../../probe/cluster-changes.js';
+import type { ProbeEvent } from '../../probe/events.js';
+import { Ledger, type WriteCounts } from '../../probe/ledger.js';
+import { Pauses } from '../../probe/pauses.js';
 import { RelevoError, type CallOptions, type RelevoClient } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import { exitCodeForError, Interrupted } from '../exit-code.js';

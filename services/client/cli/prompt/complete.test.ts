@@ -1,4 +1,4 @@
-import { NodeRole } from '#proto/generated/relevo/v1/session.js';
+import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
 import { Completer } from './complete.js';
 import { Connections } from '../connections.js';
 import { settingsForEndpoints } from '../settings.js';

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
-import { NodeRole } from '#proto/generated/relevo/v1/session.js';
+import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
 import { Prompt } from './prompt.js';
 import { settingsForEndpoints } from '../settings.js';
 import { TestWorld } from '../testing/test-world.js';

@@ -9,14 +9,14 @@ import {
   RequestKind,
   type Reply,
   type Request,
-} from '#core/session/frames.js';
+} from '#core/envelope/frames.js';
 import { encode } from '#core/protobuf/index.js';
 import { nodeId, term } from '#core/raft/index.js';
 import { Storage, type DiskCompletion } from '#core/storage/index.js';
 import { PutResponse } from '#proto/generated/messages.js';
 import { SimulatedDisk } from '#simulator/cluster/disk/disk.js';
 import { Random } from '#simulator/cluster/random.js';
-import { Replica, type ReplicaConfig, type ReplicaEvent } from '#services/node/core/replica.js';
+import { Replica, type ReplicaConfig, type ReplicaEvent } from '#services/node/replica.js';
 import type { Link, LinkEvents, Transport } from '../../index.js';
 
 /** Long enough for the answers that a node delays, such as the messages of watches. */

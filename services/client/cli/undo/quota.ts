@@ -1,5 +1,5 @@
 /** Keeps a plan from filling the store, which would stop the writes of all clients. */
-import type { NodeState } from '#proto/generated/relevo/v1/session.js';
+import type { NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import { isEtcdMember } from '../cluster/status-client.js';
 import { PreconditionFailed } from '../exit-code.js';
 import type { Edit, Entry } from './plan.js';

@@ -8,7 +8,7 @@ import type {
   ClusterResponse,
   MemberList,
 } from '#proto/generated/relevo/v1/admin.js';
-import { NodeRole } from '#proto/generated/relevo/v1/session.js';
+import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
 import {
   endpointText,
   parseNodeAddress,
@@ -22,8 +22,8 @@ import {
 import { forwardHashKeys, wasForwarded } from '#runtime/rpc/admin/hash-keys.js';
 import { internalError } from '#runtime/rpc/server/call-boundary.js';
 import type { TlsIdentity } from '#runtime/tls/index.js';
-import { describeOwnCluster } from '../../core/cluster-choice.js';
-import type { Replica } from '../../core/replica.js';
+import { describeOwnCluster } from '../../cluster-choice.js';
+import type { Replica } from '../../replica.js';
 import type { Peers } from '../peers/peers.js';
 import { KeysHasher } from './keys-hasher.js';
 import type { Operators } from './operators.js';

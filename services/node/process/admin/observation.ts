@@ -14,9 +14,9 @@ import type {
   CountersStatus,
   Sendings,
 } from '#proto/generated/relevo/v1/status.js';
-import type { PeerMessage } from '../../core/ports.js';
-import type { Replica } from '../../core/replica.js';
-import type { ReportDescription } from '../../core/status/report-text.js';
+import type { PeerMessage } from '../../ports.js';
+import type { Replica } from '../../replica.js';
+import type { ReportDescription } from '../../status/report-text.js';
 import type { Peers } from '../peers/peers.js';
 import { callerOf } from '#runtime/rpc/caller.js';
 import { unaryError } from '#runtime/rpc/errors.js';

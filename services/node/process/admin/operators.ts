@@ -13,13 +13,13 @@ import {
   RequestKind,
   type Caller,
   type Reply,
-} from '#core/session/frames.js';
+} from '#core/envelope/frames.js';
 import { callerOf } from '#runtime/rpc/caller.js';
 import { unaryError, type UnaryError } from '#runtime/rpc/errors.js';
-import { auditRecord } from '../../core/auth/audit.js';
-import { findUser, identifyUser } from '../../core/auth/users.js';
-import type { AuditRecord, ReplicaEvent } from '../../core/ports.js';
-import type { Replica } from '../../core/replica.js';
+import { auditRecord } from '../../auth/audit.js';
+import { findUser, identifyUser } from '../../auth/users.js';
+import type { AuditRecord, ReplicaEvent } from '../../ports.js';
+import type { Replica } from '../../replica.js';
 import { digest } from '../digest.js';
 
 export type OperatorCall = Pick<ServerUnaryCall<unknown, unknown>, 'metadata' | 'getPeer'>;

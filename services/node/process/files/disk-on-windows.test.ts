@@ -38,7 +38,7 @@ jest.unstable_mockModule('node:fs/promises', () => ({
       : call('rename', () => fs.rename(from, to)),
   rm: (path: string) => call('unlink', () => fs.rm(path, { force: true })),
 }));
-const { FileDisk } = await import('./disk.js');
+const { FileDisk } = await import('../disk.js');
 
 let directory: string;
 let disk: InstanceType<typeof FileDisk>;

@@ -21,7 +21,7 @@ import {
 import { PERMANENT_LEASE } from '#runtime/lifecycle/index.js';
 import { IS_POSIX } from '#testing/jest/needs.js';
 import { IS_FULL_SIZE } from '#testing/jest/size.js';
-import { FileDisk } from './disk.js';
+import { FileDisk } from '../disk.js';
 import { SMALL_FILE_BYTES } from './guarded-file.js';
 import { DESTROYING, filesIn, HARMLESS, SPARING } from '../testing/edits.js';
 

@@ -15,7 +15,7 @@ import type { DirectoryLease } from '#runtime/lifecycle/index.js';
 import type { Log } from '#runtime/telemetry/index.js';
 import { replaceFile } from '#runtime/lifecycle/replace-file.js';
 import { shellQuote } from '#core/text/shell-quote.js';
-import { bytesNeeded, KeysFileSchedule } from '../../core/keys-file-schedule.js';
+import { bytesNeeded, KeysFileSchedule } from '../../keys-file-schedule.js';
 import { spareBytes } from './free-space.js';
 import { isUnchanged, statOrUndefined } from './guarded-file.js';
 

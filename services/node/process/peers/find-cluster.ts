@@ -10,7 +10,7 @@ import { nodeId, type Entry } from '#core/raft/index.js';
 import { listMembers } from '#runtime/rpc/admin/admin.js';
 import { isPortOpen } from '#runtime/rpc/transport/port-probe.js';
 import { StartRefused } from '#runtime/lifecycle/index.js';
-import { clusterNameOf } from '#core/session/cluster-id.js';
+import { clusterNameOf } from '#core/identity/cluster-id.js';
 import type { TlsIdentity } from '#runtime/tls/index.js';
 import type { Log } from '#runtime/telemetry/index.js';
 import {
@@ -18,8 +18,8 @@ import {
   clusterToEnter,
   type ClusterChoice,
   type FoundCluster,
-} from '../../core/cluster-choice.js';
-import type { Replica } from '../../core/replica.js';
+} from '../../cluster-choice.js';
+import type { Replica } from '../../replica.js';
 
 /** The first `ConnectTimeout`. It is short, because the other hosts of a new cluster may not exist yet. */
 const QUERY_TIMEOUT_MS = 1_000;

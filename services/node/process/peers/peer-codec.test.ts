@@ -1,11 +1,11 @@
 /** Each field of a message has another value, so a field that is lost or swapped on the way shows. */
 import { logIndex, nodeId, term, type Message } from '#core/raft/index.js';
-import { emptyReply, emptyRequest } from '#core/session/frames.js';
+import { emptyReply, emptyRequest } from '#core/envelope/frames.js';
 import { encodeEntries } from '#core/storage/log/entry-line.js';
 import { PeerMessage as Generated } from '#proto/generated/relevo/v1/peer.js';
 import { decodeEnvelope, encodeEnvelope } from '#runtime/rpc/peer/codec.js';
 import { MalformedMessage } from '#core/protobuf/index.js';
-import type { PeerMessage } from '../../core/ports.js';
+import type { PeerMessage } from '../../ports.js';
 import { fromWire, toWire } from './peer-codec.js';
 
 type WithoutTerm<Each> = Each extends unknown ? Omit<Each, 'term'> : never;

@@ -11,12 +11,12 @@ import {
   type Message,
   type Term,
 } from '#core/raft/index.js';
-import { NO_BYTES } from '#core/session/frames.js';
+import { NO_BYTES } from '#core/envelope/frames.js';
 import { decodeLines, type Storage } from '#core/storage/index.js';
 import type { Envelope } from '#runtime/rpc/peer/codec.js';
-import { restoreReply, restoreRequest } from '#runtime/rpc/session/codec.js';
-import { sendable } from '#runtime/rpc/session/sendable.js';
-import type { PeerMessage } from '../../core/ports.js';
+import { restoreReply, restoreRequest } from '#runtime/rpc/envelope/codec.js';
+import { sendable } from '#runtime/rpc/envelope/sendable.js';
+import type { PeerMessage } from '../../ports.js';
 
 type LineSource = Pick<Storage, 'linesBetween' | 'chainAt'>;
 type Body = NonNullable<Envelope['kind']>;

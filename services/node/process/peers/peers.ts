@@ -7,8 +7,8 @@
  * refuses as a stranger (`core/removal.ts`).
  */
 import { isMember, nodeId, type NodeId, allMembers } from '#core/raft/index.js';
-import type { NodeState } from '#core/session/frames.js';
-import { describeRelease, PROGRAM } from '#core/session/versions.js';
+import type { NodeState } from '#core/envelope/frames.js';
+import { describeRelease, PROGRAM } from '#core/identity/versions.js';
 import {
   endpointText,
   listsConflict,
@@ -36,10 +36,10 @@ import {
 } from '#runtime/rpc/transport/connection-watch.js';
 import type { Log } from '#runtime/telemetry/index.js';
 import type { TlsIdentity } from '#runtime/tls/index.js';
-import type { PeerMessage, ReplicaEvent } from '../../core/ports.js';
-import type { Replica } from '../../core/replica.js';
-import { replicationLimits } from '../../core/replica-config.js';
-import { PeerTraffic } from '../../core/status/peer-traffic.js';
+import type { PeerMessage, ReplicaEvent } from '../../ports.js';
+import type { Replica } from '../../replica.js';
+import { replicationLimits } from '../../replica-config.js';
+import { PeerTraffic } from '../../status/peer-traffic.js';
 import { fromWire, toWire } from './peer-codec.js';
 import { startPolling } from '#runtime/lifecycle/polling.js';
 

@@ -10,7 +10,7 @@ import {
   type Metrics,
 } from '#runtime/telemetry/index.js';
 import { allMembers } from '#core/raft/index.js';
-import { ROUND_TRIP_BOUNDS_MS, type PeerTraffic } from '../../core/status/peer-traffic.js';
+import { ROUND_TRIP_BOUNDS_MS, type PeerTraffic } from '../../status/peer-traffic.js';
 import type { RunningNode } from '../start.js';
 
 /** Converts the bounds of buckets. They are rounded, so that their labels equal etcd's. */

@@ -3,7 +3,7 @@
  * the metrics are scraped, so a request costs at most the increment of a counter.
  */
 import { statfsSync } from 'node:fs';
-import type { LeaderTimeout } from '#core/session/frames.js';
+import type { LeaderTimeout } from '#core/envelope/frames.js';
 import type { NodeConfig } from '#runtime/config/index.js';
 import {
   addClientMemoryMetric,

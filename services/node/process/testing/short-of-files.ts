@@ -5,7 +5,7 @@
 import { closeSync, openSync } from 'node:fs';
 import process from 'node:process';
 import type { DiskCompletion, DiskOperation, DiskLane } from '#core/storage/index.js';
-import { FileDisk } from '../files/disk.js';
+import { FileDisk } from '../disk.js';
 
 const [, , directory = ''] = process.argv;
 const waited: string[] = [];

@@ -1,0 +1,253 @@
+/**
+ * Takes the frames of one session stream through the admission, at a node and at a proxy. Behind it, each request has
+ * a known kind, an id of its own and a checked size, and each credit or cancellation belongs to an open call.
+ *
+ * A request keeps its place in the fair queue until its first reply. Credits, cancellations and pings never wait. They
+ * are counted: a client that sends more of them than its calls explain loses its connection.
+ */
+import { METHODS, methodWithNumber } from '../api/methods.js';
+import { TokenBucket } from '../collections/token-bucket.js';
+import {
+  ANONYMOUS,
+  awaitsReply,
+  copyRequest,
+  countedRequestBytes,
+  failure,
+  Outcome,
+  RequestKind,
+  type Reply,
+  type Request,
+} from '../envelope/frames.js';
+import { asAdmitted, laneOfKind, type Admission, type Admitted } from './admission.js';
+import type { Ticket } from './fair-queue.js';
+
+export interface SessionAdmissionPorts {
+  /** The time in ms, from any monotonic clock. */
+  now(): number;
+  /** Passes frames on. Their replies must come to `onReplies`. */
+  admit(frames: Admitted<readonly Request[]>): void;
+  /** Answers a request that was not passed on. This reply must not come to `onReplies`. */
+  refuse(reply: Reply): void;
+  /** Closes the connection, and with it this admission. */
+  onAbuse(reason: string): void;
+}
+
+export interface SessionSender {
+  /** Names the TCP connection, which may have several streams. */
+  readonly connection: string;
+  /** A proxy has queued its clients itself. None of them may make the others wait, or close their stream. */
+  readonly isProxy: boolean;
+}
+
+/** A call without any reply so far. Pings and the requests of a proxy have no ticket. */
+interface UnansweredCall extends Pick<Request, 'caller' | 'method'> {
+  readonly ticket: Ticket | null;
+  readonly bytes: number;
+  /** A request that is cancelled while it waits is answered in its turn, so that cancellations can't flood. */
+  isCancelled?: boolean;
+}
+
+/** Each request and each message explains a credit and a cancellation, which may cross the end of the call. */
+const FRAMES_PER_MESSAGE = 2;
+/** Calls that have ended explain at most this many, so that a client cannot save up for a flood. */
+const SAVED_FRAMES_MAX = 32_768;
+/** The frames that need no explanation, such as pings. */
+const FRAME_BURST = 1_000;
+const FRAMES_PER_SECOND = 100;
+/** The size of one chunk from a socket. */
+const PINNED_BYTES_MAX = 64 * 1024;
+/** The estimated memory of an unanswered request without its payload. */
+const REQUEST_OVERHEAD_BYTES = 1024;
+const ABUSE =
+  'too many credits, cancellations, pings or invalid frames; send them only for open calls';
+const KINDS: ReadonlySet<number> = new Set(Object.values(RequestKind));
+const WITHOUT_TICKET: UnansweredCall = { ticket: null, bytes: 0, method: 0 };
+
+export class SessionAdmission {
+  /** The memory of the unanswered requests. The transport must count it in the pool. */
+  unansweredBytes = 0;
+  readonly #admission: Admission;
+  readonly #sender: SessionSender;
+  readonly #ports: SessionAdmissionPorts;
+  readonly #unanswered = new Map<number, UnansweredCall>();
+  /** The ids of the calls that have had a message, and no result yet. */
+  readonly #streaming = new Set<number>();
+  readonly #unexplainedFrames: TokenBucket;
+  #explainedFrames = 0;
+  #waitingCount = 0;
+  #lacksLogin = false;
+  /** The frames that will be passed on together. */
+  #batch: Request[] = [];
+
+  constructor(admission: Admission, sender: SessionSender, ports: SessionAdmissionPorts) {
+    this.#admission = admission;
+    this.#sender = sender;
+    this.#ports = ports;
+    this.#unexplainedFrames = new TokenBucket(FRAME_BURST, FRAMES_PER_SECOND, ports.now());
+  }
+
+  get unansweredCount(): number {
+    return this.#unanswered.size;
+  }
+
+  /** Whether requests wait in the fair queue. */
+  get hasWaiting(): boolean {
+    return this.#waitingCount > 0;
+  }
+
+  /** A message with more credits, cancellations and pings for earlier calls is certainly an abuse. */
+  get controlFramesMax(): number {
+    return this.#sender.isProxy
+      ? Infinity
+      : FRAME_BURST + this.#explainedFrames + this.#streaming.size;
+  }
+
+  /** Takes the frames of one message. Their callers must be what the connection proves. */
+  receive(frames: readonly Request[]): void {
+    let steered: Set<number> | undefined;
+    for (const frame of frames) {
+      const isUseful = awaitsReply(frame.kind)
+        ? this.#open(frame)
+        : this.#steer(frame, (steered ??= new Set()));
+      if (isUseful || this.#sender.isProxy) continue;
+      if (this.#explainedFrames > 0) this.#explainedFrames -= 1;
+      else if (!this.#unexplainedFrames.tryTake(this.#ports.now())) {
+        this.#ports.onAbuse(ABUSE);
+        return;
+      }
+    }
+    this.#flush();
+  }
+
+  onReplies(replies: readonly Reply[]): void {
+    for (const reply of replies) {
+      const { id, more } = reply;
+      const call = this.#unanswered.get(id);
+      if (call !== undefined) this.#markAnswered(id, call, reply);
+      if (!more) this.#streaming.delete(id);
+      else if (call !== undefined) this.#streaming.add(id);
+      if (more) this.#explainFrames();
+    }
+  }
+
+  close(): void {
+    this.#batch = [];
+    for (const [id, call] of this.#unanswered) this.#markAnswered(id, call);
+  }
+
+  /** Opens a call, or refuses it. Returns false if the frame must be counted. */
+  #open(request: Request): boolean {
+    const { id, kind, payload, position } = request;
+    if (this.#unanswered.has(id) || this.#streaming.has(id)) {
+      const text = `request ${id} of this connection is still open; give each request a new id`;
+      this.#ports.refuse(failure(id, Outcome.refused, 'invalid', text));
+      return false;
+    }
+    if (!KINDS.has(kind)) {
+      const text = `request kind ${kind} is unknown here; use a client of this version`;
+      this.#ports.refuse(failure(id, Outcome.refused, 'unimplemented', text));
+      return false;
+    }
+    const isPositionTooLong = position !== undefined && position.length > this.#admission.bytesMax;
+    const size = this.#admission.measure(pathOf(request), isPositionTooLong ? position : payload);
+    if (typeof size !== 'number') {
+      this.#ports.refuse(failure(id, Outcome.refused, size.code, size.message));
+      return false;
+    }
+    if (kind === RequestKind.ping || this.#sender.isProxy) {
+      this.#unanswered.set(id, WITHOUT_TICKET);
+      this.#batch.push(request);
+    } else this.#enter(request, countedRequestBytes(request) + size - payload.length);
+    return kind !== RequestKind.ping;
+  }
+
+  #enter(request: Request, size: number): void {
+    const { id, kind, method, caller = ANONYMOUS } = request;
+    // In another share, a write could overtake an earlier one that waits.
+    if (!this.hasWaiting) this.#lacksLogin = this.#admission.lacksLogin(caller);
+    const { connection } = this.#sender;
+    const ticket = this.#admission.enter(
+      laneOfKind(kind),
+      caller,
+      size,
+      connection,
+      this.#lacksLogin,
+    );
+    const call = { ticket, caller, method, bytes: REQUEST_OVERHEAD_BYTES + size };
+    this.#unanswered.set(id, call);
+    this.unansweredBytes += call.bytes;
+    this.#explainFrames();
+    if (!ticket.isWaiting) {
+      this.#batch.push(wouldPinMessage(request) ? copyRequest(request) : request);
+      return;
+    }
+    this.#waitingCount += 1;
+    // A closure here would keep the request, and so its whole message.
+    ticket.onTurn = this.#takeTurn.bind(this, copyRequest(request), call, this.#ports.now());
+  }
+
+  #takeTurn(request: Request, call: UnansweredCall, arrivedAt: number): void {
+    const { id, timeoutMs } = request;
+    this.#waitingCount -= 1;
+    // A timeout of 0 stands for the default of the server.
+    if (timeoutMs > 0) request.timeoutMs = Math.ceil(timeoutMs - (this.#ports.now() - arrivedAt));
+    const hasTimedOut = timeoutMs > 0 && request.timeoutMs <= 0;
+    if (hasTimedOut || call.isCancelled === true) {
+      const text = 'the request waited behind others of its address, and was not sent';
+      this.#markAnswered(id, call);
+      this.#ports.refuse(failure(id, Outcome.notDone, hasTimedOut ? 'timeout' : 'cancelled', text));
+      return;
+    }
+    if (this.#batch.push(request) === 1) this.#admission.queue.afterTurns(() => this.#flush());
+  }
+
+  /** Handles a credit or a cancellation. Only the first one of a message for a running stream is not counted. */
+  #steer(frame: Request, steered: Set<number>): boolean {
+    const { id, kind } = frame;
+    const call = this.#unanswered.get(id);
+    const isStreaming = this.#streaming.has(id);
+    if (call?.ticket?.isWaiting === true) {
+      if (kind === RequestKind.cancel) call.isCancelled = true;
+    } else if (isStreaming || call !== undefined) this.#batch.push(frame);
+    if (!isStreaming || steered.has(id)) return false;
+    steered.add(id);
+    return true;
+  }
+
+  #flush(): void {
+    const batch = this.#batch;
+    this.#batch = [];
+    if (batch.length > 0) this.#ports.admit(asAdmitted(batch));
+  }
+
+  #explainFrames(): void {
+    const openCount = this.#unanswered.size + this.#streaming.size;
+    if (this.#explainedFrames < SAVED_FRAMES_MAX + openCount * FRAMES_PER_MESSAGE)
+      this.#explainedFrames += FRAMES_PER_MESSAGE;
+  }
+
+  #markAnswered(id: number, call: UnansweredCall, reply?: Reply): void {
+    const { ticket, bytes, method, caller = ANONYMOUS } = call;
+    this.#unanswered.delete(id);
+    this.unansweredBytes -= bytes;
+    if (ticket?.isWaiting === true) this.#waitingCount -= 1;
+    ticket?.leave();
+    if (ticket === null || reply === undefined) return;
+    if (reply.outcome === Outcome.ok) this.#admission.recordSuccess(caller, method);
+    else this.#admission.recordFailure(caller, reply);
+  }
+}
+
+/** The bytes of a request are views, and keep its whole message in memory, where nobody counts it. A login may wait for minutes. */
+function wouldPinMessage({ kind, payload, position }: Request): boolean {
+  return (
+    kind === RequestKind.login ||
+    position !== undefined ||
+    payload.buffer.byteLength > payload.length + PINNED_BYTES_MAX
+  );
+}
+
+/** Returns the gRPC method as which the payload will be decoded, or '' if there is none. */
+export function pathOf({ kind, method }: Request): string {
+  return (kind === RequestKind.watch ? METHODS.Watch : methodWithNumber(method))?.path ?? '';
+}

@@ -1,0 +1,28 @@
+/**
+ * What nodes and proxies need to serve and open session streams. A session stream is one gRPC call that carries all
+ * requests of a client in batches, and their replies (`core/envelope/frames.ts`).
+ *
+ * The client library imports `dial.ts` directly, so that it does not load the server and our own HTTP/2.
+ */
+export { ClientConnection } from '../http2/client-connection.js';
+export { CHANNEL_OPTIONS } from '../transport/channel-options.js';
+export {
+  clientPortOptions,
+  PROXY_KEEPALIVE,
+  SERVER_OPTIONS,
+  SESSION_LIMITS,
+} from '../server/port-options.js';
+export { ConnectionLimit } from '../limits/connection-limit.js';
+export {
+  GrpcServer,
+  type GrpcServerLimits,
+  type GrpcServerOptions,
+} from '../server/grpc-server.js';
+export { HostNames } from '../transport/host-names.js';
+export type { ClientTlsOptions } from '../transport/client-tls.js';
+export { openClient } from '../transport/open-client.js';
+export { logRejections } from '../server/rejection-log.js';
+export { ClientStreams } from './client-streams.js';
+export { type DialedSession, dialSession, type SessionEvents } from './dial.js';
+export { serveSession, type SessionConnection } from './server.js';
+export { PeerKind } from '#proto/generated/relevo/v1/envelope.js';

@@ -1,0 +1,201 @@
+/**
+ * The Session service of a node or a proxy. A session stream is one gRPC call that carries batches of requests and
+ * replies. This file checks the caller's `Greeting`, decodes its requests, and ends a stream that breaks a limit.
+ * `ClientStreams` adds the admission and back-pressure on top of it.
+ */
+import { status } from '@grpc/grpc-js';
+import {
+  type Greeting,
+  PeerKind,
+  type Welcome,
+} from '#proto/generated/relevo/v1/envelope.js';
+import { PROGRAM, protocolProblem } from '#core/identity/versions.js';
+import { callerOf, certificateUser, type KnownCaller } from '../caller.js';
+import { GREETING_TIMEOUT_MS } from '../transport/channel-options.js';
+import type { MessageStream } from '../transport/message-stream.js';
+import {
+  abortCall,
+  answerStream,
+  type IncomingCall,
+  streamService,
+  whenBroken,
+} from '../server/answer-stream.js';
+import { MalformedMessage } from '#core/protobuf/index.js';
+import {
+  decodeRequests,
+  encodeReplies,
+  encodeSharedReplies,
+  encodeWelcome,
+  type RequestsMessage,
+} from './codec.js';
+import { matchesCluster } from '#core/identity/cluster-id.js';
+import { countsTowardRequestsMax, type Reply, type Request } from '#core/envelope/frames.js';
+import { SESSION_PATH } from './dial.js';
+import type { ClientMemory } from '#core/memory/client-memory.js';
+import type { GrpcServer } from '../server/grpc-server.js';
+import { reserveFor } from '../limits/port-memory.js';
+
+/** The stream of one caller. Ending it causes the handler's `closed` event. */
+export type SessionConnection = MessageStream<Reply>;
+
+export interface SessionHandler {
+  /** Returns the answer to a new caller's greeting. The server adds its release and protocol version. */
+  welcome(): Omit<Welcome, 'protocol' | 'release'>;
+  /** Reports a caller that was rejected because of its greeting, so that the process can log it. */
+  readonly refused?: ((address: string, message: string) => void) | undefined;
+  opened(connection: SessionConnection, caller: KnownCaller): void;
+  /** A message with more frames is not decoded to its end. */
+  framesMax?(connection: SessionConnection): number;
+  /** The stream was ended because its caller broke the protocol. */
+  onViolation?(connection: SessionConnection, reason: string): void;
+  /** Payloads are views of one received message, which has `bytes` bytes. Copy what you keep. */
+  requests(connection: SessionConnection, requests: Request[], bytes: number): void;
+  /** Called once for each opened connection. Replies sent after this are ignored. */
+  closed(connection: SessionConnection): void;
+}
+
+/** An error quotes at most this many characters of the caller's cluster id. */
+const QUOTED_LENGTH_MAX = 80;
+
+export function serveSession(
+  server: GrpcServer,
+  handler: SessionHandler,
+  greetingTimeoutMs = GREETING_TIMEOUT_MS,
+): void {
+  server.addService(streamService(SESSION_PATH), {
+    connect: (call: IncomingCall) =>
+      serveCall(call, handler, server.requestLimits.memory, greetingTimeoutMs),
+  });
+}
+
+function serveCall(
+  call: IncomingCall,
+  handler: SessionHandler,
+  memory: ClientMemory,
+  greetingTimeoutMs: number,
+): void {
+  /** The limit for requests in flight, and so also for those in one message. It is set by the handshake. */
+  let requestsMax = 0;
+  let encode: typeof encodeSharedReplies = encodeReplies;
+  let unread = reserveFor(memory, call.getPeer(), 'responses', (reason) => {
+    if (call.cancelled) return;
+    const details = `${connection.pendingBytes} bytes of replies were left unread; ${reason}`;
+    // The error waits behind the replies that the transport has already taken. Only a reset frees those.
+    unread = reserveFor(memory, connection.address, 'responses', () => abortCall(call));
+    connection.drop();
+    connection.end({ code: status.RESOURCE_EXHAUSTED, details });
+    countUnread();
+  });
+  const countUnread = (): void => unread.resize(connection.pendingBytes);
+  const connection: SessionConnection = answerStream(call, greetingTimeoutMs, {
+    encode: (replies, push) => {
+      encode(replies, push);
+      countUnread();
+    },
+    sent: countUnread,
+    received: (message) => {
+      const decoded = decodeOrEnd(connection, message, handler);
+      if (decoded === null) return;
+      const { greeting, requests } = decoded;
+      if (!connection.isGreeted) {
+        const welcome = acceptGreeting(
+          connection,
+          greeting,
+          handler,
+          certificateUser(call.metadata),
+        );
+        if (welcome === null) return;
+        ({ requestsMax } = welcome);
+        // The caller accepts that a payload which consecutive replies share is sent only once.
+        if (greeting?.takesSameData === true) encode = encodeSharedReplies;
+        handler.opened(connection, callerOf(call));
+      }
+      const problem = checkRequestCount(requests, requestsMax);
+      if (problem !== null) {
+        connection.end({ code: status.RESOURCE_EXHAUSTED, details: problem });
+        handler.onViolation?.(connection, problem);
+      } else if (requests.length > 0) handler.requests(connection, requests, message.length);
+    },
+    ended: () => {
+      if (connection.isGreeted) handler.closed(connection);
+    },
+  });
+  whenBroken(call, () => unread.release());
+}
+
+/** Decodes a message. If it is malformed, this ends the connection and returns null. */
+function decodeOrEnd(
+  connection: SessionConnection,
+  message: Buffer,
+  handler: SessionHandler,
+): RequestsMessage | null {
+  try {
+    return decodeRequests(message, handler.framesMax?.(connection));
+  } catch (error) {
+    if (!(error instanceof MalformedMessage)) throw error;
+    connection.end({
+      code: status.INVALID_ARGUMENT,
+      details:
+        `a session message of ${message.length} bytes is malformed: ${error.message}; ` +
+        'send SessionRequests as in relevo/v1/session.proto',
+    });
+    handler.onViolation?.(connection, `a session message is malformed: ${error.message}`);
+    return null;
+  }
+}
+
+/** Returns an error message if one message has more requests than may be in flight, and otherwise null. */
+function checkRequestCount(requests: readonly Request[], requestsMax: number): string | null {
+  if (requests.length <= requestsMax) return null;
+  const count = requests.filter(({ kind }) => countsTowardRequestsMax(kind)).length;
+  if (count <= requestsMax) return null;
+  return (
+    `a session message has ${count} requests, and this connection may have ${requestsMax} in ` +
+    'flight (Welcome, requests_max); wait for replies before sending more'
+  );
+}
+
+/**
+ * Verifies and answers the greeting. Returns null if it has ended the connection instead. `tlsUser` is the user in a
+ * client's TLS certificate. It is undefined for nodes, proxies and plaintext connections.
+ */
+function acceptGreeting(
+  connection: SessionConnection,
+  greeting: Greeting | null,
+  handler: SessionHandler,
+  tlsUser: string | undefined,
+): Welcome | null {
+  const refuse = (code: status, details: string): null => {
+    handler.refused?.(connection.address, details);
+    connection.end({ code, details });
+    return null;
+  };
+  if (greeting === null) {
+    const text = "a session's first message has to carry a greeting";
+    return refuse(status.INVALID_ARGUMENT, `${text} (relevo/v1/session.proto, Greeting)`);
+  }
+  const isProxy = greeting.kind === PeerKind.PEER_KIND_PROXY;
+  if (isProxy && tlsUser !== undefined) {
+    const text = 'a caller that connects as a client cannot be a proxy';
+    return refuse(status.PERMISSION_DENIED, `${text}; give the proxy TLS_DIR or PEER_CERT_FILE`);
+  }
+  const offered = handler.welcome();
+  const problem =
+    protocolProblem('the caller', greeting, offered.name) ?? checkCluster(greeting, offered);
+  if (problem !== null) return refuse(status.FAILED_PRECONDITION, problem);
+  const welcome: Welcome = { ...offered, ...PROGRAM };
+  connection.greeted(isProxy ? 'proxy' : 'client', greeting.name);
+  connection.push(encodeWelcome(welcome));
+  return welcome;
+}
+
+function checkCluster(
+  { clusterId }: Greeting,
+  ours: Pick<Welcome, 'name' | 'clusterId'>,
+): string | null {
+  if (matchesCluster(ours.clusterId, clusterId)) return null;
+  return (
+    `you expect cluster ${clusterId.slice(0, QUOTED_LENGTH_MAX)}, but ${ours.name} belongs to cluster ${ours.clusterId}; ` +
+    'check the address and CLUSTER_NAME'
+  );
+}

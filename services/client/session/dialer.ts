@@ -1,0 +1,190 @@
+/**
+ * Decides which endpoint `ClientSession` dials, and when. After a lost connection it fails over at once. When all
+ * endpoints have failed, it retries with exponential backoff and jitter. The peer is the connected proxy or node.
+ */
+import { connectTimeoutMs } from '#core/failure-detector/connect-timeout.js';
+import type { Welcome } from '#core/envelope/frames.js';
+import { Stopwatch } from '#core/failure-detector/stopwatch.js';
+import type { SessionConfig, SessionPorts } from './session-types.js';
+import { backoffMs } from './retry-policy.js';
+
+/** In the phase `idle`, no connection is needed yet. In `pausing`, the dialer waits until `dueAt`. */
+export type Phase = 'idle' | 'dialing' | 'up' | 'pausing' | 'closed';
+
+/** This is longer than an election, so that a failover of the leader does not make clients change their proxy. */
+const REPLY_TIMEOUT_MS_MIN = 2_500;
+const REPLY_TIMEOUT_MS_MAX = 40_000;
+/** How long each step of a dial may take if there is another endpoint. It doubles when all endpoints were too slow. */
+const DIAL_TIMEOUT_MS_MIN = 700;
+/** The backoff varies by this fraction in both directions, so that clients do not all dial at the same time. */
+const JITTER = 0.25;
+const JITTER_STEPS = 1024;
+/** A peer that answers no call is dialled again at most this often in a row. */
+const REDIALS_MAX = 5;
+
+export class Dialer {
+  readonly #config: SessionConfig;
+  readonly #ports: SessionPorts;
+  #phase: Phase = 'idle';
+  #redialAt = 0;
+  #peerIsNode = false;
+  #peerHasLocalSessions = false;
+  #redials = 0;
+  #lastFailureReason = '';
+  #replyTimeoutMs = REPLY_TIMEOUT_MS_MIN;
+  #endpointIndex = 0;
+  /** Measures the current step of the dial. It is null if there is no other endpoint to fail over to. */
+  #dialStopwatch: Stopwatch | null = null;
+  #previousStepMs = 0;
+  /** How long the last successful dial has waited for its greeting. */
+  #lastGreetingMs = 0;
+  /** Dials that were too slow since the last connection. */
+  #slowDials = 0;
+  #leftIsolatedPeerAt = -Infinity;
+  /** Attempts that failed since the last connection. */
+  #failedDials = 0;
+  /** The state of a random number generator (xorshift32); never 0. */
+  #randomState: number;
+
+  constructor(config: SessionConfig, ports: SessionPorts) {
+    this.#config = config;
+    this.#ports = ports;
+    this.#randomState = config.seed >>> 0 || 1;
+  }
+
+  get phase(): Phase {
+    return this.#phase;
+  }
+
+  /** How long a peer may leave all calls unanswered. It doubles after each timeout: the call itself may be slow. */
+  get replyTimeoutMs(): number {
+    return this.#replyTimeoutMs;
+  }
+
+  /** Whether only this peer can deduplicate the writes that were sent to it. */
+  get peerHasLocalSessions(): boolean {
+    return this.#peerHasLocalSessions;
+  }
+
+  /** The shorter of the last two steps of the handshake. A single slow step was only a pause of the peer. */
+  get roundTripMs(): number {
+    return Math.min(this.#previousStepMs, this.#dialStopwatch?.elapsedMs ?? 0);
+  }
+
+  get peerIsNode(): boolean {
+    return this.#peerIsNode;
+  }
+
+  /** The time to dial again or to call `checkDialTimeout`, or Infinity if neither is due. */
+  get dueAt(): number {
+    if (this.#phase === 'dialing') return this.#dialStopwatch?.nextStepAt ?? Infinity;
+    return this.#phase === 'pausing' ? this.#redialAt : Infinity;
+  }
+
+  /** The state of the connection, as a sentence for an error message. */
+  get status(): string {
+    if (this.#phase === 'up') return 'The connection is open.';
+    return this.#lastFailureReason === ''
+      ? 'There is no connection yet.'
+      : `There is no connection: ${this.#lastFailureReason}.`;
+  }
+
+  doubleReplyTimeout(): void {
+    this.#replyTimeoutMs = Math.min(REPLY_TIMEOUT_MS_MAX, 2 * this.#replyTimeoutMs);
+  }
+
+  onCallAnswered(): void {
+    this.#redials = 0;
+    this.#replyTimeoutMs = REPLY_TIMEOUT_MS_MIN;
+  }
+
+  /**
+   * Records a failover from a peer that has lost contact with the cluster, and returns true. Shortly after another such
+   * failover it only returns false, because the whole cluster may be down.
+   */
+  tryLeaveIsolatedPeer(now: number): boolean {
+    if (now < this.#leftIsolatedPeerAt + REPLY_TIMEOUT_MS_MIN) return false;
+    this.#leftIsolatedPeerAt = now;
+    return true;
+  }
+
+  /** Advances the stopwatch. If the dial has timed out, counts it as slow and returns true. */
+  checkDialTimeout(now: number): boolean {
+    if (this.#dialStopwatch === null) return false;
+    this.#dialStopwatch.step(now);
+    const rounds = Math.floor(this.#slowDials / this.#config.endpoints);
+    const limitMs = connectTimeoutMs(DIAL_TIMEOUT_MS_MIN * 2 ** rounds, this.#lastGreetingMs);
+    if (!this.#dialStopwatch.hasReached(limitMs)) return false;
+    this.#slowDials += 1;
+    return true;
+  }
+
+  /** Cancels the redial. The next call dials again. */
+  becomeIdle(): void {
+    this.#phase = 'idle';
+  }
+
+  dial(now: number): void {
+    this.#phase = 'dialing';
+    this.#dialStopwatch = this.#config.endpoints > 1 ? new Stopwatch(now) : null;
+    this.#ports.dial(this.#endpointIndex);
+  }
+
+  /** Restarts the timeout of a dial, because the peer has completed a step of the handshake. */
+  advanceHandshake(now: number): void {
+    if (this.#phase !== 'dialing' || this.#dialStopwatch === null) return;
+    this.#previousStepMs = this.#dialStopwatch.elapsedMs;
+    this.#dialStopwatch = new Stopwatch(now);
+  }
+
+  onConnected({ nodeId, hasLocalSessions = false }: Welcome): void {
+    this.#peerHasLocalSessions = hasLocalSessions;
+    this.#phase = 'up';
+    // A proxy reports the node id 0.
+    this.#peerIsNode = nodeId !== 0;
+    this.#failedDials = 0;
+    this.#slowDials = 0;
+    this.#lastGreetingMs = this.#dialStopwatch?.elapsedMs ?? 0;
+  }
+
+  /** Schedules a dial after at least `pauseMsMin`: of the next endpoint, or with `prefersSamePeer` of the lost one. */
+  onLost(reason: string, now: number, pauseMsMin: number, prefersSamePeer: boolean): void {
+    const keepsEndpoint = prefersSamePeer && this.#redials < REDIALS_MAX;
+    this.#redials = keepsEndpoint ? this.#redials + 1 : 0;
+    const backoffPauseMs = keepsEndpoint ? 0 : this.#advanceEndpoint(this.#phase === 'up');
+    this.#lastFailureReason = reason;
+    this.#phase = 'pausing';
+    this.#redialAt = now + Math.max(backoffPauseMs, pauseMsMin);
+  }
+
+  disconnect(): void {
+    if (this.#phase === 'up' || this.#phase === 'dialing') this.#ports.hangUp();
+  }
+
+  close(): void {
+    this.disconnect();
+    this.#phase = 'closed';
+  }
+
+  /** Moves to the next endpoint, and returns the pause before the next dial, in milliseconds. */
+  #advanceEndpoint(wasConnected: boolean): number {
+    const { endpoints } = this.#config;
+    this.#endpointIndex = (this.#endpointIndex + 1) % endpoints;
+    if (wasConnected) return 0;
+    this.#failedDials += 1;
+    if (this.#failedDials < endpoints) return 0;
+    // A round is one failed attempt at each endpoint. The first round is followed by the shortest backoff.
+    const round = Math.floor(this.#failedDials / endpoints) - 1;
+    const fraction = (this.#nextRandom() % JITTER_STEPS) / JITTER_STEPS;
+    return backoffMs(this.#config, round) * (1 - JITTER + 2 * JITTER * fraction);
+  }
+
+  #nextRandom(): number {
+    let x = this.#randomState;
+    x ^= x << 13;
+    x ^= x >>> 17;
+    x ^= x << 5;
+    this.#randomState = x >>> 0;
+    return this.#randomState;
+  }
+}

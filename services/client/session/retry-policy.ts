@@ -1,0 +1,89 @@
+/**
+ * The retry policy of `ClientSession`: which replies lead to a retry or to a failover, how long to back off, and which
+ * outcome the caller gets when the session gives up.
+ */
+import { Outcome, RequestKind, type Reply } from '#core/envelope/frames.js';
+import type { PendingCall } from './pending-call.js';
+import type { SessionConfig, Settlement } from './session-types.js';
+
+/**
+ * Whether to send the call again, later or to another peer. `no-leader` from a proxy is final, because the proxy has
+ * already waited for a leader. A node answers `no-leader` immediately.
+ */
+export function shouldRetry(reply: Reply, answeredByNode: boolean): boolean {
+  if (reply.outcome !== Outcome.notDone && reply.outcome !== Outcome.unknown) return false;
+  switch (reply.code) {
+    case 'stopping':
+    case 'not-leader':
+    case 'leader-changed':
+    case 'connection-lost':
+      return true;
+    case 'no-leader':
+      return answeredByNode;
+    default:
+      return false;
+  }
+}
+
+/**
+ * Whether the server had no room for the call, which should wait and try again. A new watch has no deadline that would
+ * end the wait. A login is refused only while passwords are being guessed, and retries would add to that load.
+ */
+export function shouldWaitForRoom(
+  { isWatch, kind }: PendingCall,
+  { outcome, code }: Reply,
+): boolean {
+  return (
+    outcome === Outcome.notDone && code === 'overloaded' && !isWatch && kind !== RequestKind.login
+  );
+}
+
+/** A watch is retried after any temporary failure, except `overloaded` before its first message (`begun`). */
+export function shouldRetryWatch(
+  { isWatch, begun }: PendingCall,
+  { outcome, code }: Reply,
+): boolean {
+  return isWatch && outcome === Outcome.notDone && (begun || code !== 'overloaded');
+}
+
+/** Whether another endpoint may succeed where this one has answered with `code`. */
+export function shouldFailOver(code: string): boolean {
+  return code === 'stopping' || code === 'no-leader' || code === 'not-leader';
+}
+
+/** Returns the pause before a retry, which doubles with each earlier retry up to the configured limit. */
+export function backoffMs({ retryMsMin, retryMsMax }: SessionConfig, retries: number): number {
+  return Math.min(retryMsMax, retryMsMin * 2 ** retries);
+}
+
+export type FailureOutcome = Exclude<Settlement['outcome'], 'ok'>;
+
+/** The outcome of a call that ends without a reply: it timed out, was cancelled, or the client was closed. */
+export function outcomeWithoutReply(call: PendingCall): FailureOutcome {
+  return call.mayBeApplied ? 'unknown' : 'not-done';
+}
+
+/** The error message for a call that ends without a reply. `connectionStatus` is a whole sentence. */
+export function describeGivingUp(
+  call: PendingCall,
+  reason: string,
+  connectionStatus: string,
+): string {
+  return outcomeWithoutReply(call) === 'unknown'
+    ? `${reason}; it was sent and may have happened: repeat it under its request id. ${connectionStatus}`
+    : `${reason}; nothing happened: try again. ${connectionStatus}`;
+}
+
+/** The error message for writes whose session could not be opened. They were never sent, so nothing happened. */
+export function describeOpenFailure({ outcome, message }: Reply): string {
+  return outcome === Outcome.unknown
+    ? 'no session could be opened in time; nothing happened: try again'
+    : message;
+}
+
+/** Whether this reply proves that the peer can reach a majority of the nodes. */
+export function provesQuorum(call: PendingCall | undefined, { outcome }: Reply): boolean {
+  return (
+    outcome === Outcome.ok && (call?.kind === RequestKind.write || call?.kind === RequestKind.read)
+  );
+}

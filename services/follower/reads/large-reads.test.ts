@@ -1,0 +1,159 @@
+/** Reads of much at once: their answers leave in slices, whatever the number of keys. */
+import { encodeCommand, Store } from '#core/kv/index.js';
+import { nodeId } from '#core/raft/index.js';
+import { encodeRequest } from '#services/client/session/encoded-request.js';
+import { emptyRequest, Outcome, RequestKind, type Reply } from '#core/envelope/frames.js';
+import type { Ports } from '#services/node/ports.js';
+import type { ReplicaConfig } from '#services/node/replica-config.js';
+import { ReplicaCounters } from '#services/node/replica-counters.js';
+import { RequestHandler } from '#services/node/requests/request-handler.js';
+import type { RequestContext } from '#services/node/requests/request-context.js';
+import { digest } from '#services/node/process/digest.js';
+
+const CLIENT = 7;
+const MEBIBYTE = 2 ** 20;
+
+const keyOf = (n: number): string => `k${String(n).padStart(3, '0')}`;
+
+function filled(keys: number, valueBytes: number): Store {
+  const store = new Store();
+  const put = { kind: 'put', value: 'v'.repeat(valueBytes), lease: 0, prevKv: false };
+  const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
+  for (let n = 1; n <= keys; n++) {
+    const operation = { ...put, kind: 'put', key: keyOf(n) } as const;
+    store.apply(n, encodeCommand({ ...write, operation }));
+  }
+  return store;
+}
+
+class Bench {
+  /** Of each turn. */
+  turns: Reply[][] = [];
+  readonly handler: RequestHandler;
+  readonly #context: RequestContext;
+
+  constructor(store: Store) {
+    const ports: Ports = {
+      digest,
+      disk: { submit: () => undefined },
+      network: {
+        send: () => true,
+        reply: (_, replies) => this.turns.push([...replies]),
+        unread: () => 0,
+        publish: () => undefined,
+      },
+      report: () => undefined,
+    };
+    const limits = {
+      requestBytesMax: 2 * MEBIBYTE,
+      txnOperationsMax: 128,
+    };
+    const config = {
+      nodeId: nodeId(1),
+      name: 'ada',
+      seed: 5,
+      readTimeoutMs: 30_000,
+      limits,
+      leader: {},
+    };
+    this.handler = new RequestHandler(config as ReplicaConfig, ports, new ReplicaCounters());
+    this.#context = {
+      role: 'follower',
+      leader: nodeId(2),
+      store,
+      duties: null,
+      caughtUp: true,
+      completeness: { reason: null, knowsRights: true },
+      unapplied: 0,
+      stopping: false,
+      failure: null,
+    };
+  }
+
+  ask(
+    id: number,
+    key: string,
+    rangeEnd = '',
+    credit = 0,
+    kind: number = RequestKind.staleRead,
+  ): void {
+    const range = encodeRequest('Range', { key, rangeEnd });
+    this.#handle({ ...emptyRequest(id, kind), ...range, kind, credit });
+  }
+
+  say(id: number, kind: number, credit = 0): void {
+    this.#handle({ ...emptyRequest(id, kind), credit });
+  }
+
+  /** Whether there may be more to answer at once. */
+  settle(now: number): boolean {
+    const hasMore = this.handler.reads.answer(
+      { store: this.#context.store, duties: null, caughtUp: true },
+      now,
+    );
+    this.handler.endEvent(now);
+    return hasMore;
+  }
+
+  /** Until nothing more comes. */
+  run(): void {
+    for (let now = 0; this.handler.waiting > 0 && now < 10_000; now += 5) this.settle(now);
+  }
+
+  #handle(request: Parameters<RequestHandler['handle']>[1]): void {
+    this.handler.handle(CLIENT, request, this.#context, 0);
+  }
+}
+
+const bytesOf = (replies: readonly Reply[]): number =>
+  replies.reduce((sum, { payload }) => sum + payload.length, 0);
+
+test('a range of few keys with large values is answered in parts, in their order', () => {
+  const bench = new Bench(filled(40, MEBIBYTE / 8));
+  bench.ask(1, 'k', 'l');
+  bench.run();
+  const replies = bench.turns.flat();
+  expect(replies.map(({ number }) => number)).toEqual(replies.map((_, at) => at));
+  expect(replies.map(({ more }) => more)).toEqual(replies.map((_, at) => at < replies.length - 1));
+  expect(bytesOf(replies)).toBeGreaterThan(40 * (MEBIBYTE / 8));
+  for (const turn of bench.turns) expect(bytesOf(turn)).toBeLessThan(MEBIBYTE / 2);
+});
+
+test('many large answers asked for at once leave in turns of bounded size, each once', () => {
+  const bench = new Bench(filled(60, MEBIBYTE - 100));
+  for (let id = 1; id <= 60; id++) bench.ask(id, keyOf(id));
+  bench.run();
+  const ids = bench.turns.flat().map(({ id }) => id);
+  expect(ids.toSorted((a, b) => a - b)).toEqual(Array.from({ length: 60 }, (_, at) => at + 1));
+  for (const turn of bench.turns) expect(bytesOf(turn)).toBeLessThan(12 * MEBIBYTE);
+});
+
+test('reads that may be answered at the same moment are answered in several turns, in order', () => {
+  const bench = new Bench(filled(10, 100));
+  for (let id = 1; id <= 8_000; id++) bench.ask(id, keyOf(1), '', 0, RequestKind.read);
+  bench.handler.reads.confirmBatch(bench.handler.reads.closeBatch() ?? 0, 10);
+  while (bench.settle(0));
+  expect(bench.turns.flat().map(({ id }) => id)).toEqual(
+    Array.from({ length: 8_000 }, (_, at) => at + 1),
+  );
+  expect(bench.turns.length).toBeGreaterThan(1);
+  for (const turn of bench.turns) expect(turn.length).toBeLessThan(3_000);
+  expect(bench.handler.waiting).toBe(0);
+});
+
+test('the parts that were not granted wait; cancelled, the answer ends in words', () => {
+  const bench = new Bench(filled(40, MEBIBYTE / 8));
+  bench.ask(1, 'k', 'l', 1);
+  for (let now = 0; now < 100; now += 5) bench.settle(now);
+  expect(bench.turns.flat()).toMatchObject([{ id: 1, number: 0, more: true }]);
+  bench.say(1, RequestKind.grant, 1);
+  for (let now = 100; now < 200; now += 5) bench.settle(now);
+  expect(bench.turns.flat()).toHaveLength(2);
+  bench.say(1, RequestKind.cancel);
+  bench.say(1, RequestKind.cancel);
+  bench.settle(200);
+  expect(bench.turns.flat().slice(2)).toMatchObject([
+    { id: 1, outcome: Outcome.notDone, code: 'cancelled', more: false },
+  ]);
+  expect(bench.handler.waiting).toBe(0);
+});

@@ -1,0 +1,217 @@
+/**
+ * Keeps the reads that cannot be answered yet, for `ReadHandler`. All reads that arrive together form a batch,
+ * which shares one ReadIndex request to the leader (Raft dissertation, section 6.4). They are ready when this node
+ * has applied the returned index. Reads that wait for a revision are in two heaps, by revision and by timeout, so
+ * that no event has to check all of them.
+ */
+import type { Operation, Query, SaveSnapshot, Watch } from '#core/kv/index.js';
+import type { Caller } from '#core/envelope/frames.js';
+import { Heap, type HeapEntry } from '#core/collections/heap.js';
+import { IdMap } from '#core/collections/id-map.js';
+import type { ConnectionId } from '#services/node/ports.js';
+import { NODE_RULES, type NodeRules } from '#services/node/rules.js';
+
+export interface WaitingRead {
+  readonly connection: ConnectionId;
+  /** The id of the request on its connection. */
+  readonly id: number;
+  readonly operation: Operation | Query | Watch | SaveSnapshot;
+  readonly caller: Caller;
+  readonly linearizable: boolean;
+  /** The state must have at least this revision to answer. */
+  readonly minRevision: number;
+  /** When the read times out, in ms. */
+  readonly dueAt: number;
+  /** The number of messages that may be sent before the client allows more. 0 turns this flow control off. */
+  readonly credit: number;
+}
+
+/** Reads that share one ReadIndex request, and the earliest of their timeouts. */
+interface Batch {
+  reads: WaitingRead[];
+  dueAt: number;
+}
+
+interface ConfirmedBatch extends Batch {
+  readonly index: number;
+  /** How many reads at the start of `reads` were already handled by `next`. */
+  takenCount: number;
+}
+
+/** The places of a read in the two heaps, for its removal. */
+interface HeapEntries {
+  readonly byRevision: HeapEntry<WaitingRead>;
+  readonly byTimeout: HeapEntry<WaitingRead>;
+}
+
+export class PendingReads {
+  readonly #rules: NodeRules;
+  /** Reads that arrived after the last ReadIndex request. */
+  #openBatch: Batch = emptyBatch();
+  /** Reads whose ReadIndex request is pending, by the id of the request. */
+  readonly #unconfirmed = new IdMap<Batch>();
+  /** Batches that wait until this node has applied their read index, and then for their turn. */
+  #confirmed: ConfirmedBatch[] = [];
+  /** Reads that only wait for a revision. */
+  readonly #byRevision = new Heap<WaitingRead>();
+  readonly #byTimeout = new Heap<WaitingRead>();
+  readonly #revisionWaiters = new Map<ConnectionId, Map<number, HeapEntries>>();
+  #size = 0;
+  #nextReadIndexId = 1;
+
+  constructor(rules: NodeRules = NODE_RULES) {
+    this.#rules = rules;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Adds the read to the next batch. */
+  collect(read: WaitingRead): void {
+    this.#size += 1;
+    this.#openBatch.reads.push(read);
+    this.#openBatch.dueAt = Math.min(this.#openBatch.dueAt, read.dueAt);
+  }
+
+  /** Closes the batch of collected reads. Returns the id for its ReadIndex request, or null if it is empty. */
+  closeBatch(): number | null {
+    if (this.#openBatch.reads.length === 0) return null;
+    const id = this.#nextReadIndexId++;
+    this.#unconfirmed.set(id, this.#openBatch);
+    this.#openBatch = emptyBatch();
+    return id;
+  }
+
+  /** Records the index that the leader returned for the batch. `next` returns its reads when that index is applied. */
+  confirmBatch(batchId: number, index: number): void {
+    const batch = this.#unconfirmed.get(batchId);
+    if (batch === undefined) return;
+    this.#unconfirmed.delete(batchId);
+    this.#confirmed.push({ index, takenCount: 0, reads: batch.reads, dueAt: batch.dueAt });
+  }
+
+  /** Removes and returns the reads of a batch whose ReadIndex request has failed. */
+  failBatch(batchId: number): WaitingRead[] {
+    const batch = this.#unconfirmed.get(batchId);
+    if (batch === undefined) return [];
+    this.#unconfirmed.delete(batchId);
+    return this.#takeFromBatch(batch, () => true);
+  }
+
+  awaitRevision(read: WaitingRead): void {
+    this.#size += 1;
+    const { connection, minRevision, dueAt } = read;
+    const waiters = this.#revisionWaiters.get(connection) ?? new Map<number, HeapEntries>();
+    this.#revisionWaiters.set(connection, waiters);
+    const byRevision = this.#byRevision.add(minRevision, read);
+    waiters.set(read.id, { byRevision, byTimeout: this.#byTimeout.add(dueAt, read) });
+  }
+
+  /**
+   * Removes and returns a read whose wait has ended at this index and revision, or null if there is none. A read of a
+   * batch may still need `awaitRevision`.
+   */
+  next(appliedIndex: number, revision: number): WaitingRead | null {
+    const { first } = this.#byRevision;
+    if (first !== undefined && first.key <= revision) return this.#takeRevisionWaiter(first.item);
+    for (let batchIndex = 0; batchIndex < this.#confirmed.length;) {
+      const batch = this.#confirmed[batchIndex] as ConfirmedBatch;
+      if (!this.#rules.mayAnswerRead(batch.index, appliedIndex)) batchIndex++;
+      else {
+        const read = batch.reads[batch.takenCount++];
+        if (batch.takenCount >= batch.reads.length) this.#confirmed.splice(batchIndex, 1);
+        if (read === undefined) continue;
+        this.#size -= 1;
+        return read;
+      }
+    }
+    return null;
+  }
+
+  /** Moves the confirmed reads of this address behind all others, so that its costly reads do not delay them. */
+  endTurn(address: string | undefined): void {
+    const isOther = ({ caller }: WaitingRead): boolean => caller.address !== address;
+    if (!this.#confirmed.some(({ reads }) => reads.some(isOther))) return;
+    this.#trimBatches();
+    this.#confirmed = [true, false].flatMap((ofOthers) =>
+      this.#confirmed
+        .map((batch) => ({
+          ...batch,
+          reads: batch.reads.filter((read) => isOther(read) === ofOthers),
+        }))
+        .filter(({ reads }) => reads.length > 0),
+    );
+  }
+
+  /** Removes and returns the reads that have timed out, or all if `now` is Infinity. */
+  expire(now: number): WaitingRead[] {
+    const expired: WaitingRead[] = [];
+    for (const batch of this.#trimBatches()) {
+      if (batch.dueAt > now) continue;
+      for (const read of this.#takeFromBatch(batch, ({ dueAt }) => dueAt <= now))
+        expired.push(read);
+      batch.dueAt = batch.reads.reduce((least, { dueAt }) => Math.min(least, dueAt), Infinity);
+    }
+    for (let { first } = this.#byTimeout; first !== undefined && first.key <= now;) {
+      expired.push(this.#takeRevisionWaiter(first.item));
+      first = this.#byTimeout.first;
+    }
+    return expired;
+  }
+
+  /** Drops a read that waits for a revision. Returns false if there is none. */
+  cancel(connection: ConnectionId, id: number): boolean {
+    const entries = this.#revisionWaiters.get(connection)?.get(id);
+    if (entries !== undefined) this.#takeRevisionWaiter(entries.byRevision.item);
+    return entries !== undefined;
+  }
+
+  /** Drops the reads of a closed connection. */
+  forget(connection: ConnectionId): void {
+    for (const id of this.#revisionWaiters.get(connection)?.keys() ?? [])
+      this.cancel(connection, id);
+    for (const batch of this.#trimBatches())
+      this.#takeFromBatch(batch, (read) => read.connection === connection);
+  }
+
+  /** Drops the reads that `next` has taken from the confirmed batches, and returns all batches. */
+  #trimBatches(): Batch[] {
+    for (const batch of this.#confirmed) {
+      if (batch.takenCount > 0) batch.reads = batch.reads.slice(batch.takenCount);
+      batch.takenCount = 0;
+    }
+    return [this.#openBatch, ...this.#unconfirmed.values(), ...this.#confirmed];
+  }
+
+  #takeFromBatch(batch: Batch, matches: (read: WaitingRead) => boolean): WaitingRead[] {
+    const taken = batch.reads.filter(matches);
+    if (taken.length > 0) batch.reads = batch.reads.filter((read) => !matches(read));
+    this.#size -= taken.length;
+    return taken;
+  }
+
+  #takeRevisionWaiter(read: WaitingRead): WaitingRead {
+    const { connection } = read;
+    const waiters = this.#revisionWaiters.get(connection);
+    const entries = waiters?.get(read.id);
+    if (waiters === undefined || entries === undefined) {
+      throw new Error('a read waits for a revision on no connection');
+    }
+    this.#byRevision.remove(entries.byRevision);
+    this.#byTimeout.remove(entries.byTimeout);
+    waiters.delete(read.id);
+    if (waiters.size === 0) this.#revisionWaiters.delete(connection);
+    this.#size -= 1;
+    return read;
+  }
+}
+
+function emptyBatch(): Batch {
+  return { reads: [], dueAt: Infinity };
+}
+
+/** Whether flow control allows another message. `read.credit` is the initial credit, and `credit` what remains. */
+export function hasCredit(open: { readonly read: WaitingRead; readonly credit: number }): boolean {
+  return open.read.credit === 0 || open.credit > 0;
+}

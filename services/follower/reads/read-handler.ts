@@ -1,0 +1,508 @@
+/**
+ * Answers reads and watches from the state of this node, in every role, for `RequestHandler`.
+ *
+ * A linearizable read waits until the leader has confirmed its commit index, and this node has applied that index
+ * (ReadIndex: Raft dissertation, section 6.4). A stale read needs no leader. `PendingReads` keeps the waiting
+ * reads, `LongRanges` sends large answers in parts, and `Watches` sends changes. Each read gets exactly one final
+ * answer, unless its connection is closed.
+ *
+ * Permissions are checked after the short wait for the leader, when this node knows all earlier logins and grants.
+ * Only then may a read wait for a revision.
+ */
+import { CLUSTER_REPLACED } from '#core/api/errors.js';
+import {
+  isQuery,
+  needsLeader,
+  startOf,
+  unitsOf,
+  type Operation,
+  type OperationResult,
+  type Query,
+  type Range,
+  type RangeResult,
+  type Refused,
+  type Store,
+  type Txn,
+  type AnyOperation,
+} from '#core/kv/index.js';
+import type { NodeId } from '#core/raft/index.js';
+import {
+  ANONYMOUS,
+  NO_BYTES,
+  effectiveTimeoutMs,
+  type Request,
+} from '#core/envelope/frames.js';
+import { auditRecord } from '#services/node/auth/audit.js';
+import { findUser, identifyUser } from '#services/node/auth/users.js';
+import type { ConnectionId, Ports } from '#services/node/ports.js';
+import { clientUnitsPerEvent, type ReplicaConfig } from '#services/node/replica-config.js';
+import type { ReplicaCounters } from '#services/node/replica-counters.js';
+import { validateRequest, wrongKindRefusal } from '#services/node/requests/validation.js';
+import { SMALL_BYTES_MAX, type Replies } from '#services/node/requests/replies.js';
+import type { RequestContext } from '#services/node/requests/request-context.js';
+import { type NodeRules, NODE_RULES } from '#services/node/rules.js';
+import type { WatchMessage, WatchRead } from '../watches/watch-feed.js';
+import { Watches } from '../watches/watches.js';
+import { bytesOfPairs, isRange, LongRanges, stallTimeoutMs, type LongRead } from './long-ranges.js';
+import { PendingReads, type WaitingRead } from './pending-reads.js';
+import { encodePosition, isFromOtherHistory, resume, seenAt } from './positions.js';
+
+const RETRY_MS = 20;
+/** A larger answer is sent in parts, in turn with others. */
+const ANSWER_BYTES_MAX = 256 * 1024;
+/** After this much work for replies in one event, further ranges are also sent in parts. */
+const EVENT_UNITS_MAX = unitsOf(8 * 1024 * 1024);
+
+type AnswerContext = Pick<RequestContext, 'store' | 'duties' | 'caughtUp' | 'cluster'>;
+
+export class ReadHandler {
+  readonly #config: ReplicaConfig;
+  readonly #ports: Ports;
+  readonly #counters: ReplicaCounters;
+  readonly #replies: Replies;
+  readonly #rules: NodeRules;
+  readonly #pending: PendingReads;
+  readonly #longRanges: LongRanges;
+  readonly watches: Watches;
+  /** Reads that need a new ReadIndex request at `#retryAt`: theirs failed, or the leader could not answer yet. */
+  #postponed: WaitingRead[] = [];
+  #retryAt = Infinity;
+  /** In units of work: one unit is a visited key or 256 bytes. */
+  readonly #workPerEventMax: number;
+
+  constructor(config: ReplicaConfig, ports: Ports, counters: ReplicaCounters, replies: Replies) {
+    const rules = config.rules?.node ?? NODE_RULES;
+    this.#config = config;
+    this.#workPerEventMax = clientUnitsPerEvent(config);
+    this.#ports = ports;
+    this.#counters = counters;
+    this.#replies = replies;
+    this.#rules = rules;
+    this.#pending = new PendingReads(rules);
+    const unread = (connection: ConnectionId): number => ports.network.unread(connection);
+    this.#longRanges = new LongRanges(
+      unread,
+      replies.open.memory,
+      config.partKeys,
+      config.partPauseMs,
+    );
+    const bufferUsage = (connection: ConnectionId): number =>
+      unread(connection) / replies.unreadBytesMax;
+    this.watches = new Watches(bufferUsage, rules, config.watchUnits, config.heldMs);
+  }
+
+  /** The number of reads that wait or are being sent, without the open watches. */
+  get waiting(): number {
+    return this.#pending.size + this.#postponed.length + this.#longRanges.size;
+  }
+
+  /** The number of long ranges that are being sent. */
+  get openRanges(): number {
+    return this.#longRanges.open;
+  }
+
+  /** Whether `answer` may have something to do. */
+  get isActive(): boolean {
+    return this.waiting > 0 || this.watches.size > 0;
+  }
+
+  get deadline(): number {
+    return Math.min(this.#retryAt, this.#longRanges.deadline, this.watches.deadline);
+  }
+
+  /** Accepts a range, a read-only transaction, a query or a request for a snapshot. */
+  read(
+    connection: ConnectionId,
+    request: Request,
+    linearizable: boolean,
+    context: RequestContext,
+    now: number,
+  ): void {
+    const { store, failure } = context;
+    const operation = resume(validateRequest(request, this.#config.limits), request.position);
+    if (!isRead(operation)) {
+      this.#replies.refused({ connection, id: request.id }, wrongKindRefusal(operation));
+      return;
+    }
+    // A range that another node began continues when this node has its revision.
+    const progress = operation.kind === 'range' ? operation.progress : undefined;
+    const minRevision = Math.max(request.minRevision, progress?.revision ?? 0);
+    const read = this.#createRead(connection, request, operation, now, linearizable, minRevision);
+    const hasRevision = this.#rules.hasRevision(read.minRevision, store.revision);
+    // A login that this node does not know may be newer than its state, so even a stale read then asks the leader.
+    const isUserUnknown = this.#isUserUnknown(read, store);
+    const denial = linearizable || isUserUnknown ? null : this.#checkPermissions(read, store);
+    if (denial !== null) this.#refuse(read, denial, store);
+    else if (failure !== null && (isUserUnknown || !hasRevision)) {
+      const message = `this node is at revision ${store.revision} and applies no more entries; ask another node.`;
+      this.#replies.notDone(read, 'no-follower', message);
+    } else if (this.#rules.asksLeader(linearizable) || isUserUnknown) this.#pending.collect(read);
+    else if (hasRevision) this.#dispatch(read, context, now);
+    else this.#awaitRevision(read);
+  }
+
+  /**
+   * Accepts a query that only the leader can answer, such as the keep-alive of a lease. It waits like a read until a
+   * majority has confirmed the leader. A deposed leader could otherwise renew a lease that the new leader lets expire.
+   */
+  leaderRead(connection: ConnectionId, request: Request, now: number): void {
+    const operation = validateRequest(request, this.#config.limits);
+    if (operation.kind === 'refused' || !isQuery(operation)) {
+      this.#replies.refused({ connection, id: request.id }, wrongKindRefusal(operation));
+      return;
+    }
+    this.#pending.collect(this.#createRead(connection, request, operation, now));
+  }
+
+  /**
+   * Begins a watch, or resumes one that another node began. It waits like a linearizable read, so that it misses
+   * nothing that was acknowledged before, and does not begin on a node that has lost the leader. With `minRevision` it
+   * begins at once.
+   */
+  watch(connection: ConnectionId, request: Request, context: RequestContext, now: number): void {
+    const { store, completeness } = context;
+    const operation = resume(validateRequest(request, this.#config.limits), request.position);
+    if (operation.kind !== 'watch') {
+      this.#replies.refused({ connection, id: request.id }, wrongKindRefusal(operation));
+      return;
+    }
+    // A node that is still catching up would send old changes as new ones, and check them against old permissions.
+    const isComplete = completeness.reason === null && readableIndex(store) > 0;
+    const skipsLeader = request.minRevision > 0 && isComplete;
+    const newestRevision = Math.max(store.revision, request.minRevision);
+    const from = operation.from ?? (skipsLeader ? startOf(newestRevision + 1) : null);
+    // `seen` is the newest revision that the client has seen. Without the leader, this node cannot tell its own lag
+    // from a replaced cluster, so it waits for that revision. A new watch (`seenEpoch` 0) does not wait, as in etcd,
+    // unless this node has had no leader since its start: its disk may be an older copy.
+    const skipsHistoryCheck =
+      skipsLeader && operation.seen?.seenEpoch === 0 && this.#counters.leadersSeen > 0;
+    const seen = skipsHistoryCheck ? undefined : operation.seen;
+    const minRevision = skipsLeader ? seen?.seenRevision : 0;
+    const watch = { ...operation, from, seen };
+    const read = this.#createRead(connection, request, watch, now, true, minRevision);
+    // A login or a grant may be newer than the state of this node. So a watch that must not wait asks the leader.
+    const mustNotWait =
+      read.minRevision > store.revision && this.#checkPermissions(read, store) !== null;
+    if (mustNotWait || (!skipsLeader && this.#rules.watchAsksLeader())) this.#pending.collect(read);
+    else this.#awaitRevision(read);
+  }
+
+  #createRead(
+    connection: ConnectionId,
+    request: Request,
+    operation: WaitingRead['operation'],
+    now: number,
+    linearizable = true,
+    minRevision = 0,
+  ): WaitingRead {
+    const { id, credit, caller = ANONYMOUS } = request;
+    const dueAt = now + effectiveTimeoutMs(request, this.#config.readTimeoutMs);
+    return { connection, id, operation, caller, linearizable, minRevision, dueAt, credit };
+  }
+
+  /** The client chooses how long this wait is, so the permissions must have been checked. */
+  #awaitRevision(read: WaitingRead): void {
+    if (this.#replies.open.isCancelled(read)) this.#replies.cancelled(read);
+    else this.#pending.awaitRevision(read);
+  }
+
+  /** Allows this many further messages of a long answer. */
+  grant(connection: ConnectionId, id: number, credit: number): void {
+    this.#longRanges.grant(connection, id, credit);
+    this.watches.grant(connection, id, credit);
+  }
+
+  /** Ends a read that waits for a revision or is being sent. In a ReadIndex batch, it ends after the leader's answer. */
+  cancel(connection: ConnectionId, id: number): void {
+    const isEnded =
+      this.#longRanges.cancel(connection, id) !== null ||
+      this.watches.cancel(connection, id) ||
+      this.#pending.cancel(connection, id);
+    if (isEnded) this.#replies.cancelled({ connection, id });
+  }
+
+  /** Returns the id for one ReadIndex request for all reads since the last one, or null if there are none. */
+  closeBatch(): number | null {
+    return this.#pending.closeBatch();
+  }
+
+  confirmBatch(batchId: number, index: number): void {
+    this.#pending.confirmBatch(batchId, index);
+  }
+
+  /** Repeats the ReadIndex request later if there is a new leader; otherwise rejects the reads. */
+  failBatch(batchId: number, reason: 'no-leader' | 'leader-changed', leader: NodeId | null): void {
+    for (const read of this.#pending.failBatch(batchId)) {
+      if (reason === 'leader-changed' && leader !== null) {
+        // Without a pause, a leader that cannot confirm reads yet would get retries in a tight loop.
+        this.#postponed.push(read);
+        continue;
+      }
+      const message = 'there is no leader to confirm the read; wait, or use a stale read.';
+      this.#replies.notDone(read, 'no-leader', message);
+    }
+  }
+
+  /** Answers the reads that are ready, up to the work limit of one event. Returns true if more may be ready. */
+  answer(context: AnswerContext, now: number): boolean {
+    const { store } = context;
+    const workLimit = store.workDone + this.#workPerEventMax;
+    const applied = readableIndex(store);
+    let read = this.#pending.next(applied, store.revision);
+    while (read !== null) {
+      try {
+        const denial = this.#checkPermissions(read, store);
+        if (denial !== null) this.#refuse(read, denial, store);
+        // Some queries need no login. Their callers must not choose how long they stay.
+        else if (read.minRevision > store.revision && !this.#isUserUnknown(read, store))
+          this.#awaitRevision(read);
+        else this.#dispatch(read, context, now);
+      } catch (error) {
+        this.#failUnexpectedly(read, error);
+      }
+      if (store.workDone + this.#replies.units >= workLimit) break;
+      read = this.#pending.next(applied, store.revision);
+    }
+    if (read !== null) this.#pending.endTurn(read.caller.address);
+    this.#sendDueParts(store, now);
+    for (const message of this.watches.next(store, now)) {
+      try {
+        this.#sendWatchMessage(message, store);
+      } catch (error) {
+        for (const each of message.reads) this.#failUnexpectedly(each, error);
+      }
+    }
+    if (this.#postponed.length === 0) this.#retryAt = Infinity;
+    else if (this.#retryAt === Infinity) this.#retryAt = now + RETRY_MS;
+    return read !== null;
+  }
+
+  /** Retries the postponed reads when their pause is over. */
+  tick(now: number): void {
+    if (now < this.#retryAt) return;
+    // A read may be postponed again in this same event, and then needs a new pause.
+    this.#retryAt = Infinity;
+    for (const read of this.#postponed.splice(0)) {
+      this.#pending.collect(read);
+    }
+  }
+
+  expire(now: number): void {
+    for (const read of [...this.#pending.expire(now), ...this.#longRanges.expire(now)]) {
+      const message =
+        read.dueAt > now
+          ? `the client has not read the answer for ${stallTimeoutMs(read) / 1_000} s; read it as it arrives, or ask for less.`
+          : 'it could not be answered in time; nothing was changed, ask again.';
+      this.#replies.notDone(read, 'timeout', message);
+    }
+  }
+
+  /** Drops the reads of a closed connection. */
+  forget(connection: ConnectionId): void {
+    this.#pending.forget(connection);
+    this.#longRanges.forget(connection);
+    this.watches.forget(connection);
+    this.#postponed = this.#postponed.filter((read) => read.connection !== connection);
+  }
+
+  /** Ends all watches, so that other nodes resume them. */
+  endWatches(message: string): void {
+    for (const read of this.watches.takeAll()) this.#replies.notDone(read, 'stopping', message);
+  }
+
+  /** Rejects all pending reads and ends all watches, because this node cannot serve them any more. */
+  abandonAll(message: string): void {
+    this.endWatches(message);
+    const postponed = this.#postponed.splice(0);
+    const reads = [...this.#pending.expire(Infinity), ...this.#longRanges.expire(Infinity)];
+    for (const read of [...reads, ...postponed]) {
+      this.#replies.notDone(read, 'stopping', message);
+    }
+  }
+
+  #failUnexpectedly(read: WaitingRead, error: unknown): void {
+    this.#longRanges.cancel(read.connection, read.id);
+    this.watches.cancel(read.connection, read.id);
+    this.#replies.crashed(read, error);
+  }
+
+  #answerQuery(read: WaitingRead, query: Query, context: AnswerContext, now: number): void {
+    const { store, caughtUp, cluster } = context;
+    // undefined: the query needs no leader. null: it needs one, and this node no longer leads.
+    const duties = needsLeader(query) ? context.duties : undefined;
+    if (duties === null) {
+      const message = `${this.#config.name} is no longer the leader; send it again.`;
+      this.#replies.notDone(read, 'not-leader', message);
+      return;
+    }
+    const user = store.auth.enabled ? findUser(read.caller, store.auth, this.#ports) : undefined;
+    const deadlines = duties?.leaseDeadlines(this.#rules.mayRenewLease, now) ?? null;
+    const audit = (): void => this.#audit(read, null, store);
+    // An entry of an earlier term that a new leader has not applied yet may end a lease. null means "retry later".
+    const answer =
+      duties && !caughtUp ? null : store.answer(query, { user, deadlines, cluster, audit });
+    if (answer === null) {
+      this.#postponed.push(read);
+    } else if ('kind' in answer) this.#refuse(read, answer, store);
+    // Thousands of large answers would cost a proxy its connection. The caller asks again.
+    else if (answer.length > SMALL_BYTES_MAX && this.#replies.isSlowReader(read))
+      this.#replies.overloaded(read);
+    else this.#replies.response(read, answer, read.linearizable);
+  }
+
+  #beginWatch(read: WatchRead, store: Store, now: number): void {
+    if (this.#replies.open.isCancelled(read)) this.#replies.cancelled(read);
+    else
+      this.#replies.watchMessage(this.watches.add(read, store, now), seenAt(store, store.revision));
+  }
+
+  /** Checks the permissions again, because they may have been revoked. All watches of a message have the same user. */
+  #sendWatchMessage(message: WatchMessage, store: Store): void {
+    const [first] = message.reads;
+    const denial = first === undefined ? null : this.#checkPermissions(first, store);
+    if (denial === null) {
+      this.#replies.watchMessage(message, seenAt(store, store.revision));
+      return;
+    }
+    for (const read of message.reads) {
+      this.watches.cancel(read.connection, read.id);
+      this.#refuse(read, denial, store);
+    }
+  }
+
+  #refuse(read: WaitingRead, refused: Refused, store: Store): void {
+    this.#audit(read, refused, store);
+    this.#replies.refused(read, refused);
+  }
+
+  /** `refused` is null if the read was answered. */
+  #audit({ operation, caller }: WaitingRead, refused: Refused | null, { auth }: Store): void {
+    const user = findUser(caller, auth, this.#ports);
+    const record = auditRecord(operation, user, caller.address, refused);
+    if (record !== null) this.#ports.audit?.(record);
+  }
+
+  #isUserUnknown({ caller }: WaitingRead, { auth }: Store): boolean {
+    return auth.enabled && findUser(caller, auth, this.#ports) === undefined;
+  }
+
+  /** Returns a refusal if the caller may not read this, and otherwise null. */
+  #checkPermissions({ operation, caller }: WaitingRead, store: Store): Refused | null {
+    if (!store.auth.enabled) return null;
+    return store.authorizeRead(operation, identifyUser(caller, store.auth, this.#ports));
+  }
+
+  #dispatch(read: WaitingRead, context: AnswerContext, now: number): void {
+    const { operation } = read;
+    const { store } = context;
+    if (isFromOtherHistory(store, operation)) {
+      this.#replies.refused(read, { code: 'cluster-replaced', message: CLUSTER_REPLACED });
+    } else if (isRange(read)) this.#answerRange(read, store);
+    else if (operation.kind === 'save-snapshot') this.#beginSnapshot({ ...read, operation }, store);
+    else if (isWatch(read)) this.#beginWatch(read, store, now);
+    else if (isQuery(operation)) this.#answerQuery(read, operation, context, now);
+    else if (operation.kind === 'txn') {
+      if (store.isLong(operation)) this.#queueLongRead({ ...read, operation }, store);
+      else this.#reply(read, operation, store.read(operation), store);
+    }
+  }
+
+  #beginSnapshot(read: LongRead, store: Store): void {
+    this.#audit(read, null, store);
+    this.#queueLongRead(read, store);
+  }
+
+  #answerRange(read: LongRead & { readonly operation: Range }, store: Store): void {
+    if (
+      read.operation.progress !== undefined ||
+      store.isLong(read.operation, this.#config.partKeys) ||
+      this.#replies.units > EVENT_UNITS_MAX
+    ) {
+      this.#queueLongRead(read, store);
+    } else {
+      const result = store.read(read.operation);
+      if (result.kind === 'range' && this.#needsRangeQueue(read, result))
+        this.#queueLongRead(read, store);
+      else this.#reply(read, read.operation, result, store);
+    }
+  }
+
+  /** Whether the answer must go through `LongRanges`: to be split, or to wait until the send buffer has room. */
+  #needsRangeQueue({ connection }: WaitingRead, result: RangeResult): boolean {
+    const bytes = bytesOfPairs(result);
+    if (bytes <= SMALL_BYTES_MAX) return false;
+    if (result.pairs.length > 1 && bytes > ANSWER_BYTES_MAX) return true;
+    return this.#ports.network.unread(connection) > this.#replies.unreadBytesMax;
+  }
+
+  #queueLongRead(read: LongRead, store: Store): void {
+    this.#countServed(read);
+    if (this.#replies.open.isCancelled(read)) this.#replies.cancelled(read);
+    else {
+      this.#replies.events.onRead(read.operation, read.linearizable, store);
+      this.#longRanges.add(read);
+    }
+  }
+
+  #reply(
+    read: WaitingRead,
+    operation: Operation,
+    result: OperationResult | Refused,
+    store: Store,
+  ): void {
+    this.#countServed(read);
+    if (result.kind !== 'refused') this.#replies.events.onRead(operation, read.linearizable, store);
+    this.#replies.read(read, operation, result);
+  }
+
+  #countServed({ linearizable }: WaitingRead): void {
+    if (linearizable) this.#counters.readsServed++;
+    else this.#counters.staleReadsServed++;
+  }
+
+  #sendDueParts(store: Store, now: number): void {
+    for (const { read, result, ...part } of this.#longRanges.next(store, now)) {
+      try {
+        // Permissions may change between parts. A snapshot is checked only once, because it may outlast a login. So is
+        // a transaction, whose parts have no pairs.
+        const { operation } = read;
+        const needsPermissionCheck = operation.kind === 'range' || part.number === 0;
+        const denial = needsPermissionCheck ? this.#checkPermissions(read, store) : null;
+        if (denial !== null) {
+          this.#longRanges.cancel(read.connection, read.id);
+          this.#refuse(read, denial, store);
+        } else if (result.kind === 'refused') this.#replies.refused(read, result);
+        else if (result.kind === 'crash') this.#replies.crashed(read, result.error);
+        else if (result.kind === 'database-part') this.#replies.databasePart(read, result, part);
+        else if (result.kind === 'txn-part')
+          this.#replies.txnPart(read, operation as Txn, result, part.number);
+        else if (operation.kind === 'range') {
+          const { position: next } = part;
+          const position =
+            next === null ? NO_BYTES : encodePosition(next, seenAt(store, next.revision));
+          this.#replies.part(read, operation, { ...part, position, result });
+        }
+      } catch (error) {
+        this.#failUnexpectedly(read, error);
+      }
+    }
+  }
+}
+
+/**
+ * Returns the applied index, or 0 to make reads wait while a restored cluster (`epochs.source` is set) has not applied
+ * its first `begin-epoch` command. That command compacts the revision at which a watch would begin.
+ */
+function readableIndex({ epochs, appliedIndex }: Store): number {
+  return epochs.source === undefined ? appliedIndex : 0;
+}
+
+function isRead(operation: AnyOperation | Refused): operation is WaitingRead['operation'] {
+  if (operation.kind === 'refused') return false;
+  const { kind } = operation;
+  return kind === 'range' || kind === 'txn' || kind === 'save-snapshot' || isQuery(operation);
+}
+
+function isWatch(read: WaitingRead): read is WatchRead {
+  return read.operation.kind === 'watch';
+}

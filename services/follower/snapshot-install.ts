@@ -1,0 +1,94 @@
+/**
+ * Installs the leader's snapshot on a follower that needs entries which the leader no longer has (Raft paper, section 7).
+ *
+ * The storage writes the chunks to a file, verifies it, and loads a new state from it. Then `Replica` calls `install`.
+ * A host has no memory for two large states, so a large old one is dropped before the loading. The old files stay until
+ * the new state is complete, so a crash loses nothing.
+ */
+import { lacksRevisionOf, type SnapshotRestorer, type Store } from '#core/kv/index.js';
+import {
+  LeaderLacksEntries,
+  type LogIndex,
+  type RaftEvent,
+  type SnapshotMeta,
+} from '#core/raft/index.js';
+import type { Failure } from '#services/node/health/problems.js';
+import type { Ports } from '#services/node/ports.js';
+import { memoryOf, type ReplicaConfig } from '#services/node/replica-config.js';
+import type { ReplicaCounters } from '#services/node/replica-counters.js';
+import { phrase } from '#core/events/phrase.js';
+
+interface InstallDependencies {
+  readonly config: Pick<ReplicaConfig, 'name' | 'memory'>;
+  readonly ports: Pick<Ports, 'report'>;
+  readonly counters: ReplicaCounters;
+  readonly stepRaft: (event: RaftEvent) => void;
+  readonly applier: {
+    readonly store: Store;
+    dropKeys(): void;
+    install(snapshot: SnapshotMeta, state: SnapshotRestorer): void;
+  };
+  readonly reads: { abandonAll(message: string): void };
+  readonly health: { readonly completeness: { onKeysDropped(): void } };
+}
+
+export class SnapshotInstall {
+  readonly #dependencies: InstallDependencies;
+  readonly #incoming: SnapshotRestorer;
+
+  /** `incoming` is the new state. The storage must pass the received lines to it. */
+  constructor(dependencies: InstallDependencies, incoming: SnapshotRestorer) {
+    this.#dependencies = dependencies;
+    this.#incoming = incoming;
+  }
+
+  /**
+   * Throws `LeaderLacksEntries` if the snapshot that is being loaded lacks writes of this node. Raft cannot see that,
+   * because a snapshot has only its last term. Call it after each event: the storage may replace the files in the next one.
+   */
+  checkHistory(): void {
+    const { head } = this.#incoming;
+    const { store } = this.#dependencies.applier;
+    if (head === null || !lacksRevisionOf(head, store)) return;
+    throw new LeaderLacksEntries(`its snapshot lacks revision ${store.revision} of this node`);
+  }
+
+  /**
+   * Drops the old keys unless they fit beside the new ones. Call it while the storage loads the snapshot. During that
+   * time, Raft accepts no entries and does not campaign.
+   */
+  makeRoom(): void {
+    const { config, applier, reads, health } = this.#dependencies;
+    const { store } = applier;
+    const fits = store.memory + store.history.overheadBytes <= memoryOf(config).snapshots;
+    if (fits || store.areKeysDropped) return;
+    reads.abandonAll(`${config.name} is loading a snapshot; another node continues the request.`);
+    applier.dropKeys();
+    health.completeness.onKeysDropped();
+  }
+
+  /** Replaces the state, and lets Raft acknowledge the snapshot. */
+  install(snapshot: SnapshotMeta): void {
+    const { stepRaft, applier, counters, ports } = this.#dependencies;
+    counters.snapshotsInstalled++;
+    applier.install(snapshot, this.#incoming);
+    stepRaft({ type: 'snapshot-installed', snapshot });
+    const { index, size: bytes } = snapshot;
+    ports.report({ type: 'snapshot', index, bytes, how: 'installed' });
+  }
+
+  /** Rejects a snapshot that arrived damaged, so that the leader sends it again. Returns a failure if no state is left. */
+  reject(index: LogIndex, reason: string): Failure | null {
+    const { stepRaft, ports, applier } = this.#dependencies;
+    if (applier.store.areKeysDropped) {
+      const message = `the leader's snapshot of entry ${index} cannot be loaded: ${reason}. Start this node again; its files are unchanged.`;
+      return { code: 'failed', message };
+    }
+    stepRaft({ type: 'snapshot-rejected', index });
+    ports.report({
+      type: 'decision',
+      phrase: phrase('snapshot-damaged', { index, detail: reason }),
+    });
+    return null;
+  }
+}

@@ -1,0 +1,411 @@
+/**
+ * A feed is a cursor in the history that reads each change once for many watches. `Watches` uses it, so that the cost
+ * of a write does not depend on the number of unrelated watches. A position is a revision, an index within it (`sub`),
+ * and a key.
+ *
+ * A topic is a group of watches with the same keys, filters and user. They share each message. A feed alternates
+ * between two steps: `read` distributes the next changes to the topics, and `takeMessages` returns their messages until
+ * all are sent.
+ */
+import {
+  bytesOfPair,
+  inRange,
+  isBefore,
+  isInsideRevision,
+  startOf,
+  RangeMap,
+  type Change,
+  type ChangesRead,
+  type HistoryPosition,
+  type Store,
+  type Watch,
+  type WatchResult,
+} from '#core/kv/index.js';
+import type { WaitingRead } from '../reads/pending-reads.js';
+import type { NodeRules } from '#services/node/rules.js';
+
+export interface WatchRead extends WaitingRead {
+  readonly operation: Watch;
+}
+
+/** One message for several watches of a topic. */
+export interface WatchMessage {
+  readonly reads: readonly WaitingRead[];
+  /** The revision of the node if this message confirms a new watch, and otherwise null. */
+  readonly newestRevision: number | null;
+  readonly result: WatchResult;
+  /** The position from which another node can resume, or null if the watch has ended. */
+  readonly position: HistoryPosition | null;
+}
+
+export interface OpenWatch {
+  readonly read: WatchRead;
+  /** The topic name. It is equal for watches that can share their messages (`topicName`). */
+  readonly name: string;
+  /** The start revision if it is the compacted one, or else null. As in etcd, its changes lack the previous values. */
+  readonly compactedStart: number | null;
+  /** Flow control: how many more messages the client accepts. It is ignored if `read.credit` is 0. */
+  credit: number;
+  /** Whether the client waits for a progress notification. */
+  owesProgress: boolean;
+  state: Topic | Waiting;
+}
+
+/**
+ * The state of a watch that no feed serves:
+ * - `behind`: it waits for a feed that has not passed its position.
+ * - `noCredit`: its client must allow more messages.
+ * - `blocked`: its connection has too many unsent bytes.
+ * - `compacted`: it began before the compacted revision, and waits for its last message.
+ */
+export interface Waiting {
+  readonly kind: 'behind' | 'noCredit' | 'blocked' | 'compacted';
+  /** The position from which it will continue. */
+  readonly next: HistoryPosition;
+}
+
+interface Topic {
+  readonly kind: 'served';
+  readonly feed: WatchFeed;
+  readonly filter: Watch;
+  readonly name: string;
+  readonly compactedStart: number | null;
+  /** The topic gets no changes from before this position. */
+  readonly from: HistoryPosition;
+  readonly watches: Set<OpenWatch>;
+  /** The changes of the message that is being sent. */
+  changes: Change[];
+  /** The watches that have not received this message yet, or null if none is being sent. */
+  remainingRecipients: Iterator<OpenWatch> | null;
+  /** The revision up to which the watches have received everything. */
+  sentRevision: number;
+  /** Whether the next change is compacted, so that the watches must end. */
+  isCompacted: boolean;
+}
+
+export class WatchFeed {
+  #position: HistoryPosition;
+  /** The start position of the changes that are being sent. */
+  #sendingFrom: HistoryPosition;
+  readonly #rules: NodeRules;
+  readonly #topicsByKeyRange = new RangeMap<Topic>();
+  /** The topics whose `from` the feed has reached, by name. The others are in `#futureTopics`. */
+  readonly #activeTopics = new Map<string, Topic>();
+  readonly #futureTopics = new Set<Topic>();
+  /** The topic that was added last. Watches often rejoin in a row with the same position, and can then share it. */
+  #newestTopic: Topic | null = null;
+  /** Changes from `at` on that are held back, to be sent together with later ones. */
+  #gathered: ChangesRead | null = null;
+  /** The topics that have a message to send. The last one is next. */
+  #sendQueue: Topic[] = [];
+  /** Topics that have received only a part of a revision, with that revision. Their clients wait for its end. */
+  readonly #partialRevisions = new Map<Topic, number>();
+  /** The compacted revision, for the watches that end. */
+  #compactedRevision = 0;
+
+  constructor(at: HistoryPosition, rules: NodeRules) {
+    this.#position = at;
+    this.#rules = rules;
+    this.#sendingFrom = at;
+  }
+
+  /** All changes before this position were read. */
+  get at(): HistoryPosition {
+    return this.#position;
+  }
+
+  get isEmpty(): boolean {
+    return this.#activeTopics.size === 0 && this.#futureTopics.size === 0;
+  }
+
+  /** Whether messages of the last changes are still to be sent. */
+  get isSending(): boolean {
+    return this.#sendQueue.length > 0;
+  }
+
+  get isGathering(): boolean {
+    return this.#gathered !== null;
+  }
+
+  /** Starts to serve the watch. `next` must not be before `at`. */
+  add(watch: OpenWatch, next: HistoryPosition): void {
+    const filter = watch.read.operation;
+    const existing = this.#findTopic(watch.name, next);
+    // The watch must not join a topic that is sending, because that message has changes from before its position.
+    if (existing?.remainingRecipients === null) {
+      existing.watches.add(watch);
+      watch.state = existing;
+      this.#trackPartial(existing, next);
+      return;
+    }
+    const topic: Topic = {
+      kind: 'served',
+      feed: this,
+      filter,
+      name: watch.name,
+      compactedStart: watch.compactedStart,
+      from: next,
+      watches: new Set([watch]),
+      changes: [],
+      remainingRecipients: null,
+      sentRevision: next.revision - 1,
+      isCompacted: false,
+    };
+    watch.state = this.#newestTopic = topic;
+    this.#futureTopics.add(topic);
+    this.#topicsByKeyRange.add(filter, topic);
+    this.#trackPartial(topic, next);
+  }
+
+  #trackPartial(topic: Topic, position: HistoryPosition): void {
+    if (isInsideRevision(position) && topic.watches.size > 0)
+      this.#partialRevisions.set(topic, position.revision);
+  }
+
+  /** Returns a progress notification for one watch: a message without changes that has its position. */
+  createProgress(watch: OpenWatch, topic: Topic): WatchMessage {
+    // The watch may begin at a revision that does not exist yet.
+    const at = laterOf(this.#position, topic.from);
+    this.#trackPartial(topic, at);
+    return createMessage([watch.read], topic.filter, [], at);
+  }
+
+  #findTopic(name: string, next: HistoryPosition): Topic | undefined {
+    const newest = this.#newestTopic;
+    const isSame =
+      newest?.name === name && !isBefore(newest.from, next) && !isBefore(next, newest.from);
+    if (isSame && this.#futureTopics.has(newest)) return newest;
+    return isBefore(this.#position, next) ? undefined : this.#activeTopics.get(name);
+  }
+
+  /** Stops serving the watch. The caller must give it another state, or drop it. */
+  delete(watch: OpenWatch, topic: Topic): void {
+    topic.watches.delete(watch);
+    if (topic.watches.size === 0) this.#forget(topic);
+  }
+
+  /**
+   * Reads further changes, for up to `units` of work, unless messages are still unsent. With `mayGather`, it holds a
+   * few changes back, to send them in one message with later ones.
+   */
+  read(store: Store, units: number, mayGather = false): void {
+    if (this.isSending) return;
+    this.#mergeTopics();
+    const earlier = this.#gathered;
+    this.#gathered = null;
+    if (this.isEmpty) {
+      this.#position = startOf(Math.max(this.#position.revision, store.revision + 1));
+      return;
+    }
+    const from = earlier?.next ?? this.#position;
+    const read = store.history.heldChangesFrom(from, units);
+    // A result with a `kind` is a refusal: the changes are compacted. Gathered changes are still sent first.
+    if ('kind' in read) {
+      if (earlier === null) this.#endCompacted(store);
+      else this.#distribute(earlier);
+      return;
+    }
+    const all = { changes: earlier?.changes.concat(read.changes) ?? read.changes, next: read.next };
+    const isAtEnd = read.next.revision > store.revision;
+    if (mayGather && isAtEnd && weightOf(all.changes) < GATHERED_WEIGHT_MAX) this.#gathered = all;
+    else this.#distribute(all);
+  }
+
+  #distribute(read: ChangesRead): void {
+    this.#sendingFrom = this.#position;
+    this.#position = read.next;
+    const topicsToNotify: Topic[] = [];
+    for (const change of read.changes) {
+      const { key, modRevision: revision, version } = change.pair;
+      const position = { revision, sub: change.sub, key };
+      for (const topic of this.#topicsByKeyRange.containing(key)) {
+        const { filter, from, changes } = topic;
+        // The version 0 marks a deletion.
+        if (isBefore(position, from) || !(version === 0 ? filter.deletes : filter.puts)) {
+          continue;
+        }
+        if (changes.length === 0) topicsToNotify.push(topic);
+        const hasPrevious = filter.previous && revision !== topic.compactedStart;
+        changes.push(hasPrevious ? change : { pair: change.pair, previous: null });
+      }
+    }
+    for (const [topic, revision] of this.#partialRevisions) {
+      const isComplete = revision < this.#position.revision && this.#rules.endsPartialRevision();
+      if (isComplete && topic.changes.length === 0) topicsToNotify.push(topic);
+    }
+    this.#queue(topicsToNotify);
+  }
+
+  /** Ends the watches whose next changes are gone. */
+  #endCompacted({ history, compactedRevision }: Store): void {
+    const oldest = startOf(history.oldestHeldChange);
+    this.#compactedRevision = compactedRevision;
+    this.#position = oldest;
+    const compacted = [...this.#activeTopics.values(), ...this.#futureTopics].filter(({ from }) =>
+      isBefore(from, oldest),
+    );
+    for (const topic of compacted) topic.isCompacted = true;
+    this.#queue(compacted);
+  }
+
+  /** Queues progress notifications for topics whose last message is outdated. Returns false if the feed is busy. */
+  queueProgress(): boolean {
+    if (this.isSending || isInsideRevision(this.#position)) return false;
+    this.#mergeTopics();
+    this.#sendingFrom = this.#position;
+    const revision = this.#position.revision - 1;
+    this.#queue(
+      [...this.#activeTopics.values()].filter(({ sentRevision }) => sentRevision < revision),
+    );
+    return true;
+  }
+
+  /**
+   * Returns the next messages, for at most `max` watches, and for fewer if they are large. If `trySend` returns
+   * false for a watch, it must `delete` the watch, which later continues from `next`.
+   */
+  takeMessages(
+    max: number,
+    trySend: (watch: OpenWatch, next: HistoryPosition) => boolean,
+  ): WatchMessage[] {
+    const messages: WatchMessage[] = [];
+    for (let budget = max; budget > 0;) {
+      const topic = this.#sendQueue.at(-1);
+      if (topic === undefined) break;
+      const reads: WaitingRead[] = [];
+      const next = this.#rules.servesSlowWatchFrom(
+        laterOf(this.#sendingFrom, topic.from),
+        this.#position,
+      );
+      let watch = nextRecipient(topic);
+      // The position in each message may have a long key too.
+      const weight = Math.max(weightOf(topic.changes), this.#position.key.length / MESSAGE_BYTES);
+      for (; watch !== null && budget > 0; budget -= weight) {
+        if (topic.isCompacted || trySend(watch, next)) reads.push(watch.read);
+        // Advance the iterator only if the loop continues. Otherwise a watch would miss this message.
+        if (budget > weight) watch = nextRecipient(topic);
+      }
+      if (reads.length > 0) {
+        const { filter, changes, isCompacted } = topic;
+        messages.push(
+          createMessage(
+            reads,
+            filter,
+            changes,
+            this.#position,
+            isCompacted ? this.#compactedRevision : 0,
+          ),
+        );
+      }
+      if (watch !== null) break;
+      this.#sendQueue.pop();
+      topic.changes = [];
+      topic.remainingRecipients = null;
+      topic.sentRevision = this.#position.revision - 1;
+      this.#partialRevisions.delete(topic);
+      this.#trackPartial(topic, this.#position);
+    }
+    return messages;
+  }
+
+  /** Returns all watches, each with the position from which another feed would continue. */
+  listWatches(): { watch: OpenWatch; next: HistoryPosition }[] {
+    this.#mergeTopics();
+    return [...this.#activeTopics.values(), ...this.#futureTopics].flatMap(({ watches, from }) =>
+      [...watches].map((watch) => ({ watch, next: laterOf(this.#position, from) })),
+    );
+  }
+
+  #queue(topics: readonly Topic[]): void {
+    for (const topic of topics) topic.remainingRecipients = topic.watches.values();
+    this.#sendQueue = [...topics].reverse();
+  }
+
+  /** Merges each topic whose position the feed has reached with the topic of the same name. */
+  #mergeTopics(): void {
+    for (const topic of this.#futureTopics) {
+      if (isBefore(this.#position, topic.from)) continue;
+      this.#futureTopics.delete(topic);
+      const { name } = topic;
+      const existing = this.#activeTopics.get(name);
+      if (existing === undefined) {
+        this.#activeTopics.set(name, topic);
+        continue;
+      }
+      existing.sentRevision = Math.min(existing.sentRevision, topic.sentRevision);
+      for (const watch of topic.watches) {
+        existing.watches.add(watch);
+        watch.state = existing;
+      }
+      this.#topicsByKeyRange.delete(topic.filter, topic);
+      const partial = this.#partialRevisions.get(topic);
+      this.#partialRevisions.delete(topic);
+      if (partial !== undefined) this.#partialRevisions.set(existing, partial);
+    }
+  }
+
+  #forget(topic: Topic): void {
+    this.#partialRevisions.delete(topic);
+    this.#topicsByKeyRange.delete(topic.filter, topic);
+    const { name } = topic;
+    if (this.#activeTopics.get(name) === topic) this.#activeTopics.delete(name);
+    else this.#futureTopics.delete(topic);
+  }
+}
+
+/** A larger message counts as several. Otherwise one event could fill a connection beyond its limit. */
+export const MESSAGE_BYTES = 16 * 1024;
+/** Changes that are held back are sent once they count as this many messages. */
+const GATHERED_WEIGHT_MAX = 2;
+
+/** Returns how many messages these changes count as: one for each `MESSAGE_BYTES`, and at least one. */
+function weightOf(changes: readonly Change[]): number {
+  let bytes = 0;
+  for (const { pair, previous } of changes) {
+    bytes += bytesOfPair(pair) + (previous === null ? 0 : bytesOfPair(previous));
+  }
+  return Math.max(1, bytes / MESSAGE_BYTES);
+}
+
+const laterOf = (a: HistoryPosition, b: HistoryPosition): HistoryPosition =>
+  isBefore(a, b) ? b : a;
+
+function nextRecipient({ remainingRecipients }: Topic): OpenWatch | null {
+  const next = remainingRecipients?.next();
+  return next === undefined || next.done === true ? null : next.value;
+}
+
+/** The message covers the changes before `at`. A non-zero `oldest` is the compacted revision, and ends the watch. */
+export function createMessage(
+  reads: readonly WaitingRead[],
+  filter: Watch,
+  changes: readonly Change[],
+  at: HistoryPosition,
+  oldest = 0,
+): WatchMessage {
+  const isPartial = isInsideRevision(at);
+  const revision = isPartial ? at.revision : at.revision - 1;
+  return {
+    reads,
+    newestRevision: null,
+    result: { kind: 'watch', revision, changes, isPartial, oldest },
+    position: oldest > 0 ? null : hideUnwatchedKey(filter, at),
+  };
+}
+
+/** `at` may name a key that the watch's user must not see. Returns an equivalent position without that key. */
+function hideUnwatchedKey(filter: Watch, at: HistoryPosition): HistoryPosition {
+  if (at.key === '' || inRange(at.key, filter)) return at;
+  const isBeforeRange = at.key < filter.key && inRange(filter.key, filter);
+  return isBeforeRange ? { ...at, key: filter.key } : { ...at, sub: at.sub + 1, key: '' };
+}
+
+/** Returns the name of the watch's topic. It includes the caller, because permissions are checked once per message. */
+export function topicName({ operation, caller }: WatchRead, compactedStart: number | null): string {
+  const { key, end, puts, deletes, previous } = operation;
+  const { token, certificate } = caller;
+  const flags = Number(puts) + 2 * Number(deletes) + 4 * Number(previous);
+  // The lengths make the name unambiguous, whatever the texts contain.
+  const lengths = [end?.length, token?.length, certificate?.length];
+  return [flags, compactedStart, ...lengths, end, token, certificate, key].join();
+}

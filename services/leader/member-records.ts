@@ -1,0 +1,56 @@
+/**
+ * Decides what the leader writes about the members into the replicated state. `Leadership` proposes it.
+ *
+ * A member's record has the id of its data directory, its name, its address and its memory capacity. The member sends
+ * these values in its greeting, the first message on a peer connection. With the records, every node notices a wiped
+ * disk, and finds a member that has moved.
+ */
+import type { Command, Member, Store } from '#core/kv/index.js';
+import { allMembers, type Membership, type NodeId } from '#core/raft/index.js';
+import type { ReplicaConfig } from '#services/node/replica-config.js';
+
+export class MemberRecords {
+  readonly #config: ReplicaConfig;
+  readonly #ownRecord: Member;
+  readonly #peers: ReadonlyMap<NodeId, Member>;
+  #mayBeOutdated = false;
+
+  /**
+   * `storeId` is the id of this node's data directory. `peers` is a live view of the connected peers. Disconnected
+   * peers are left out, because they may return with another data directory.
+   */
+  constructor(config: ReplicaConfig, storeId: string, peers: ReadonlyMap<NodeId, Member>) {
+    const { nodeId, name, nodes, capacity } = config;
+    this.#config = config;
+    this.#ownRecord = { storeId, name, address: nodes.get(nodeId) ?? '', capacity };
+    this.#peers = peers;
+  }
+
+  /** Call it after each greeting, which may differ from the peer's record. */
+  onGreeting(): void {
+    this.#mayBeOutdated = true;
+  }
+
+  /** Call it when this node becomes the leader, and when Raft has refused its proposals. */
+  proposeAgain(): void {
+    this.#mayBeOutdated = true;
+  }
+
+  /** Returns the commands for missing or outdated records. It returns each only once. */
+  takeCommands(membership: Membership, store: Store): Command[] {
+    if (!this.#mayBeOutdated) return [];
+    this.#mayBeOutdated = false;
+    return allMembers(membership).flatMap((node): Command[] => {
+      const member = node === this.#config.nodeId ? this.#ownRecord : this.#peers.get(node);
+      if (member === undefined || !needsUpdate(member, store.memberOf(node))) return [];
+      return [{ kind: 'member', node, ...member }];
+    });
+  }
+}
+
+/** An empty `storeId` or address, or a capacity of 0, means "unknown". It never replaces a recorded value. */
+function needsUpdate({ name, address, capacity }: Member, record: Member | undefined): boolean {
+  if (record === undefined || record.storeId === '') return true;
+  const hasMoved = address !== '' && address !== record.address;
+  return hasMoved || name !== record.name || (capacity !== 0 && capacity !== record.capacity);
+}

@@ -1,0 +1,228 @@
+/**
+ * Verifies passwords for logins, and hashes new ones, for `Writes`. Only the leader does this, so a password never
+ * enters the log. The log gets a verifier (the bcrypt hash of a password), or the digest of a login's token.
+ *
+ * bcrypt is slow on purpose. So requests wait in a fair queue, and other threads run the jobs (`Ports.passwords`).
+ */
+import {
+  authDisabled,
+  loginFailed,
+  type Applied,
+  type Auth,
+  type LogIn,
+  type Refused,
+} from '#core/kv/index.js';
+import { encode } from '#core/protobuf/index.js';
+import { effectiveTimeoutMs, type Request } from '#core/envelope/frames.js';
+import { PasswordQueue } from '#core/admission/password-queue.js';
+import { AuthenticateResponse } from '#proto/generated/messages.js';
+import { loginRecord } from '#services/node/auth/audit.js';
+import type { ConnectionId, PasswordResult, Ports } from '#services/node/ports.js';
+import type { ReplicaConfig } from '#services/node/replica-config.js';
+import { validateRequest, wrongKindRefusal } from '#services/node/requests/validation.js';
+import type { Origin, Replies } from '#services/node/requests/replies.js';
+import type { Proposal, Proposals } from './proposals.js';
+
+interface PasswordDependencies {
+  readonly config: Pick<ReplicaConfig, 'limits' | 'readTimeoutMs'>;
+  readonly ports: Pick<Ports, 'passwords' | 'digest' | 'audit'>;
+  readonly replies: Replies;
+  readonly proposals: Proposals;
+}
+
+interface PasswordRequest {
+  readonly origin: Origin;
+  readonly address: string;
+  readonly certificate: string | undefined;
+  readonly user: string;
+  readonly password: string;
+  readonly expiresAt: number;
+  /** The write that sets this password, or null for a login. */
+  readonly write: Request | null;
+}
+
+interface RunningJob {
+  readonly pending: PasswordRequest;
+  /** The revision at the start of the job. The store refuses the login if the password has changed since. */
+  readonly authRevision: number;
+  /** Whether the request was rejected while the job ran, for example because the leader stepped down. */
+  isAnswered: boolean;
+}
+
+const TIMEOUT_CHECK_MS = 250;
+/** The queue is round-robin by address and user. Hash jobs use this user name, which no real user has. */
+const HASH_JOB_USER = '';
+
+export class PasswordChecks {
+  readonly #dependencies: PasswordDependencies;
+  readonly #queue: PasswordQueue<PasswordRequest>;
+  readonly #running = new Map<number, RunningJob>();
+  /** The tokens of the logins that are proposed. The log has only their digests. */
+  readonly #tokens = new WeakMap<LogIn, string>();
+  readonly #verifiers = new WeakMap<Request, string>();
+  #lastJobId = 0;
+  #timeoutCheckAt = Infinity;
+  #deadline = Infinity;
+
+  constructor(dependencies: PasswordDependencies) {
+    this.#dependencies = dependencies;
+    this.#queue = new PasswordQueue(dependencies.ports.passwords?.parallel ?? 0);
+  }
+
+  /** When `tick` is due, in ms. */
+  get deadline(): number {
+    return this.#deadline;
+  }
+
+  /** Handles a request of the kind `login`. The leader must have applied the entries of earlier terms. */
+  logIn(origin: Origin, request: Request, auth: Auth, now: number): void {
+    const { config, replies } = this.#dependencies;
+    const login = validateRequest(request, config.limits);
+    if (login.kind !== 'login') replies.refused(origin, wrongKindRefusal(login));
+    else if (!auth.enabled) replies.refused(origin, authDisabled());
+    else if (login.user === '')
+      this.#refuseLogin(origin, '', request.caller?.address, loginFailed());
+    else this.#enqueue(origin, request, { ...login, write: null }, auth, now);
+  }
+
+  /** Starts to hash the password of a write. `finishJob` returns the write when that is done. */
+  hash(origin: Origin, request: Request, password: string, auth: Auth, now: number): void {
+    this.#enqueue(origin, request, { user: HASH_JOB_USER, password, write: request }, auth, now);
+  }
+
+  /** Returns the hash of the password in this write, or undefined if it is not computed yet. */
+  verifierOf(request: Request): string | undefined {
+    return this.#verifiers.get(request);
+  }
+
+  /** Handles a result of bcrypt. Returns the write whose hash is now ready, for the caller to resume, or null. */
+  finishJob(
+    { id, verifier, failure }: PasswordResult,
+    auth: Auth,
+    now: number,
+  ): { connection: ConnectionId; request: Request } | null {
+    const running = this.#running.get(id);
+    if (running === undefined) return null;
+    this.#running.delete(id);
+    const { pending, authRevision, isAnswered } = running;
+    const { origin, user, address, write } = pending;
+    const isWrongPassword = verifier === null && failure === null;
+    this.#queue.done(pending, isWrongPassword, now);
+    if (isAnswered) {
+      if (isWrongPassword) this.#audit(user, address, loginFailed());
+    } else if (failure !== null) {
+      const message = `the thread for passwords has failed (${failure}); send it again.`;
+      this.#dependencies.replies.notDone(origin, 'overloaded', message);
+    } else if (verifier === null) this.#refuseLogin(origin, user, address, loginFailed());
+    else if (write === null) this.#proposeLogin(pending, authRevision);
+    else this.#verifiers.set(write, verifier);
+    this.#startJobs(auth, now);
+    if (write === null || !this.#verifiers.has(write)) return null;
+    return { connection: origin.connection, request: write };
+  }
+
+  /** Answers a login whose entry is applied, with the token or a refusal. */
+  answerLogin(proposal: Proposal, login: LogIn, result: Applied): void {
+    if (result.kind === 'refused')
+      this.#refuseLogin(proposal, login.user, proposal.address, result);
+    if (result.kind !== 'logged-in') return;
+    this.#audit(login.user, proposal.address, null);
+    const response = {
+      header: { revision: result.revision },
+      token: this.#tokens.get(login) ?? '',
+    };
+    const payload = encode(AuthenticateResponse, response);
+    this.#dependencies.replies.response(proposal, payload, /* linearizable */ true);
+  }
+
+  /** Rejects the requests that have timed out or were cancelled, and starts the jobs that the queue has delayed. */
+  tick(auth: Auth, now: number): void {
+    if (now >= this.#timeoutCheckAt) {
+      this.#timeoutCheckAt = Infinity;
+      const { replies } = this.#dependencies;
+      const cancelled = this.#queue.take(({ origin }) => replies.open.isCancelled(origin));
+      for (const { origin } of cancelled) replies.cancelled(origin);
+      for (const { origin } of this.#queue.take(({ expiresAt }) => expiresAt <= now)) {
+        const message = 'too many passwords were to be checked before this one; send it again.';
+        replies.notDone(origin, 'timeout', message);
+      }
+    }
+    this.#startJobs(auth, now);
+  }
+
+  /** Drops the waiting requests of a closed connection. */
+  forget(connection: ConnectionId): void {
+    if (this.#queue.size > 0) this.#queue.take(({ origin }) => origin.connection === connection);
+  }
+
+  /** Gives up all requests, and returns them. The caller must answer them; none of them was carried out. */
+  takeAll(): Origin[] {
+    const running = [...this.#running.values()].filter(({ isAnswered }) => !isAnswered);
+    for (const job of running) job.isAnswered = true;
+    this.#deadline = Infinity;
+    const all = [...running.map(({ pending }) => pending), ...this.#queue.take(() => true)];
+    return all.map(({ origin }) => origin);
+  }
+
+  #enqueue(
+    origin: Origin,
+    request: Request,
+    job: Pick<PasswordRequest, 'user' | 'password' | 'write'>,
+    auth: Auth,
+    now: number,
+  ): void {
+    const { ports, replies, config } = this.#dependencies;
+    if (ports.passwords === undefined) {
+      const message = 'this node is simulated, and has no passwords; continue without them.';
+      replies.refused(origin, { code: 'invalid', message });
+      return;
+    }
+    const { address = '', certificate } = request.caller ?? {};
+    const expiresAt = now + effectiveTimeoutMs(request, config.readTimeoutMs);
+    const rejected = this.#queue.add({ ...job, origin, address, certificate, expiresAt });
+    if (rejected !== null) {
+      const message = 'too many passwords wait for their check; send it again in a moment.';
+      replies.notDone(rejected.origin, 'overloaded', message);
+    }
+    // A full queue rejects either this request or an older one. In the first case there is no new job to start.
+    if (rejected?.origin !== origin) this.#startJobs(auth, now);
+  }
+
+  #startJobs(auth: Auth, now: number): void {
+    const queue = this.#queue;
+    for (let pending = queue.next(now); pending !== null; pending = queue.next(now)) {
+      const { user, password, write } = pending;
+      const id = ++this.#lastJobId;
+      this.#running.set(id, { pending, authRevision: auth.tables.revision, isAnswered: false });
+      // An unknown user gets an empty verifier. That check fails as slowly as any other, so it reveals no user names.
+      const verifier = auth.tables.users.get(user)?.verifier ?? '';
+      this.#dependencies.ports.passwords?.submit(
+        write === null
+          ? { kind: 'check', id, password, verifier, failureCost: auth.highestCost }
+          : { kind: 'hash', id, password },
+      );
+    }
+    this.#timeoutCheckAt =
+      queue.size === 0 ? Infinity : Math.min(this.#timeoutCheckAt, now + TIMEOUT_CHECK_MS);
+    this.#deadline = Math.min(this.#timeoutCheckAt, queue.resumeAt);
+  }
+
+  #proposeLogin({ origin, user, address }: PasswordRequest, authRevision: number): void {
+    const { passwords, digest } = this.#dependencies.ports;
+    if (passwords === undefined) throw new Error('a password was checked without a port for it.');
+    const token = passwords.newToken();
+    const login = { kind: 'login', user, digest: digest(token), checkedAt: authRevision } as const;
+    this.#tokens.set(login, token);
+    this.#dependencies.proposals.add(login, origin, address);
+  }
+
+  #refuseLogin(origin: Origin, user: string, address: string | undefined, refused: Refused): void {
+    this.#audit(user, address, refused);
+    this.#dependencies.replies.events.onFailedWrite('refused', origin, refused.code);
+    this.#dependencies.replies.refused(origin, refused);
+  }
+
+  #audit(user: string, address: string | undefined, refused: Refused | null): void {
+    this.#dependencies.ports.audit?.(loginRecord(user, address || undefined, refused));
+  }
+}

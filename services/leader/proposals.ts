@@ -1,0 +1,177 @@
+/**
+ * The entries that this leader proposes, and the clients that wait for them. `Writes` adds the entries of clients, and
+ * `Leadership` those of the leader itself.
+ *
+ * A proposal is first queued. When the node has handled the current event (such as a batch of requests), Raft gets the
+ * whole queue as one batch. A client's proposal is then remembered by its log index until it is applied. A queued
+ * proposal that fails was certainly not executed. A proposal in the log has an unknown outcome, because the next leader
+ * may still commit it.
+ */
+import { IdMap } from '#core/collections/id-map.js';
+import { checkedText, type Command, type Refused } from '#core/kv/index.js';
+import type { EntryBody } from '#core/raft/index.js';
+import { auditUnknown } from '#services/node/auth/audit.js';
+import type { Ports } from '#services/node/ports.js';
+import type { ReplicaCounters } from '#services/node/replica-counters.js';
+import type { Origin, Replies } from '#services/node/requests/replies.js';
+
+/** The proposal of a client. It keeps the command, so that the leader need not decode its own entry. */
+export interface Proposal extends Origin {
+  readonly command: Command;
+  /** The address of the client, if the audit log needs it. */
+  readonly address: string | undefined;
+  /** The size of the entry, with `PROPOSAL_OVERHEAD_BYTES`. */
+  readonly bytes: number;
+}
+
+/** The memory that a write takes besides its text. It limits the number of tiny writes. */
+export const PROPOSAL_OVERHEAD_BYTES = 128;
+
+export class Proposals {
+  readonly #ports: Pick<Ports, 'report' | 'audit'>;
+  readonly #counters: ReplicaCounters;
+  readonly #replies: Replies;
+  #queuedEntries: EntryBody[] = [];
+  /** Parallel to `#queuedEntries`: the client's proposal, or null for an entry of the leader itself. */
+  #queuedProposals: (Proposal | null)[] = [];
+  readonly #inLog = new IdMap<Proposal>();
+  #openingSessionCount = 0;
+  #hasMemberChange = false;
+  #bytes = 0;
+
+  constructor(ports: Pick<Ports, 'report' | 'audit'>, counters: ReplicaCounters, replies: Replies) {
+    this.#ports = ports;
+    this.#counters = counters;
+    this.#replies = replies;
+  }
+
+  get queued(): readonly EntryBody[] {
+    return this.#queuedEntries;
+  }
+
+  /** The number of clients' proposals that are in the log and not applied yet. */
+  get countInLog(): number {
+    return this.#inLog.size;
+  }
+
+  /** The size of the clients' proposals that are queued, or in the log and not applied yet. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** The number of proposals that will open a session. They count towards MAX_SESSIONS. */
+  get openingSessions(): number {
+    return this.#openingSessionCount;
+  }
+
+  /** Whether a change of a member is queued, or in the log and not applied yet. There is at most one. */
+  get hasMemberChange(): boolean {
+    return this.#hasMemberChange;
+  }
+
+  /** Queues the command of a client. If it cannot be encoded, the request is refused. */
+  add(command: Command, origin: Origin, address?: string): void {
+    const body = this.#encode(command);
+    if (!('kind' in body)) {
+      this.#replies.refused(origin, body);
+      return;
+    }
+    // A copy with `...origin` would have its own hidden class in V8, which slows down property access.
+    const { connection, id, session, sequence } = origin;
+    const bytes = body.text.length + PROPOSAL_OVERHEAD_BYTES;
+    this.#bytes += bytes;
+    this.#queuedProposals.push({ connection, id, session, sequence, command, address, bytes });
+    this.#queuedEntries.push(body);
+    if (command.kind === 'open-session') this.#openingSessionCount += 1;
+    if (isMemberChange(command)) this.#hasMemberChange = true;
+  }
+
+  /** Queues an entry of the leader itself, by default at the end. No client waits for it. */
+  addOwn(body: EntryBody, position = this.#queuedEntries.length): void {
+    this.#queuedEntries.splice(position, 0, body);
+    this.#queuedProposals.splice(position, 0, null);
+  }
+
+  /** Queues a command of the leader itself. If it cannot be encoded, it is dropped. */
+  addOwnCommand(command: Command): void {
+    const body = this.#encode(command);
+    if ('kind' in body) this.addOwn(body);
+  }
+
+  /** Call it when Raft has appended the queued entries to the log, from `firstIndex` on. */
+  onAppended(firstIndex: number): void {
+    this.#queuedProposals.forEach((proposal, offset) => {
+      if (proposal !== null) this.#inLog.set(firstIndex + offset, proposal);
+    });
+    this.#queuedEntries = [];
+    this.#queuedProposals = [];
+  }
+
+  /** Whether a write with the same request id is proposed, and not applied yet. */
+  hasAttempt({ session, sequence }: Origin): boolean {
+    const isSame = (other: Origin | null): boolean =>
+      other?.session === session && other.sequence === sequence;
+    return session !== 0 && (this.#queuedProposals.some(isSame) || this.#inLog.some(isSame));
+  }
+
+  get(index: number): Proposal | undefined {
+    return this.#inLog.get(index);
+  }
+
+  /** Removes and returns the proposal at this log index. The caller must answer it. */
+  take(index: number): Proposal | undefined {
+    const proposal = this.#inLog.get(index);
+    if (proposal === undefined) return undefined;
+    this.#inLog.delete(index);
+    this.#subtractFromTotals(proposal);
+    return proposal;
+  }
+
+  /** Empties the queue, and returns the proposals of clients. The caller must answer them with `not-done`. */
+  takeQueued(): Proposal[] {
+    const proposals = this.#queuedProposals.filter((proposal) => proposal !== null);
+    for (const proposal of proposals) this.#subtractFromTotals(proposal);
+    this.#queuedEntries = [];
+    this.#queuedProposals = [];
+    return proposals;
+  }
+
+  /** Answers all proposals in the log with the outcome `unknown`. `reason` is the error message for the clients. */
+  abandonInLog(reason: string): void {
+    const proposals = this.#inLog.values();
+    this.#inLog.clear();
+    for (const proposal of proposals) this.#subtractFromTotals(proposal);
+    this.#counters.proposalsFailed += proposals.length;
+    for (const proposal of proposals) {
+      // The next leader does not know the client, so only this node can record the request in the audit log.
+      auditUnknown(this.#ports, proposal.command, proposal.address);
+      this.#replies.unknown(proposal, reason);
+    }
+  }
+
+  #subtractFromTotals({ command, bytes }: Proposal): void {
+    this.#bytes -= bytes;
+    if (command.kind === 'open-session') this.#openingSessionCount -= 1;
+    if (isMemberChange(command)) this.#hasMemberChange = false;
+  }
+
+  /**
+   * Returns the entry, or a refusal, which has no `kind`. The text is verified first, because an entry that cannot be
+   * decoded would stop every node.
+   */
+  #encode(command: Command): Extract<EntryBody, { kind: 'command' }> | Omit<Refused, 'kind'> {
+    const text = checkedText(command);
+    if (typeof text === 'string') return { kind: 'command', text };
+    const { code, message } = text;
+    if (code === 'too-large') return { code, message };
+    this.#counters.unreadableCommands++;
+    this.#ports.report({ type: 'command-refused', message });
+    return {
+      code: 'invalid',
+      message: `nothing was written because of a bug; please report it: ${message}`,
+    };
+  }
+}
+
+const isMemberChange = (command: Command): boolean =>
+  command.kind === 'write' && command.operation.kind === 'change-member';

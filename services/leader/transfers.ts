@@ -1,0 +1,117 @@
+/**
+ * Transfers the leadership for an operator (Raft dissertation, section 3.10). A request names the term that it ends, so
+ * it moves the leadership at most once. When this node steps down, the request is retried like any other, and the next
+ * leader answers it.
+ */
+import { refused, type ClusterContext, type Refused } from '#core/kv/index.js';
+import {
+  nodeId,
+  type NodeId,
+  type Raft,
+  type RaftEvent,
+  type Term,
+} from '#core/raft/index.js';
+import type { TransferLeadershipRequest } from '#proto/generated/messages.js';
+import type { ReplicaConfig } from '#services/node/replica-config.js';
+
+/** Raft aborts an attempt after an election timeout. If any voter may take over, the next attempt can choose another. */
+const ANY_VOTER_ATTEMPTS_MAX = 3;
+/** Writes wait during an attempt. This pause before the next one lets them finish. */
+const PAUSE_MS = 200;
+/** A transfer is forgotten when no request has asked for it for this time. */
+const IDLE_TIMEOUT_MS = 5_000;
+/** Requests get the failure of a transfer for this time. A later request starts a new transfer. */
+const FAILURE_RETENTION_MS = 1_000;
+
+/** The node that should lead next. With null, Raft chooses a voter. */
+type Target = NodeId | null;
+type Phase = 'ready' | 'running' | 'paused' | 'failed';
+
+/** All requests for one target share a transfer, because a proxy resends a request that takes long. */
+interface Transfer {
+  readonly term: Term;
+  attempts: number;
+  expiresAt: number;
+}
+
+interface TransferDependencies {
+  readonly config: ReplicaConfig;
+  readonly raft: Raft;
+  readonly stepRaft: (event: RaftEvent) => void;
+}
+
+export class Transfers {
+  readonly #dependencies: TransferDependencies;
+  readonly #transfers = new Map<Target, Transfer>();
+  #retryAt = -Infinity;
+
+  constructor(dependencies: TransferDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** Implements `ClusterContext.transfer`. This node must be the leader. */
+  handleRequest(
+    request: TransferLeadershipRequest,
+    now: number,
+    onAttempt: () => void,
+  ): ReturnType<ClusterContext['transfer']> {
+    const { config, raft } = this.#dependencies;
+    const { nodeId: leader, name } = config;
+    const { term } = raft;
+    const { voters } = raft.membership;
+    const to = request.to === 0 ? null : nodeId(request.to);
+    const isAlreadyDone = to === null ? leader !== request.from : leader === to;
+    if (isAlreadyDone) return { leader, term };
+    if (to !== null && !voters.includes(to))
+      return refused(
+        'bad-transferee',
+        `node ${to} is not a voter; the voters are ${voters.join(', ')}`,
+      );
+    if (request.term !== term)
+      return refused('other-leader', `${name} was elected in term ${term}; try again`);
+    return this.transferTo(to, now, onAttempt);
+  }
+
+  /**
+   * Starts or continues a transfer. Returns null while it is in progress: call it again until it returns the failure, or
+   * this node steps down. `onAttempt` runs before each attempt.
+   */
+  transferTo(to: Target, now: number, onAttempt?: () => void): Refused | null {
+    const transfer = this.#findOrCreate(to, now);
+    const phase = this.#phaseOf(transfer, to, now);
+    if (phase === 'paused') return null;
+    if (phase === 'failed') {
+      transfer.expiresAt = Math.min(transfer.expiresAt, now + FAILURE_RETENTION_MS);
+      const target = to === null ? 'another voter' : `node ${to}`;
+      const message =
+        `${this.#dependencies.config.name} is still the leader: ${target} did not take over in time; ` +
+        'check that it is reachable and up to date, and try again in a few seconds';
+      return refused('not-handed-over', message);
+    }
+    if (phase === 'ready') {
+      transfer.attempts += 1;
+      onAttempt?.();
+      this.#dependencies.stepRaft({ type: 'transfer', to });
+    }
+    transfer.expiresAt = now + IDLE_TIMEOUT_MS;
+    this.#retryAt = now + PAUSE_MS;
+    return null;
+  }
+
+  #findOrCreate(to: Target, now: number): Transfer {
+    const { term } = this.#dependencies.raft;
+    const existing = this.#transfers.get(to);
+    if (existing?.term === term && now < existing.expiresAt) return existing;
+    const transfer = { term, attempts: 0, expiresAt: now };
+    this.#transfers.set(to, transfer);
+    return transfer;
+  }
+
+  /** Raft runs one attempt at a time, so `running` may also mean an attempt for another target. */
+  #phaseOf({ attempts }: Transfer, to: Target, now: number): Phase {
+    if (this.#dependencies.raft.transferTarget !== null) return 'running';
+    const attemptsMax = to === null ? ANY_VOTER_ATTEMPTS_MAX : 1;
+    if (attempts === attemptsMax) return 'failed';
+    return attempts > 0 && now < this.#retryAt ? 'paused' : 'ready';
+  }
+}

@@ -1,0 +1,436 @@
+/**
+ * The write path of the leader. `RequestHandler` passes it every request that may change the state, from a
+ * client, a proxy or a follower.
+ *
+ * 1. `accept` validates the write, checks its user's permissions, and proposes it (`proposals.ts`). While background
+ *    work is behind, the write first waits for its turn (`write-throttle.ts`).
+ * 2. Raft replicates the entry, and commits it when a majority has it on disk (`core/raft/`).
+ * 3. The node applies the entry, and only then `onApplied` answers the client (Raft paper, section 5.3).
+ *
+ * A new leader has caught up when it has applied the entries of earlier terms. These may begin or end a login or a
+ * session. So the requests that depend on them wait in the same throttle until then.
+ */
+import {
+  clampTime,
+  isLoggedIn,
+  isReadOnly,
+  isWrite,
+  NO_LOGIN,
+  refused,
+  type AnyOperation,
+  type Applied,
+  type Refused,
+  type RequestLimits,
+  type RequestUser,
+  type Store,
+  type Write,
+  type WriteOperation,
+} from '#core/kv/index.js';
+import type { NodeId } from '#core/raft/index.js';
+import {
+  ANONYMOUS,
+  RequestKind,
+  effectiveTimeoutMs,
+  type Request,
+} from '#core/envelope/frames.js';
+import { auditWrite } from '#services/node/auth/audit.js';
+import { identifyUser } from '#services/node/auth/users.js';
+import type { Ports } from '#services/node/ports.js';
+import {
+  clientUnitsPerEvent,
+  memoryOf,
+  type ReplicaConfig,
+} from '#services/node/replica-config.js';
+import type { ReplicaCounters } from '#services/node/replica-counters.js';
+import { detachRequest } from '#services/node/requests/open-requests.js';
+import { validateRequest, wrongKindRefusal } from '#services/node/requests/validation.js';
+import type { Origin, Replies } from '#services/node/requests/replies.js';
+import type { RequestContext } from '#services/node/requests/request-context.js';
+import { NODE_RULES } from '#services/node/rules.js';
+import type { LeaderDuties } from './duties.js';
+import type { WaitingChange } from './member-changes.js';
+import { PasswordChecks } from './password-checks.js';
+import { PROPOSAL_OVERHEAD_BYTES, Proposals } from './proposals.js';
+import { checkSessionAccess, computeChecksum } from './session-access.js';
+import { Sessions } from './sessions.js';
+import { WriteThrottle, type WaitingWrite } from './write-throttle.js';
+
+const NO_SESSION = 0;
+const LONG_READ_REFUSAL = refused(
+  'invalid',
+  'this request changes nothing and visits many keys; send it as a read.',
+);
+/**
+ * The window limits the bytes that are proposed and not applied yet. It is a small part of the log's memory, because such
+ * a write is in memory several times: as a request, a command, a text, and a line of the log.
+ */
+const WINDOW_FRACTION_OF_LOG = 1 / 8;
+const WINDOW_FRACTION_OF_FREE_QUOTA = 1 / 4;
+/** Even a full store has this window, so that deletes still go out in batches. */
+const FULL_STORE_WINDOW_BYTES = 256 * 1024;
+/** The work for a request besides decoding it. With it, one event resumes no more requests than it accepts. */
+const UNITS_PER_RESUMED_REQUEST = 8;
+/** As in etcd, a lease lasts at least this many election timeouts. A shorter one would not survive a failover. */
+const LEASE_ELECTION_TIMEOUTS_MIN = 1.5;
+
+export class Writes {
+  readonly proposals: Proposals;
+  readonly passwords: PasswordChecks;
+  readonly throttle = new WriteThrottle();
+  /** These wait for `MemberChanges`, and not in the throttle: a slow follower must not delay its own removal. */
+  readonly memberChanges = new Set<WaitingChange>();
+  readonly #sessions: Sessions;
+  readonly #config: ReplicaConfig;
+  readonly #limits: RequestLimits;
+  readonly #ports: Ports;
+  readonly #counters: ReplicaCounters;
+  readonly #replies: Replies;
+  readonly #windowBytes: number;
+  /** The request that has just left the throttle, and must not enter it again. */
+  #resumed: Request | null = null;
+  /** Whether the waiting requests need progress of the log, and not only time. */
+  #isBlocked = false;
+
+  constructor(config: ReplicaConfig, ports: Ports, counters: ReplicaCounters, replies: Replies) {
+    const leaseMsMin = LEASE_ELECTION_TIMEOUTS_MIN * config.electionTimeoutMsMin;
+    this.#limits = { ...config.limits, leaseTtlMin: Math.ceil(leaseMsMin / 1_000) };
+    this.#config = config;
+    this.#windowBytes = memoryOf(config).log * WINDOW_FRACTION_OF_LOG;
+    this.#ports = ports;
+    this.#counters = counters;
+    this.#replies = replies;
+    const proposals = new Proposals(ports, counters, replies);
+    this.proposals = proposals;
+    this.passwords = new PasswordChecks({ config, ports, replies, proposals });
+    this.#sessions = new Sessions({ config, ports, replies, proposals });
+  }
+
+  /** The number of writes that are postponed, or proposed and not applied yet. */
+  get size(): number {
+    return (
+      this.throttle.size +
+      this.memberChanges.size +
+      this.proposals.queued.length +
+      this.proposals.countInLog
+    );
+  }
+
+  get hasPostponed(): boolean {
+    return this.throttle.size > 0;
+  }
+
+  /** When `resume` is due, in ms. */
+  get deadline(): number {
+    const { throttle } = this;
+    return Math.min(throttle.timeoutCheckAt, this.#isBlocked ? Infinity : throttle.nextTurnAt);
+  }
+
+  /** Handles a write, a login, or a request about a session. This node must be the leader. */
+  accept(origin: Origin, request: Request, context: RequestContext, now: number): void {
+    if (!context.caughtUp && dependsOnLogins(request, context))
+      this.#postpone(origin, request, now);
+    else if (request.kind === RequestKind.write) this.#acceptWrite(origin, request, context, now);
+    else this.#acceptOther(origin, request, context, now);
+  }
+
+  #acceptWrite(origin: Origin, request: Request, context: RequestContext, now: number): void {
+    const operation = validateRequest(request, this.#limits);
+    if (isOrdinaryWrite(operation)) this.#propose(origin, request, operation, context, now);
+    else this.#acceptSpecialWrite(origin, request, operation, context, now);
+  }
+
+  #propose(
+    origin: Origin,
+    request: Request,
+    operation: WriteOperation,
+    context: RequestContext,
+    now: number,
+  ): void {
+    const write = this.#authorize(origin, request, operation, context, now);
+    if (write === null) return;
+    if (this.#mustWait(request, context)) {
+      this.#counters.writesThrottled += 1;
+      this.#postpone(origin, request, now);
+    } else this.proposals.add(write, origin, request.caller?.address);
+  }
+
+  /**
+   * Answers the client that waits for the entry at `index`, which is now applied. `isRepeat` says that the write was
+   * deduplicated: `result` is the stored result of an earlier attempt.
+   */
+  onApplied(
+    index: number,
+    result: Applied | null,
+    duties: LeaderDuties | null,
+    isRepeat: boolean,
+  ): void {
+    const proposal = this.proposals.take(index);
+    if (proposal === undefined || result === null) return;
+    const { command, address } = proposal;
+    try {
+      if (command.kind === 'login') {
+        this.passwords.answerLogin(proposal, command, result);
+        return;
+      }
+      if (command.kind === 'close-session') duties?.sessions.remove(command.session);
+      // A deduplicated revoke must keep the timer, because the lease id may have been granted again.
+      if (command.kind === 'write' && command.operation.kind === 'revoke' && !isRepeat) {
+        if (result.kind === 'revoke') duties?.leases.remove(command.operation.lease);
+      }
+      const refusal = result.kind === 'refused' ? result : null;
+      if (refusal !== null) this.#replies.events.onFailedWrite('refused', proposal, refusal.code);
+      if (command.kind === 'write') auditWrite(this.#ports, command, address, refusal, isRepeat);
+      this.#replies.applied(proposal, command, result);
+    } catch (error) {
+      this.#replies.crashed(proposal, error);
+    }
+  }
+
+  /** Rejects the queued proposals, because Raft did not append them. `leader` is the node to try instead. */
+  onProposalsRefused(leader: NodeId | null): void {
+    const message = `${this.#config.name} is transferring the leadership; send it again.`;
+    for (const origin of this.proposals.takeQueued()) {
+      this.#counters.proposalsFailed++;
+      this.#replies.notDone(origin, 'not-leader', message, leader ?? 0);
+    }
+  }
+
+  /** Answers the waiting clients when this node steps down, so that they retry at the next leader. */
+  onLeadershipLost(): void {
+    const message = `${this.#config.name} is no longer the leader; send it again.`;
+    for (const origin of this.#takeUnproposed())
+      this.#replies.notDone(origin, 'not-leader', message);
+    if ((this.#config.rules?.node ?? NODE_RULES).forgetsProposals()) {
+      this.proposals.abandonInLog('this node lost the leadership meanwhile.');
+    }
+  }
+
+  /** Answers all waiting clients when this node can no longer write. `reason` is their error message. */
+  abandonAll(reason: string): void {
+    for (const origin of [...this.#takeUnproposed(), ...this.proposals.takeQueued()]) {
+      this.#replies.notDone(origin, 'stopping', reason);
+    }
+    this.proposals.abandonInLog(reason);
+  }
+
+  /**
+   * Passes the waiting requests whose turn has come to `handle`, which must bring them back to `accept`, and rejects
+   * those that have timed out. Call it after each event while requests wait.
+   */
+  resume(context: RequestContext, now: number, handle: (write: WaitingWrite) => void): void {
+    const { throttle } = this;
+    for (const { origin } of throttle.takeExpired(now)) {
+      const message = `${this.#config.name} slows writes down until its background work has caught up, and this one has timed out; write less, or use larger hosts.`;
+      this.#replies.notDone(origin, 'overloaded', message);
+    }
+    this.#isBlocked = !context.caughtUp;
+    if (this.#isBlocked) throttle.pause(now);
+    for (let units = clientUnitsPerEvent(this.#config); units > 0 && context.caughtUp;) {
+      const isWindowFull = this.#isWindowFull(context);
+      const write = throttle.take(now, isWindowFull);
+      this.#isBlocked = isWindowFull && write === null;
+      if (write === null) break;
+      const { connection, id } = write.origin;
+      units -= UNITS_PER_RESUMED_REQUEST + this.#replies.open.unitsOf(connection, id);
+      this.#resumed = write.request;
+      handle(write);
+      this.#resumed = null;
+    }
+  }
+
+  /** Handles a login, or a request about a session. */
+  #acceptOther(origin: Origin, request: Request, context: RequestContext, now: number): void {
+    const { auth } = context.store;
+    switch (request.kind) {
+      case RequestKind.login:
+        this.passwords.logIn(origin, request, auth, now);
+        return;
+      case RequestKind.openSession:
+      case RequestKind.closeSession:
+      case RequestKind.keepAlive: {
+        const user = identifyUser(request.caller ?? ANONYMOUS, auth, this.#ports);
+        const isHandled = this.#sessions.handle(origin, request, user, context, now);
+        if (!isHandled) this.#postpone(origin, request, now);
+        return;
+      }
+      default: {
+        const message = `request kind ${request.kind} is not known here; is the client newer than this node?`;
+        this.#replies.refused(origin, { code: 'unimplemented', message });
+      }
+    }
+  }
+
+  /** New passwords and changes of members have queues of their own. Anything else here is not a valid write. */
+  #acceptSpecialWrite(
+    origin: Origin,
+    request: Request,
+    operation: AnyOperation | Refused,
+    context: RequestContext,
+    now: number,
+  ): void {
+    if (operation.kind === 'new-password')
+      this.#setPassword(origin, request, operation, context, now);
+    else if (operation.kind === 'change-member')
+      this.#changeMember(origin, request, operation, context, now);
+    else {
+      const refusal = wrongKindRefusal(operation);
+      this.#replies.events.onFailedWrite('refused', origin, refusal.code);
+      this.#replies.refused(origin, refusal);
+    }
+  }
+
+  /** A request whose password needs a hash passes here twice: before and after that is computed. */
+  #setPassword(
+    origin: Origin,
+    request: Request,
+    { change, password }: Extract<AnyOperation, { kind: 'new-password' }>,
+    context: RequestContext,
+    now: number,
+  ): void {
+    if (password === null) {
+      this.#propose(origin, request, change, context, now);
+      return;
+    }
+    const { store } = context;
+    const hash = this.passwords.verifierOf(request);
+    const operation = { ...change, verifier: hash ?? change.verifier };
+    const write = this.#authorize(origin, request, operation, context, now);
+    if (write === null) return;
+    // It is always checked early: it may wait minutes for its hash, and block the session of a proxy meanwhile.
+    const refusal = store.authorizeWrite(write);
+    if (refusal !== null) this.#deny(origin, request, write, refusal);
+    else if (hash !== undefined) this.proposals.add(write, origin, request.caller?.address);
+    else this.passwords.hash(origin, detachRequest(request), password, store.auth, now);
+  }
+
+  #changeMember(
+    origin: Origin,
+    request: Request,
+    operation: WaitingChange['write']['operation'],
+    context: RequestContext,
+    now: number,
+  ): void {
+    const write = this.#authorize(origin, request, operation, context, now);
+    if (write === null) return;
+    this.memberChanges.add({
+      origin,
+      write: { ...write, operation },
+      address: request.caller?.address,
+      arrivedAt: now,
+      expiresAt: now + effectiveTimeoutMs(request, this.#config.readTimeoutMs),
+    });
+  }
+
+  /** Returns the command for the log. If the caller may not use its session or these keys, it answers, and returns null. */
+  #authorize(
+    origin: Origin,
+    request: Request,
+    operation: WriteOperation,
+    context: RequestContext,
+    now: number,
+  ): Write | null {
+    const { session, sequence, caller = ANONYMOUS } = request;
+    if (session !== NO_SESSION && sequence === 0) {
+      const message = 'a write in a session needs a sequence number from 1 on (session.proto).';
+      this.#replies.refused(origin, { code: 'malformed', message });
+      return null;
+    }
+    const { store } = context;
+    const user = identifyUser(caller, store.auth, this.#ports);
+    const write = createCommand(request, operation, user, this.#ports.wallClockMs?.());
+    let refusal =
+      session === NO_SESSION ? null : checkSessionAccess(request, user, store, this.#ports);
+    if (refusal === null) this.#sessions.renew(session, context, now);
+    refusal ??= this.#checkEarly(origin, write, context);
+    if (refusal === null) return write;
+    this.#deny(origin, request, write, refusal);
+    return null;
+  }
+
+  /**
+   * The store checks permissions when it applies the write, so this check only saves a log entry. It is skipped while
+   * unapplied entries may change the permissions, or contain an earlier attempt of this write. But callers without a
+   * login must not fill the log.
+   */
+  #checkEarly(origin: Origin, write: Write, { store, unapplied }: RequestContext): Refused | null {
+    // The permissions come first, because the other refusal reveals that a range has many keys.
+    if (isLongRead(write.operation, store)) return store.authorizeWrite(write) ?? LONG_READ_REFUSAL;
+    const lacksLogin = store.auth.enabled && !isLoggedIn(write.user);
+    const isFinal = unapplied === 0 || (lacksLogin && !this.proposals.hasAttempt(origin));
+    return isFinal ? store.authorizeWrite(write) : null;
+  }
+
+  #deny(origin: Origin, { caller }: Request, write: Write, refusal: Refused): void {
+    auditWrite(this.#ports, write, caller?.address, refusal);
+    this.#replies.refused(origin, refusal);
+  }
+
+  #mustWait(request: Request, context: RequestContext): boolean {
+    return request !== this.#resumed && (this.throttle.isActive || this.#isWindowFull(context));
+  }
+
+  /**
+   * Whether the writes that are not applied yet fill their part of the memory. Near the quota the window shrinks.
+   * Otherwise a burst of overwrites would fill the quota with history, before the leader can compact it.
+   */
+  #isWindowFull({ store, isDiskBehind }: RequestContext): boolean {
+    const { bytes } = this.proposals;
+    if (isDiskBehind === true || bytes >= this.#windowBytes) return true;
+    if (bytes < FULL_STORE_WINDOW_BYTES) return false;
+    return bytes >= (store.quota - store.memory) * WINDOW_FRACTION_OF_FREE_QUOTA;
+  }
+
+  #postpone(origin: Origin, request: Request, now: number): void {
+    const { kind, payload } = request;
+    // The end of a session must not overtake its writes.
+    const keepsOrder = kind === RequestKind.write || kind === RequestKind.closeSession;
+    const bytes = keepsOrder ? payload.length + PROPOSAL_OVERHEAD_BYTES : 0;
+    const expiresAt = now + effectiveTimeoutMs(request, this.#config.readTimeoutMs);
+    this.throttle.add({ origin, request: detachRequest(request), bytes, expiresAt }, now);
+  }
+
+  #takeUnproposed(): Origin[] {
+    const waiting = [...this.throttle.takeIf(() => true), ...this.memberChanges];
+    this.memberChanges.clear();
+    return [...waiting.map(({ origin }) => origin), ...this.passwords.takeAll()];
+  }
+}
+
+/** Whether the answer depends on users or logins, which entries of earlier terms may change. */
+function dependsOnLogins(
+  { kind, caller }: Request,
+  { store, completeness }: RequestContext,
+): boolean {
+  if (kind === RequestKind.login || caller?.token !== undefined) return true;
+  return store.auth.enabled || !completeness.knowsRights;
+}
+
+function isOrdinaryWrite(operation: AnyOperation | Refused): operation is WriteOperation {
+  return operation.kind !== 'refused' && operation.kind !== 'change-member' && isWrite(operation);
+}
+
+/** In the log, a long read would delay the writes on all nodes, although it needs only the permission to read. */
+function isLongRead(operation: WriteOperation, store: Store): boolean {
+  if (operation.kind !== 'range' && operation.kind !== 'txn') return false;
+  return isReadOnly(operation) && store.isLong(operation);
+}
+
+/** The log omits the sequence numbers of a write without a session. They are 0 here, as followers decode them. */
+function createCommand(
+  request: Request,
+  operation: WriteOperation,
+  user: RequestUser,
+  clockMs: number | undefined,
+): Write {
+  const { session, sequence, lowestAwaited } = request;
+  const write = {
+    kind: 'write',
+    session,
+    sequence: session === NO_SESSION ? 0 : sequence,
+    lowestAwaited: session === NO_SESSION ? 0 : lowestAwaited,
+    operation,
+    sum: session === NO_SESSION ? undefined : computeChecksum(operation, request),
+    timeMs: clampTime(clockMs),
+  } as const;
+  return user === NO_LOGIN ? write : Object.assign(write, { user });
+}

@@ -1,0 +1,191 @@
+/**
+ * Writes the snapshots of this node, and removes the log entries that they replace (Raft paper, section 7). `Applier`
+ * starts one at each marker, an entry that the leader proposes for this purpose. A snapshot is a text file. It is
+ * written in slices of a few hundred lines while later entries are applied, so a large snapshot does not stop the node.
+ */
+import { SnapshotMalformed, type Store, type SnapshotCursor } from '#core/kv/index.js';
+import {
+  type SnapshotMeta,
+  type LogIndex,
+  logIndex,
+  type Raft,
+  type RaftEvent,
+} from '#core/raft/index.js';
+import { LineTooLong, type Storage } from '#core/storage/index.js';
+import type { CatchUp } from '#services/leader/catch-up.js';
+import { unitsPerSlice, type ReplicaConfig } from '../replica-config.js';
+import type { ReplicaCounters } from '../replica-counters.js';
+import type { StateCheck } from '../health/state-check.js';
+import type { Ports } from '../ports.js';
+
+type Marker = Pick<SnapshotMeta, 'index' | 'term' | 'membership'>;
+
+/** The number of snapshot lines written at a time: about 2 ms of work. The pauses in between keep other work fast. */
+const SLICE_LINES = 500;
+const SLICE_EVERY_MS = 4;
+const URGENT_SLICE_EVERY_MS = 1;
+/** For this time after an entry is applied, slices are halved to leave more CPU time for clients. */
+const BUSY_PERIOD_MS = 100;
+
+export interface SnapshotDependencies {
+  readonly config: ReplicaConfig;
+  readonly ports: Pick<Ports, 'report'>;
+  readonly counters: ReplicaCounters;
+  readonly raft: Pick<Raft, 'durableIndex' | 'snapshot'>;
+  readonly catchUp: Pick<CatchUp, 'keepAfter'>;
+  readonly stepRaft: (event: RaftEvent) => void;
+  readonly storage: Storage;
+  readonly stateCheck: Pick<StateCheck, 'onSaved' | 'onInstalled' | 'newestIndex'>;
+}
+
+export class Snapshots {
+  readonly #dependencies: SnapshotDependencies;
+  /** Set if a snapshot reached the disk before the entries that it covers. `onLogDurable` then removes them. */
+  #snapshotAheadOfLog: SnapshotMeta | null = null;
+  /** Set while the log is longer for a follower that catches up: the last index that could be removed without it. */
+  #releasableLater: number | null = null;
+  #deadline = Infinity;
+  #nextSliceAt = 0;
+  /** The applied index at the last slice, and when it last changed. This shows whether clients are writing. */
+  #lastApplied = { index: 0, at: 0 };
+  /** The marker of the snapshot that is being written, or that was written last. */
+  #markerIndex = 0 as LogIndex;
+  #firstSliceAt: number | null = null;
+  /** A snapshot that waits until the previous one is written. Only the newest one is kept. */
+  #waitingSnapshot: { marker: Marker; cursor: SnapshotCursor } | null = null;
+
+  constructor(dependencies: SnapshotDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** When the next lines of the snapshot are due, in ms, or Infinity if none is being written. */
+  get deadline(): number {
+    return this.#deadline;
+  }
+
+  get isWriting(): boolean {
+    return this.#deadline !== Infinity;
+  }
+
+  /** Captures the state at this marker. `writeSlice` writes it, after the previous snapshot. */
+  take(marker: Marker, store: Store): void {
+    if (this.#isObsolete(marker, store)) return;
+    const cursor = store.beginSnapshot();
+    if (!this.isWriting) {
+      this.#beginWriting(marker, cursor);
+      return;
+    }
+    this.#waitingSnapshot?.cursor.close();
+    this.#waitingSnapshot = { marker, cursor };
+  }
+
+  /**
+   * A node that catches up skips a marker if another node has a later snapshot, because it will reach that marker too.
+   * It does not skip if its log is twice as large as its state, so that the log of a node that stays behind is bounded.
+   */
+  #isObsolete({ index }: Marker, store: Store): boolean {
+    const { raft, storage, stateCheck } = this.#dependencies;
+    return (
+      index < stateCheck.newestIndex &&
+      storage.logBytesBetween(raft.snapshot?.index ?? 0, index) < 2 * store.pairBytes
+    );
+  }
+
+  /**
+   * Writes the next lines of the snapshot. Call it at the deadline, with the applied `index`. A snapshot `isUrgent` if
+   * writes wait for it, so that sparing the CPU would not help the clients.
+   */
+  writeSlice(index: number, now: number, isUrgent = false): void {
+    const { config, storage, counters, ports } = this.#dependencies;
+    this.#firstSliceAt ??= now;
+    if (index !== this.#lastApplied.index) this.#lastApplied = { index, at: now };
+    const lines = now < this.#lastApplied.at + BUSY_PERIOD_MS ? SLICE_LINES / 2 : SLICE_LINES;
+    this.#nextSliceAt = now + (isUrgent ? URGENT_SLICE_EVERY_MS : SLICE_EVERY_MS);
+    this.#deadline = this.#nextSliceAt;
+    try {
+      storage.writeSnapshotSlice(Math.min(isUrgent ? Infinity : lines, unitsPerSlice(config)));
+    } catch (error) {
+      if (!(error instanceof LineTooLong || error instanceof SnapshotMalformed)) throw error;
+      // Every node would get this error, so throwing would stop the cluster. The log still has all the data.
+      const message =
+        error instanceof LineTooLong
+          ? error.message
+          : `line ${error.line} of the state ${error.problem}`;
+      const failure = { index: this.#markerIndex, message };
+      storage.abandonSnapshot();
+      this.#endWriting();
+      counters.snapshotsFailed++;
+      ports.report({ type: 'snapshot-failed', ...failure });
+    }
+  }
+
+  /** Call it when this node's own snapshot is on disk. */
+  onSaved(snapshot: SnapshotMeta, now: number): void {
+    const { counters, storage, stateCheck, ports } = this.#dependencies;
+    counters.snapshotsSaved++;
+    if (storage.snapshotHash !== null) stateCheck.onSaved(storage.snapshotHash);
+    this.#releaseLog(snapshot, now);
+    counters.snapshotMs = now - (this.#firstSliceAt ?? now);
+    this.#endWriting();
+    ports.report({ type: 'snapshot', index: snapshot.index, bytes: snapshot.size, how: 'saved' });
+  }
+
+  /** Call it when the leader's snapshot replaces the state. It makes the unfinished snapshots of this node obsolete. */
+  onInstalled(): void {
+    const { storage, stateCheck } = this.#dependencies;
+    this.#snapshotAheadOfLog = this.#releasableLater = null;
+    this.abandon();
+    if (storage.snapshotHash !== null) stateCheck.onInstalled(storage.snapshotHash);
+  }
+
+  /** Gives up the unfinished snapshots of this node. */
+  abandon(): void {
+    this.#dependencies.storage.abandonSnapshot();
+    this.#waitingSnapshot?.cursor.close();
+    this.#waitingSnapshot = null;
+    this.#endWriting();
+  }
+
+  onLogDurable(now: number): void {
+    if (this.#snapshotAheadOfLog !== null) this.#releaseLog(this.#snapshotAheadOfLog, now);
+  }
+
+  /** Removes the entries that were kept for followers, if none needs them any more. Call it periodically. */
+  releaseKeptLog(now: number): void {
+    const { raft, catchUp } = this.#dependencies;
+    if (this.#releasableLater === null || raft.snapshot === null) return;
+    if (catchUp.keepAfter(raft.snapshot, now) >= this.#releasableLater)
+      this.#releaseLog(raft.snapshot, now);
+  }
+
+  #beginWriting(marker: Marker, cursor: SnapshotCursor): void {
+    this.#deadline = this.#nextSliceAt;
+    this.#markerIndex = marker.index;
+    this.#dependencies.storage.beginSnapshot(marker, cursor);
+  }
+
+  #endWriting(): void {
+    const next = this.#waitingSnapshot;
+    this.#waitingSnapshot = null;
+    this.#firstSliceAt = null;
+    this.#deadline = Infinity;
+    if (next !== null) this.#beginWriting(next.marker, next.cursor);
+  }
+
+  /**
+   * Removes the durable entries that the snapshot replaces, except those that a follower needs to catch up. Every node
+   * also keeps a short tail: it may be the next leader, and a follower that is a little behind should need no snapshot.
+   */
+  #releaseLog(snapshot: SnapshotMeta, now: number): void {
+    const { config, raft, stepRaft, storage, catchUp } = this.#dependencies;
+    const beforeTail = Math.max(
+      snapshot.index - config.trailingEntries,
+      storage.indexBeforeTail(snapshot.index, config.trailingBytes),
+    );
+    const keepAfter = logIndex(Math.min(beforeTail, catchUp.keepAfter(snapshot, now)));
+    stepRaft({ type: 'snapshot-saved', snapshot, keepAfter });
+    storage.releaseLog(logIndex(Math.min(keepAfter, raft.durableIndex)));
+    this.#snapshotAheadOfLog = raft.durableIndex < keepAfter ? snapshot : null;
+    this.#releasableLater = keepAfter < beforeTail ? beforeTail : null;
+  }
+}

@@ -1,0 +1,54 @@
+/**
+ * Keeps a node whose state differs from that of the majority from serving and leading. Only a bug or damaged
+ * hardware causes such a difference, and it must not reach clients or other nodes. `Replica` runs the guard
+ * periodically, and `StateCheck` does the comparison.
+ */
+import type { NodeId, Raft, RaftEvent } from '#core/raft/index.js';
+import type { NodeHealth } from './node-health.js';
+import type { Ports } from '../ports.js';
+import type { ReadHandler } from '#services/follower/reads/read-handler.js';
+import { describeDifference, type StateCheck } from './state-check.js';
+
+export interface DivergenceDependencies {
+  readonly ports: Pick<Ports, 'network' | 'report'>;
+  readonly raft: Pick<Raft, 'role' | 'membership' | 'transferTarget' | 'progress'>;
+  readonly stepRaft: (event: RaftEvent) => void;
+  readonly stateCheck: StateCheck;
+  readonly health: Pick<NodeHealth, 'setDivergence'>;
+  readonly reads: Pick<ReadHandler, 'abandonAll'>;
+}
+
+/** Exchanges and compares the hashes of the state, and acts on the result. Call it at each check of the health. */
+export function guardAgainstDivergence(dependencies: DivergenceDependencies): void {
+  const { stateCheck, raft, health, ports, reads } = dependencies;
+  stateCheck.sendHashes(raft.membership, (to, hashes) =>
+    ports.network.send(to, { type: 'state-hashes', hashes }),
+  );
+  const before = stateCheck.difference;
+  stateCheck.compare(raft.membership);
+  const { difference } = stateCheck;
+  // `isOutvoted` says that a majority agrees on another hash. Without a majority, a difference is only reported.
+  const hasChanged = difference?.isOutvoted !== before?.isOutvoted;
+  if (difference === null) {
+    health.setDivergence(null);
+    if (hasChanged) ports.report({ type: 'state-agrees' });
+    return;
+  }
+  const message = describeDifference(difference);
+  if (hasChanged) ports.report({ type: 'state-differs', message });
+  health.setDivergence(difference.isOutvoted ? message : null);
+  if (!difference.isOutvoted) return;
+  if (hasChanged) reads.abandonAll(message);
+  if (raft.role === 'leader' && raft.transferTarget === null)
+    handOver(dependencies, difference.others);
+}
+
+/** A leader answers writes from its state, and sends it to other nodes. So one of the majority must lead. */
+function handOver({ raft, stepRaft }: DivergenceDependencies, majority: readonly NodeId[]): void {
+  const { voters } = raft.membership;
+  const [lastActive] = raft
+    .progress()
+    .filter(({ node }) => majority.includes(node) && voters.includes(node))
+    .sort((a, b) => b.lastContactAt - a.lastContactAt);
+  stepRaft({ type: 'transfer', to: lastActive?.node ?? null });
+}

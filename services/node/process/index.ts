@@ -1,0 +1,11 @@
+/**
+ * What the simulator and the tests import from a node. `Replica` is the pure state machine, and
+ * `startNode` gives it a real disk and real connections.
+ */
+export { Replica } from '../replica.js';
+export type { ReplicaConfig } from '../replica-config.js';
+export type { ConnectionId, Network, PeerMessage, Ports, ReplicaEvent } from '../ports.js';
+export { fromWire, toWire } from './peers/peer-codec.js';
+export { decodeEnvelope, encodeEnvelope } from '#runtime/rpc/peer/codec.js';
+export { startNode, type RunningNode } from './start.js';
+export { type NodeDisk, type Environment } from './environment.js';

@@ -1,0 +1,690 @@
+/**
+ * A node as one deterministic state machine. It combines Raft, the replicated state, the storage, and the modules
+ * of both roles, and does all I/O through `Ports`. The node process, the simulator and the dashboard's playground
+ * all run it.
+ *
+ * `handle` processes one event completely, in three steps. `#dispatch` passes the event to its module. `#advance`
+ * runs the modules that have work: it proposes entries, applies committed ones, and answers reads. `#endEvent` sends the
+ * replies in batches, and checks the health if that is due.
+ */
+import { phrase } from '#core/events/phrase.js';
+import { SnapshotRestorer, type ClusterContext, type Store } from '#core/kv/index.js';
+import type { MemoryBudget } from '#core/memory/budget.js';
+import {
+  logIndex,
+  type LogPosition,
+  type NodeId,
+  type Raft,
+  type RaftEvent,
+} from '#core/raft/index.js';
+import { RequestKind, type NodeState, type Request } from '#core/envelope/frames.js';
+import {
+  Storage,
+  type Blank,
+  type ExpectedIdentity,
+  type Identity,
+  type LineReader,
+  type Refusal,
+  type Steps,
+  type StorageEvent,
+  type StorageRules,
+} from '#core/storage/index.js';
+import type { NodeStatus } from '#proto/generated/relevo/v1/status.js';
+import { Acknowledgements } from '#services/follower/acknowledgements.js';
+import { FirstLeadership } from '#services/follower/first-leadership.js';
+import { PROBE_ID } from '#services/follower/leader-contact.js';
+import { SnapshotInstall } from '#services/follower/snapshot-install.js';
+import { CatchUp } from '#services/leader/catch-up.js';
+import { Leadership } from '#services/leader/leadership.js';
+import { MemberChanges } from '#services/leader/member-changes.js';
+import { MemberRecords } from '#services/leader/member-records.js';
+import { Transfers } from '#services/leader/transfers.js';
+import type { WriteThrottle } from '#services/leader/write-throttle.js';
+import { Applier } from './apply/applier.js';
+import { EventWork, totalWork, type WorkDone } from './apply/event-work.js';
+import { Snapshots } from './apply/snapshots.js';
+import { createClusterContext } from './cluster-context.js';
+import { Completeness } from './health/completeness.js';
+import { guardAgainstDivergence } from './health/divergence-guard.js';
+import { NodeHealth } from './health/node-health.js';
+import type { Failure } from './health/problems.js';
+import { StateCheck } from './health/state-check.js';
+import { Members, type Directory } from './members.js';
+import { PeerPolicy } from './peer-policy.js';
+import { Founding } from './founding.js';
+import { connectionOfForwarder, type PeerMessage, type Ports, type ReplicaEvent } from './ports.js';
+import { RaftDriver } from './raft-driver.js';
+import {
+  initialMembership,
+  restoreRaft,
+  restoreStorage,
+  restoreStore,
+  type RecoveredReplica,
+} from './recovery.js';
+import {
+  clientUnitsPerEvent,
+  memoryOf,
+  unitsPerSlice,
+  type ReplicaConfig,
+} from './replica-config.js';
+import { ReplicaCounters, type ReplicaLoad } from './replica-counters.js';
+import { Backlog, type Sender } from './requests/backlog.js';
+import { NEW_WATCH_UNITS } from './requests/replies.js';
+import type { RequestContext } from './requests/request-context.js';
+import { RequestHandler } from './requests/request-handler.js';
+import { Shutdown } from './shutdown.js';
+import { CatchUpEvents } from './status/catch-up-events.js';
+import { EntryEvents } from './status/entry-events.js';
+import { buildState, buildStatus, type StatusView } from './status/status.js';
+
+export { describeReport, type ReportDescription } from './status/report-text.js';
+export type { ReplicaConfig, ReplicaRules } from './replica-config.js';
+export { NODE_RULES, type NodeRules } from './rules.js';
+export type { RecoveredReplica } from './recovery.js';
+export type { PeerMessage, Ports, ReplicaEvent, Report } from './ports.js';
+
+/** After a storage failure a node handles only these events: it answers stale reads, rejects other requests, and stops. */
+const HANDLED_AFTER_FAILURE: ReadonlySet<ReplicaEvent['type']> = new Set([
+  'requests',
+  'connection-closed',
+  'stop',
+]);
+
+/** A node that runs has ten events in a second. It reports a longer gap, which explains why its next lines are late. */
+const PAUSE_MS_MIN = 2_000;
+
+export class Replica {
+  /** The content of identity.json at the start. */
+  readonly identity: Identity;
+  /** The consensus core. Other code may read it, but must not step it. */
+  readonly raft: Raft;
+  readonly storage: Storage;
+  readonly peerPolicy: PeerPolicy;
+  readonly founding: Founding;
+  readonly cluster: ClusterContext;
+  readonly counters = new ReplicaCounters();
+  readonly #config: ReplicaConfig;
+  readonly #ports: Ports;
+  readonly #work: EventWork;
+  readonly #backlog = new Backlog();
+  readonly #requests: RequestHandler;
+  readonly #applier: Applier;
+  readonly #members: Members;
+  readonly #health: NodeHealth;
+  readonly #stateCheck: StateCheck;
+  readonly #leadership: Leadership;
+  readonly #driver: RaftDriver;
+  readonly #entryEvents: EntryEvents;
+  readonly #catchUpEvents: CatchUpEvents;
+  readonly #snapshots: Snapshots;
+  readonly #checkDivergence: () => void;
+  readonly #memberRecords: MemberRecords;
+  readonly #memberChanges: MemberChanges;
+  readonly #snapshotInstall: SnapshotInstall;
+  readonly #acknowledgements: Acknowledgements;
+  /** It is null unless this node should ask for the leadership after this start. */
+  readonly #firstLeadership: FirstLeadership | null;
+  readonly #commitAtStart: number;
+  readonly #shutdown: Shutdown;
+  #now = 0;
+  #hasMoreWork = false;
+  #hasPublishedAuthOff = false;
+
+  constructor(config: ReplicaConfig, recovered: RecoveredReplica, ports: Ports) {
+    const { counters } = this;
+    const { identity, snapshotHash, entries, state } = recovered;
+    const { storage, incoming } = restoreStorage(config, recovered, ports.disk);
+    const store = restoreStore(config, recovered);
+    const raft = restoreRaft(config, recovered);
+    const stepRaft = (event: RaftEvent): void => this.#step(event);
+    const catchUp = new CatchUp({ config, ports, raft, storage });
+    const entryEvents = new EntryEvents(config.nodeId, raft, ports);
+    const catchUpEvents = new CatchUpEvents(raft, ports);
+    const base = { config, ports, counters, raft, storage, stepRaft, catchUp, entryEvents };
+    const work = new EventWork(state.counter);
+    const requests = new RequestHandler(config, ports, counters, () => this.cluster.describe());
+    const { reads, writes } = requests;
+    const stateCheck = new StateCheck(config.nodeId, snapshotHash);
+    const snapshots = new Snapshots({ ...base, stateCheck });
+    const membership = initialMembership(recovered);
+    const applier = new Applier({ ...base, writes, snapshots }, store, membership);
+    const completeness = new Completeness(config.nodeId, identity.storeId, raft, applier);
+    completeness.onAppended(entries);
+    const founding = new Founding(config, raft, (node) => this.nameOf(node));
+    const health = new NodeHealth(config, raft, completeness, founding);
+    const members = new Members(config, identity.storeId);
+    members.onAppended(entries, store.appliedIndex);
+    const records = new MemberRecords(config, identity.storeId, members.connected);
+    const modules = { ...base, applier, work, requests, members, health };
+    const leadership = new Leadership({ ...modules, records, writes });
+    const transfers = new Transfers(base);
+    const cluster = createClusterContext(this, members, transfers, () => this.#now);
+
+    this.cluster = cluster;
+    this.#memberChanges = new MemberChanges({ ...modules, writes, cluster, transfers });
+    this.identity = identity;
+    this.raft = raft;
+    this.storage = storage;
+    this.peerPolicy = new PeerPolicy(modules);
+    this.#commitAtStart = raft.commitIndex;
+    this.#config = config;
+    this.#ports = ports;
+    this.#work = work;
+    this.#requests = requests;
+    this.#applier = applier;
+    this.#members = members;
+    this.founding = founding;
+    this.#health = health;
+    this.#stateCheck = stateCheck;
+    this.#leadership = leadership;
+    this.#driver = new RaftDriver({ ...modules, leadership, catchUpEvents });
+    this.#entryEvents = entryEvents;
+    this.#catchUpEvents = catchUpEvents;
+    this.#snapshots = snapshots;
+    this.#memberRecords = records;
+    this.#snapshotInstall = new SnapshotInstall({ ...modules, reads }, incoming);
+    this.#acknowledgements = new Acknowledgements(modules);
+    this.#shutdown = new Shutdown({ ...modules, backlog: this.#backlog });
+    this.#checkDivergence = () => guardAgainstDivergence({ ...modules, stateCheck, reads });
+    const asksToLead = config.asksToLead && !identity.askedToLead;
+    this.#firstLeadership = asksToLead ? new FirstLeadership(identity) : null;
+
+    const last = this.raft.lastIndex;
+    const applied = this.store.appliedIndex;
+    ports.report({ type: 'recovered', last, applied, remarks: recovered.remarks });
+  }
+
+  /** Reads the data directory, and restores the state of its snapshot. See `Storage.recover` for the parameters. */
+  static *recover(
+    expect: ExpectedIdentity,
+    rules?: StorageRules,
+    disk?: LineReader,
+  ): Steps<RecoveredReplica | Refusal | Blank> {
+    const state = new SnapshotRestorer();
+    const found = yield* Storage.recover(expect, rules, state, disk);
+    return 'code' in found ? found : { ...found, state };
+  }
+
+  /** Processes one event completely, and calls the ports meanwhile. `now` is a monotonic clock, in ms. */
+  handle(event: ReplicaEvent, now: number): void {
+    this.#beginEvent(now);
+    if (this.#health.failure === null || HANDLED_AFTER_FAILURE.has(event.type))
+      this.#dispatch(event);
+    if (event.type === 'tick') this.#backlog.onTick();
+    if (this.#backlog.isDue) this.#drainBacklog();
+    this.#work.countAs('received');
+    if (this.#health.failure === null) this.#advance();
+    else this.#advanceAfterFailure();
+    this.#endEvent();
+  }
+
+  /** Returns when the next `tick` is due, in ms. That time has already come if work is pending. */
+  deadline(): number {
+    if (!this.#backlog.isEmpty) return this.#now;
+    if (this.#health.failure !== null)
+      return Math.min(this.#health.checkAt, this.#requests.deadline);
+    if (this.#hasMoreWork) return this.#now;
+    return Math.min(
+      this.raft.deadline(),
+      this.storage.deadline(),
+      this.#leadership.deadline,
+      this.#requests.deadline,
+      this.#snapshots.deadline,
+      this.#health.contact.deadline,
+      this.#health.checkAt,
+    );
+  }
+
+  /** Whether the node may exit after a `stop`: no request, disk write or leadership transfer is pending. */
+  stopped(): boolean {
+    return this.#shutdown.isDone;
+  }
+
+  /** Returns the summary that proxies get: role, indexes and health. */
+  state(): NodeState {
+    return buildState(this.#statusView());
+  }
+
+  /** Returns the complete status for the dashboard, with at most `entriesMax` of the newest log entries. */
+  status(now: number, entriesMax: number): NodeStatus {
+    // Older entries would have to be read from the disk.
+    const entriesInMemory = this.raft.lastIndex - this.storage.evictedIndex;
+    return buildStatus(this.#statusView(), now, Math.min(entriesMax, entriesInMemory));
+  }
+
+  /** The work that the last event did. */
+  get work(): Readonly<WorkDone> {
+    return this.#work.done;
+  }
+
+  get load(): ReplicaLoad {
+    const { waiting, openRanges, watches } = this.#requests.reads;
+    const sessions = this.store.sessionCount;
+    const clientBytes = this.#requests.replies.open.memory.bytes;
+    return { sessions, waitingReads: waiting, openRanges, watches: watches.size, clientBytes };
+  }
+
+  /** The bytes that are in use of three parts of the memory budget. */
+  get memoryUsed(): Pick<MemoryBudget, 'data' | 'snapshots' | 'log'> {
+    const { store } = this;
+    const snapshots = this.#applier.memory.excessBytes(store);
+    const log = this.storage.cachedLogBytes + this.#requests.writes.proposals.bytes;
+    return { data: store.memory + store.history.overheadBytes - snapshots, snapshots, log };
+  }
+
+  get throttle(): Pick<WriteThrottle, 'size' | 'rates'> {
+    return this.#requests.writes.throttle;
+  }
+
+  /** The proposals for clients that are in the log, and not applied yet. */
+  get pendingProposals(): number {
+    return this.#requests.writes.proposals.countInLog;
+  }
+
+  /** The replicated state. Other code may read it, but must not change it. */
+  get store(): Store {
+    return this.#applier.store;
+  }
+
+  /** Whether `store` may answer reads and check permissions. */
+  get completeness(): Pick<Completeness, 'reason' | 'knowsRights'> {
+    return this.#health.completeness;
+  }
+
+  /** The result of comparing the state with that of other nodes. */
+  get stateCheck(): Readonly<Pick<StateCheck, 'difference' | 'agreedIndex'>> {
+    return this.#stateCheck;
+  }
+
+  /** Why this node can no longer write, or null if it can. */
+  get failure(): string | null {
+    return this.#health.failure?.message ?? null;
+  }
+
+  /** What this node says about its data directory when it connects to a peer. */
+  get directory(): Directory {
+    return this.#members.ownDirectory(this.store, this.raft.membership);
+  }
+
+  /** The addresses where a node may answer, as in NODES; the newest is the first. */
+  addressesOf(node: NodeId): string[] {
+    return this.#members.addressesOf(this.store, node);
+  }
+
+  /** Returns the name of a member, or undefined if this node has not learned it yet. */
+  nameOf(node: number): string | undefined {
+    if (node === this.#config.nodeId) return this.#config.name;
+    return (
+      (this.#members.greeted.get(node as NodeId) ?? this.store.memberOf(node))?.name || undefined
+    );
+  }
+
+  /** Whether this node has applied an entry of its term. A leader then has everything that was committed before it. */
+  get caughtUp(): boolean {
+    return this.raft.entryTerm(logIndex(this.store.appliedIndex)) === this.raft.term;
+  }
+
+  #beginEvent(now: number): void {
+    if (this.#now > 0 && now > this.#now + PAUSE_MS_MIN) {
+      const seconds = Math.round((now - this.#now) / 1_000);
+      this.#ports.report({ type: 'decision', phrase: phrase('was-paused', { seconds }) });
+    }
+    this.#now = now;
+    this.#work.beginEvent();
+    const events = this.storage.tick(now);
+    this.#work.countAs('restored');
+    // All entries that this event appends are written to disk in one write.
+    this.storage.cork();
+    for (const event of events) this.#onStorageEvent(event);
+  }
+
+  #dispatch(event: ReplicaEvent): void {
+    switch (event.type) {
+      case 'tick':
+        this.#tick();
+        return;
+      case 'disk':
+        for (const completion of event.completions) {
+          const events = this.storage.complete(completion, this.#now);
+          for (const storageEvent of events) this.#onStorageEvent(storageEvent);
+        }
+        return;
+      case 'peer':
+        if (this.peerPolicy.checkMembership(event.from) !== null) return;
+        for (const message of event.messages) this.#onPeerMessage(event.from, message);
+        return;
+      case 'requests':
+        this.#admit(event, event.requests);
+        return;
+      case 'connection-closed':
+        this.#backlog.forget(event.connection);
+        this.#requests.onConnectionClosed(event.connection);
+        return;
+      case 'password':
+        this.#requests.onPasswordResult(event.result, this.#requestContext(), this.#now);
+        return;
+      case 'login-used':
+        this.#requests.logins.recordUse(event.token, this.#requestContext(), this.#now);
+        return;
+      case 'peer-greeted':
+        this.#onGreeting(event);
+        return;
+      case 'peer-admission':
+        this.#health.setPeerRefusal(event.peer, event.refusal);
+        return;
+      case 'peer-broken':
+        this.#requests.forwarding.onPeerBroken(event.peer);
+        this.#stateCheck.resendTo(event.peer);
+        this.#members.onDisconnected(event.peer);
+        this.founding.onDisconnected(event.peer);
+        return;
+      case 'peer-lost':
+        this.#step({ type: 'connection-lost', peer: event.peer });
+        return;
+      case 'peer-receiving':
+        this.#step({ type: 'receiving', peer: event.peer });
+        return;
+      case 'transfer':
+      case 'change-membership':
+      case 'campaign':
+        this.#step(event);
+        return;
+      case 'stop':
+        this.#shutdown.begin(this.#now);
+    }
+  }
+
+  #admit({ connection, isProxy, address }: Sender, received: readonly Request[]): void {
+    const requests = this.#requests.admit(connection, received, this.#requestContext(), this.#now);
+    this.#backlog.add({ connection, isProxy, address, requests });
+  }
+
+  #drainBacklog(): void {
+    const context = this.#requestContext();
+    const { store } = context;
+    const workLimit = store.workDone + clientUnitsPerEvent(this.#config);
+    const { replies } = this.#requests;
+    let parseUnits = 0;
+    const isBudgetSpent = (): boolean => store.workDone + replies.units + parseUnits >= workLimit;
+    this.#backlog.drain(isBudgetSpent, (sender, request) => {
+      parseUnits += replies.open.unitsOf(sender.connection, request.id);
+      if (request.kind === RequestKind.watch) parseUnits += NEW_WATCH_UNITS;
+      this.#work.countBytes(request.payload.length);
+      this.#requests.handleFromClient(sender, request, context, this.#now);
+    });
+  }
+
+  #step(event: RaftEvent): void {
+    this.#driver.step(event, this.#now);
+  }
+
+  #requestContext(): RequestContext {
+    const { store, caughtUp } = this;
+    return {
+      role: this.raft.role,
+      leader: this.raft.leader,
+      store,
+      duties: this.#leadership.duties,
+      caughtUp,
+      completeness: this.completeness,
+      unapplied: this.raft.lastIndex - store.appliedIndex,
+      isDiskBehind:
+        (this.raft.durableIndex < store.appliedIndex || !caughtUp) &&
+        this.storage.cachedLogBytes > memoryOf(this.#config).log / 2,
+      stopping: this.#health.isStopping,
+      failure: this.#health.failure,
+      divergence: this.#health.divergence,
+      cluster: this.cluster,
+    };
+  }
+
+  #statusView(): StatusView {
+    return {
+      config: this.#config,
+      raft: this.raft,
+      store: this.store,
+      health: this.#health,
+      members: this.#members,
+      difference: this.#stateCheck.difference,
+      isThrottling: this.#requests.writes.throttle.isDelaying,
+    };
+  }
+
+  #onGreeting(event: ReplicaEvent & { type: 'peer-greeted' }): void {
+    const { peer, storeId, name, address, capacity } = event;
+    this.#members.onGreeting(peer, { storeId, name, address, capacity });
+    this.#memberRecords.onGreeting();
+    this.#catchUpEvents.onGreeting(peer);
+    this.#stateCheck.resendTo(peer);
+    this.founding.onGreeting(peer, event);
+    if (this.founding.isDue) this.#step({ type: 'all-empty' });
+  }
+
+  #onPeerMessage(from: NodeId, message: PeerMessage): void {
+    switch (message.type) {
+      case 'raft':
+        // A snapshot is compared with the applied state, so the log is replayed first. The leader sends the chunk again.
+        if (
+          message.message.type === 'snapshot-chunk' &&
+          this.store.appliedIndex < this.#commitAtStart
+        )
+          return;
+        if (this.#health.contact.onMessage(from, this.#now)) this.#health.checkSoon(this.#now);
+        this.#catchUpEvents.beforeMessage(from, message.message);
+        this.#step({ type: 'message', from, message: message.message });
+        return;
+      case 'forward-request':
+        // Like a proxy, the follower has admitted the request, and limits the sessions of its clients.
+        this.#admit({ connection: connectionOfForwarder(from), isProxy: true }, [
+          { ...message.request, id: message.id },
+        ]);
+        return;
+      case 'forward-reply':
+        this.#requests.forwarding.receiveReply(from, message.id, message.reply);
+        return;
+      case 'state-hashes':
+        this.#stateCheck.receiveHashes(from, message.hashes);
+        return;
+      case 'leadership-request':
+        if (this.raft.role === 'leader') this.#step({ type: 'transfer', to: from });
+    }
+  }
+
+  /** Runs every timer that `#requests.deadline` covers. One that is left out would keep that deadline in the past. */
+  #tickRequests(): void {
+    this.#requests.tick(this.#now);
+    const { writes, logins } = this.#requests;
+    const { passwords } = writes;
+    if (this.#now >= passwords.deadline) passwords.tick(this.store.auth, this.#now);
+    if (this.#now >= logins.deadline) logins.tick(this.#requestContext(), this.#now);
+  }
+
+  #tick(): void {
+    if (this.#now >= this.raft.deadline()) this.#step({ type: 'tick' });
+    this.#tickRequests();
+    if (this.#now >= this.#leadership.deadline) this.#tickAsLeader();
+    const { greeted } = this.#members;
+    const identity = this.#firstLeadership?.poll(this.raft, this.store.appliedIndex, greeted);
+    // The request for the leadership follows when this write is done (`identity-saved`).
+    if (identity) this.storage.saveIdentity(identity);
+  }
+
+  #tickAsLeader(): void {
+    this.#leadership.performDuties(this.#now);
+    const node = this.#leadership.findLearnerToPromote(this.#now);
+    if (node !== undefined)
+      this.#step({ type: 'change-membership', change: { type: 'promote', node } });
+    if (!this.#health.disk.isStalled) return;
+    // The leader hands over only if another disk is faster. To find that out, all nodes need an entry to write.
+    if (this.#health.disk.isSlowest) this.#step({ type: 'disk-stalled' });
+    else if (this.raft.durableIndex === this.raft.lastIndex)
+      this.#requests.writes.proposals.addOwn({ kind: 'no-op' });
+  }
+
+  #askToLead(): void {
+    const { role, leader } = this.raft;
+    if (role === 'leader' || this.#health.isStopping) return;
+    if (leader === null) this.#step({ type: 'campaign' });
+    else this.#ports.network.send(leader, { type: 'leadership-request' });
+  }
+
+  #onStorageEvent(event: StorageEvent): void {
+    switch (event.type) {
+      case 'log-durable':
+        if (!this.#acknowledgements.delay()) this.#onLogDurable(event.last);
+        return;
+      case 'vote-durable':
+      case 'snapshot-stored':
+        this.#step(event);
+        return;
+      case 'snapshot-saved':
+        this.#snapshots.onSaved(event.snapshot, this.#now);
+        return;
+      case 'snapshot-installed':
+        this.#snapshotInstall.install(event.snapshot);
+        return;
+      case 'snapshot-rejected': {
+        const failure = this.#snapshotInstall.reject(event.index, event.reason);
+        if (failure !== null) this.#fail(failure);
+        return;
+      }
+      case 'snapshot-read':
+        this.#driver.sendChunk(event, this.#now);
+        return;
+      case 'identity-saved':
+        this.#firstLeadership?.onRequested(this.#now);
+        this.#askToLead();
+        return;
+      case 'failed':
+        this.#fail({
+          code: event.code === 'full' ? 'disk-full' : 'failed',
+          message: event.message,
+        });
+    }
+  }
+
+  #onLogDurable(last: LogPosition): void {
+    this.#step({ type: 'log-durable', last });
+    this.#snapshots.onLogDurable(this.#now);
+  }
+
+  /** From now on the node neither writes nor applies. */
+  #fail(failure: Failure): void {
+    this.#driver.resign(this.#now);
+    this.#health.fail(failure, this.#now);
+    this.#leadership.abandon();
+    this.#requests.abandonAll(failure.message);
+    this.#ports.report({ type: failure.code, message: failure.message });
+  }
+
+  /** Completes the work that the event caused. Most events concern one module, so each runs only if it has work. */
+  #advance(): void {
+    const now = this.#now;
+    const { reads, writes } = this.#requests;
+    if (this.#health.isStopping) this.#shutdown.handOver();
+    if (this.#firstLeadership?.takeRetry(this.raft, now) === true) this.#askToLead();
+    if (writes.proposals.queued.length > 0) this.#driver.propose(now);
+    this.#snapshotInstall.checkHistory();
+    if (this.storage.isLoadingSnapshot) this.#snapshotInstall.makeRoom();
+    const hasEntries = this.#applier.hasEntries;
+    if (hasEntries) this.#applyCommitted();
+    const durable = this.#health.failure === null ? this.#acknowledgements.takeDelayed() : null;
+    if (durable !== null) this.#onLogDurable(durable);
+    if (writes.memberChanges.size > 0) this.#memberChanges.advance(this.caughtUp, now);
+    if (writes.hasPostponed) this.#requests.resumePostponed(this.#requestContext(), now);
+    const mayHaveGarbage = hasEntries || this.store.history.hasWork || now >= this.#health.checkAt;
+    const isCompacting = mayHaveGarbage && this.#freeMemory();
+    this.#work.countAs('applied');
+    if (reads.waiting > 0 || !this.#health.contact.isSettled) this.#requestReadIndex();
+    const isReading = reads.isActive && this.#answerReads();
+    if (now >= this.#snapshots.deadline) this.#writeSnapshotSlice();
+    const isApplying =
+      this.raft.commitIndex > this.store.appliedIndex && this.#applier.entriesAllowed > 0;
+    const isProposing = writes.proposals.queued.length > 0;
+    this.#hasMoreWork = isCompacting || isReading || isApplying || isProposing;
+  }
+
+  #applyCommitted(): void {
+    const { origin } = this.store.epochs;
+    const failure = this.#applier.applyCommitted(this.#leadership.duties);
+    // The origin is the random id of a new cluster's data. Proxies wait for it, so it is published at once.
+    if (origin !== this.store.epochs.origin) this.#health.checkSoon(this.#now);
+    if (failure !== null) this.#fail(failure);
+  }
+
+  /** Frees old versions, and slows writes down if a snapshot keeps too many. Returns whether there is more to free. */
+  #freeMemory(): boolean {
+    const { store, memory } = this.#applier;
+    const { reads, writes } = this.#requests;
+    reads.watches.hold(store, this.#now);
+    const hasMore = memory.free(store, unitsPerSlice(this.#config));
+    writes.throttle.setRate('snapshot', memory.writeRate(store));
+    return hasMore;
+  }
+
+  #writeSnapshotSlice(): void {
+    const { store, memory } = this.#applier;
+    const isUrgent = memory.writeRate(store) < Infinity;
+    this.#snapshots.writeSlice(store.appliedIndex, this.#now, isUrgent);
+    this.#work.countAs('saved');
+  }
+
+  /** After a storage failure, long ranges are still sent in parts, and end if they stall. */
+  #advanceAfterFailure(): void {
+    this.#tickRequests();
+    if (this.#requests.reads.isActive) this.#answerReads();
+  }
+
+  /** Returns whether more reads may be ready. */
+  #answerReads(): boolean {
+    const hasMore = this.#requests.reads.answer(this.#requestContext(), this.#now);
+    this.#work.countAs('answered');
+    return hasMore;
+  }
+
+  /** Sends the replies, and the state of this node if it is time. */
+  #endEvent(): void {
+    if (this.#now >= this.#health.checkAt && this.#health.failure === null) {
+      this.#checkDivergence();
+      this.#snapshots.releaseKeptLog(this.#now);
+    }
+    this.#work.countReplies(this.#requests.replies.units);
+    // Proxies log keys while users are off. So they must learn of the change before the next reply.
+    if (this.#hasPublishedAuthOff && this.store.auth.enabled) this.#publish();
+    this.#requests.endEvent(this.#now);
+    const isDue = this.#now >= this.#health.checkAt;
+    if (isDue) this.#checkHealth();
+    const hasBecomeComplete =
+      this.completeness.reason !== null && this.#health.checkCompleteness(this.caughtUp, this.#now);
+    if (isDue || hasBecomeComplete) this.#publish();
+    this.storage.uncork();
+    const { counters } = this;
+    counters.workOfEventMax = Math.max(counters.workOfEventMax, totalWork(this.#work.done));
+  }
+
+  /** The periodic checks. No acknowledgement and no reply depends on them. */
+  #checkHealth(): void {
+    const { appliedIndex } = this.store;
+    this.#catchUpEvents.tick(this.#health.contact.isConfirmed, appliedIndex, this.#now);
+    this.#entryEvents.tick(appliedIndex, this.#now);
+    this.#health.check(this.storage.oldestRequest, this.#now);
+  }
+
+  #publish(): void {
+    const state = this.state();
+    this.#hasPublishedAuthOff = state.authEnabled === false;
+    this.#ports.network.publish(state);
+  }
+
+  /** Sends one ReadIndex request for all reads that arrived, and a follower's probe of its leader if one is due. */
+  #requestReadIndex(): void {
+    const { contact } = this.#health;
+    const { reads } = this.#requests;
+    const batchId = reads.waiting > 0 ? reads.closeBatch() : null;
+    if (batchId !== null) this.#step({ type: 'read', id: batchId });
+    if (contact.beginProbe(batchId !== null, this.raft.lastIndex, this.#now))
+      this.#step({ type: 'read', id: PROBE_ID });
+    if (contact.completeProbe(this.store.appliedIndex, this.#now))
+      this.#health.checkSoon(this.#now);
+  }
+}

@@ -1,0 +1,132 @@
+/**
+ * The table of all requests that this node has received and not finished, with their memory in the pool for clients
+ * (docs/decisions/limits-by-memory.md). A request is open from its arrival until its last reply, or until its
+ * connection ends. So the queues in which it waits meanwhile need no limits of their own.
+ *
+ * A request above the share of its client's address is rejected before it is decoded. It cannot wait here, because its
+ * bytes have arrived already. The fair queue keeps an ordinary load far below that share.
+ */
+import { decodedBytes, requestShape, TooComplex } from '#core/admission/message-cost.js';
+import { pathOf } from '#core/admission/stream-admission.js';
+import { unitsOf } from '#core/kv/index.js';
+import type { ClientMemory, Reservation } from '#core/memory/client-memory.js';
+import { MalformedMessage } from '#core/protobuf/index.js';
+import {
+  copyRequest,
+  countedRequestBytes,
+  RequestKind,
+  type Caller,
+  type Request,
+} from '#core/envelope/frames.js';
+import type { ConnectionId } from '../ports.js';
+
+/** Identifies a request at this node. */
+export interface Requester {
+  readonly connection: ConnectionId;
+  readonly id: number;
+}
+
+/** The memory of a request without its keys and values: the envelope, the operation, and the entries in queues. */
+export const REQUEST_BYTES = 768;
+/** The same for an open watch that has a topic of its own. */
+const WATCH_BYTES = 1_408;
+
+interface OpenRequest {
+  readonly reservation: Reservation;
+  isCancelled: boolean;
+}
+
+export class OpenRequests {
+  readonly #byConnection = new Map<ConnectionId, Map<number, OpenRequest>>();
+
+  constructor(readonly memory: ClientMemory) {}
+
+  has(connection: ConnectionId, id: number): boolean {
+    return this.#find(connection, id) !== undefined;
+  }
+
+  /**
+   * Opens a request whose id is not in use. Returns false if its caller has no room for it. The request is open in
+   * both cases, and needs a reply.
+   */
+  add(connection: ConnectionId, request: Request): boolean {
+    const { id, kind, caller } = request;
+    const owner = { address: addressOf(connection, caller) };
+    const reservation = this.memory.open(owner, kind === RequestKind.watch ? 'watches' : 'waiting');
+    let requests = this.#byConnection.get(connection);
+    if (requests === undefined)
+      this.#byConnection.set(connection, (requests = new Map<number, OpenRequest>()));
+    requests.set(id, { reservation, isCancelled: false });
+    // A ping is answered at once, so it needs no memory.
+    return kind === RequestKind.ping || reservation.tryGrow(memoryOfRequest(request));
+  }
+
+  /** Returns the work to decode and check an open request, in units (`core/kv/work.ts`). It follows its memory. */
+  unitsOf(connection: ConnectionId, id: number): number {
+    return unitsOf(this.#find(connection, id)?.reservation.bytes ?? 0);
+  }
+
+  /** Marks a request whose caller no longer waits. The queue that has it ends it at the next opportunity. */
+  markCancelled(connection: ConnectionId, id: number): void {
+    const request = this.#find(connection, id);
+    if (request !== undefined) request.isCancelled = true;
+  }
+
+  isCancelled({ connection, id }: Requester): boolean {
+    return this.#find(connection, id)?.isCancelled === true;
+  }
+
+  /** Frees the memory and the id of a request. Does nothing if it is not open. */
+  close(connection: ConnectionId, id: number): void {
+    const requests = this.#byConnection.get(connection);
+    const request = requests?.get(id);
+    if (requests === undefined || request === undefined) return;
+    requests.delete(id);
+    if (requests.size === 0) this.#byConnection.delete(connection);
+    request.reservation.release();
+  }
+
+  /** Closes all requests of a connection. Returns false if it had none. */
+  closeAll(connection: ConnectionId): boolean {
+    const ids = [...(this.#byConnection.get(connection)?.keys() ?? [])];
+    for (const id of ids) this.close(connection, id);
+    return ids.length > 0;
+  }
+
+  #find(connection: ConnectionId, id: number): OpenRequest | undefined {
+    return this.#byConnection.get(connection)?.get(id);
+  }
+}
+
+/** Returns the address of the original client of a request, also behind a proxy or a follower. */
+export function addressOf(connection: ConnectionId, caller: Caller | undefined): string {
+  return caller?.address ?? `connection ${connection}`;
+}
+
+/** Returns a request that may wait. A small view would keep its whole network buffer in memory, so it is copied. */
+export function detachRequest(request: Request): Request {
+  const { payload, position } = request;
+  if (position === undefined && payload.buffer.byteLength <= payload.length + REQUEST_BYTES)
+    return request;
+  return copyRequest(request);
+}
+
+/** Estimates the memory of a request while it is open, in bytes. */
+function memoryOfRequest(request: Request): number {
+  const bytes = countedRequestBytes(request);
+  // A watch has its keys a second time, in its topic.
+  if (request.kind === RequestKind.watch) return WATCH_BYTES + 2 * bytes;
+  return REQUEST_BYTES + bytes + memoryOfStructure(request);
+}
+
+/** A few bytes of a transaction can become hundreds. A message without nested ones, such as a put, does not grow. */
+function memoryOfStructure(request: Request): number {
+  const shape = requestShape(pathOf(request));
+  try {
+    return shape.size === 0 ? 0 : decodedBytes(shape, request.payload);
+  } catch (error) {
+    // The admission lets only a short one of these pass, and its handler refuses it at once.
+    if (error instanceof MalformedMessage || error instanceof TooComplex) return 0;
+    throw error;
+  }
+}

@@ -1,0 +1,308 @@
+/**
+ * Builds the replies of a node, and collects those of one event, so that each connection gets them in one batch.
+ * The handlers of reads, writes and forwarded requests share one instance, which `RequestHandler` empties after
+ * each event. The last reply of a request frees its memory.
+ *
+ * A failed request has one of three outcomes: `refused` (a retry would fail too), `notDone` (a retry is safe), or
+ * `unknown`.
+ */
+import { isAnswerMissing } from '#core/api/errors.js';
+import {
+  BYTES_OF_UNIT,
+  encodeResponse,
+  unitsOf,
+  watchResponse,
+  withoutPairs,
+  type Applied,
+  type ClusterContext,
+  type Command,
+  type DatabasePart,
+  type Operation,
+  type OperationResult,
+  type Range,
+  type RangeResult,
+  type Refused,
+  type SeenRevision,
+  type Txn,
+  type TxnPart,
+  type WriteOperation,
+  type WriteResult,
+} from '#core/kv/index.js';
+import { ClientMemory } from '#core/memory/client-memory.js';
+import { encode } from '#core/protobuf/index.js';
+import {
+  emptyReply,
+  NO_BYTES,
+  Outcome,
+  type Reply,
+  type ErrorCode,
+  failure,
+} from '#core/envelope/frames.js';
+import {
+  SnapshotResponse,
+  WatchDetails,
+  WatchResponse,
+} from '#proto/generated/messages.js';
+import { type ConnectionId, type Ports, forwarderOf } from '../ports.js';
+import { encodePosition, positionOfWatch } from '#services/follower/reads/positions.js';
+import { RequestEvents } from '../status/request-events.js';
+import type { WatchMessage } from '#services/follower/watches/watch-feed.js';
+import { OpenRequests, type Requester } from './open-requests.js';
+
+/** A response up to this size is always sent at once. The limit of requests in flight bounds their total. */
+export const SMALL_BYTES_MAX = 4 * 1024;
+/** A connection may leave this fraction of the pool for clients unread, up to a size that keeps any network busy. */
+const UNREAD_FRACTION = 1 / 32;
+const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
+/** While a connection has this many times as much unread, larger responses omit their key-value pairs. */
+const SLOW_READER_FACTOR = 4;
+
+/** The units of work for a new watch. They are charged when the request is parsed, and when the watch begins. */
+export const NEW_WATCH_UNITS = 50;
+
+/** The source of a write. The session and the sequence number are 0 if it has no session. */
+export interface Origin extends Requester {
+  readonly session: number;
+  readonly sequence: number;
+}
+
+interface Reader extends Requester {
+  readonly linearizable: boolean;
+}
+
+interface AnswerPart {
+  readonly result: RangeResult;
+  /** The number of parts before this one. */
+  readonly number: number;
+  /** False for the last part. */
+  readonly more: boolean;
+  /** The encoded position from which another node can resume. It is empty if none can. */
+  readonly position: Uint8Array;
+}
+
+export class Replies {
+  /** The requests that still need their last reply. */
+  readonly open: OpenRequests;
+  /** A connection with more unread bytes gets no further large answer, and no message of a watch. */
+  readonly unreadBytesMax: number;
+  readonly events: RequestEvents;
+  readonly #nodeId: number;
+  readonly #ports: Pick<Ports, 'report' | 'network'>;
+  readonly #describeMembers: ClusterContext['describe'];
+  #byConnection = new Map<ConnectionId, Reply[]>();
+  #units = 0;
+
+  constructor(
+    nodeId: number,
+    ports: Pick<Ports, 'report' | 'network' | 'clientMemory'>,
+    describeMembers: ClusterContext['describe'] = () => [],
+  ) {
+    const { clientMemory = new ClientMemory(Infinity) } = ports;
+    this.open = new OpenRequests(clientMemory);
+    this.unreadBytesMax = Math.min(UNREAD_BYTES_MAX, clientMemory.bytesMax * UNREAD_FRACTION);
+    this.#nodeId = nodeId;
+    this.#ports = ports;
+    this.#describeMembers = describeMembers;
+    this.events = new RequestEvents(ports);
+  }
+
+  get isEmpty(): boolean {
+    return this.#byConnection.size === 0;
+  }
+
+  /** The work that the collected replies took, in units (`core/kv/work.ts`). */
+  get units(): number {
+    return this.#units;
+  }
+
+  /** Adds the reply to a command that was applied. */
+  applied(to: Requester, command: Command, applied: Applied): void {
+    if (applied.kind === 'refused') this.refused(to, applied);
+    else if (applied.kind === 'session-opened') this.#succeed(to).session = applied.session;
+    else if (applied.kind === 'done' || applied.kind === 'logged-in' || command.kind !== 'write')
+      this.done(to);
+    else if (applied.kind === 'change-member')
+      this.#addResult(
+        to,
+        command.operation,
+        { ...applied, members: this.#describeMembers() },
+        true,
+      );
+    else this.#addResult(to, command.operation, applied, true);
+  }
+
+  response(to: Requester, payload: Uint8Array, linearizable: boolean): Reply {
+    const reply = this.#succeed(to);
+    reply.payload = payload;
+    reply.linearizable = linearizable;
+    this.#units += 1 + unitsOf(payload.length);
+    return reply;
+  }
+
+  /** Adds the reply to a read that fits into one message. */
+  read(to: Reader, operation: Operation, result: OperationResult | Refused): void {
+    if (result.kind === 'refused') {
+      this.refused(to, result);
+    } else if (operation.kind === 'range' && result.kind === 'range') {
+      this.response(to, encodeResponse(operation, result), to.linearizable);
+    } else {
+      this.#addResult(to, operation, result, to.linearizable);
+    }
+  }
+
+  /** Adds one part of a long answer. */
+  part(to: Reader, range: Range, { result, number, more, position }: AnswerPart): void {
+    // Everything that may throw comes before the reply is added.
+    const payload = encodeResponse(range, result);
+    const reply = this.response(to, payload, to.linearizable);
+    reply.number = number;
+    reply.position = position;
+    reply.more = more;
+  }
+
+  /** Adds one part of a long transaction. The parts before the last one are empty; they show that the node works. */
+  txnPart(to: Reader, txn: Txn, { result }: TxnPart, number: number): void {
+    const reply =
+      result === null
+        ? this.response(to, NO_BYTES, to.linearizable)
+        : this.#addResult(to, txn, result, to.linearizable);
+    reply.number = number;
+    reply.more = result === null;
+  }
+
+  /** Adds one part of a snapshot. It has no position, so no other node can continue. */
+  databasePart(
+    to: Reader,
+    { revision, bytes, remaining }: DatabasePart,
+    { number, more }: Pick<AnswerPart, 'number' | 'more'>,
+  ): void {
+    const response = { header: { revision }, blob: bytes, remainingBytes: remaining };
+    const reply = this.response(to, encode(SnapshotResponse, response), to.linearizable);
+    reply.number = number;
+    reply.more = more;
+  }
+
+  /** Adds a message for each watch that gets it. It is encoded only once. */
+  watchMessage(
+    { reads, newestRevision, result, position }: WatchMessage,
+    seen: SeenRevision,
+  ): void {
+    const isFirst = newestRevision !== null;
+    if (isFirst) this.#units += NEW_WATCH_UNITS;
+    const response = encode(WatchResponse, watchResponse(result));
+    // Concatenated protobuf messages decode as one, so this appends Relevo's own field to etcd's response.
+    const payload = isFirst
+      ? Uint8Array.of(...response, ...encode(WatchDetails, { newestRevision }))
+      : response;
+    const encodedPosition =
+      position === null ? null : encodePosition(positionOfWatch(position), seen);
+    for (const read of reads) {
+      const reply = this.response(read, payload, true);
+      // The messages of a watch are not counted. The number only marks the one that confirms the watch.
+      reply.number = isFirst ? 0 : 1;
+      reply.more = encodedPosition !== null;
+      if (encodedPosition !== null) reply.position = encodedPosition;
+    }
+  }
+
+  /** Adds a reply that reports success, and has no response. */
+  done(to: Requester): void {
+    this.#succeed(to);
+  }
+
+  /** Adds a refusal. If the code says that a write's result is unavailable, the outcome is `unknown` instead. */
+  refused(to: Requester, { code, message }: { code: ErrorCode; message: string }): void {
+    this.#fail(to, isAnswerMissing(code) ? Outcome.unknown : Outcome.refused, code, message);
+  }
+
+  /** Answers a request that will never be executed. `leader` is the node at which to retry, or 0 if unknown. */
+  notDone(to: Requester, code: ErrorCode, message: string, leader = 0): void {
+    this.#fail(to, Outcome.notDone, code, message).leader = leader;
+  }
+
+  /** Rejects a request whose caller has used up its share of the memory. */
+  overloaded(to: Requester): void {
+    this.notDone(to, 'overloaded', this.open.memory.shortageText);
+  }
+
+  cancelled(to: Requester): void {
+    this.notDone(to, 'cancelled', 'the client cancelled the request.');
+  }
+
+  /** Answers a write that may or may not take effect, and logs it. `reason` is the start of the message. */
+  unknown(to: Origin, reason: string): void {
+    const code = 'leader-changed';
+    const message = `${reason} It may or may not have happened; sent again with the same session and sequence it happens once at most.`;
+    this.events.onFailedWrite('unknown', to, code);
+    this.#fail(to, Outcome.unknown, code, message);
+  }
+
+  /** Ends a request because of an unexpected error. No proxy or client sends it again, so it can't harm the next node. */
+  crashed(to: Requester, error: unknown): void {
+    this.#ports.report({ type: 'request-error', error });
+    const message = 'the node failed to handle this request; its log has the error.';
+    this.#fail(to, Outcome.unknown, 'internal', message);
+  }
+
+  /** Passes on the reply of another node. */
+  forwarded({ connection, id }: Requester, reply: Reply): void {
+    this.#add(connection, { ...reply, id }, reply.servedBy);
+  }
+
+  /** Returns the collected replies, and closes the requests that they end. */
+  take(): ReadonlyMap<ConnectionId, Reply[]> {
+    const replies = this.#byConnection;
+    this.#byConnection = new Map();
+    this.#units = 0;
+    for (const [connection, batch] of replies) {
+      for (const { id, more } of batch) if (!more) this.open.close(connection, id);
+    }
+    return replies;
+  }
+
+  #succeed({ connection, id }: Requester): Reply {
+    return this.#add(connection, emptyReply(id, Outcome.ok));
+  }
+
+  #fail({ connection, id }: Requester, outcome: number, code: ErrorCode, message: string): Reply {
+    return this.#add(connection, failure(id, outcome, code, message));
+  }
+
+  /**
+   * Adds the reply to a write or a transaction. A slow client gets it without the key-value pairs, and the reply says
+   * so. Otherwise large responses would overflow its connection, and end all its other requests too.
+   */
+  #addResult(
+    to: Requester,
+    operation: WriteOperation,
+    result: WriteResult,
+    linearizable: boolean,
+  ): Reply {
+    let resultToSend = result;
+    let payload = encodeResponse(operation, resultToSend);
+    if (payload.length > SMALL_BYTES_MAX && hasPairs(result) && this.isSlowReader(to)) {
+      resultToSend = withoutPairs(result);
+      payload = encodeResponse(operation, resultToSend);
+    }
+    const reply = this.response(to, payload, linearizable);
+    reply.pairsOmitted = 'pairsOmitted' in resultToSend ? resultToSend.pairsOmitted : undefined;
+    return reply;
+  }
+
+  isSlowReader({ connection }: Requester): boolean {
+    const unread = forwarderOf(connection) === null ? this.#ports.network.unread(connection) : 0;
+    return unread + this.#units * BYTES_OF_UNIT > SLOW_READER_FACTOR * this.unreadBytesMax;
+  }
+
+  #add(connection: ConnectionId, reply: Reply, servedBy = this.#nodeId): Reply {
+    reply.servedBy = servedBy;
+    const replies = this.#byConnection.get(connection);
+    if (replies === undefined) this.#byConnection.set(connection, [reply]);
+    else replies.push(reply);
+    return reply;
+  }
+}
+
+function hasPairs(result: WriteResult): result is OperationResult {
+  return ['put', 'delete', 'range', 'txn'].includes(result.kind);
+}

@@ -1,0 +1,33 @@
+/**
+ * The facts about this node on which the answer to a request depends. `Replica` collects them when it handles
+ * requests. So the handlers of both roles need no reference to Raft or to the replica.
+ */
+import type { ClusterContext, Store } from '#core/kv/index.js';
+import type { NodeId, Role } from '#core/raft/index.js';
+import type { LeaderDuties } from '#services/leader/duties.js';
+import type { Completeness } from '../health/completeness.js';
+import type { Failure, Problem } from '../health/problems.js';
+
+export interface RequestContext {
+  readonly role: Role;
+  readonly leader: NodeId | null;
+  readonly store: Store;
+  readonly completeness: Pick<Completeness, 'reason' | 'knowsRights'>;
+  /** The leader's deadlines and schedules, or null if this node does not lead. */
+  readonly duties: LeaderDuties | null;
+  /** Whether this node has applied an entry of its term. A leader then has all entries of earlier terms. */
+  readonly caughtUp: boolean;
+  /** The number of entries in the log that are not applied yet. */
+  readonly unapplied: number;
+  /**
+   * Whether the log fills its part of the memory with entries that the leader's window does not count: applied ones
+   * that wait for this node's disk, or those of earlier terms that wait for a majority.
+   */
+  readonly isDiskBehind?: boolean;
+  readonly stopping: boolean;
+  /** Why this node can no longer write, or null. */
+  readonly failure: Failure | null;
+  readonly cluster?: ClusterContext;
+  /** How the state of this node differs from that of the majority, if it does. */
+  readonly divergence?: Problem | null;
+}

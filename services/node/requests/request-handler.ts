@@ -1,0 +1,251 @@
+/**
+ * Routes the requests of clients, proxies and other nodes for `Replica`. Every node serves reads and watches itself
+ * (`ReadHandler`). A leader executes the other requests (`Writes`), and a follower sends them to the leader
+ * (`Forwarding`). Each request that awaits an answer gets exactly one, unless its connection is closed.
+ *
+ * Each request takes the same way: `admit` reserves its memory, its handler decodes it and checks its permissions, and
+ * its last reply frees the memory (`open-requests.ts`).
+ *
+ * An unexpected error ends only its request. That is safe because nothing here changes the replicated state.
+ */
+import type { ClusterContext } from '#core/kv/index.js';
+import {
+  awaitsReply,
+  countsTowardRequestsMax,
+  RequestKind,
+  type Request,
+  type ErrorCode,
+} from '#core/envelope/frames.js';
+import { Forwarding } from '#services/follower/forwarding.js';
+import { Writes } from '#services/leader/writes.js';
+import { LoginUses, LOGIN_REPORT_ID } from '../auth/login-uses.js';
+import { type ConnectionId, type Ports, forwarderOf, type PasswordResult } from '../ports.js';
+import { ReadHandler } from '#services/follower/reads/read-handler.js';
+import { type ReplicaConfig, CLIENT_BOUNDS } from '../replica-config.js';
+import type { ReplicaCounters } from '../replica-counters.js';
+import { NODE_RULES, type NodeRules } from '../rules.js';
+import type { Sender } from './backlog.js';
+import { type Origin, Replies } from './replies.js';
+import type { RequestContext } from './request-context.js';
+import { SessionLimit } from './session-limit.js';
+
+const TIMEOUT_CHECK_INTERVAL_MS = 100;
+
+export class RequestHandler {
+  readonly replies: Replies;
+  readonly reads: ReadHandler;
+  readonly writes: Writes;
+  readonly forwarding: Forwarding;
+  readonly logins: LoginUses;
+  readonly #sessionLimit: SessionLimit;
+  readonly #rules: NodeRules;
+  readonly #name: string;
+  readonly #ports: Ports;
+  readonly #counters: ReplicaCounters;
+  /** When the next check for timeouts is due, in ms. It is Infinity while no read or forwarded request is pending. */
+  #timeoutCheckAt = Infinity;
+
+  constructor(
+    config: ReplicaConfig,
+    ports: Ports,
+    counters: ReplicaCounters,
+    describeMembers?: ClusterContext['describe'],
+  ) {
+    this.#rules = config.rules?.node ?? NODE_RULES;
+    this.#name = config.name;
+    this.#ports = ports;
+    this.#counters = counters;
+    this.replies = new Replies(config.nodeId, ports, describeMembers);
+    this.reads = new ReadHandler(config, ports, counters, this.replies);
+    this.writes = new Writes(config, ports, counters, this.replies);
+    this.forwarding = new Forwarding(config, ports.network, this.replies);
+    this.logins = new LoginUses(config.leader, ports, this.reads);
+    this.#sessionLimit = new SessionLimit((config.bounds ?? CLIENT_BOUNDS).sessionsPerConnection);
+  }
+
+  /** The number of requests that the node should finish before it stops. */
+  get waiting(): number {
+    return this.writes.size + this.reads.waiting + this.forwarding.size;
+  }
+
+  /** When the next tick is due, in ms. */
+  get deadline(): number {
+    const deadline = Math.min(
+      this.#timeoutCheckAt,
+      this.writes.deadline,
+      this.writes.passwords.deadline,
+      this.logins.deadline,
+    );
+    return this.reads.isActive ? Math.min(deadline, this.reads.deadline) : deadline;
+  }
+
+  /**
+   * Reserves memory for requests that have just arrived, and returns those that must be handled. It rejects the others.
+   * Pings, grants and cancellations take no memory, so it handles them at once.
+   */
+  admit(
+    connection: ConnectionId,
+    requests: readonly Request[],
+    context: RequestContext,
+    now: number,
+  ): Request[] {
+    const { open } = this.replies;
+    const admitted: Request[] = [];
+    for (const request of requests) {
+      const { id, kind } = request;
+      if (!awaitsReply(kind) || isLoginReport(connection, request))
+        this.handle(connection, request, context, now);
+      // Only the message of a peer can repeat an id. The admission refuses that for clients.
+      else if (open.has(connection, id)) continue;
+      else if (!this.#rules.admits(open.add(connection, request)))
+        this.replies.overloaded({ connection, id });
+      else if (countsTowardRequestsMax(kind)) admitted.push(request);
+      else this.handle(connection, request, context, now);
+    }
+    return admitted;
+  }
+
+  /** Handles an admitted request whose turn in the backlog has come. */
+  handleFromClient(sender: Sender, request: Request, context: RequestContext, now: number): void {
+    const { connection, isProxy = false } = sender;
+    // A proxy has the sessions of many clients on one connection, and limits each client itself.
+    const limitMessage = isProxy ? null : this.#sessionLimit.check(sender, request, now);
+    if (limitMessage === null) this.handle(connection, request, context, now);
+    else this.replies.notDone({ connection, id: request.id }, 'too-many-sessions', limitMessage);
+  }
+
+  /** Handles an admitted request, also again after it was postponed. It never throws. */
+  handle(connection: ConnectionId, request: Request, context: RequestContext, now: number): void {
+    try {
+      this.#route(connection, request, context, now);
+    } catch (error) {
+      if (awaitsReply(request.kind)) this.replies.crashed({ connection, id: request.id }, error);
+      else this.#ports.report({ type: 'request-error', error });
+    }
+  }
+
+  /** Handles the requests that have waited in the leader's throttle, and whose turn has come. */
+  resumePostponed(context: RequestContext, now: number): void {
+    this.writes.resume(context, now, ({ origin, request }) =>
+      this.handle(origin.connection, request, context, now),
+    );
+  }
+
+  /** Continues the login or the write that waited for its password to be verified or hashed. */
+  onPasswordResult(result: PasswordResult, context: RequestContext, now: number): void {
+    const write = this.writes.passwords.finishJob(result, context.store.auth, now);
+    if (write !== null) this.handle(write.connection, write.request, context, now);
+  }
+
+  /** Drops the requests of a closed connection. Writes that are proposed still take effect. */
+  onConnectionClosed(connection: ConnectionId): void {
+    this.#sessionLimit.forget(connection);
+    if (!this.replies.open.closeAll(connection)) return;
+    this.reads.forget(connection);
+    this.writes.throttle.takeIf(({ origin }) => origin.connection === connection);
+    for (const change of this.writes.memberChanges)
+      if (change.origin.connection === connection) this.writes.memberChanges.delete(change);
+    this.writes.passwords.forget(connection);
+    this.forwarding.forget(connection);
+  }
+
+  /** Retries reads, and rejects the reads and forwarded requests that have timed out. */
+  tick(now: number): void {
+    if (this.reads.waiting > 0) this.reads.tick(now);
+    if (now < this.#timeoutCheckAt) return;
+    this.#timeoutCheckAt = Infinity;
+    this.reads.expire(now);
+    this.forwarding.expire(now);
+  }
+
+  /** Answers all pending requests when this node can no longer write. `reason` is their error message. */
+  abandonAll(reason: string): void {
+    this.writes.abandonAll(reason);
+    this.forwarding.abandonAll(reason);
+    this.reads.abandonAll(reason);
+  }
+
+  /** Sends the replies of this event, and plans the next check for timeouts. */
+  endEvent(now: number): void {
+    this.replies.events.tick(now);
+    if (this.reads.waiting + this.forwarding.size === 0) this.#timeoutCheckAt = Infinity;
+    else if (this.#timeoutCheckAt === Infinity)
+      this.#timeoutCheckAt = now + TIMEOUT_CHECK_INTERVAL_MS;
+    if (this.replies.isEmpty) return;
+    const { network } = this.#ports;
+    for (const [connection, replies] of this.replies.take()) {
+      this.#sessionLimit.onReplies(connection, replies);
+      const forwarder = forwarderOf(connection);
+      if (forwarder === null) network.reply(connection, replies);
+      else {
+        for (const reply of replies)
+          network.send(forwarder, { type: 'forward-reply', id: reply.id, reply });
+      }
+    }
+  }
+
+  #route(connection: ConnectionId, request: Request, context: RequestContext, now: number): void {
+    const { id, kind, session, sequence, caller } = request;
+    if (caller?.token !== undefined) {
+      if (kind !== RequestKind.login) this.logins.recordUse(caller.token, context, now);
+      if (isLoginReport(connection, request)) return;
+    }
+    // `grant` (flow control) and `cancel` refer to an open range or watch, so even an unhealthy node handles them.
+    if (kind === RequestKind.grant) this.reads.grant(connection, id, request.credit);
+    else if (kind === RequestKind.cancel) {
+      this.replies.open.markCancelled(connection, id);
+      this.reads.cancel(connection, id);
+    } else this.#serve({ connection, id, session, sequence }, request, context, now);
+  }
+
+  #serve(origin: Origin, request: Request, context: RequestContext, now: number): void {
+    const { connection } = origin;
+    const { kind } = request;
+    const rejection = this.#checkAvailability(kind === RequestKind.staleRead, context);
+    if (rejection !== null) {
+      this.replies.notDone(origin, rejection.code, rejection.message);
+    } else if (kind === RequestKind.read || kind === RequestKind.staleRead) {
+      this.reads.read(connection, request, kind === RequestKind.read, context, now);
+    } else if (kind === RequestKind.watch) {
+      this.reads.watch(connection, request, context, now);
+    } else if (kind === RequestKind.ping) {
+      if (context.leader !== null) this.replies.done(origin);
+      else this.replies.notDone(origin, 'no-leader', `${this.#name} knows no leader.`);
+    } else if (context.role !== 'leader') {
+      if (this.forwarding.forward(origin, request, context.leader, now)) this.#counters.forwarded++;
+    } else if (kind === RequestKind.leaderRead) {
+      this.reads.leaderRead(connection, request, now);
+    } else {
+      this.writes.accept(origin, request, context, now);
+    }
+  }
+
+  /**
+   * Returns why this node cannot serve the request now, or null. The code tells callers how to react, and only the
+   * message has the cause: `stopping` means "use another node", and `no-leader` means "retry soon".
+   */
+  #checkAvailability(
+    isStaleRead: boolean,
+    { divergence, completeness, failure, stopping }: RequestContext,
+  ): { code: ErrorCode; message: string } | null {
+    // The data of this node differs from that of the majority, so even a stale read could be wrong.
+    if (divergence) return { code: 'stopping', message: divergence.message };
+    if (isStaleRead && completeness.reason !== null) {
+      const message = `${this.#name} does not have all data yet: ${completeness.reason}`;
+      return { code: 'no-leader', message };
+    }
+    // A stale read needs no disk, so it is served even after a failure.
+    if (isStaleRead && !stopping) return null;
+    if (failure !== null) {
+      const { code, message } = failure;
+      return { code: code === 'disk-full' ? code : 'stopping', message };
+    }
+    if (!stopping) return null;
+    return { code: 'stopping', message: `${this.#name} is stopping; ask another node.` };
+  }
+}
+
+/** Whether a follower only reports that a token is in use. There is nothing to execute or answer. */
+function isLoginReport(connection: ConnectionId, { id, caller }: Request): boolean {
+  return forwarderOf(connection) !== null && id === LOGIN_REPORT_ID && caller?.token !== undefined;
+}

@@ -1,0 +1,82 @@
+/** Reports the reads that a node answers, and the writes that fail. entry-events.ts reports the other writes. */
+import { loggedRequestId } from '#core/diagnostics/request-id.js';
+import { formatKey } from '#core/events/key-text.js';
+import {
+  EventLimiter,
+  formatCounts,
+  isPolling,
+  REQUEST_LIMITS,
+  type Summary,
+} from '#core/events/limiter.js';
+import { phrase, type Phrase } from '#core/events/phrase.js';
+import type { AnyOperation, Store } from '#core/kv/index.js';
+import type { Request } from '#core/envelope/frames.js';
+import type { Ports } from '../ports.js';
+
+type Topic = 'read' | 'refused' | 'unknown';
+
+export class RequestEvents {
+  readonly #ports: Pick<Ports, 'report'>;
+  readonly #limiter = new EventLimiter<Topic>(
+    REQUEST_LIMITS,
+    (summary) => this.#summarise(summary),
+    (topic) => this.#report(phrase('summaries-begin', { topic })),
+  );
+  /** The time of the last event of the node, which has at least ten in a second. */
+  #now = 0;
+
+  constructor(ports: Pick<Ports, 'report'>) {
+    this.#ports = ports;
+  }
+
+  onRead(operation: AnyOperation, isLinearizable: boolean, store: Store): void {
+    if (operation.kind === 'range' && isPolling(operation)) return;
+    if (!this.#limiter.admit('read', this.#now)) return;
+    // A stale read may see a state from before the users were switched on.
+    const showsKey = isLinearizable && !store.auth.enabled;
+    const values = { ...nameOperation(operation, showsKey), index: store.appliedIndex };
+    this.#report(phrase(isLinearizable ? 'read-answered' : 'stale-read-answered', values));
+  }
+
+  onFailedWrite(
+    outcome: 'refused' | 'unknown',
+    { session, sequence }: Pick<Request, 'session' | 'sequence'>,
+    code: string,
+  ): void {
+    if (!this.#limiter.admit(outcome, this.#now, code)) return;
+    const values = { request: loggedRequestId(session, sequence), code };
+    this.#report(phrase(`write-${outcome}`, values));
+  }
+
+  tick(now: number): void {
+    this.#now = now;
+    this.#limiter.tick(now);
+  }
+
+  flush(now: number): void {
+    this.#limiter.flush(now);
+  }
+
+  #summarise(summary: Summary<Topic>): void {
+    const { topic, seconds, count } = summary;
+    const code = topic === 'refused' ? 'refused-summary' : 'failed-summary';
+    if (topic === 'read') this.#report(phrase('answered-summary', { seconds, count }));
+    else this.#report(phrase(code, { seconds, count, counts: formatCounts(summary) }));
+  }
+
+  #report(event: Phrase): void {
+    this.#ports.report({ type: 'request', phrase: event });
+  }
+}
+
+/** Names an operation as the proxy does. The key is empty if it is hidden, or if the operation has several. */
+export function nameOperation(
+  operation: AnyOperation,
+  showsKey: boolean,
+): { operation: string; key: string } {
+  const { kind } = operation;
+  if (kind !== 'put' && kind !== 'delete' && kind !== 'range') return { operation: kind, key: '' };
+  const { key, end } = kind === 'put' ? { key: operation.key, end: null } : operation;
+  const name = (kind === 'range' ? 'get' : kind) + (end === null ? '' : '-range');
+  return { operation: name, key: showsKey ? formatKey(key) : '' };
+}

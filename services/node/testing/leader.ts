@@ -1,0 +1,158 @@
+/** A leader without peers and disk: it commits what it proposes at once. */
+import { encodeCommand, Store, type AuthChange } from '#core/kv/index.js';
+import { nodeId } from '#core/raft/index.js';
+import {
+  emptyRequest,
+  RequestKind,
+  type Reply,
+  type Request,
+} from '#core/envelope/frames.js';
+import { LeaderDuties, type LeaderConfig } from '#services/leader/duties.js';
+import type { AuditRecord, Ports, Report } from '../ports.js';
+import { CLIENT_BOUNDS, type ReplicaConfig } from '../replica-config.js';
+import { ReplicaCounters } from '../replica-counters.js';
+import type { RequestContext } from '../requests/request-context.js';
+import { RequestHandler } from '../requests/request-handler.js';
+
+export const WHOLE_HISTORY = {
+  revisions: Infinity,
+  exemptFromCountMs: 0,
+  bytesMax: Infinity,
+  exemptFromSizeMs: 0,
+};
+const LEADER = { sessionTimeoutMs: 60_000, history: WHOLE_HISTORY } as LeaderConfig;
+const LIMITS = { requestBytesMax: 999, txnOperationsMax: 9 };
+
+export class LoneLeader {
+  readonly store = new Store();
+  readonly duties = new LeaderDuties(LEADER, 0);
+  readonly reports: Report[] = [];
+  readonly audited: AuditRecord[] = [];
+  /** The texts of the committed commands. */
+  readonly log: string[] = [];
+  unreadBytes = 0;
+  readonly handler: RequestHandler;
+  readonly #context: RequestContext;
+  #replies: Reply[] = [];
+  #lastId = 0;
+  #now = 0;
+
+  constructor(sessionsMax = 100, otherPorts: Partial<Ports> = {}, unapplied = 0) {
+    const ports: Ports = {
+      digest: (token) => token,
+      disk: { submit: () => undefined },
+      secret: () => 1_000_000 + this.#lastId,
+      network: {
+        send: () => true,
+        reply: (_, replies) => void this.#replies.push(...replies),
+        unread: () => this.unreadBytes,
+        publish: () => undefined,
+      },
+      report: (report) => void this.reports.push(report),
+      audit: (record) => void this.audited.push(record),
+      ...otherPorts,
+    };
+    const config = {
+      nodeId: nodeId(1),
+      name: 'ada',
+      seed: 5,
+      readTimeoutMs: 30_000,
+      electionTimeoutMsMin: 1_000,
+      electionTimeoutMsMax: 2_000,
+      leader: LEADER,
+      bounds: { ...CLIENT_BOUNDS, sessionsMax },
+      limits: LIMITS,
+      partKeys: 2,
+    };
+    this.handler = new RequestHandler(config as ReplicaConfig, ports, new ReplicaCounters());
+    this.#context = {
+      role: 'leader',
+      leader: nodeId(1),
+      store: this.store,
+      duties: this.duties,
+      caughtUp: true,
+      completeness: { reason: null, knowsRights: true },
+      unapplied,
+      stopping: false,
+      failure: null,
+    };
+  }
+
+  /** Enables authentication. Each of these users may write all keys, and is known by its certificate. */
+  addUsers(...names: string[]): void {
+    this.changeAuth({ change: 'add-role', role: 'root' });
+    for (const user of ['root', ...names]) {
+      this.changeAuth({ change: 'add-user', user });
+      this.changeAuth({ change: 'grant-role', user, role: 'root' });
+    }
+    this.changeAuth({ change: 'enable' });
+  }
+
+  changeAuth(change: Partial<AuthChange>): void {
+    const blank = {
+      kind: 'auth',
+      user: '',
+      role: '',
+      verifier: '',
+      permission: null,
+    };
+    const operation = { ...blank, ...change } as AuthChange;
+    const write = { kind: 'write', session: 0, sequence: 0, lowestAwaited: 0 } as const;
+    const text = encodeCommand({ ...write, operation, user: 'root' });
+    this.store.apply(this.store.appliedIndex + 1, text);
+  }
+
+  /** Handles a request of a proxy, and returns all replies that follow. */
+  askAll(kind: number, more: Partial<Request> = {}): Reply[] {
+    this.send(kind, more);
+    return this.settle();
+  }
+
+  /** Handles a request of a proxy, but commits and confirms nothing yet. */
+  send(kind: number, more: Partial<Request> = {}): void {
+    const request = { ...emptyRequest(++this.#lastId, kind), ...more };
+    const connection = { connection: 1, isProxy: true };
+    for (const admitted of this.handler.admit(1, [request], this.#context, this.#now))
+      this.handler.handleFromClient(connection, admitted, this.#context, this.#now);
+  }
+
+  /** Commits the writes, confirms the reads, and returns the replies of the next ten events. */
+  settle(): Reply[] {
+    this.#commit();
+    const question = this.handler.reads.closeBatch();
+    if (question !== null) this.handler.reads.confirmBatch(question, this.store.appliedIndex);
+    for (let turn = 0; turn < 10; turn++) {
+      this.#now += 10;
+      this.handler.reads.answer(this.#context, this.#now);
+      this.handler.endEvent(this.#now);
+    }
+    return this.#replies.splice(0);
+  }
+
+  /** The same for a request with one reply. */
+  ask(kind: number, more: Partial<Request> = {}): Reply {
+    const [reply, ...others] = this.askAll(kind, more);
+    if (reply === undefined || others.length > 0) throw new Error('there is not exactly one reply');
+    return reply;
+  }
+
+  /** Opens a session, and returns its id. */
+  open(more: Partial<Request> = {}): number {
+    return this.ask(RequestKind.openSession, more).session;
+  }
+
+  #commit(): void {
+    const { proposals } = this.handler.writes;
+    const bodies = proposals.queued;
+    proposals.onAppended(this.store.appliedIndex + 1);
+    for (const body of bodies) {
+      const index = this.store.appliedIndex + 1;
+      const proposed = proposals.get(index);
+      if (body.kind !== 'command' || proposed === undefined)
+        throw new Error('no client proposed it');
+      this.log.push(body.text);
+      const result = this.store.apply(index, body.text);
+      this.handler.writes.onApplied(index, result, this.duties, this.store.isDuplicate);
+    }
+  }
+}

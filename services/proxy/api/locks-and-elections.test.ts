@@ -1,0 +1,93 @@
+import {
+  LeaderRequest,
+  LeaderResponse,
+  LeaseGrantResponse,
+  LockRequest,
+  LockResponse,
+  RangeResponse,
+  ResignRequest,
+  TxnResponse,
+  WatchResponse,
+} from '#proto/generated/messages.js';
+import { RecordedCall } from '../testing/recorded-call.js';
+import { LOCKS_AND_ELECTIONS } from './locks-and-elections.js';
+import { ProcedureCall } from './procedure.js';
+
+const openCall = (method: keyof typeof LOCKS_AND_ELECTIONS): RecordedCall =>
+  new RecordedCall(
+    (ports) => new ProcedureCall(ports, (request) => LOCKS_AND_ELECTIONS[method](request)),
+  );
+
+function lock(lease: number): RecordedCall {
+  const call = openCall('Lock');
+  call.request(LockRequest, { name: 'a', lease });
+  return call;
+}
+
+test('a candidate without a lease gets one, and reads again when its watch is compacted', () => {
+  const call = lock(0);
+  expect(call.sent).toMatchObject([{ method: 'LeaseGrant', request: { TTL: 60 } }]);
+  call.respond(LeaseGrantResponse, { ID: 2n ** 63n - 1n });
+  call.respond(TxnResponse, { header: { revision: 5 }, succeeded: true });
+  const key = 'a/7fffffffffffffff';
+  expect(call.sent.at(-1)?.request).toMatchObject({ maxCreateRevision: 5, limit: 2 });
+  call.respond(RangeResponse, { kvs: [{ key }, { key: 'a/1' }] });
+  expect(call.watches).toEqual(['watch 4']);
+  call.respond(WatchResponse, { canceled: true, compactRevision: 9 }, 4);
+  call.respond(RangeResponse, { header: { revision: 9 }, kvs: [{ key }] });
+  expect(call.responses(LockResponse)).toMatchObject([{ header: { revision: 9 }, key }]);
+  expect(call.ended).toBeNull();
+});
+
+test('a call that is cancelled while its key is put waits for that, and deletes only what it has put', () => {
+  const call = lock(7);
+  call.tell('cancelled');
+  call.respond(TxnResponse, { header: { revision: 5 }, succeeded: true });
+  const request = {
+    compare: [{ key: 'a/7', modRevision: 5 }],
+    success: [{ requestDeleteRange: { key: 'a/7' } }],
+  };
+  expect(call.sent).toMatchObject([{ isDetached: true }, { isDetached: true, request }]);
+  call.fail(call.sent[1]?.id ?? 0, 'timeout');
+  expect(call.ended?.code).toBe('cancelled');
+});
+
+test('a cancelled call leaves the key of an earlier call with the same lease', () => {
+  const call = lock(7);
+  call.respond(TxnResponse, { succeeded: false });
+  call.tell('cancelled');
+  expect(call.sent.map(({ method }) => method)).toEqual(['Txn', 'Range']);
+  expect(call.ended?.code).toBe('cancelled');
+});
+
+test("the errors have etcd's texts", () => {
+  const expired = lock(7);
+  expired.respond(TxnResponse, { header: { revision: 5 }, succeeded: true });
+  expired.respond(RangeResponse, {});
+  expired.respond(TxnResponse, {});
+  const resign = openCall('Resign');
+  resign.request(ResignRequest, {});
+  expect([expired.ended?.message, resign.ended?.message]).toEqual([
+    'mutex: session is expired',
+    '"leader" field must be provided',
+  ]);
+});
+
+test('an observer gets each value of the leader once, also if it reads again after a compaction', () => {
+  const call = openCall('Observe');
+  const leader = (value: string, modRevision: number) => ({
+    header: { revision: 9 },
+    kvs: [{ key: 'a/1', value, modRevision }],
+  });
+  const compact = (): void => {
+    const watch = Number(call.watches.at(-1)?.replace('watch ', ''));
+    call.respond(WatchResponse, { canceled: true, compactRevision: 9 }, watch);
+  };
+  call.request(LeaderRequest, { name: 'a' });
+  call.respond(RangeResponse, leader('first', 5));
+  compact();
+  call.respond(RangeResponse, leader('first', 5));
+  compact();
+  call.respond(RangeResponse, leader('second', 8));
+  expect(call.responses(LeaderResponse).map(({ kv }) => kv?.value)).toEqual(['first', 'second']);
+});

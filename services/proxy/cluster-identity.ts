@@ -1,0 +1,258 @@
+/**
+ * Decides which cluster a proxy serves. The router learns only of the nodes of that cluster, so that clients never get
+ * a mix of two clusters' data. The proxy never chooses between two clusters:
+ *
+ * - It keeps its cluster while a node of it answers.
+ * - Otherwise it asks all nodes, and serves a cluster only if no other one can have a leader.
+ * - It leaves its cluster only for a replacement, which has taken over one of its nodes. So a restart of its nodes
+ *   does not hand the clients to another cluster.
+ *
+ * It needs no timer, because each node reports its state ten times a second. Times are ms of one monotonic clock.
+ */
+import type { NodeState, Welcome } from '#core/envelope/frames.js';
+import {
+  canLead,
+  clustersWithData,
+  groupByCluster,
+  hasData,
+  hasLeader,
+  nameCluster,
+  type NodeReport,
+  type SeenCluster,
+} from '#core/identity/seen-clusters.js';
+import { KnownRevisions } from './api/known-revisions.js';
+import type { RouterEvent } from './types.js';
+
+/**
+ * How long the proxy waits for the nodes that do not answer, after it has found a cluster. A refused connection is no
+ * answer, because the host may be booting. So a dead node delays the start of a proxy by this time.
+ */
+export const ASK_ALL_MS = 2_000;
+
+/** The simulator replaces this rule, to show what breaks without it. */
+export const IDENTITY_RULES = Object.freeze({
+  /** A proxy without a cluster takes the only candidate, after it has asked all nodes. */
+  chooseCluster: (candidates: readonly SeenCluster[], hasAskedAll: boolean) =>
+    hasAskedAll && candidates.length === 1 ? candidates[0] : undefined,
+});
+
+export type IdentityRules = typeof IDENTITY_RULES;
+
+export interface IdentityPorts {
+  toRouter(event: RouterEvent): void;
+  /** Closes the connection to a node, which ends the requests that it has, and dials it again. */
+  reconnect(node: number): void;
+  /** Reports that the cluster was wiped or restored, and now has this origin. */
+  reportReplaced(origin: number): void;
+  /** Reports each change of `conflict` in a sentence, or its end with null. */
+  reportConflict(message: string | null): void;
+}
+
+interface Connection {
+  readonly welcome: Welcome;
+  state: NodeState | null;
+  /** Whether the router knows of this connection. */
+  isRouted: boolean;
+}
+
+export class ClusterIdentity {
+  readonly revisions = new KnownRevisions();
+  readonly #nodesToAsk: readonly number[];
+  readonly #ports: IdentityPorts;
+  readonly #rules: IdentityRules;
+  readonly #connections = new Map<number, Connection>();
+  #id: string;
+  /** The last cluster that the proxy has served with a leader, and the nodes that it had. */
+  #own: { id: string; origin: number; fullId: string; nodeIds: Set<number> } | null = null;
+  /** The only cluster that the proxy could serve next, and how long it waits for other nodes. */
+  #candidate: { id: string | null; waitsUntil: number } = { id: null, waitsUntil: 0 };
+  #conflictMessage: string | null = null;
+  #leaderTerm = 0;
+  #leadersSeen = 0;
+  /** The newest list of members, and the applied index of the node that reported it. */
+  #members = '';
+  #membersAppliedIndex = 0;
+
+  /** `name` is a placeholder for the id until a node has answered. `nodes` are the ids in NODES. */
+  constructor(
+    name: string,
+    nodes: readonly number[],
+    ports: IdentityPorts,
+    rules = IDENTITY_RULES,
+  ) {
+    this.#id = name;
+    this.#nodesToAsk = nodes;
+    this.#ports = ports;
+    this.#rules = rules;
+  }
+
+  get id(): string {
+    return this.#id;
+  }
+
+  /** The id together with the origin, once that is known. */
+  get fullId(): string {
+    return this.#own?.fullId ?? this.#id;
+  }
+
+  get leadersSeen(): number {
+    return this.#leadersSeen;
+  }
+
+  /** The last state of each node that the proxy uses. */
+  get states(): NodeState[] {
+    const routed = [...this.#connections.values()].filter(({ isRouted }) => isRouted);
+    return routed.flatMap(({ state }) => state ?? []);
+  }
+
+  /** The nodes that answer, but that the proxy does not use. */
+  get unused(): NodeReport[] {
+    return this.#listReports().filter(({ state }) => !this.states.includes(state));
+  }
+
+  /** All clusters with data if there are several, or else none. The proxy's own counts until it is replaced. */
+  get conflict(): SeenCluster[] {
+    const clusters = clustersWithData(this.#listReports());
+    const own = this.#own;
+    if (own !== null && !clusters.some((cluster) => this.#mayServe(cluster)))
+      clusters.push({ id: own.id, origin: own.origin, nodes: [] });
+    return clusters.length > 1 ? clusters : [];
+  }
+
+  connect(node: number, welcome: Welcome): void {
+    this.#connections.set(node, { welcome, state: null, isRouted: false });
+  }
+
+  disconnect(node: number, reason: string, now: number): void {
+    if (!this.#connections.has(node)) return;
+    this.#forget(node, reason);
+    this.#update(now);
+  }
+
+  /** Passes a state to the router if the node belongs to the served cluster. Returns true if it has new members. */
+  receiveState(node: number, state: NodeState, now: number): boolean {
+    const connection = this.#connections.get(node);
+    if (connection === undefined) return false;
+    const origins = [connection.state?.origin, state.origin];
+    const staysOwn = connection.isRouted && origins.every((each) => each === this.#own?.origin);
+    connection.state = state;
+    if (staysOwn) this.#passState(node, state);
+    else this.#update(now, node);
+    return connection.isRouted && this.#recordMembers(state);
+  }
+
+  /** Gives the router the nodes of the served cluster, and takes all others from it. `sender` has a new state. */
+  #update(now: number, sender?: number): void {
+    const clusters = groupByCluster(this.#listReports());
+    const served = this.#chooseCluster(clusters, now);
+    this.#id = (served ?? this.#own ?? clusters[0])?.id ?? this.#id;
+    const isOurs = (state: NodeState): boolean => served?.nodes.includes(state) === true;
+    for (const [node, { state, isRouted }] of this.#connections) {
+      if (!isRouted || state === null || isOurs(state)) continue;
+      this.#forget(node, 'the nodes belong to several clusters');
+      this.#ports.reconnect(node);
+    }
+    const isLed = served !== undefined && hasLeader(served);
+    if (served !== undefined) this.#recordOwn(served, clusters);
+    for (const [node, connection] of this.#connections) {
+      const { welcome, state, isRouted } = connection;
+      if (state === null || !isOurs(state) || (isRouted && node !== sender)) continue;
+      // A new cluster gets its origin just after its first election. Wait for it, or clients would see `fullId` change.
+      if (state.leader !== 0 && !isLed) continue;
+      if (!isRouted) this.#ports.toRouter({ type: 'node-connected', node, welcome });
+      connection.isRouted = true;
+      this.#passState(node, state);
+    }
+    this.#reportConflict(served);
+  }
+
+  /** Returns the cluster to serve now, if any. Without a leader, it can still answer stale reads. */
+  #chooseCluster(clusters: readonly SeenCluster[], now: number): SeenCluster | undefined {
+    const own = clusters.find((cluster) => this.#isOwn(cluster));
+    if (own !== undefined) return own;
+    const ranks = [clusters.filter(canLead), clusters.filter(hasData)];
+    const candidates = ranks.find(({ length }) => length > 0) ?? clusters;
+    const id = candidates.length === 1 ? (candidates[0]?.id ?? null) : null;
+    if (id !== this.#candidate.id) this.#candidate = { id, waitsUntil: now + ASK_ALL_MS };
+    if (this.#nodesToAsk.every((node) => this.#connections.get(node)?.state))
+      this.#candidate.waitsUntil = now;
+    const chosen = this.#rules.chooseCluster(candidates, now >= this.#candidate.waitsUntil);
+    return chosen !== undefined && this.#mayServe(chosen) ? chosen : undefined;
+  }
+
+  #isOwn({ id, origin }: SeenCluster): boolean {
+    return id === this.#own?.id && origin === this.#own.origin;
+  }
+
+  /** Whether the cluster is the proxy's first one, its own, or a replacement of its own. */
+  #mayServe(cluster: SeenCluster): boolean {
+    const own = this.#own;
+    if (own === null || cluster.id === own.id) return true;
+    return cluster.nodes.some(({ nodeId }) => own.nodeIds.has(nodeId));
+  }
+
+  /** A served cluster becomes the proxy's own when it has a leader. */
+  #recordOwn(served: SeenCluster, clusters: readonly SeenCluster[]): void {
+    const { id, origin } = served;
+    if (this.#own === null || !this.#isOwn(served)) {
+      if (!hasLeader(served)) return;
+      if (this.#own !== null) this.#ports.reportReplaced(origin);
+      this.#own = { id, origin, fullId: `${id}/${origin}`, nodeIds: new Set() };
+      this.#leaderTerm = 0;
+      this.revisions.reset();
+    }
+    // A node that leaves a cluster with a leader is a stray, and does not replace that cluster.
+    const strays = hasLeader(served) ? clusters.filter((cluster) => cluster !== served) : [];
+    for (const { nodeId } of strays.flatMap(({ nodes }) => nodes)) this.#own.nodeIds.delete(nodeId);
+    for (const { nodeId } of served.nodes) this.#own.nodeIds.add(nodeId);
+  }
+
+  #forget(node: number, reason: string): void {
+    const wasRouted = this.#connections.get(node)?.isRouted === true;
+    this.#connections.delete(node);
+    if (wasRouted) this.#ports.toRouter({ type: 'node-lost', node, reason });
+    if (this.states.length > 0) return;
+    // The nodes may return with older data, and so with lower revisions and indexes.
+    this.revisions.reset();
+    this.#membersAppliedIndex = 0;
+  }
+
+  #listReports(): NodeReport[] {
+    const byNodeId = [...this.#connections].sort(([a], [b]) => a - b);
+    return byNodeId.flatMap(([, { welcome, state }]) =>
+      state === null ? [] : { clusterId: welcome.clusterId, state },
+    );
+  }
+
+  /** Callers get the error at once only if two clusters can lead. Any other conflict may end with a node's start. */
+  #reportConflict(served: SeenCluster | undefined): void {
+    const { conflict } = this;
+    const isRefusing = served === undefined && conflict.filter(canLead).length > 1;
+    const action = served?.id ?? (isRefusing ? 'none of them' : 'none of them yet');
+    const names = conflict.map(nameCluster).join(' and ');
+    const text = `the nodes belong to different clusters, ${names}, and the proxy serves ${action}; to end one, run: relevo doctor`;
+    const message = conflict.length === 0 ? null : text;
+    if (message === this.#conflictMessage) return;
+    this.#conflictMessage = message;
+    this.#ports.toRouter({ type: 'two-clusters', refusal: isRefusing ? message : null });
+    this.#ports.reportConflict(message);
+  }
+
+  #passState(node: number, state: NodeState): void {
+    this.revisions.add(state.revision);
+    if (state.leader !== 0 && state.term > this.#leaderTerm) {
+      this.#leaderTerm = state.term;
+      this.#leadersSeen += 1;
+    }
+    this.#ports.toRouter({ type: 'node-state', node, state });
+  }
+
+  /** Returns true if the state has a newer, different list of members. */
+  #recordMembers({ members, appliedIndex }: NodeState): boolean {
+    if (appliedIndex < this.#membersAppliedIndex) return false;
+    const hasChanged = members !== this.#members;
+    this.#members = members;
+    this.#membersAppliedIndex = appliedIndex;
+    return hasChanged;
+  }
+}

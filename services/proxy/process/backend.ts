@@ -1,0 +1,100 @@
+/**
+ * The interface between the proxy and its back end, which is Relevo's nodes (nodes/) or an etcd cluster (etcd/).
+ * process/start.ts creates one of them. The rest of the proxy works in the same way with both.
+ */
+import type { Admitted } from '#core/admission/admission.js';
+import type { MethodName } from '#core/api/methods.js';
+import type { Purpose } from '#core/api/purposes.js';
+import type { ConnectionProblems, Reply, Request } from '#core/envelope/frames.js';
+import type { NodeReport, SeenCluster } from '#core/identity/seen-clusters.js';
+import type { AdminServer } from '#proto/generated/relevo/v1/admin.js';
+import type { ClusterView } from '#runtime/rpc/admin/admin.js';
+import type { ServerReadings } from '#runtime/telemetry/etcd-metrics.js';
+import type { Endpoint } from './api/dispatch.js';
+import type { ApiCall, Cluster, Handlers } from './api/handler.js';
+import type { Upstream } from './api/upstream.js';
+import type { Router, RouterConfig } from '../router.js';
+
+/** Carries the router's requests to the nodes. Their states and replies come back as `RouterEvent`s. */
+export interface Backend {
+  /** The first nodes to dial, and this back end's overrides of the router's defaults. */
+  readonly routerConfig: Pick<RouterConfig, 'nodes'> & Partial<RouterConfig>;
+  connect(): void;
+  close(): void;
+  send(node: number, requests: Request[]): void;
+  createServices(context: ProxyContext): BackendServices;
+}
+
+/** What a back end knows about its cluster, for logs, metrics, `relevo cluster` and the dashboard. */
+export interface BackendStatus extends ServerReadings {
+  /** The id of the cluster. Until a node has connected, it is a placeholder. */
+  readonly clusterId: string;
+  /** An idle session expires after this time. */
+  readonly sessionTimeoutMs: number;
+  /** The nodes, ascending by id, each with the `host:port` of its client port. */
+  readonly list: readonly { readonly id: number; readonly address: string }[];
+  /** Why nodes can't be reached, if a cause is known. */
+  readonly connectionProblems?: ConnectionProblems | undefined;
+  /** The nodes that answer, but whose cluster the proxy does not serve. */
+  readonly unusedNodes?: readonly NodeReport[];
+  /** All clusters, if the nodes belong to several. Otherwise it is empty. */
+  readonly conflict?: SeenCluster[];
+  /** Returns the name that the node has reported, or an empty string. */
+  reportedName(node: number): string;
+  /** Returns the reported name, or else a name that is made from the id. */
+  displayName(node: number): string;
+}
+
+/** The parts of the proxy that the services of a back end use. */
+export interface ProxyContext {
+  readonly router: Pick<Router, 'nodes' | 'view'>;
+  /** Sends requests through the router. */
+  readonly upstream: Upstream;
+  readonly scheme: 'http' | 'https';
+  /** Returns the URLs of all proxies. */
+  readonly clientUrls: () => string[];
+  readonly clusterView: () => ClusterView;
+  readonly isStopping: () => boolean;
+  /** Returns the endpoints of the API. They exist only after `createServices`. */
+  readonly endpoints: () => readonly Endpoint[];
+  /** The timeout of a request that names none. */
+  readonly requestTimeoutMs: number;
+}
+
+/** What the proxy offers to clients with this back end. */
+export interface BackendServices {
+  readonly cluster: Cluster;
+  /** The methods that the proxy answers itself with this back end, besides those of api/machines.ts. */
+  readonly handlers: Partial<Handlers<MethodName>>;
+  readonly admin: AdminServer;
+  /** Rejects unless the caller has the role root, or users are off. */
+  readonly checkRoot: (purpose: Purpose, call: ApiCall) => Promise<unknown>;
+  /** If this is absent, the dashboard checks its viewers through Relevo's own API. */
+  readonly viewers?: Viewers;
+  /** If this is absent, the router gets the requests of session streams unchanged. */
+  readonly filterSession?: (ports: SessionPorts) => SessionFilter;
+  readonly close?: () => void;
+}
+
+/** Stands between one session stream and the router, and may answer requests itself. */
+export interface SessionFilter {
+  fromClient(requests: Admitted<readonly Request[]>): void;
+  fromRouter(replies: readonly Reply[]): void;
+  close(): void;
+}
+
+export interface SessionPorts {
+  /** The IP address of the client, and a name for its stream that is unique in this process. */
+  readonly address: string;
+  readonly connection: string;
+  toRouter(request: Request): void;
+  toClient(reply: Reply): void;
+  /** Returns the size of the replies that the client has not accepted yet. */
+  unreadBytes(): number;
+}
+
+/** Decides who may see the dashboard. */
+export interface Viewers {
+  /** `token` is null for a viewer without a login. Rejects if the cluster does not answer. */
+  admits(token: string | null): Promise<boolean>;
+}

@@ -1,0 +1,577 @@
+/**
+ * The connection to one member of an etcd cluster. It makes the member look like a node to the router. It polls the
+ * member's status, because etcd does not push it, and turns each request of the router into gRPC calls.
+ */
+import process from 'node:process';
+import {
+  Client,
+  connectivityState,
+  type ChannelOptions,
+  type ClientReadableStream,
+} from '@grpc/grpc-js';
+import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
+import { RECORDS_PREFIX } from '#core/api/reserved.js';
+import { METHODS, methodWithNumber, type MethodName } from '#core/api/methods.js';
+import {
+  emptyReply,
+  NO_BYTES,
+  NodeRole,
+  Outcome,
+  RequestKind,
+  type NodeState,
+  type Reply,
+  type Request,
+  type Welcome,
+  failure,
+} from '#core/envelope/frames.js';
+import type { SeenRevision } from '#core/kv/index.js';
+import { decode, encode, type Int64 } from '#core/protobuf/index.js';
+import {
+  AuthenticateResponse,
+  RangeRequest,
+  RangeResponse,
+  StatusResponse,
+  type ResponseHeader,
+} from '#proto/generated/messages.js';
+import {
+  CHANNEL_OPTIONS,
+  ClientConnection,
+  openClient,
+  type HostNames,
+} from '#runtime/rpc/envelope/index.js';
+import { unknownNodeState } from '#runtime/rpc/admin/admin.js';
+import { clientTlsOptions } from '#runtime/rpc/transport/client-tls.js';
+import type { TlsIdentity } from '#runtime/tls/index.js';
+import { asBuffer } from '#runtime/rpc/transport/encoded-message.js';
+import { collectBeforeHuge, ReadingCaller, receiveWriteResponse } from './incoming-responses.js';
+import type { RouterEvent } from '../../types.js';
+import { ElectionWatch } from './election-watch.js';
+import { isTimeout, notConnectedError, toErrorReply, errorText, wasRefused } from './failures.js';
+import type { EtcdHistory } from '../../over-etcd/history.js';
+import { SlowReads } from '../../over-etcd/slow-reads.js';
+import type { OwnUser } from '../../over-etcd/own-user.js';
+import {
+  createAuthHeaders,
+  createAuthMetadata,
+  suggestRemedy,
+  clientToken,
+  invokeAsProxy,
+  type Invoke,
+  type InvokeAs,
+} from './login.js';
+import { MemberWatches } from './member-watches.js';
+import { TokenCheck } from './token-check.js';
+import {
+  SESSION_TTL_SECONDS,
+  SessionExpired,
+  WriteTarget,
+  type WriteSessions,
+} from './write-sessions.js';
+import { isPortOpen } from '#runtime/rpc/transport/port-probe.js';
+import type { Log } from '#runtime/telemetry/index.js';
+import type { ClientMemory } from '#core/memory/client-memory.js';
+
+/** The interval of status polls. It is shorter during an election, so that the new leader is found quickly. */
+const POLL_MS = 150;
+const POLL_WITHOUT_LEADER_MS = 20;
+const POLL_TIMEOUT_MS = 2_000;
+/**
+ * After this many polls in a row have timed out, the member gets a new connection. TCP retransmits less and less often,
+ * so the old one would stay silent long after the network is back.
+ */
+const POLL_TIMEOUTS_MAX = 4;
+/** The size of the unanswered requests at one member. etcd has no such limit, but the proxy keeps a copy of each. */
+const WINDOW_BYTES = 32 * 1024 * 1024;
+const DIAL_TIMEOUT_MS = 1_000;
+const NO_TIMEOUT = 0;
+/** The delay before a reconnect doubles with each failure, up to 1.3 s. */
+const BACKOFF_MS_MIN = 20;
+const BACKOFF_DOUBLINGS_MAX = 6;
+
+/** Messages may have any size, because etcd does not limit its responses. */
+const MEMBER_OPTIONS: ChannelOptions = {
+  ...CHANNEL_OPTIONS,
+  'grpc.max_receive_message_length': -1,
+  'grpc.max_send_message_length': -1,
+  // The answer to a PING may wait behind the events of all watches. The router finds a silent member much earlier.
+  'grpc.keepalive_timeout_ms': 20_000,
+  'grpc.initial_reconnect_backoff_ms': 20,
+  'grpc.max_reconnect_backoff_ms': 250,
+};
+
+/** What all members of the cluster share. `EtcdMembers` implements it. */
+export interface MemberContext {
+  readonly hostNames: HostNames;
+  readonly sessions: WriteSessions;
+  readonly memory: ClientMemory;
+  readonly user: OwnUser;
+  readonly history: EtcdHistory;
+  readonly connectedMembers: readonly EtcdMember[];
+  readonly voterCount: number;
+  readonly hasLeader: boolean;
+  /** The certificate that the proxy presents to etcd, or null without TLS. */
+  readonly identity: TlsIdentity | null;
+  displayName(node: number): string;
+  /** Translates a member id of etcd to the router's node id. Both are 0 for "no member". */
+  toNodeId(memberId: Int64): number;
+  recordHeader(header: ResponseHeader): void;
+  recordStatus(node: number, status: StatusResponse): void;
+  /** Gives an event to the router. */
+  emit(event: RouterEvent): void;
+}
+
+export class EtcdMember {
+  /** The router's id for this member. */
+  readonly id: number;
+  /** Its client port, as `host:port`. */
+  readonly address: string;
+  readonly watches: MemberWatches;
+  readonly #cluster: MemberContext;
+  readonly #log: Log;
+  readonly #writeTarget: WriteTarget;
+  #client: Client | null = null;
+  /** Each connection has a new one, because a wiped member has a shorter log. */
+  #tokens = new TokenCheck(() => this.#readCurrentStatus());
+  /** Our faster HTTP/2 client, for keep-alives and the KV service, which are nearly all calls. It opens lazily. */
+  #fastConnection: ClientConnection | null = null;
+  /** The proxy's own login, while it runs at this member. */
+  #ownLogin: Promise<Uint8Array> | null = null;
+  /** The replies of this turn of the event loop, which become one event of the router. */
+  #replies: Reply[] = [];
+  #timer: NodeJS.Timeout | undefined;
+  #isConnected = false;
+  /** The newest revision seen before this connection. It becomes null when `#checkHistory` has compared it. */
+  #seenBeforeDial: SeenRevision | null = null;
+  /** The number of polls that have timed out since the member last answered anything. */
+  #pollTimeouts = 0;
+  readonly #slowReads = new SlowReads();
+  readonly #electionWatch = new ElectionWatch();
+  readonly #dialTimeout = new ConnectTimeout(DIAL_TIMEOUT_MS);
+  #backoffDoublings = 0;
+  #isClosed = false;
+  /** The last error of a poll, so that it is logged only once. */
+  #lastPollError = '';
+  /** Connections that have failed or broken since the start. */
+  failuresTotal = 0;
+  /** The last status that the member has reported. It is null while it is not connected. */
+  status: StatusResponse | null = null;
+
+  constructor(id: number, address: string, cluster: MemberContext, log: Log) {
+    this.id = id;
+    this.address = address;
+    this.#cluster = cluster;
+    this.watches = new MemberWatches(this, cluster);
+    this.#log = log;
+    // These calls have no timeout, because several attempts of a write may wait for the same call.
+    this.#writeTarget = new WriteTarget(
+      (...call) => this.#write(...call, NO_TIMEOUT),
+      this.asProxy(NO_TIMEOUT),
+    );
+  }
+
+  /** The current gRPC channel. Each attempt to connect has a new one. */
+  get client(): Client | null {
+    return this.#client;
+  }
+
+  dial(): void {
+    if (this.#isClosed) return;
+    const client = this.#openClient();
+    this.#client = client;
+    this.#seenBeforeDial = this.#cluster.history.seen;
+    const startedAt = performance.now();
+    // The poll also runs if the channel is not ready. Its error then has the reason.
+    client.waitForReady(Date.now() + this.#dialTimeout.ms, () => {
+      if (this.#client !== client) return;
+      void this.#recordDial(client, performance.now() - startedAt);
+      void this.#poll(client);
+    });
+  }
+
+  #openClient(): Client {
+    const tlsOptions = clientTlsOptions(this.#cluster.identity, this.address);
+    return openClient(Client, this.address, tlsOptions, this.#cluster.hostNames, MEMBER_OPTIONS);
+  }
+
+  /** Gives a slow member more time for the next dial, but not one that refuses or has vanished. */
+  async #recordDial(client: Client, waitMs: number): Promise<void> {
+    const state = client.getChannel().getConnectivityState(/* tryToConnect */ false);
+    const isAlive =
+      state === connectivityState.CONNECTING
+        ? await isPortOpen(this.address, this.#cluster.hostNames)
+        : state === connectivityState.READY;
+    this.#dialTimeout.record(isAlive ? waitMs : 0);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#disconnect();
+  }
+
+  #disconnect(): void {
+    clearTimeout(this.#timer);
+    this.#electionWatch.close();
+    const client = this.#client;
+    this.#client = null;
+    this.#ownLogin = null;
+    this.#tokens = new TokenCheck(() => this.#readCurrentStatus());
+    this.watches.clear();
+    client?.close();
+    this.#fastConnection?.destroy('the connection to the member was closed');
+  }
+
+  send(requests: readonly Request[]): void {
+    for (const request of requests) {
+      const { kind } = request;
+      if (kind === RequestKind.watch) this.watches.add(request);
+      else if (kind === RequestKind.grant || kind === RequestKind.cancel)
+        this.watches.control(request);
+      else void this.#answer(request);
+    }
+  }
+
+  /**
+   * Makes a unary call at this member, and rejects with etcd's error. A `timeoutMs` of 0 means no limit. On the fast
+   * connection, `tryReserve` gets the size of the arriving response, and cancels the call by returning false.
+   */
+  invoke(
+    method: MethodName,
+    message: Uint8Array,
+    token: string,
+    timeoutMs: number,
+    tryReserve?: (bytes: number) => boolean,
+  ): Promise<Uint8Array> {
+    const call = (checked: string) => this.#call(method, message, checked, timeoutMs, tryReserve);
+    const response = this.#tokens.isReady(token) ? call(token) : this.checkToken(token).then(call);
+    return method === 'Authenticate' ? response.then(this.#recordLogin) : response;
+  }
+
+  /** Resolves with the token to send in place of a client's token. Rejects if the member has no leader. */
+  checkToken(token: string): Promise<string> {
+    return this.#tokens.check(token);
+  }
+
+  readonly #recordLogin = (response: Uint8Array): Uint8Array => {
+    const { token } = decode(AuthenticateResponse, response);
+    for (const member of this.#cluster.connectedMembers)
+      member.#tokens.recordLogin(token, member === this ? 'this-member' : 'other-member');
+    return response;
+  };
+
+  /** Resolves when the member has reached the leader's commit index. Even a read that etcd refuses waits for that. */
+  async #catchUp(): Promise<void> {
+    await this.readRevision().catch((error: unknown) => {
+      if (!wasRefused(error)) throw error;
+    });
+  }
+
+  /** Keeps the router from retrying calls that are only slow. */
+  readonly #recordProgress = (): void => {
+    if (!this.#isConnected || !this.#slowReads.recordProgress(performance.now())) return;
+    this.#pollTimeouts = 0;
+    // This is deferred, because the connection is still reading its frames.
+    process.nextTick(() => this.#cluster.emit({ type: 'node-receiving', node: this.id }));
+  };
+
+  async #readCurrentStatus(): Promise<StatusResponse> {
+    // A learner serves no linearizable read.
+    if (this.status?.isLearner !== true) await this.#catchUp();
+    const status = await this.asProxy(POLL_TIMEOUT_MS)('Status', NO_BYTES);
+    return decode(StatusResponse, status);
+  }
+
+  #call(
+    method: MethodName,
+    message: Uint8Array,
+    token: string,
+    timeoutMs: number,
+    tryReserve?: (bytes: number) => boolean,
+  ): Promise<Uint8Array> {
+    if (this.#client === null) return Promise.reject(notConnectedError());
+    const { path } = METHODS[method];
+    const isFrequent = method === 'LeaseKeepAlive' || path.startsWith('/etcdserverpb.KV/');
+    if (isFrequent) {
+      const headers = createAuthHeaders(token);
+      return this.#openFastConnection().call(path, message, headers, timeoutMs, tryReserve);
+    }
+    const client = this.#client;
+    const metadata = createAuthMetadata(token);
+    const options = timeoutMs === NO_TIMEOUT ? {} : { deadline: Date.now() + timeoutMs };
+    return new Promise((resolve, reject) => {
+      const settle = (error: Error | null, response?: Uint8Array): void => {
+        if (error === null && response !== undefined) resolve(response);
+        else reject(error ?? new Error('no response'));
+      };
+      client.makeUnaryRequest(path, asBuffer, asBuffer, message, metadata, options, settle);
+    });
+  }
+
+  #openFastConnection(): ClientConnection {
+    // `refusal` is null while the connection accepts calls.
+    if (this.#fastConnection?.refusal !== null) this.#fastConnection = this.openConnection();
+    return this.#fastConnection;
+  }
+
+  /** Opens another connection with our own HTTP/2. The caller must destroy it. */
+  openConnection(keepaliveMs?: number): ClientConnection {
+    return new ClientConnection(this.address, {
+      tls: clientTlsOptions(this.#cluster.identity, this.address),
+      names: this.#cluster.hostNames,
+      messageBytesMax: Infinity,
+      keepaliveMs,
+      receiving: this.#recordProgress,
+      handshakeMs: this.#dialTimeout.ms,
+    });
+  }
+
+  /** Starts the download of a snapshot. Returns undefined if the member is not connected. */
+  async downloadSnapshot(
+    request: Uint8Array,
+    token: string,
+  ): Promise<ClientReadableStream<Buffer> | undefined> {
+    const { path } = METHODS.Snapshot;
+    const metadata = createAuthMetadata(await this.checkToken(token));
+    return this.#client?.makeServerStreamRequest(path, asBuffer, asBuffer, request, metadata);
+  }
+
+  get isLeader(): boolean {
+    return this.status !== null && this.status.leader === this.status.header?.memberId;
+  }
+
+  async #answer(request: Request): Promise<void> {
+    const { id, kind, session, timeoutMs } = request;
+    const method = methodWithNumber(request.method)?.name;
+    let reply = emptyReply(id, Outcome.ok);
+    reply.linearizable = kind !== RequestKind.staleRead;
+    const readsKeys = kind !== RequestKind.write && (method === 'Range' || method === 'Txn');
+    if (readsKeys) this.#slowReads.begin(performance.now());
+    try {
+      const { sessions } = this.#cluster;
+      if (kind === RequestKind.openSession)
+        reply.session = await sessions.open(this.asProxy(timeoutMs));
+      else if (method !== undefined) reply.payload = await this.#execute(request, method);
+      else if (kind === RequestKind.closeSession)
+        await sessions.close(session, this.asProxy(timeoutMs));
+      else await sessions.keepAlive(session, this.asProxy(timeoutMs));
+    } catch (error) {
+      const isSentOnce = kind === RequestKind.write && session === 0;
+      reply =
+        error instanceof SessionExpired
+          ? failure(id, Outcome.refused, 'session-expired', 'the lease of the proxy has ended')
+          : toErrorReply(id, error, isSentOnce);
+    }
+    if (readsKeys) this.#slowReads.end(performance.now());
+    this.reply(reply);
+  }
+
+  #execute(request: Request, method: MethodName): Promise<Uint8Array> {
+    const { timeoutMs, payload: message, caller } = request;
+    const token = clientToken(caller);
+    if (caller instanceof ReadingCaller) {
+      return caller.receive(
+        collectBeforeHuge(this.#cluster.memory, (tryReserve) =>
+          this.invoke(method, message, token, timeoutMs, tryReserve),
+        ),
+      );
+    }
+    // A write without a session is not deduplicated.
+    if (request.session === 0) return this.#write(method, message, token, timeoutMs);
+    return this.#cluster.sessions.write(request, { method, message, token }, this.#writeTarget);
+  }
+
+  #write(
+    method: MethodName,
+    message: Uint8Array,
+    token: string,
+    timeoutMs: number,
+  ): Promise<Uint8Array> {
+    return receiveWriteResponse(this.#cluster.memory, (tryReserve) =>
+      this.invoke(method, message, token, timeoutMs, tryReserve),
+    );
+  }
+
+  /** Returns a function that makes calls with the proxy's own rights. */
+  asProxy(timeoutMs: number): Invoke {
+    const invokeAs: InvokeAs = (method, message, token) =>
+      method === 'Authenticate'
+        ? this.#logIn(message)
+        : this.#call(method, message, token, timeoutMs);
+    return (...request) => invokeAsProxy(this.#cluster.user, invokeAs, ...request);
+  }
+
+  /** A password check may take seconds, and etcd finishes an abandoned one. So all calls share one, without a timeout. */
+  #logIn(request: Uint8Array): Promise<Uint8Array> {
+    return (this.#ownLogin ??= this.#call('Authenticate', request, '', NO_TIMEOUT).finally(() => {
+      this.#ownLogin = null;
+    }));
+  }
+
+  /** Returns the cluster's current revision, from a linearizable read. */
+  async readRevision(): Promise<number> {
+    const request = encode(RangeRequest, { key: RECORDS_PREFIX });
+    const response = await this.asProxy(POLL_TIMEOUT_MS)('Range', request);
+    return decode(RangeResponse, response).header?.revision ?? 0;
+  }
+
+  /** Gives a reply to the router, together with the others of this turn of the event loop. */
+  reply(reply: Reply): void {
+    if (!this.#isConnected) return;
+    if (reply.outcome === Outcome.ok) this.#pollTimeouts = 0;
+    reply.servedBy = this.id;
+    if (this.#replies.push(reply) === 1) process.nextTick(() => this.#flushReplies());
+  }
+
+  #flushReplies(): void {
+    const replies = this.#replies;
+    this.#replies = [];
+    if (replies.length > 0) this.#cluster.emit({ type: 'node-replies', node: this.id, replies });
+  }
+
+  /** Reads the member's status, reports it to the router, and schedules the next poll. */
+  async #poll(client: Client): Promise<void> {
+    try {
+      const message = await this.asProxy(POLL_TIMEOUT_MS)('Status', NO_BYTES);
+      const status = decode(StatusResponse, message);
+      await this.#checkHistory(status);
+      if (this.#client !== client) return;
+      this.#lastPollError = '';
+      this.#pollTimeouts = 0;
+      this.status = status;
+      this.#tokens.recordStatus(status);
+      if (status.leader !== 0) this.#electionWatch.open(client);
+      // After a failed probe, the router moves the reads by itself.
+      if (this.#slowReads.startProbe(performance.now()))
+        this.#catchUp().then(this.#recordProgress, () => undefined);
+      this.#cluster.recordStatus(this.id, status);
+      if (!this.#isConnected) this.#onConnected(client, status);
+      this.#cluster.emit({ type: 'node-state', node: this.id, state: this.#toNodeState(status) });
+    } catch (error) {
+      if (this.#client !== client) return;
+      this.#logPollError(error);
+      if (isTimeout(error)) this.#pollTimeouts += 1;
+      if (isTimeout(error) && !this.#cluster.hasLeader && !this.#isConnected)
+        this.#cluster.user.forgetToken();
+      if (!this.#isConnected || this.#pollTimeouts >= POLL_TIMEOUTS_MAX) {
+        this.#onLost();
+        return;
+      }
+    }
+    this.watches.tick();
+    const hasLeader = this.status !== null && this.status.leader !== 0;
+    const pauseMs = hasLeader ? POLL_MS : POLL_WITHOUT_LEADER_MS;
+    this.#timer = setTimeout(() => void this.#poll(client), pauseMs);
+  }
+
+  /**
+   * Checks whether the cluster was wiped or restored. This must happen before the router learns of a leader, because
+   * its waiting writes would raise the revision and hide that the revision went back.
+   */
+  async #checkHistory({ header, leader, isLearner }: StatusResponse): Promise<void> {
+    const before = this.#seenBeforeDial;
+    if (before === null || leader === 0 || isLearner) return;
+    try {
+      const { history } = this.#cluster;
+      if (history.isBehind(before, header?.revision ?? 0)) {
+        history.verify(before, await this.readRevision());
+      }
+      if (this.#seenBeforeDial === before) this.#seenBeforeDial = null;
+    } catch (error) {
+      // The next poll repeats the check.
+      this.#log('debug', 'revision-not-checked', {
+        message: `revision not checked at ${this.address}`,
+        member: this.address,
+        error,
+      });
+    }
+  }
+
+  #logPollError(error: unknown): void {
+    const message = extractCause(errorText(error)) + suggestRemedy(error);
+    if (message === this.#lastPollError) return;
+    this.#lastPollError = message;
+    this.#log('warn', 'member-does-not-answer', {
+      message: `the member at ${this.address} does not answer: ${message}`,
+      member: this.address,
+    });
+  }
+
+  #onConnected(client: Client, { header, version }: StatusResponse): void {
+    this.#isConnected = true;
+    this.#backoffDoublings = 0;
+    this.#log('debug', 'member-connected', {
+      message: `is connected to etcd ${version} at ${this.address}`,
+      member: this.address,
+      id: String(header?.memberId),
+      version,
+    });
+    const welcome: Welcome = {
+      protocol: 0,
+      clusterId: String(header?.clusterId ?? ''),
+      name: this.#cluster.displayName(this.id),
+      nodeId: this.id,
+      // A limit of 0 means that there is none.
+      requestsMax: 0,
+      bytesMax: WINDOW_BYTES,
+      sessionTimeoutMs: SESSION_TTL_SECONDS * 1_000,
+      release: version,
+    };
+    this.#cluster.emit({ type: 'node-connected', node: this.id, welcome });
+    const channel = client.getChannel();
+    // The callback runs when the channel leaves the state READY.
+    channel.watchConnectivityState(connectivityState.READY, Infinity, () => {
+      if (this.#client === client) this.#onLost();
+    });
+  }
+
+  #onLost(): void {
+    this.#flushReplies();
+    this.#disconnect();
+    this.status = null;
+    if (this.#isConnected) {
+      this.#isConnected = false;
+      this.#cluster.emit({ type: 'node-lost', node: this.id });
+    }
+    if (this.#isClosed) return;
+    this.failuresTotal += 1;
+    this.#timer = setTimeout(() => this.dial(), BACKOFF_MS_MIN * 2 ** this.#backoffDoublings);
+    this.#backoffDoublings = Math.min(this.#backoffDoublings + 1, BACKOFF_DOUBLINGS_MAX);
+  }
+
+  /** Converts etcd's status to the state of a node. Fields that etcd does not have stay empty. */
+  #toNodeState(status: StatusResponse): NodeState {
+    const { header, leader, raftTerm, raftIndex, raftAppliedIndex, isLearner, version } = status;
+    const isLeader = leader !== 0 && leader === header?.memberId;
+    const voterRole = isLeader ? NodeRole.leader : NodeRole.follower;
+    // Each member reports all alarms. They must not set `problem`: the router would then avoid every member, even for
+    // the request that disarms the alarm.
+    const corruption = status.errors.find(
+      (text) => text.includes('CORRUPT') && text.includes(`memberID:${header?.memberId ?? 0} `),
+    );
+    return {
+      ...unknownNodeState(this.id, this.#cluster.displayName(this.id)),
+      address: this.address,
+      role: isLearner ? NodeRole.learner : voterRole,
+      term: raftTerm,
+      leader: this.#cluster.toNodeId(leader),
+      lastIndex: raftIndex,
+      commitIndex: raftIndex,
+      appliedIndex: raftAppliedIndex,
+      revision: header?.revision ?? 0,
+      // etcd does not report its restarts, but each one breaks the connection.
+      incarnation: `${header?.memberId ?? 0}/${this.failuresTotal}`,
+      voters: this.#cluster.voterCount,
+      release: `etcd-${version}`,
+      dataBytes: status.dbSizeInUse,
+      dataLimitBytes: status.dbSizeQuota,
+      electionTimeoutMs: this.#electionWatch.electionTimeoutMs,
+      ...(corruption !== undefined && { stateDifference: corruption }),
+    };
+  }
+}
+
+/** Extracts the cause from an error text of grpc-js. The rest has a timestamp, which would make each error look new. */
+function extractCause(text: string): string {
+  const [, reason = text] =
+    /Last error: (.*?)(?:\s*\([-\d:.TZ]+\))?\. Resolution note/s.exec(text) ?? [];
+  return reason;
+}

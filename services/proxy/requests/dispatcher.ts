@@ -1,0 +1,400 @@
+/**
+ * Carries each request through the router, from its arrival to its one result.
+ *
+ * A request goes to the node that write routing or read balancing picks. If they pick none, it waits in the election
+ * queue. It returns to the queue if its node fails, or rejects it as "not the leader". It ends with the reply of a
+ * node, or with a timeout. Times are milliseconds on the router's clock.
+ */
+import {
+  hidesEarlierAttempt,
+  Outcome,
+  RequestKind,
+  mayWaitLong,
+  effectiveTimeoutMs,
+  type Reply,
+  type Request,
+} from '#core/envelope/frames.js';
+import { CREDIT_MAX } from '#core/envelope/outgoing-calls.js';
+import type { Duties } from '../duties.js';
+import type { TrackedNode } from '../health.js';
+import type { RouterRules } from '../rules.js';
+import type { ClientId, Report, RetryReason, RouterConfig, RouterWork } from '../types.js';
+import type { ClientCalls } from './client-calls.js';
+import * as replies from './error-replies.js';
+import { exceedsLossLimit, mustWaitForMajority } from './lost-attempts.js';
+import { MonotonicReads } from './monotonic-reads.js';
+import { ClientLink, PendingRequest, copyWithId } from './pending-request.js';
+import { classifyRequest, isIdempotent, type RequestType } from './request-type.js';
+
+/** A timeout may be late by this time, so that one sweep over all requests finds many of them. */
+const SWEEP_INTERVAL_MS_MIN = 10;
+/** With very many requests, sweeps are rarer, so that they leave time for other work. */
+const SWEPT_REQUESTS_PER_MS_MAX = 200;
+/** A read request is copied if its receive buffer is larger than this, the size of one chunk from a socket. */
+const PINNED_BYTES_MAX = 64 * 1024;
+
+export class Dispatcher {
+  /** The counts since the start, for the metrics. */
+  readonly counters = { resends: 0, timedOut: 0 };
+  /** The error text for requests while the proxy serves neither of two clusters, or else null. */
+  twoClustersRefusal: string | null = null;
+  readonly monotonicReads: MonotonicReads;
+  readonly #config: RouterConfig;
+  readonly #rules: RouterRules;
+  readonly #duties: Duties;
+  readonly #clients: ClientCalls;
+  readonly #work: RouterWork;
+  readonly #report: Report;
+  readonly #sessionLink = new ClientLink('proxy-session');
+  #sweepAt = Infinity;
+  #arrivalCount = 0;
+
+  constructor(
+    config: RouterConfig,
+    rules: RouterRules,
+    duties: Duties,
+    clients: ClientCalls,
+    work: RouterWork,
+    report: Report,
+  ) {
+    this.monotonicReads = new MonotonicReads(rules, duties);
+    this.#config = config;
+    this.#rules = rules;
+    this.#duties = duties;
+    this.#clients = clients;
+    this.#work = work;
+    this.#report = report;
+  }
+
+  /** When `processWaiting` must look for requests that have timed out, or keep the proxy's session alive. */
+  get deadline(): number {
+    return Math.min(this.#sweepAt, this.#clients.proxySession.keepAliveAt);
+  }
+
+  receiveRequests(connection: ClientId, requests: readonly Request[], now: number): void {
+    const client = this.#clients.links.get(connection);
+    if (client === undefined) return;
+    for (const request of requests) {
+      this.#work.received += 1;
+      this.#work.bytes += request.payload.length;
+      const { id, kind } = request;
+      const type = classifyRequest(kind);
+      if (type !== null) this.#acceptOrReject(this.#createPending(client, request, type, now), now);
+      else if (kind === RequestKind.grant) this.#grantCredit(client, request, now);
+      else if (kind === RequestKind.cancel) this.#cancel(client, id, now);
+      else this.#clients.reply(connection, replies.pong(id, this.#duties.health.isCutOff));
+    }
+  }
+
+  receiveReply(node: TrackedNode, reply: Reply, now: number): void {
+    this.#work.received += 1;
+    this.#work.bytes += reply.payload.length;
+    const { calls } = node.requests;
+    const pending = calls.open.get(reply.id);
+    if (pending === undefined) {
+      // The attempt was abandoned, but its late reply shows that the node works.
+      node.recordReply('write', now);
+      node.recordReply('read', now);
+      // An abandoned watch would never end by itself.
+      if (reply.more) calls.cancel(reply.id);
+      else calls.onLateResult(reply.id);
+      return;
+    }
+    node.recordReply(pending.type === 'write' ? 'write' : 'read', now);
+    if (reply.more) this.#receiveStreamMessage(node, pending, reply, now);
+    else this.#receiveResult(node, pending, reply, now);
+  }
+
+  closeClient(connection: ClientId): void {
+    for (const pending of this.#clients.close(connection)) this.#abandon(pending);
+  }
+
+  /** Withdraws the selected requests, and returns their number. Each is requeued if a retry is safe, or else fails. */
+  takeBack(
+    node: TrackedNode,
+    reason: RetryReason,
+    now: number,
+    isSelected: (pending: PendingRequest) => boolean,
+  ): number {
+    let requests = 0;
+    for (const [, pending] of node.requests.calls.open) {
+      if (!isSelected(pending)) continue;
+      node.requests.withdraw(pending);
+      if (pending.isSettled) continue;
+      requests += 1;
+      // The node may have applied the request without answering it.
+      pending.mayHaveHappened = true;
+      if (this.#mayRetry(pending)) this.#enqueue(pending, now);
+      else this.#clients.settle(pending, replies.connectionLost(pending, node.id), now);
+    }
+    if (requests > 0) this.#report({ type: 'taken-back', node: node.id, requests, reason });
+    return requests;
+  }
+
+  /**
+   * Ends the requests that can wait no longer, and sends those that a node takes now. The router calls this after every
+   * event. Returns true if the limit for one event has left work undone.
+   */
+  processWaiting(now: number): boolean {
+    const isRefusing = this.#clients.isStopping || this.twoClustersRefusal !== null;
+    const hasMoreToReject = isRefusing && this.#rejectUnsent(now);
+    for (const pending of this.monotonicReads.takeBackWithoutLeader()) this.#enqueue(pending, now);
+    if (now >= this.#sweepAt) this.#sweepTimeouts(now);
+    const due = this.#clients.proxySession.takeDueRequest(this.#clients.isStopping, now);
+    if (due !== null) this.#enqueue(this.#createPending(this.#sessionLink, due, 'write', now), now);
+    return hasMoreToReject || (this.#duties.queue.length > 0 && this.#drainQueue(now));
+  }
+
+  #acceptOrReject(pending: PendingRequest, now: number): void {
+    // A new request must not overtake those that wait.
+    const node = this.#duties.queue.hasEarlier(pending) ? null : this.#pickNode(pending);
+    const refusal = this.#findRefusal(pending, node === null, now);
+    if (refusal !== null) {
+      this.#clients.reject(pending, refusal, now);
+      return;
+    }
+    if (wouldPinBuffer(pending, node === null)) pending.detach();
+    this.#clients.accept(pending);
+    if (node === null || !this.#trySend(pending, node, now)) this.#enqueue(pending, now);
+  }
+
+  #findRefusal(pending: PendingRequest, mustWait: boolean, now: number): Reply | null {
+    const { kind, session } = pending.request;
+    if (mustWait && !this.#rules.mayQueue(kind, session))
+      return replies.timedOut(pending, /* hasLeader */ false, this.#duties.health, this.#config);
+    const refusal = this.#clients.checkLimits(pending, now);
+    return refusal ?? (pending.isWatch ? this.#clients.reserveWatch(pending) : null);
+  }
+
+  #createPending(
+    client: ClientLink,
+    request: Request,
+    type: RequestType,
+    now: number,
+  ): PendingRequest {
+    const timeoutMs =
+      type === 'watch' ? Infinity : effectiveTimeoutMs(request, this.#config.requestTimeoutMs);
+    const order = ++this.#arrivalCount;
+    const deadline = now + timeoutMs;
+    const { newestRevision } = this.monotonicReads;
+    return new PendingRequest(client, request, type, order, now, deadline, newestRevision);
+  }
+
+  /** Returns the node for a request, or null if it must wait. */
+  #pickNode(pending: PendingRequest): TrackedNode | null {
+    const { type, skipsLeader } = pending;
+    const { writes, reads } = this.#duties;
+    const node =
+      type === 'write' ? writes.pickNode() : reads.pickNode(skipsLeader ? 'stale' : type);
+    return node?.requests.hasRoomFor(pending) === true ? node : null;
+  }
+
+  /** Sends a request, or fails it. Returns false if it must wait for a number in the proxy's session. */
+  #trySend(pending: PendingRequest, node: TrackedNode, now: number): boolean {
+    const step = this.#clients.proxySession.number(pending, now);
+    if (step.next === 'send') this.#send(pending, node, now);
+    else if (step.next === 'fail') this.#clients.settle(pending, step.reply, now);
+    else if (step.next === 'open')
+      this.#send(this.#createPending(this.#sessionLink, step.request, 'write', now), node, now);
+    return step.next === 'send' || step.next === 'fail';
+  }
+
+  #send(pending: PendingRequest, node: TrackedNode, now: number): void {
+    this.#setExpiry(pending, pending.deadline);
+    if (pending.attempts > 0) this.counters.resends += 1;
+    this.#work.sent += 1;
+    this.#work.bytes += pending.bytes;
+    node.requests.add(pending, now, this.#rules.nextAttemptId);
+  }
+
+  #enqueue(pending: PendingRequest, now: number): void {
+    this.#setExpiry(pending, this.#duties.queue.add(pending, now));
+  }
+
+  #drainQueue(now: number): boolean {
+    const { health, reads, queue } = this.#duties;
+    // In a long outage, a watch with a minimum revision (above 0) may begin at any node, without a leader.
+    const isOutage = health.isCutOff && reads.candidates('read').length === 0;
+    return queue.drain((pending) => {
+      const { losses, request } = pending;
+      pending.skipsLeader = pending.isWatch && isOutage;
+      if (pending.skipsLeader && request.minRevision <= 0) return false;
+      if (losses !== null && mustWaitForMajority(losses, health.nodes)) return false;
+      const node = this.#pickNode(pending);
+      if (node === null) return false;
+      if (!exceedsLossLimit(pending)) return this.#trySend(pending, node, now);
+      this.#clients.settle(pending, replies.nodesFailed(pending), now);
+      return true;
+    });
+  }
+
+  /** Passes on *credit*: the client's permission to send more messages of a watch or a long range. */
+  #grantCredit(client: ClientLink, { id, credit }: Request, now: number): void {
+    const pending = client.calls.get(id);
+    if (pending === undefined) return;
+    // The node was waiting for the client, so its timeout starts only now.
+    if (pending.credit <= 0 && !pending.isWatch) pending.waitingSince = now;
+    pending.credit = Math.min(CREDIT_MAX, pending.credit + credit);
+    pending.node?.calls.grant(pending.id, credit, this.#rules.mayGrantCredit);
+  }
+
+  #cancel(client: ClientLink, requestId: number, now: number): void {
+    const pending = client.calls.get(requestId);
+    // A write in flight gets the reply of its node, which tells the client whether it has happened.
+    if (pending === undefined || (pending.node !== null && !isIdempotent(pending.request))) return;
+    this.#clients.settle(pending, replies.cancelled(pending), now);
+    this.#abandon(pending);
+  }
+
+  /** Frees the place of a request that is no longer wanted. A stream that has not begun ends at its first message. */
+  #abandon(pending: PendingRequest): void {
+    if (pending.node === null) this.#duties.queue.remove(pending);
+    else if (pending.isServed || mayWaitLong(pending.request)) pending.node.withdraw(pending);
+    // It has left the fair queue. So its client could fill the node's window with long ranges that wait there.
+    else if (pending.type === 'read') pending.node.calls.cancel(pending.id);
+  }
+
+  #receiveStreamMessage(
+    { requests }: TrackedNode,
+    pending: PendingRequest,
+    reply: Reply,
+    now: number,
+  ): void {
+    requests.recordStreamMessage(pending, now);
+    if (pending.isSettled || !this.monotonicReads.accept(pending, reply)) {
+      requests.withdraw(pending);
+      if (!pending.isSettled) this.#enqueue(pending, now);
+      return;
+    }
+    requests.calls.received(pending, reply);
+    this.#clients.forwardMessage(pending, reply, now);
+    const shortage = pending.isWatch ? this.#clients.reservePosition(pending) : null;
+    if (shortage === null) return;
+    requests.withdraw(pending);
+    this.#clients.settle(pending, shortage, now);
+  }
+
+  #receiveResult(node: TrackedNode, pending: PendingRequest, reply: Reply, now: number): void {
+    node.requests.complete(pending);
+    if (pending.isSettled) return;
+    const { proxySession } = this.#clients;
+    if (!this.monotonicReads.accept(pending, reply) || proxySession.tryRenumber(pending, reply)) {
+      this.#enqueue(pending, now);
+      return;
+    }
+    const isOk = reply.outcome === Outcome.ok;
+    if (isOk && pending.type === 'read' && !pending.isServed) {
+      node.timeout.recordReadLatency(now - pending.sentAt);
+    }
+    if (!isOk && replies.isRetriable(pending, reply, this.#duties.health.hasSuccessorFor(node))) {
+      // The node gets no new requests until it reports its state again.
+      node.isSuspected = true;
+      if (reply.outcome === Outcome.unknown) pending.mayHaveHappened = true;
+      if (now < pending.deadline && this.#mayRetry(pending)) {
+        this.#enqueue(pending, now);
+        return;
+      }
+    }
+    if (pending.request.kind === RequestKind.write) node.writes += 1;
+    if (pending.type === 'write') node.leaderReplies += 1;
+    else node.reads += 1;
+    const result = copyWithId(reply, pending.request.id);
+    if (!isOk && this.#isOutcomeUnknown(pending, reply)) result.outcome = Outcome.unknown;
+    this.#clients.settle(pending, result, now, node);
+  }
+
+  #mayRetry({ request, mayHaveHappened }: PendingRequest): boolean {
+    return !mayHaveHappened || this.#rules.mayRetry(request.kind, request.session);
+  }
+
+  /** A node's error describes only the last attempt. An earlier attempt may have been applied. */
+  #isOutcomeUnknown({ request, mayHaveHappened }: PendingRequest, reply: Reply): boolean {
+    if (reply.outcome === Outcome.notDone) {
+      return this.#rules.isUnknownAfterNotDone(request.kind, mayHaveHappened);
+    }
+    if (hidesEarlierAttempt(request, reply)) return mayHaveHappened;
+    const expired = reply.code === 'session-expired' && reply.outcome === Outcome.refused;
+    return expired && this.#rules.isUnknownAfterExpiry(mayHaveHappened);
+  }
+
+  /** Fails the requests that were never sent, because the proxy stops or refuses. Returns true if more may be left. */
+  #rejectUnsent(now: number): boolean {
+    const limit = this.#config.queueRequestsAtOnce;
+    let unsentCount = 0;
+    const unsent = this.#duties.queue.removeUnless(({ attempts }) => {
+      if (attempts > 0) return true;
+      unsentCount += 1;
+      return unsentCount > limit;
+    });
+    const refusal = this.twoClustersRefusal;
+    for (const pending of unsent) {
+      const { id } = pending.request;
+      const reply = refusal === null ? replies.stopping(id) : replies.twoClusters(id, refusal);
+      this.#clients.settle(pending, reply, now);
+    }
+    return unsent.length === limit;
+  }
+
+  #setExpiry(pending: PendingRequest, time: number): void {
+    pending.expiresAt = time;
+    if (time < this.#sweepAt) this.#sweepAt = time;
+  }
+
+  /** Fails the requests that have timed out, up to the limit for one event. */
+  #sweepTimeouts(now: number): void {
+    const limit = this.#config.queueRequestsAtOnce;
+    let nextExpiry = Infinity;
+    let expiredCount = 0;
+    const shouldStay = (pending: PendingRequest): boolean => {
+      if (pending.expiresAt <= now && this.#waitsForBusyNode(pending)) {
+        pending.expiresAt = Math.min(pending.deadline, now + this.#config.queueTimeoutMs);
+      }
+      const { expiresAt } = pending;
+      if (expiresAt <= now) {
+        expiredCount += 1;
+        if (expiredCount <= limit) return false;
+      }
+      if (expiresAt < nextExpiry) nextExpiry = expiresAt;
+      return true;
+    };
+    for (const pending of this.#duties.queue.removeUnless(shouldStay)) this.#timeOut(pending, now);
+    for (const { requests } of this.#duties.health.nodes) {
+      for (const [, pending] of requests.calls.open) {
+        if (shouldStay(pending)) continue;
+        this.#timeOut(pending, now);
+        requests.withdraw(pending);
+      }
+    }
+    const isDone = expiredCount <= limit;
+    const pauseMs = isDone ? this.#duties.queue.length / SWEPT_REQUESTS_PER_MS_MAX : 0;
+    this.#sweepAt = Math.max(nextExpiry, now + Math.max(SWEEP_INTERVAL_MS_MIN, pauseMs));
+  }
+
+  /** QUEUE_TIMEOUT is for outages. A request that only waits for its turn may use all of its own timeout. */
+  #waitsForBusyNode({ type, losses }: PendingRequest): boolean {
+    const { writes, reads } = this.#duties;
+    if (losses !== null) return false;
+    return type === 'write' ? writes.writer !== null : reads.candidates(type).length > 0;
+  }
+
+  #timeOut(pending: PendingRequest, now: number): void {
+    if (!pending.isSettled) this.counters.timedOut += 1;
+    const hasLeader = this.#duties.writes.writer !== null;
+    this.#clients.settle(
+      pending,
+      replies.timedOut(pending, hasLeader, this.#duties.health, this.#config),
+      now,
+    );
+  }
+}
+
+/**
+ * A payload is a view into the buffer that it arrived in, and keeps all of that buffer in memory. This matters for a
+ * request that may stay long: one in the queue, a watch, a login, or a read of a slow client.
+ */
+function wouldPinBuffer({ request, client, isWatch }: PendingRequest, mustWait: boolean): boolean {
+  // The call of the API keeps the original anyway.
+  if (client.connection === 'api') return false;
+  if (mustWait || isWatch) return true;
+  return isIdempotent(request) && request.payload.buffer.byteLength > PINNED_BYTES_MAX;
+}

@@ -1,0 +1,128 @@
+/**
+ * The requests that were sent to one node and are not answered yet. The dispatcher adds and removes them. The router
+ * uses their waiting times to notice a node that is alive, but answers nothing. Times are milliseconds on the router's
+ * clock.
+ */
+import {
+  emptyRequest,
+  mayWaitLong,
+  RequestKind,
+  type Welcome,
+} from '#core/envelope/frames.js';
+import { OutgoingCalls, type NextId } from '#core/envelope/outgoing-calls.js';
+import { createFrame, type AssignedNode, type PendingRequest } from './pending-request.js';
+
+/** No attempt has this id. */
+const PING_ID = 0;
+/** This is well below the time after which writes count as stalled. */
+const PING_AFTER_MS = 300;
+
+export class InFlightRequests implements AssignedNode {
+  readonly id: number;
+  readonly calls = new OutgoingCalls<PendingRequest>();
+  /** The window: how many bytes may be unanswered at the node. 0 means that there is no limit. */
+  #bytesMax = 0;
+  #readsWaitingSince = Infinity;
+  #writesWaitingSince = Infinity;
+  #writeCount = 0;
+  /** The number of writes without the logins, which may be slow (`PendingRequest.isNonLoginWrite`). */
+  #nonLoginWriteCount = 0;
+  /** The number of watches that have begun. They stay open, and no reply to them is due. */
+  #runningWatchCount = 0;
+
+  constructor(nodeId: number) {
+    this.id = nodeId;
+  }
+
+  get writeCount(): number {
+    return this.#writeCount;
+  }
+
+  /** When the current wait for a reply to any read began, or Infinity if no read is in flight. */
+  get readsWaitingSince(): number {
+    return this.#readsWaitingSince;
+  }
+
+  /** The same for writes, excluding logins. */
+  get writesWaitingSince(): number {
+    return this.#writesWaitingSince;
+  }
+
+  /** Takes the limits of a new connection. No request may be in flight. */
+  connect(welcome: Welcome): void {
+    this.calls.connected({ requestsMax: welcome.requestsMax, bytesMax: 0 });
+    this.#bytesMax = welcome.bytesMax;
+  }
+
+  /** Whether the node's window has room. Only writes may stay in it for long, so only they wait for its bytes. */
+  hasRoomFor({ request }: PendingRequest): boolean {
+    const isFull = this.#bytesMax > 0 && this.calls.unansweredBytes >= this.#bytesMax;
+    return this.calls.hasRoom(0) && !(isFull && request.kind === RequestKind.write);
+  }
+
+  /** Starts a new attempt. It joins the node's batch, which the router sends at the end of the event. */
+  add(pending: PendingRequest, now: number, nextId: NextId): void {
+    pending.node = this;
+    pending.attempts += 1;
+    pending.waitingSince = now;
+    pending.sentAt = now;
+    pending.id = this.calls.start(pending, createFrame(pending, now), now, nextId);
+    if (pending.type === 'write') this.#countWrite(pending, 1);
+    else this.#readsWaitingSince = Math.min(this.#readsWaitingSince, now);
+    if (pending.isNonLoginWrite) this.#writesWaitingSince = Math.min(this.#writesWaitingSince, now);
+  }
+
+  /** Removes a request that has its final reply. */
+  complete(pending: PendingRequest): void {
+    this.calls.end(pending.id, pending);
+    this.#remove(pending);
+  }
+
+  withdraw(pending: PendingRequest): void {
+    if (pending.isServed || mayWaitLong(pending.request)) this.calls.cancel(pending.id);
+    this.calls.withdraw(pending.id, pending);
+    this.#remove(pending);
+  }
+
+  /** Records that the node has sent one message of a watch or of a long range. */
+  recordStreamMessage(pending: PendingRequest, now: number): void {
+    if (pending.isWatch && !pending.isServed) {
+      this.#runningWatchCount += 1;
+      this.#clearIdleTimestamps();
+    }
+    pending.waitingSince = pending.isWatch ? Infinity : now;
+    pending.isServed = true;
+    // The node has survived this request, so earlier broken connections no longer count against the request.
+    pending.losses = null;
+  }
+
+  /** The reply to the ping restarts the waiting time, like a late reply to an abandoned attempt. */
+  pingIfWritesWait(now: number): void {
+    if (now - this.#writesWaitingSince < PING_AFTER_MS) return;
+    this.calls.batch.push(emptyRequest(PING_ID, RequestKind.ping));
+  }
+
+  /** Restarts the waiting time of the node's reads or writes, if it has any. */
+  restartWait(kind: 'read' | 'write', now: number): void {
+    if (kind === 'read' && this.#readsWaitingSince !== Infinity) this.#readsWaitingSince = now;
+    if (kind === 'write' && this.#writesWaitingSince !== Infinity) this.#writesWaitingSince = now;
+  }
+
+  #remove(pending: PendingRequest): void {
+    pending.node = null;
+    if (pending.type === 'write') this.#countWrite(pending, -1);
+    if (pending.isWatch && pending.isServed) this.#runningWatchCount -= 1;
+    this.#clearIdleTimestamps();
+  }
+
+  #countWrite({ isNonLoginWrite }: PendingRequest, change: 1 | -1): void {
+    this.#writeCount += change;
+    if (isNonLoginWrite) this.#nonLoginWriteCount += change;
+  }
+
+  #clearIdleTimestamps(): void {
+    const readCount = this.calls.open.size - this.#writeCount - this.#runningWatchCount;
+    if (readCount <= 0) this.#readsWaitingSince = Infinity;
+    if (this.#nonLoginWriteCount === 0) this.#writesWaitingSince = Infinity;
+  }
+}

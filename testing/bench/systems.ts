@@ -1,0 +1,146 @@
+/** The systems that the benchmark compares. Each has three nodes, and serves etcd's API. */
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { ClusterProcess, type Cluster } from '#tools/cluster/index.js';
+import { choosePort } from '#tools/cluster/ports.js';
+import { buildCommit } from './builds.js';
+import { EtcdCluster, untilItAnswers } from './etcd/etcd-cluster.js';
+import { proxyFor } from './etcd/etcd-proxy.js';
+import { sumOfMetric } from './metrics.js';
+
+export interface System {
+  readonly endpoints: readonly string[];
+  /** The built commit whose library a Node program uses. Null: the system is only etcd, so it uses `etcd3`. */
+  readonly build: string | null;
+  readonly nodes: readonly ClusterProcess[];
+  readonly proxies: readonly ClusterProcess[];
+  leader(): Promise<ClusterProcess | null>;
+  /** Counts the watch streams at all members. Only etcd has it. */
+  watchStreams?(): Promise<number>;
+  /** Resolves when all nodes serve. */
+  waitUntilReady(): Promise<unknown>;
+  stop(): Promise<void>;
+}
+
+/** Starts a system with its data and logs in `directory`. */
+export type StartSystem = (directory: string) => Promise<System>;
+
+type Settings = Readonly<Record<string, string>>;
+
+const PROXY = 'proxy:';
+
+/** Whether the system has no process of Relevo. */
+export const isOnlyEtcd = (name: string): boolean => name === 'etcd' || name === 'grpc-proxy';
+
+export const needsEtcd = (name: string): boolean => isOnlyEtcd(name) || name.startsWith(PROXY);
+
+/** Builds the system that a name of the command line describes. `etcd` is the path of etcd's program. */
+export function prepareSystem(name: string, etcd: string): StartSystem {
+  if (name === 'etcd') return async (directory) => etcdSystem(await startEtcd(etcd, directory));
+  if (name === 'grpc-proxy')
+    return async (directory) => startGrpcProxy(await startEtcd(etcd, directory));
+  const [revision = '', ...assignments] = name.replace(PROXY, '').split(',');
+  const settings = Object.fromEntries(assignments.map(parseSetting));
+  const build = buildCommit(revision);
+  return name.startsWith(PROXY)
+    ? async (directory) => startProxy(build, settings, await startEtcd(etcd, directory))
+    : (directory) => startRelevo(build, settings, directory);
+}
+
+function parseSetting(text: string): [string, string] {
+  const [, name, value = ''] = /^(\w+)=(.*)$/.exec(text) ?? [];
+  if (name === undefined) throw new Error(`"${text}" is not a setting; write NAME=VALUE`);
+  return [name, value];
+}
+
+/** Uses the commit's own launcher, which knows its settings, its flags for Node and its status call. */
+async function startRelevo(
+  build: string,
+  settings: Settings,
+  dataDirectory: string,
+): Promise<System> {
+  const launcherUrl = pathToFileURL(join(build, 'dist/tools/cluster/cluster.js'));
+  const launcher = (await import(launcherUrl.href)) as { Cluster: typeof Cluster };
+  // An idle cluster would write a snapshot during the turn of another. Snapshots under load stay as they are.
+  const environment = { QUIET_SNAPSHOT: '24h', ...settings };
+  const cluster = await launcher.Cluster.start({ dataDirectory, ports: 'random', environment });
+  const nodes = cluster.nodes.map(({ process }) => process);
+  return {
+    endpoints: cluster.endpoints,
+    build,
+    nodes,
+    proxies: cluster.proxies.map(({ process }) => process),
+    leader: async () => {
+      const name = await cluster.leader().catch(() => null);
+      return nodes.find((node) => node.name === name) ?? null;
+    },
+    waitUntilReady: () => cluster.waitUntilReady(),
+    stop: () => cluster.stopAll(),
+  };
+}
+
+function startEtcd(program: string, directory: string): Promise<EtcdCluster> {
+  return EtcdCluster.start(directory, String(EtcdCluster.installed(program)), { program });
+}
+
+function etcdSystem(etcd: EtcdCluster): System {
+  const ports = etcd.addresses.map((address) => ({ httpPort: Number(address.split(':')[1]) }));
+  return {
+    endpoints: etcd.addresses,
+    build: null,
+    nodes: etcd.members,
+    proxies: [],
+    leader: async () => {
+      for (const [at, port] of ports.entries()) {
+        if ((await sumOfMetric([port], 'etcd_server_is_leader')) === 1) return etcd.member(at);
+      }
+      return null;
+    },
+    watchStreams: () => sumOfMetric(ports, 'etcd_debugging_mvcc_watch_stream_total'),
+    waitUntilReady: () => Promise.all(etcd.addresses.map(untilItAnswers)),
+    stop: () => etcd.stop(true),
+  };
+}
+
+async function startProxy(build: string, settings: Settings, etcd: EtcdCluster): Promise<System> {
+  const { address, process: proxy } = await proxyFor(etcd, 'proxy', settings);
+  proxy.settings = { ...proxy.settings, program: join(build, 'dist/services/proxy/main.js') };
+  return { ...(await startInFront(etcd, proxy, address)), build };
+}
+
+async function startGrpcProxy(etcd: EtcdCluster): Promise<System> {
+  const address = `127.0.0.1:${await choosePort(0, 'random', new Set())}`;
+  const proxy = new ClusterProcess({
+    ...etcd.member(0).settings,
+    name: 'grpc-proxy',
+    kind: 'proxy',
+    nativeArguments: [
+      'grpc-proxy',
+      'start',
+      `--endpoints=${etcd.addresses.join()}`,
+      `--listen-addr=${address}`,
+      `--advertise-client-url=${address}`,
+      `--data-dir=${join(etcd.directory, 'grpc-proxy')}`,
+    ],
+    logFile: join(etcd.directory, 'grpc-proxy.log'),
+  });
+  return startInFront(etcd, proxy, address);
+}
+
+async function startInFront(
+  etcd: EtcdCluster,
+  proxy: ClusterProcess,
+  address: string,
+): Promise<System> {
+  await proxy.start();
+  await untilItAnswers(address);
+  return {
+    ...etcdSystem(etcd),
+    endpoints: [address],
+    proxies: [proxy],
+    stop: () => {
+      proxy.killNow();
+      return etcd.stop(true);
+    },
+  };
+}

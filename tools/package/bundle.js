@@ -1,0 +1,153 @@
+// Bundles the programs with all their imports, and the library. Code that programs share goes into separate chunks.
+import { spawnSync } from 'node:child_process';
+import { basename } from 'node:path';
+import process from 'node:process';
+import { fileURLToPath } from 'node:url';
+import { build } from 'esbuild';
+import { licences } from './licences.js';
+
+/** The folders whose main.ts is a program of the package. tools/cluster/programs.ts finds them there. */
+const PROGRAMS = [
+  ...['leader', 'follower', 'proxy', 'client'].map((name) => `services/${name}`),
+  ...['leader', 'follower'].map((name) => `services/node/process/faults/${name}`),
+  ...['command', 'cluster', 'cluster/test-supervisor'].map((name) => `tools/${name}`),
+];
+
+/** The sources of `relevo` and `relevo/testing`. */
+export const MODULES = {
+  index: 'services/client/package/index.ts',
+  testing: 'tools/cluster/test-cluster.ts',
+};
+
+// CommonJS packages use `require` and `__dirname`, which ES modules do not have. Two packages look for their files in
+// `__dirname/../../proto`. From `lib/bin/`, this is the package's `proto/`.
+const COMMONJS = [
+  '#!/usr/bin/env node',
+  "import { createRequire as relevoRequire } from 'node:module';",
+  "import { fileURLToPath as relevoPath } from 'node:url';",
+  'const require = relevoRequire(import.meta.url);',
+  "const __dirname = relevoPath(new URL('.', import.meta.url));",
+].join('\n');
+
+const OPTIONS = {
+  // The caller may be in another folder.
+  absWorkingDir: fileURLToPath(new URL('../..', import.meta.url)),
+  write: false,
+  bundle: true,
+  // A bundle names its sources. These names must be the same if node_modules is a link.
+  preserveSymlinks: true,
+  platform: 'node',
+  target: 'node20',
+  metafile: true,
+  logLevel: 'error',
+};
+
+/** An `import` of node:http runs all its getters, which load Node's WebSocket client. `require` does not, and saves 6 MiB. */
+const REQUIRE_HTTP = {
+  name: 'require-http',
+  setup({ onResolve, onLoad }) {
+    // A dynamic import, as in the AWS SDK, would get a chunk without the named exports.
+    onResolve({ filter: /^node:http$/, namespace: 'file' }, ({ path, kind }) =>
+      kind === 'import-statement' ? { path, namespace: 'required' } : undefined,
+    );
+    onLoad({ filter: /^/, namespace: 'required' }, () => ({
+      contents: "module.exports = require('http');",
+    }));
+  },
+};
+
+export const PROGRAM_OPTIONS = {
+  ...OPTIONS,
+  splitting: true,
+  format: 'esm',
+  banner: { js: COMMONJS },
+  // A process keeps its source in memory, with two bytes for each character if one comment is not Latin-1. The names stay, for stacks.
+  minifyWhitespace: true,
+  lineLimit: 120,
+  plugins: [REQUIRE_HTTP],
+};
+
+/** The .proto files of these two packages, and where a bundle needs them. */
+export const BUNDLED_PROTOS = [
+  ['node_modules/grpc-health-check/proto', 'proto'],
+  ['node_modules/@grpc/reflection/build/proto/grpc', 'proto/grpc'],
+];
+
+/** The dependencies of the package. The library shares grpc-js with its application. It has copies of the few other files that it needs. */
+export const LIBRARY_IMPORTS = ['@grpc/grpc-js'];
+
+/** Returns all bundles of the package, and the licences of the packages in them, each as { name, data }. */
+export async function bundlePackage() {
+  const define = {
+    'process.env.RELEVO_PACKAGED': '"true"',
+    // For the metric relevo_build_info.
+    'process.env.RELEVO_COMMIT': JSON.stringify(commit()),
+  };
+  const programs = await build({
+    ...PROGRAM_OPTIONS,
+    define,
+    entryPoints: PROGRAMS.map((folder) => ({
+      in: `${folder}/main.ts`,
+      out: folder.split('/').slice(1).join('-'),
+    })),
+    outdir: 'lib/bin',
+    outExtension: { '.js': '.mjs' },
+    chunkNames: 'shared-[hash]',
+  });
+  const library = {
+    ...OPTIONS,
+    define,
+    entryPoints: MODULES,
+    external: LIBRARY_IMPORTS,
+    outdir: 'lib/api',
+  };
+  const modules = await build({
+    ...library,
+    format: 'esm',
+    outExtension: { '.js': '.mjs' },
+  });
+  const common = await build({
+    ...library,
+    format: 'cjs',
+    outExtension: { '.js': '.cjs' },
+    inject: ['tools/package/module-url.js'],
+  });
+  // The dashboard is built already. This only finds the packages in it.
+  const dashboard = await build({
+    ...OPTIONS,
+    entryPoints: ['main.tsx', 'sources/worker.ts', 'style.css'].map(
+      (name) => `dashboard/src/${name}`,
+    ),
+    platform: 'browser',
+    outdir: 'site',
+    format: 'esm',
+  });
+  const inputs = [programs, modules, common, dashboard].flatMap(({ metafile }) =>
+    Object.keys(metafile.inputs),
+  );
+  return [
+    ...filesOf(programs, 'lib/bin'),
+    ...filesOf(modules, 'lib/api'),
+    ...filesOf(common, 'lib/api'),
+    {
+      name: 'LICENCES.txt',
+      data: licences([...inputs, 'node_modules/bcryptjs', ...BUNDLED_PROTOS.map(([from]) => from)]),
+    },
+  ];
+}
+
+/** The current commit, with a + if files were changed since; empty outside a repository, unless RELEVO_COMMIT names it. */
+export function commit() {
+  if (process.env.RELEVO_COMMIT !== undefined) return process.env.RELEVO_COMMIT;
+  const git = (...words) => spawnSync('git', words, { encoding: 'utf8' });
+  const { status, stdout } = git('rev-parse', '--short=12', 'HEAD');
+  if (status !== 0) return '';
+  return stdout.trim() + (git('status', '--porcelain').stdout === '' ? '' : '+');
+}
+
+function filesOf({ outputFiles }, folder) {
+  return outputFiles.map(({ path, contents }) => ({
+    name: `${folder}/${basename(path)}`,
+    data: contents,
+  }));
+}

@@ -3,8 +3,10 @@
 
 const { isPure, isNotPure } = require('./tools/build/pure-files.cjs');
 
-const TEST = '\\.(test|topic)\\.ts$|^testing/|/testing/|^deploy/aws/(lab|test)/';
+const TEST = '\\.(test|topic)\\.ts$|^testing/|/testing/';
 const MAIN = '(^|/)main\\.ts$';
+/** The commands of the simulator, and its use of the real codecs. */
+const SIMULATOR_IO = `^(?=simulator/)${isNotPure}`;
 /** Messages of the protocol. Pure code uses only `messages.ts`, `shapes.ts`, and the types of the others. */
 const MESSAGES = 'proto/generated';
 
@@ -14,15 +16,13 @@ const BASICS = [
   'core/admission',
   'core/memory',
   'core/envelope',
+  'core/identity',
   'core/collections',
   'core/text',
   'core/diagnostics',
   'core/events',
   'core/failure-detector',
 ];
-/** The state machine of a node, with its two roles. */
-const REPLICA = ['services/node', 'services/leader', 'services/follower'];
-
 /** The files of the node that a role may import: its ports, its configuration, and the handling of single requests. */
 const FOR_ROLES = [
   'ports',
@@ -63,35 +63,11 @@ const ALLOWED = [
     [...BASICS, 'core/api', 'core/protobuf'],
     'Requests and replies do not depend on their payloads. They use only the byte functions of the codec.',
   ],
+  ['core/identity', [], 'Ids and versions are compared in the same way by every program.'],
   [
     'core/storage',
     ['core/raft', ...BASICS, 'core/protobuf'],
     'The storage keeps entries and votes; their text is opaque to it. It uses only the byte functions of the codec.',
-  ],
-  [
-    'services/leader',
-    ['core', 'services/node', MESSAGES],
-    'What a leader does is decided without I/O.',
-  ],
-  [
-    'services/follower',
-    ['core', 'services/node', MESSAGES],
-    'What a follower does is decided without I/O.',
-  ],
-  [
-    'services/node',
-    ['core', ...REPLICA, MESSAGES],
-    'A node composes the core modules into one state machine.',
-  ],
-  [
-    'services/proxy',
-    [...BASICS, 'core/kv', ...API],
-    'The router sees nodes from outside, through requests and replies.',
-  ],
-  [
-    'services/client/session',
-    [...BASICS, ...API],
-    'The client session depends only on requests and replies.',
   ],
   [
     'services/node',
@@ -105,13 +81,13 @@ const ALLOWED = [
   ]),
   [
     'services/proxy',
-    ['core', 'runtime', 'services/client', 'dashboard/server', MESSAGES],
-    'A proxy reaches nodes over the network only, so that it can run on a host of its own.',
+    [...BASICS, 'core/kv', ...API],
+    'The router sees nodes from outside, through requests and replies.',
   ],
   [
-    'services/archiver',
-    ['core'],
-    'What the archiver saves, deletes and restores is decided without I/O.',
+    'services/proxy/process',
+    ['core', 'runtime', 'services/proxy', 'services/client', 'dashboard/server', MESSAGES],
+    'A proxy reaches nodes over the network only, so that it can run on a host of its own.',
   ],
   [
     'services/archiver',
@@ -131,7 +107,7 @@ const ALLOWED = [
   ['runtime', [...BASICS, ...API], 'Code that all processes share does not depend on any service.'],
   [
     'simulator',
-    ['core', 'services/.+/core', MESSAGES],
+    ['core', 'services', MESSAGES],
     'Simulated worlds drive the pure code: a real disk or socket would make a seed irreproducible.',
   ],
   [
@@ -149,6 +125,7 @@ const ALLOWED = [
     ['core', 'runtime', 'services/client', 'services/client/cli', 'simulator', MESSAGES],
     'Tools start processes and talk to them as a client does.',
   ],
+  ...['tools/build', 'tools/package'].map((folder) => [folder, ['tools'], 'The build runs before any TypeScript is compiled.']),
   ['deploy', ['runtime'], 'A deployment installs the package, and does not load the services.'],
 ];
 
@@ -162,7 +139,7 @@ const layerRules = ALLOWED.map(([folder, allowed, comment]) => {
     severity: 'error',
     from: {
       path: `^${folder}/`,
-      pathNot: [TEST, MAIN, isNotPure, ...inner.map((one) => `^${one}/`)].join('|'),
+      pathNot: [TEST, MAIN, SIMULATOR_IO, ...inner.map((one) => `^${one}/`)].join('|'),
     },
     to: {
       path: '^(?!node_modules/)',
@@ -199,10 +176,10 @@ module.exports = {
     },
     {
       name: 'pure-code-imports-pure-code',
-      comment: 'A core/ folder decides, and the code around it does the I/O.',
+      comment: 'The top of a service decides, and its process/ does the I/O.',
       severity: 'error',
-      from: { path: '^services/.+/core/', pathNot: TEST },
-      to: { path: '^(runtime|services|dashboard)/', pathNot: isPure },
+      from: { path: isPure, pathNot: `${TEST}|${isNotPure}` },
+      to: { path: `^(runtime|dashboard)/|${isNotPure}` },
     },
     {
       name: 'library-uses-grpc-js',
@@ -280,7 +257,7 @@ module.exports = {
       severity: 'error',
       from: {
         path: '^(core|runtime|services|tools|dashboard/(server|src)|deploy)/',
-        pathNot: TEST,
+        pathNot: `${TEST}|^tools/(build|package)/`,
       },
       to: {
         dependencyTypes: ['npm-dev'],

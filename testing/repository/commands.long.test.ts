@@ -10,7 +10,7 @@ import { packageJson, ROOT, runNode, textOf } from './tree.js';
 const TWO_SCREENS = 50;
 
 const programs = Object.entries(packageJson().scripts).flatMap(([name, command]) => {
-  const file = /^node (?:--max\S+ )?((?:dist|dashboard)\S+|scripts\/release\.js)$/.exec(
+  const file = /^node (?:--max\S+ )?((?:dist|dashboard)\S+|tools\/package\/release\.js)$/.exec(
     command,
   )?.[1];
   return file === undefined ? [] : [{ name, file }];

@@ -136,7 +136,7 @@ const enums = [
 ];
 
 const content = `${HEADER}
-import { messageType, type Int64, type MessageType } from '../../core/protobuf/schema.js';
+import { messageType, type Int64, type MessageType } from '#core/protobuf/schema.js';
 
 ${enums.map(enumCode).join('\n')}
 

@@ -5,7 +5,7 @@ set -euo pipefail
 
 # The package has the program itself.
 package=node-$(node --print 'process.platform + "-" + process.arch')
-folder=$(cd "$(dirname "$0")/.." && pwd)/results/node-$1-npm-$2
+folder=$(cd "$(dirname "$0")/../.." && pwd)/results/node-$1-npm-$2
 if [[ ! -e $folder/installed ]]; then
   if ! npm install --loglevel=error --no-save --no-audit --no-fund --prefix "$folder" "$package@$1" "npm@$2" >&2; then
     echo "NOT RUN: npm could not install Node $1 with npm $2"

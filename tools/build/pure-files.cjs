@@ -3,7 +3,7 @@
 const { readFileSync } = require('node:fs');
 const { join } = require('node:path');
 
-const text = readFileSync(join(__dirname, '..', 'tsconfig.pure.json'), 'utf8');
+const text = readFileSync(join(__dirname, '../..', 'tsconfig.pure.json'), 'utf8');
 const { include, exclude } = JSON.parse(text.replace(/^\s*\/\/.*$/gm, ''));
 
 /** Globs relative to the repository. */

@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url';
 const UNFINISHED = 'node_modules/.relevo-unfinished';
 const isDev = process.argv.includes('--dev');
 
-process.chdir(join(dirname(fileURLToPath(import.meta.url)), '..'));
+process.chdir(join(dirname(fileURLToPath(import.meta.url)), '../..'));
 refuseOldNode();
 setUp().catch((error) => {
   console.error(`relevo: ${error.message}`);

@@ -9,8 +9,6 @@ const folders = [
   'services',
   'dashboard/server',
   'deploy/aws/command',
-  'testing/aws/lab',
-  'testing/aws',
   'simulator',
   'tools',
   'testing',

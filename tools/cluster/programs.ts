@@ -7,7 +7,7 @@ import { IS_PACKAGED } from '#runtime/text/command-names.js';
 /** Returns the compiled `main.ts` of a folder, such as `services/proxy`. If this runs from its source, that is in dist/. */
 export function programFile(folder: string): string {
   const above = join(dirname(fileURLToPath(import.meta.url)), '../..');
-  // In the package, `services/node/process/faults/leader` is lib/bin/node-faults-leader.mjs.
+  // In the package, `services/node/process/faults/leader` is lib/bin/node-process-faults-leader.mjs.
   if (IS_PACKAGED) return join(above, 'lib/bin', `${folder.split(/[\\/]/).slice(1).join('-')}.mjs`);
   const built = join(above, 'dist');
   const root = import.meta.url.endsWith('.ts') && existsSync(built) ? built : above;

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import process from 'node:process';
-import { repositoryFiles } from '../dist/testing/fault-injection/repository.js';
+import { repositoryFiles } from '../../dist/testing/fault-injection/repository.js';
 import { commit } from './bundle.js';
 
 const OUTPUT = 'results/release';

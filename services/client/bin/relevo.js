@@ -9,7 +9,7 @@ if (existsSync(program)) {
   await import(program.href);
 } else {
   process.stderr.write(
-    existsSync(fromRoot('scripts'))
+    existsSync(fromRoot('tools/build'))
       ? 'relevo is not built yet; run "npm run client" once, or "npm run build".\n'
       : 'This package of relevo is empty; make it again with "npm run package" in a clone.\n',
   );

@@ -1,6 +1,6 @@
 /**
  * `Relevo` is the class with which programs use a cluster. Each method builds a request of etcd's API, sends it with
- * `callMethod`, and converts the response. Retries and failover happen below it, in `core/session.ts`.
+ * `callMethod`, and converts the response. Retries and failover happen below it, in `session/session.ts`.
  */
 import { RangeResponse } from '#proto/generated/messages.js';
 import { AuthCalls, type Auth } from './auth.js';

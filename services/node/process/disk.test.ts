@@ -256,7 +256,7 @@ posixTest(
   'without a file descriptor an operation waits until there is one, and fails nothing',
   async () => {
     const program = new URL(
-      '../../../../dist/services/node/process/testing/short-of-files.js',
+      '../../../dist/services/node/process/testing/short-of-files.js',
       import.meta.url,
     );
     // Node opens many modules at once while it loads the program.

@@ -1,6 +1,6 @@
 /**
  * The main loop of `relevo probe`: it writes, reads the keys back, and polls the state of the nodes. This file does the
- * I/O; the classes in `core/` verify the results and measure the pauses.
+ * I/O; the classes in `services/client/probe/` verify the results and measure the pauses.
  */
 import type { NodeView } from '#proto/generated/relevo/v1/admin.js';
 import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';

@@ -1,6 +1,6 @@
 /**
  * Finds out which cluster a node without data belongs to. It asks the nodes in the setting NODES at its start, and again
- * each second until it has data. `core/cluster-choice.ts` decides.
+ * each second until it has data. `node/cluster-choice.ts` decides.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';

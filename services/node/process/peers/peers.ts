@@ -3,8 +3,8 @@
  * the membership, and turns what happens on the streams into events of the replica.
  *
  * Each stream begins with a greeting, in which a node names its cluster, its data directory and its release. No
- * messages are exchanged with a peer whose data directory the replica rejects (`core/members.ts`), or that it
- * refuses as a stranger (`core/removal.ts`).
+ * messages are exchanged with a peer whose data directory the replica rejects (`node/members.ts`), or that it
+ * refuses as a stranger (`node/removal.ts`).
  */
 import { isMember, nodeId, type NodeId, allMembers } from '#core/raft/index.js';
 import type { NodeState } from '#core/envelope/frames.js';

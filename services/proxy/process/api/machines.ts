@@ -1,5 +1,5 @@
 /**
- * Runs the pure state machines of core/ as handlers of the API: watch streams, keep-alive streams, locks and elections.
+ * Runs the pure state machines of proxy/api/ as handlers of the API: watch streams, keep-alive streams, locks and elections.
  * It turns promises, timers and abort signals into their events, and implements their ports (outputs) with the back
  * end.
  */

@@ -56,7 +56,7 @@ export class EtcdCluster implements Cluster {
     if (!this.#members.hasLeader && needsNoLeader(method, request)) {
       return this.#members.invokeAny(method.name, request, call);
     }
-    // Older releases of etcd skip some permission checks within transactions (core/releases.ts).
+    // Older releases of etcd skip some permission checks within transactions (proxy/over-etcd/releases.ts).
     const hasWeakChecks =
       call.caller.token !== undefined && !this.#members.checksRightsWithinTransactions;
     const route =

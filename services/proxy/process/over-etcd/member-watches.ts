@@ -1,4 +1,4 @@
-/** Does the I/O for the watches at one member of etcd. core/watches/ has the decisions. */
+/** Does the I/O for the watches at one member of etcd. proxy/over-etcd/watches/ has the decisions. */
 import type { Client } from '@grpc/grpc-js';
 import { CLUSTER_REPLACED } from '#core/api/errors.js';
 import type { ClientMemory } from '#core/memory/client-memory.js';

@@ -111,7 +111,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
       ...FAILURE_DETECTION,
       // etcd's learners refuse linearizable reads and watches.
       readFromLearners: false,
-      // A watch may also have two watchers and a queue (core/watches/).
+      // A watch may also have two watchers and a queue (proxy/over-etcd/watches/).
       watchBytes: 4 * 1024,
     };
   }

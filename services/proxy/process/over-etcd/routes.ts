@@ -10,7 +10,7 @@ import { decodeTxn } from './transactions.js';
 
 /**
  * `hasWeakChecks` is true if the client is logged in, and a member may skip checks of rights within transactions
- * (core/releases.ts). Throws a `MalformedMessage` if the route depends on a request that can't be decoded.
+ * (proxy/over-etcd/releases.ts). Throws a `MalformedMessage` if the route depends on a request that can't be decoded.
  */
 export function routeOverEtcd(
   method: Method,

@@ -1,6 +1,6 @@
 /**
  * Gives the router sessions in front of etcd, which has none, so that it can retry writes safely. This file does the
- * I/O for the protocol in core/exactly-once.
+ * I/O for the protocol in proxy/over-etcd/exactly-once.
  *
  * A session is a lease in etcd. Attached to it are *records*: keys that show whether a write was applied, one for each
  * write in flight. Records are reused, and disappear with the lease when the proxy is gone.

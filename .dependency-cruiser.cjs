@@ -11,7 +11,7 @@ const SIMULATOR_IO = `^(?=simulator/)${isNotPure}`;
 const MESSAGES = 'proto/generated';
 
 const API = ['core/api', 'core/protobuf', MESSAGES];
-/** The session protocol, and the small modules that any program may use. */
+/** The envelope protocol, and the small modules that any program may use. */
 const BASICS = [
   'core/admission',
   'core/memory',

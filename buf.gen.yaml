@@ -11,7 +11,7 @@ plugins:
       - relevo.v1.ClusterStatus
       - relevo.v1.Observer
       - relevo.v1.Peer
-      - relevo.v1.Session
+      - relevo.v1.Envelopes
     opt:
       - outputServices=grpc-js
       - esModuleInterop=true

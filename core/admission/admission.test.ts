@@ -10,7 +10,7 @@ import {
 } from '../envelope/frames.js';
 import { Admission } from './admission.js';
 import { REQUEST_BYTES_MIN, SHARE_BYTES } from './fair-queue.js';
-import { SessionAdmission } from './stream-admission.js';
+import { StreamAdmission } from './stream-admission.js';
 
 const MIB = 2 ** 20;
 const USER = { address: '10.0.0.1', token: 'valid' };
@@ -42,7 +42,7 @@ class Server {
   connect(caller: Caller, isProxy = false) {
     const seen = { admitted: [] as Request[], refused: [] as Reply[], abuses: [] as string[] };
     const batchSizes: number[] = [];
-    const session = new SessionAdmission(
+    const session = new StreamAdmission(
       this.#admission,
       { connection: String(this.#connections++), isProxy },
       {

@@ -103,7 +103,7 @@ export class Admission {
   }
 }
 
-/** Returns the lane for a request of a session stream. */
+/** Returns the lane for a request of an envelope stream. */
 export function laneOfKind(kind: RequestKind): Lane {
   switch (kind) {
     // The end of a session must not overtake its writes.

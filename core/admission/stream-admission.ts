@@ -1,5 +1,5 @@
 /**
- * Takes the frames of one session stream through the admission, at a node and at a proxy. Behind it, each request has
+ * Takes the frames of one envelope stream through the admission, at a node and at a proxy. Behind it, each request has
  * a known kind, an id of its own and a checked size, and each credit or cancellation belongs to an open call.
  *
  * A request keeps its place in the fair queue until its first reply. Credits, cancellations and pings never wait. They
@@ -21,7 +21,7 @@ import {
 import { asAdmitted, laneOfKind, type Admission, type Admitted } from './admission.js';
 import type { Ticket } from './fair-queue.js';
 
-export interface SessionAdmissionPorts {
+export interface StreamAdmissionPorts {
   /** The time in ms, from any monotonic clock. */
   now(): number;
   /** Passes frames on. Their replies must come to `onReplies`. */
@@ -32,7 +32,7 @@ export interface SessionAdmissionPorts {
   onAbuse(reason: string): void;
 }
 
-export interface SessionSender {
+export interface StreamSender {
   /** Names the TCP connection, which may have several streams. */
   readonly connection: string;
   /** A proxy has queued its clients itself. None of them may make the others wait, or close their stream. */
@@ -63,12 +63,12 @@ const ABUSE =
 const KINDS: ReadonlySet<number> = new Set(Object.values(RequestKind));
 const WITHOUT_TICKET: UnansweredCall = { ticket: null, bytes: 0, method: 0 };
 
-export class SessionAdmission {
+export class StreamAdmission {
   /** The memory of the unanswered requests. The transport must count it in the pool. */
   unansweredBytes = 0;
   readonly #admission: Admission;
-  readonly #sender: SessionSender;
-  readonly #ports: SessionAdmissionPorts;
+  readonly #sender: StreamSender;
+  readonly #ports: StreamAdmissionPorts;
   readonly #unanswered = new Map<number, UnansweredCall>();
   /** The ids of the calls that have had a message, and no result yet. */
   readonly #streaming = new Set<number>();
@@ -79,7 +79,7 @@ export class SessionAdmission {
   /** The frames that will be passed on together. */
   #batch: Request[] = [];
 
-  constructor(admission: Admission, sender: SessionSender, ports: SessionAdmissionPorts) {
+  constructor(admission: Admission, sender: StreamSender, ports: StreamAdmissionPorts) {
     this.#admission = admission;
     this.#sender = sender;
     this.#ports = ports;

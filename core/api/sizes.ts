@@ -30,7 +30,7 @@ export function countedBytesOfWrite(bytes: number): number {
   return ENTRY_HEADER_BYTES + lengthBytes + bytes;
 }
 
-/** The *window* of a session stream: what a client or a proxy may have unanswered. It holds further requests back. */
+/** The *window* of an envelope stream: what a client or a proxy may have unanswered. It holds further requests back. */
 export const WINDOW_REQUESTS = 8_192;
 export const WINDOW_BYTES = 16 * MIB;
 

@@ -1,7 +1,7 @@
 /**
- * The frames of the session protocol between clients, proxies and nodes. A `Request` opens a call. The call gets any
+ * The frames of the envelope protocol between clients, proxies and nodes. A `Request` opens a call. The call gets any
  * number of streamed messages (`Reply` with `more`), and then exactly one result. A put gets only the result. The
- * frames have the shape of the types that are generated from relevo/v1/session.proto, so they need no conversion.
+ * frames have the shape of the types that are generated from relevo/v1/envelope.proto, so they need no conversion.
  */
 import type { ErrorCode } from '../api/errors.js';
 import { METHODS } from '../api/methods.js';
@@ -11,7 +11,7 @@ export const STATE_INTERVAL_MS = 100;
 
 export type { ErrorCode };
 
-/** Copies of the enums that session.proto describes. The generated ones import a package, which core/ must not do. */
+/** Copies of the enums that envelope.proto describes. The generated ones import a package, which core/ must not do. */
 export const RequestKind = {
   write: 1,
   read: 2,
@@ -40,7 +40,7 @@ export const NodeRole = {
 } as const;
 export type NodeRole = number;
 
-/** The sender of a request (session.proto, Caller). A missing field is undefined, never an empty string. */
+/** The sender of a request (envelope.proto, Caller). A missing field is undefined, never an empty string. */
 export interface Caller {
   /** The token of a login, or undefined if nobody is logged in. */
   readonly token?: string | undefined;
@@ -64,8 +64,8 @@ export function isSameCaller(one: Caller = ANONYMOUS, other: Caller = ANONYMOUS)
 }
 
 /**
- * A request of a session. `payload` is the client's bytes. The other fields are its envelope, and are never read from
- * the payload. session.proto describes each field.
+ * A request on an envelope stream. `payload` is the client's bytes. The other fields are its envelope, and are never read from
+ * the payload. envelope.proto describes each field.
  */
 export interface Request {
   id: number;
@@ -99,7 +99,7 @@ export function countedRequestBytes({
   return payload.length + (caller?.token?.length ?? 0) + (position?.length ?? 0);
 }
 
-/** One message of a call, or its result. session.proto describes each field. */
+/** One message of a call, or its result. envelope.proto describes each field. */
 export interface Reply {
   id: number;
   outcome: Outcome;
@@ -121,7 +121,7 @@ export interface Reply {
   pairsOmitted?: boolean | undefined;
 }
 
-/** The status of a node (session.proto, NodeState). */
+/** The status of a node (envelope.proto, NodeState). */
 export interface NodeState {
   nodeId: number;
   name: string;
@@ -186,7 +186,7 @@ export interface ConnectionProblems {
   problems: { node: number; text: string; isMisconfigured: boolean }[];
 }
 
-/** The answer to the first frame of a connection, with the limits of the server (session.proto, Welcome). */
+/** The answer to the first frame of a connection, with the limits of the server (envelope.proto, Welcome). */
 export interface Welcome {
   protocol: number;
   clusterId: string;
@@ -222,7 +222,7 @@ export function mayWaitLong({ kind, minRevision }: Pick<Request, 'kind' | 'minRe
   return minRevision > 0 && kind !== RequestKind.watch;
 }
 
-/** Limit for the timeout of a request, in milliseconds (session.proto, Request.timeout_ms). */
+/** Limit for the timeout of a request, in milliseconds (envelope.proto, Request.timeout_ms). */
 export const TIMEOUT_MS_MAX = 600_000;
 /** A snapshot download may take longer, because it can be gigabytes over a slow network. */
 export const SNAPSHOT_TIMEOUT_MS_MAX = 24 * 3_600_000;
@@ -245,7 +245,7 @@ export function serverTimeoutMs(remainingMs: number): number {
   return Math.min(timeoutMs, SNAPSHOT_TIMEOUT_MS_MAX);
 }
 
-// The next two functions list all fields in the order of session.proto. V8 then gives created and decoded frames the same hidden
+// The next two functions list all fields in the order of envelope.proto. V8 then gives created and decoded frames the same hidden
 // class, which makes reading and copying them faster.
 
 /** A reply with the given outcome and default values. The caller sets the other fields. */

@@ -39,7 +39,7 @@ export interface OutgoingCall {
   isUnanswered: boolean;
 }
 
-/** The largest credit that fits its field in session.proto. */
+/** The largest credit that fits its field in envelope.proto. */
 export const CREDIT_MAX = 2 ** 32 - 1;
 
 export class OutgoingCalls<Call extends OutgoingCall> {

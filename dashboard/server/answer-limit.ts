@@ -60,7 +60,7 @@ class PartialAnswers {
     if (more) this.#cancel(id);
     const message =
       `the answer is larger than one message (${ANSWER_BYTES_MAX} bytes); set a limit and request the ` +
-      'rest after the last key, request keys only, or use the session stream';
+      'rest after the last key, request keys only, or use the envelope stream';
     return failure(id, Outcome.refused, 'response-too-large', message);
   }
 }

@@ -1,8 +1,8 @@
 import { EventLoop } from './event-loop.js';
-import type { DirectoryLease } from './lock/directory-lock.js';
+import type { DirectoryClaim } from './lock/directory-lock.js';
 
 /** A directory that is surely ours, or not; until it is decided. */
-class Disputed implements DirectoryLease {
+class Disputed implements DirectoryClaim {
   isOurs = true;
   #decided: Promise<void> = Promise.resolve();
   decide: (isOurs: boolean) => void = () => undefined;
@@ -35,7 +35,7 @@ interface Named {
   readonly type: string;
 }
 
-function leased() {
+function claimed() {
   const heard: string[] = [];
   const machine = {
     handle: ({ type }: Named): void => {
@@ -43,25 +43,25 @@ function leased() {
     },
     deadline: () => Infinity,
   };
-  const lease = new Disputed();
+  const claim = new Disputed();
   const errors: unknown[] = [];
-  const eventLoop = new EventLoop<Named>((error) => errors.push(error), lease);
+  const eventLoop = new EventLoop<Named>((error) => errors.push(error), claim);
   eventLoop.run(machine);
-  return { heard, lease, eventLoop, errors };
+  return { heard, claim, eventLoop, errors };
 }
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 test("while the directory may be another process's, nothing is heard; then all of it, in order", async () => {
-  const { heard, lease, eventLoop, errors } = leased();
+  const { heard, claim, eventLoop, errors } = claimed();
   eventLoop.handle({ type: 'before' });
-  lease.dispute();
+  claim.dispute();
   eventLoop.handle({ type: 'a write is on the disk' });
   eventLoop.handle({ type: 'a vote is asked for' });
   await settled();
   expect(heard).toEqual(['before']);
 
-  lease.decide(true);
+  claim.decide(true);
   await settled();
 
   expect(heard).toEqual(['before', 'a write is on the disk', 'a vote is asked for', 'tick']);
@@ -69,11 +69,11 @@ test("while the directory may be another process's, nothing is heard; then all o
 });
 
 test('of a directory that was lost nothing is heard any more', async () => {
-  const { heard, lease, eventLoop } = leased();
-  lease.dispute();
+  const { heard, claim, eventLoop } = claimed();
+  claim.dispute();
   eventLoop.handle({ type: 'a write is on the disk' });
 
-  lease.decide(false);
+  claim.decide(false);
   await settled();
   eventLoop.handle({ type: 'tick' });
   await settled();

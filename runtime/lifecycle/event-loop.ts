@@ -4,7 +4,7 @@
  */
 import { performance } from 'node:perf_hooks';
 import { EventDurations } from './event-durations.js';
-import { PERMANENT_LEASE, type DirectoryLease } from './lock/directory-lock.js';
+import { PERMANENT_CLAIM, type DirectoryClaim } from './lock/directory-lock.js';
 
 type EventOrTick<Event> = Event | { readonly type: 'tick' };
 
@@ -24,22 +24,22 @@ export class EventLoop<Event extends { readonly type: string }> {
   #machine: StateMachine<Event> | null = null;
   /** Called for a broken invariant or another bug. The process must stop. */
   readonly #onError: (error: unknown) => void;
-  readonly #lease: DirectoryLease;
+  readonly #claim: DirectoryClaim;
   #deferredEvents: EventOrTick<Event>[] = [];
-  #isAwaitingLease = false;
+  #isAwaitingClaim = false;
   #timer: NodeJS.Timeout | null = null;
   /** When the timer fires, or Infinity if none is set. */
   #timerAt = Infinity;
   #isTickScheduled = false;
 
   /**
-   * `lease` is the time-limited lock on the data directory. After a pause, or while the disk hangs, another process may
-   * have taken over the directory and act as this node. Until the lease is renewed, the machine must not answer, vote or count
+   * `claim` is the time-limited lock on the data directory. After a pause, or while the disk hangs, another process may
+   * have taken over the directory and act as this node. Until the claim is renewed, the machine must not answer, vote or count
    * replies, so events wait. If the directory is lost, they are never handled, and the process exits.
    */
-  constructor(onError: (error: unknown) => void, lease: DirectoryLease = PERMANENT_LEASE) {
+  constructor(onError: (error: unknown) => void, claim: DirectoryClaim = PERMANENT_CLAIM) {
     this.#onError = onError;
-    this.#lease = lease;
+    this.#claim = claim;
   }
 
   /** Starts to pass events to `machine`. Earlier events are dropped, so their sources can be created before the machine. */
@@ -51,8 +51,8 @@ export class EventLoop<Event extends { readonly type: string }> {
   handle(event: EventOrTick<Event>): void {
     const machine = this.#machine;
     if (machine === null) return;
-    if (!this.#lease.isValid()) {
-      this.#deferUntilLeaseIsValid(event);
+    if (!this.#claim.isValid()) {
+      this.#deferUntilClaimIsValid(event);
       return;
     }
     const startedAt = performance.now();
@@ -76,13 +76,13 @@ export class EventLoop<Event extends { readonly type: string }> {
     if (this.#timer !== null) clearTimeout(this.#timer);
   }
 
-  #deferUntilLeaseIsValid(event: EventOrTick<Event>): void {
+  #deferUntilClaimIsValid(event: EventOrTick<Event>): void {
     this.#deferredEvents.push(event);
-    if (this.#isAwaitingLease) return;
-    this.#isAwaitingLease = true;
-    this.#lease.waitUntilValid().then(
+    if (this.#isAwaitingClaim) return;
+    this.#isAwaitingClaim = true;
+    this.#claim.waitUntilValid().then(
       () => {
-        this.#isAwaitingLease = false;
+        this.#isAwaitingClaim = false;
         // Any event makes `handle` deliver the deferred events first.
         this.handle({ type: 'tick' });
       },

@@ -6,7 +6,7 @@ export { EventLoop, type StateMachine } from './event-loop.js';
 export { watchReadiness } from './readiness.js';
 export { StartRefused } from './exit.js';
 export { runService, type RunningService, type ServiceTools } from './service.js';
-export { PERMANENT_LEASE, type DirectoryLock, type DirectoryLease } from './lock/directory-lock.js';
+export { PERMANENT_CLAIM, type DirectoryLock, type DirectoryClaim } from './lock/directory-lock.js';
 export { isLockFile, LOCK_FILES } from './lock/record.js';
 export { DirectoryHeld, lockDirectory } from './lock/acquire.js';
 export {

@@ -7,7 +7,7 @@ import {
 } from '@grpc/grpc-js';
 import { loadSync, type MethodDefinition } from '@grpc/proto-loader';
 import { protoPath, service as healthService } from 'grpc-health-check';
-import { clientPortOptions, GrpcServer, SESSION_LIMITS } from '../rpc/envelope/index.js';
+import { clientPortOptions, GrpcServer, FLOOD_LIMITS } from '../rpc/envelope/index.js';
 import { addHealth, addReflection, type HttpPort, Metrics, startHttpPort } from './index.js';
 
 const cleanups: (() => unknown)[] = [];
@@ -126,7 +126,7 @@ describe('HTTP', () => {
 });
 
 const createServer = (): GrpcServer =>
-  new GrpcServer(clientPortOptions(1024), { limits: { ...SESSION_LIMITS, connectionsMax: 8 } });
+  new GrpcServer(clientPortOptions(1024), { limits: { ...FLOOD_LIMITS, connectionsMax: 8 } });
 
 async function serve(server: GrpcServer): Promise<string> {
   const port = await server.listen('127.0.0.1', 0);

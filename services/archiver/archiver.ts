@@ -57,7 +57,7 @@ export const STOP_MS = 20_000;
 export type Outcome = 'current' | 'collected' | 'unsaved';
 
 /** The series that is being written. */
-interface Session {
+interface OpenSeries {
   readonly archive: Archive;
   readonly collector: Collector;
   writer: SeriesWriter;
@@ -68,7 +68,7 @@ export class Archiver {
   readonly #config: ArchiverConfig;
   readonly #inventory = new Inventory();
   #archive: Archive | null = null;
-  #session: Session | null = null;
+  #current: OpenSeries | null = null;
   #stoppedAt: number | null = null;
   #failures = 0;
   #hasGap = false;
@@ -98,8 +98,8 @@ export class Archiver {
   *run(): Steps<Outcome> {
     while (this.#host.now() < this.deadline('cluster')) {
       try {
-        this.#session = yield* this.#open();
-        yield* this.#follow(this.#session);
+        this.#current = yield* this.#open();
+        yield* this.#follow(this.#current);
         return 'current';
       } catch (error) {
         yield* this.#recover(error);
@@ -108,7 +108,7 @@ export class Archiver {
     return this.#isUnsaved || this.#isDamaged ? 'unsaved' : 'collected';
   }
 
-  *#open(): Steps<Session> {
+  *#open(): Steps<OpenSeries> {
     const host = this.#host;
     const fresh = new Archive(this.#config.location, host.createHash);
     yield* cluster('connect');
@@ -125,10 +125,10 @@ export class Archiver {
   }
 
   /** Returns after a stop, when the archive is up to date. While the store fails, it goes on collecting. */
-  *#follow(session: Session): Steps<void> {
+  *#follow(current: OpenSeries): Steps<void> {
     const host = this.#host;
     const { intervalMs } = this.#config;
-    const { collector } = session;
+    const { collector } = current;
     let saveAt = host.now();
     let listAt = host.now();
     let retryAt = host.now();
@@ -143,19 +143,19 @@ export class Archiver {
       const mustSave = isDue || collector.isFull;
       if (!isDue && host.now() < retryAt) continue;
       try {
-        const { last } = session.writer;
+        const { last } = current.writer;
         if (!isStopping && host.now() >= listAt)
-          listAt = host.now() + (yield* this.#checkAndExpire(session));
+          listAt = host.now() + (yield* this.#checkAndExpire(current));
         if (!mustSave) continue;
         const startedAt = host.now();
-        yield* this.#save(session, isStopping || startedAt >= writtenAt + CHECK_MS);
-        if (session.writer.last !== last) writtenAt = startedAt;
+        yield* this.#save(current, isStopping || startedAt >= writtenAt + CHECK_MS);
+        if (current.writer.last !== last) writtenAt = startedAt;
         if (isDue) saveAt = startedAt + (isCurrent ? intervalMs : Math.min(intervalMs, POLL_MS));
         const isFinished = isStopping && isCurrent;
-        if (isFinished) yield* this.#listAndVerify(session);
+        if (isFinished) yield* this.#listAndVerify(current);
         if (isDue) this.#report(isCurrent);
         if (isFinished) return;
-        if (yield* this.#rollOver(session)) listAt = host.now();
+        if (yield* this.#rollOver(current)) listAt = host.now();
       } catch (error) {
         if (!(error instanceof CallFailed)) throw error;
         retryAt = host.now() + this.#reportFailure(error);
@@ -163,45 +163,45 @@ export class Archiver {
     }
   }
 
-  *#save({ writer, collector }: Session, evenIfQuiet: boolean): Steps<void> {
+  *#save({ writer, collector }: OpenSeries, evenIfQuiet: boolean): Steps<void> {
     this.#isUnsaved = true;
     yield* writer.append(() => collector.take(evenIfQuiet));
     this.#isUnsaved = false;
   }
 
-  /** Ends the session, and waits for the next attempt. */
+  /** Ends the current, and waits for the next attempt. */
   *#recover(error: unknown): Steps<void> {
     const host = this.#host;
-    const session = this.#session;
+    const current = this.#current;
     if (!(error instanceof CallFailed || error instanceof Unusable || error instanceof Conflict))
       throw error;
     if (error instanceof Unusable) this.#noteDamage(error.file);
     const retryAt = host.now() + this.#reportFailure(error);
     // The cluster may never come back, and then we have the only copy of these changes.
-    if (session !== null) yield* catching(Conflict, this.#saveCollected(session));
-    this.#session = null;
+    if (current !== null) yield* catching(Conflict, this.#saveCollected(current));
+    this.#current = null;
     if (error instanceof Conflict) {
       const isRepeated = host.now() < this.#conflictAt + HOUR_MS;
-      if (isRepeated && session !== null) yield* catching(CallFailed, this.#standBy(session));
+      if (isRepeated && current !== null) yield* catching(CallFailed, this.#standBy(current));
       this.#conflictAt = host.now();
     }
     yield* this.#pause(retryAt - host.now());
   }
 
-  *#saveCollected(session: Session): Steps<void> {
+  *#saveCollected(current: OpenSeries): Steps<void> {
     while (this.#host.now() < this.deadline('store')) {
-      const failure = yield* catching(CallFailed, this.#save(session, false));
+      const failure = yield* catching(CallFailed, this.#save(current, false));
       if (!(failure instanceof CallFailed)) return;
       yield* this.#pause(this.#reportFailure(failure));
       // The store may be full. Deleting expired series makes room, but needs the cluster's clock.
       if (this.#stoppedAt !== null) continue;
       yield* catching(CallFailed, cluster('connect'));
-      yield* catching(Unusable, catching(CallFailed, this.#checkAndExpire(session)));
+      yield* catching(Unusable, catching(CallFailed, this.#checkAndExpire(current)));
     }
   }
 
   /** Waits while another archiver adds files. Otherwise each of the two would read the series in every interval. */
-  *#standBy({ archive, writer }: Session): Steps<void> {
+  *#standBy({ archive, writer }: OpenSeries): Steps<void> {
     this.#host.log('waiting until the other program writes no more files');
     let lastSeenName: string | null = null;
     while (this.#stoppedAt === null) {
@@ -218,7 +218,7 @@ export class Archiver {
   }
 
   /** Returns the series of the life. Throws `Unusable` or `Conflict` unless it ends with exactly our files. */
-  *#listAndVerify({ archive, writer }: Session): Steps<Series[]> {
+  *#listAndVerify({ archive, writer }: OpenSeries): Steps<Series[]> {
     const allSeries = (yield* archive.list()).get(writer.folder) ?? [];
     const lost = writer.findLost(allSeries);
     if (lost !== null) throw new Unusable(lost, `${lost} is missing, or has another size`);
@@ -227,18 +227,18 @@ export class Archiver {
   }
 
   /** Looks for lost files, and deletes expired ones. Returns the time until the next check. */
-  *#checkAndExpire(session: Session): Steps<number> {
-    const { archive, writer } = session;
-    const allSeries = yield* this.#listAndVerify(session);
+  *#checkAndExpire(current: OpenSeries): Steps<number> {
+    const { archive, writer } = current;
+    const allSeries = yield* this.#listAndVerify(current);
     const { clockMs, offsetMs } = yield* probe(this.#host);
     const oldestMs = clockMs - this.#config.retentionMs;
     const hasGap = yield* this.#inventory.hasGap(archive, allSeries.slice(0, -1), writer, oldestMs);
     if (hasGap && !this.#hasGap) this.#host.log('the archive has a GAP: it lacks older revisions');
     this.#hasGap = hasGap;
     if (offsetMs !== null && this.#host.now() >= this.#retentionAt) {
-      const keepFromMs = yield* this.#oldestToKeep(session, clockMs);
+      const keepFromMs = yield* this.#oldestToKeep(current, clockMs);
       const expired = yield* findExpired(archive, allSeries, keepFromMs, clockMs);
-      const failure = yield* catching(CallFailed, this.#remove(session, expired));
+      const failure = yield* catching(CallFailed, this.#remove(current, expired));
       if (failure instanceof CallFailed) {
         // A store that forbids deletions still gets the changes.
         this.#host.log(`old files stay: ${failure.message}`);
@@ -253,7 +253,7 @@ export class Archiver {
   }
 
   /** Counts back from the leader's time of the last write, if it has one. So a clock that is ahead deletes nothing. */
-  *#oldestToKeep({ collector }: Session, clockMs: number): Steps<number> {
+  *#oldestToKeep({ collector }: OpenSeries, clockMs: number): Steps<number> {
     const { identity, revision } = collector.end;
     const [stamp] = isEtcd(identity) ? [] : yield* cluster('readStamps', [{ revision, key: '' }]);
     const nowMs = Math.min(clockMs, stamp?.timeMs ?? Infinity);
@@ -261,7 +261,7 @@ export class Archiver {
   }
 
   /** Deletes the expired series, but first reads the current one: it is intact if it still ends with the checksum that we wrote. */
-  *#remove({ archive, writer }: Session, expired: readonly Series[]): Steps<void> {
+  *#remove({ archive, writer }: OpenSeries, expired: readonly Series[]): Steps<void> {
     if (expired.length === 0) return;
     const { damage, last } = yield* digestSeries(archive, writer);
     if (last.sha256 !== writer.last.sha256)
@@ -277,8 +277,8 @@ export class Archiver {
   }
 
   /** Begins the next series if it is due, and returns whether it has tried. All collected changes must be saved. */
-  *#rollOver(session: Session): Steps<boolean> {
-    const { archive, writer, collector } = session;
+  *#rollOver(current: OpenSeries): Steps<boolean> {
+    const { archive, writer, collector } = current;
     const { filesMax, changedBytesMin } = this.#config;
     const isDue =
       writer.sizes.size > filesMax ||
@@ -291,7 +291,7 @@ export class Archiver {
     else {
       // This base was due and has succeeded, so it does not count against the budget.
       this.#extraBases.pop();
-      session.writer = next.writer;
+      current.writer = next.writer;
     }
     return true;
   }
@@ -365,12 +365,12 @@ export class Archiver {
   #report(isCurrent: boolean): void {
     if (isCurrent && this.#failures > 0) this.#host.log('the archive is up to date again');
     if (isCurrent) this.#failures = 0;
-    const saved = isCurrent ? this.#session?.writer.last : undefined;
+    const saved = isCurrent ? this.#current?.writer.last : undefined;
     this.#host.report({
       isCurrent,
       hasGap: this.#hasGap,
       isDamaged: this.#isDamaged,
-      clocksDiffer: this.#session?.collector.clocksDiffer ?? false,
+      clocksDiffer: this.#current?.collector.clocksDiffer ?? false,
       revision: saved?.revision ?? 0,
       timeMs: saved?.timeMs ?? UNKNOWN_TIME,
     });

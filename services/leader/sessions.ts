@@ -17,7 +17,7 @@ import {
   identifyOwner,
 } from './session-access.js';
 
-interface SessionDependencies {
+interface StreamDependencies {
   readonly config: ReplicaConfig;
   readonly ports: Pick<Ports, 'secret' | 'audit'>;
   readonly replies: Replies;
@@ -25,9 +25,9 @@ interface SessionDependencies {
 }
 
 export class Sessions {
-  readonly #dependencies: SessionDependencies;
+  readonly #dependencies: StreamDependencies;
 
-  constructor(dependencies: SessionDependencies) {
+  constructor(dependencies: StreamDependencies) {
     this.#dependencies = dependencies;
   }
 

@@ -331,7 +331,7 @@ export class Writes {
   ): Write | null {
     const { session, sequence, caller = ANONYMOUS } = request;
     if (session !== NO_SESSION && sequence === 0) {
-      const message = 'a write in a session needs a sequence number from 1 on (session.proto).';
+      const message = 'a write in a session needs a sequence number from 1 on (envelope.proto).';
       this.#replies.refused(origin, { code: 'malformed', message });
       return null;
     }

@@ -68,7 +68,7 @@ export const ROUTER_DEFAULTS: Omit<RouterConfig, 'nodes'> = Object.freeze({
 });
 
 /**
- * Who sends requests to the router: a session stream by its number, etcd's API in this proxy, the proxy's own session,
+ * Who sends requests to the router: an envelope stream by its number, etcd's API in this proxy, the proxy's own session,
  * or one action of a user of the dashboard.
  */
 export type ClientId = number | 'api' | 'proxy-session' | `dashboard ${number}`;

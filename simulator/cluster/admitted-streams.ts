@@ -1,7 +1,7 @@
-/** Runs the production admission for the session streams of a simulated node or proxy. */
+/** Runs the production admission for the envelope streams of a simulated node or proxy. */
 import { Admission, type Admitted } from '#core/admission/admission.js';
 import { SHARE_BYTES } from '#core/admission/fair-queue.js';
-import { SessionAdmission } from '#core/admission/stream-admission.js';
+import { StreamAdmission } from '#core/admission/stream-admission.js';
 import { REQUEST_BYTES_CEILING } from '#core/api/sizes.js';
 import type { Reply, Request } from '#core/envelope/frames.js';
 import { PropertyBroken } from './invariants/broken.js';
@@ -19,7 +19,7 @@ interface Host {
 
 export class AdmittedStreams {
   readonly admission: Admission;
-  private readonly streams = new Map<number, SessionAdmission>();
+  private readonly streams = new Map<number, StreamAdmission>();
 
   constructor(
     private readonly host: Host,
@@ -32,7 +32,7 @@ export class AdmittedStreams {
   receive(connection: number, frames: readonly Request[], isProxy = false): void {
     const stream =
       this.streams.get(connection) ??
-      new SessionAdmission(
+      new StreamAdmission(
         this.admission,
         { connection: String(connection), isProxy },
         {

@@ -14,7 +14,7 @@ import { Process } from './process.js';
 import type { WireMessage, Signal, Environment } from './process.js';
 import { PROGRAM } from '#core/identity/versions.js';
 
-interface NodeSession {
+interface NodeStream {
   readonly node: SimulatedNode;
   stream: number | null;
   open: boolean;
@@ -35,7 +35,7 @@ export class SimulatedProxy extends Process {
   /** This is null if the process is down, or no client speaks etcd's API. */
   private api: ApiServer | null = null;
   private streams: AdmittedStreams | null = null;
-  private readonly sessions: NodeSession[] = [];
+  private readonly sessions: NodeStream[] = [];
   /** The connection of a client has the number of its stream. */
   private readonly clients = new Set<number>();
 
@@ -241,7 +241,7 @@ export class SimulatedProxy extends Process {
     this.world.network.send(stream, side, message, this.world.now);
   }
 
-  private dial(session: NodeSession): void {
+  private dial(session: NodeStream): void {
     const greeting: WireMessage = { type: 'greeting', from: 'proxy', name: this.name };
     const { network, now } = this.world;
     session.stream = network.dial('session', this.number, session.node.number, greeting, now);
@@ -307,7 +307,7 @@ export class SimulatedProxy extends Process {
     }
   }
 
-  private sessionOf(stream: Stream<WireMessage>): NodeSession | undefined {
+  private sessionOf(stream: Stream<WireMessage>): NodeStream | undefined {
     return this.sessions.find((session) => session.stream === stream.id);
   }
 

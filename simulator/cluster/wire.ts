@@ -5,12 +5,12 @@ import {
   Request as WireRequest,
 } from '#proto/generated/relevo/v1/envelope.js';
 import type { NodeState, Reply, Request } from '#core/envelope/frames.js';
-import { decodeEnvelope, encodeEnvelope, fromWire, toWire } from '#services/node/process/index.js';
+import { decodePeerFrame, encodePeerFrame, fromWire, toWire } from '#services/node/process/index.js';
 import type { Wire } from './codecs.js';
 
 export const productionWire: Wire = {
-  encodePeer: (message, sender) => encodeEnvelope(toWire(message, sender)),
-  decodePeer: (bytes) => fromWire(decodeEnvelope(bytes)),
+  encodePeer: (message, sender) => encodePeerFrame(toWire(message, sender)),
+  decodePeer: (bytes) => fromWire(decodePeerFrame(bytes)),
   request: travelling<Request>(WireRequest),
   reply: travelling<Reply>(WireReply),
   state: travelling<NodeState>(WireState),

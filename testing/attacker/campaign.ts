@@ -5,7 +5,7 @@ import { attackCalls } from './attacks/calls.js';
 import { attackFiles } from './attacks/files.js';
 import { attackRepeats } from './attacks/repeats.js';
 import { Round, type Arsenal } from './attacks/round.js';
-import { attackSession } from './attacks/envelopes.js';
+import { attackEnvelopes } from './attacks/envelopes.js';
 import { Inspector, type Attacker } from './checks/inspector.js';
 import { Secrets } from './checks/secrets.js';
 import { Violation, violationOf } from './checks/violation.js';
@@ -191,7 +191,7 @@ export class Campaign {
       number: node.port,
     };
     const round = new Round(port, scene.secrets);
-    const play = together([attackFiles, attackCalls, attackSession]);
+    const play = together([attackFiles, attackCalls, attackEnvelopes]);
     const attack = () =>
       play(round, this.#attackers(scene, /* needsUsers */ true), this.#arsenal, () => false);
     await this.#judge('rejoin', [round], async ({ deployment, inspector }) => {

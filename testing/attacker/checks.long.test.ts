@@ -10,7 +10,7 @@ import { attackCalls } from './attacks/calls.js';
 import { Channel } from './attacks/channel.js';
 import { attackHttp } from './attacks/http.js';
 import { Round, type Attack } from './attacks/round.js';
-import { attackSession } from './attacks/envelopes.js';
+import { attackEnvelopes } from './attacks/envelopes.js';
 import { bytesOf } from './attacks/tactics.js';
 import { clearScene, setScene, type Scene } from './campaign.js';
 import { violationOf, type Violation } from './checks/violation.js';
@@ -78,7 +78,7 @@ describe('the attacker', () => {
   const steps: readonly (readonly [string, () => Promise<string>, RegExp])[] = [
     ['nothing in a sound cluster', check, /^none$/],
     ['that a sound cluster has recovered', checkRecovery, /^none$/],
-    ...[attackSession, attackCalls, attackHttp].map(
+    ...[attackEnvelopes, attackCalls, attackHttp].map(
       (attack) =>
         [
           `a secret in a response to ${attack.name}`,

@@ -3,7 +3,7 @@ import type { Random } from '#simulator/cluster/random.js';
 import { attackCalls } from './attacks/calls.js';
 import { attackHttp } from './attacks/http.js';
 import type { Attack } from './attacks/round.js';
-import { attackSession } from './attacks/envelopes.js';
+import { attackEnvelopes } from './attacks/envelopes.js';
 import { flood, FLOODS, inflate, type Play } from './attacks/tactics.js';
 import { attackWire, WIRE_CASES } from './attacks/wire.js';
 import type { Port } from './deployment.js';
@@ -22,8 +22,8 @@ export interface Cell {
 }
 
 const MUTATIONS: readonly (readonly [Port['kind'], transport: string, Attack])[] = [
-  ['proxy', 'session', attackSession],
-  ['node', 'session', attackSession],
+  ['proxy', 'session', attackEnvelopes],
+  ['node', 'session', attackEnvelopes],
   ['proxy', 'grpc', attackCalls],
   ['node', 'grpc', attackCalls],
   ['proxy', 'gateway', attackHttp],

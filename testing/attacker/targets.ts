@@ -23,7 +23,7 @@ export function listTargets(schema: Schema): Target[] {
     method: Method | null,
     envelope: Required<Target>['envelope'],
   ): Target[] => {
-    const { path } = schema.method('Session/Connect');
+    const { path } = schema.method('Envelopes/Connect');
     return (['proxy', 'node'] as const).map((port) => ({
       name,
       transport: 'session',

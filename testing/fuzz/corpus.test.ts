@@ -9,7 +9,7 @@ import {
   RequestKind,
 } from '#core/envelope/frames.js';
 import { seal } from '#core/storage/sealed-line.js';
-import { encodeEnvelope } from '#services/node/process/index.js';
+import { encodePeerFrame } from '#services/node/process/index.js';
 import { nodeState } from '#services/proxy/testing/bench.js';
 import { SECRET } from '../attacker/inputs/hostile.js';
 import { examine } from './fuzz.js';
@@ -91,7 +91,7 @@ describe('peers', () => {
   test('a long error text is truncated when it is forwarded', () => {
     const reply = failure(8, Outcome.notDone, 'overloaded', 'x'.repeat(2_100));
     const kind = { $case: 'forwardReply', value: { id: 2, reply } } as const;
-    expectAccepted(peerMessages, new Uint8Array(encodeEnvelope({ term: 0, kind })));
+    expectAccepted(peerMessages, new Uint8Array(encodePeerFrame({ term: 0, kind })));
   });
 
   const lastTerm = term(Number.MAX_SAFE_INTEGER);

@@ -16,7 +16,7 @@ export const watch: GuardedDefinition<Watch, 'Watch'> = {
   parse: {
     Watch({ createRequest }) {
       if (createRequest === undefined) {
-        return refused('invalid', 'a watch begins with a create_request (session.proto).');
+        return refused('invalid', 'a watch begins with a create_request (envelope.proto).');
       }
       const { key, rangeEnd, startRevision, filters, prevKv } = createRequest;
       return {

@@ -13,12 +13,12 @@ import { IS_POSIX, posixTest } from '#testing/jest/needs.js';
 /** As in production, but quicker. */
 const TIMES: LockTimes = {
   renewEveryMs: 100,
-  leaseMs: 400,
+  claimMs: 400,
   staleAfterMs: 500,
   takeoverWaitMs: 500,
 };
-/** For a holder that is never taken over. Its lease outlasts a slow disk or a busy host. */
-const LONG_LEASE: LockTimes = { ...TIMES, leaseMs: 120_000 };
+/** For a holder that is never taken over. Its claim outlasts a slow disk or a busy host. */
+const LONG_CLAIM: LockTimes = { ...TIMES, claimMs: 120_000 };
 /** Renews nothing by itself: what a process does that is paused. */
 const PAUSED: LockTimes = { ...TIMES, renewEveryMs: 1_000_000 };
 
@@ -40,7 +40,7 @@ const lock = (options: Partial<LockOptions> = {}, at = directory): Promise<Direc
   lockDirectory(at, {
     onLost: (error) => lost.push(error),
     onWait: (message) => waits.push(message),
-    times: LONG_LEASE,
+    times: LONG_CLAIM,
     ...options,
   });
 
@@ -138,7 +138,7 @@ test.each(['a new directory', 'the directory of a killed process'])(
     if (which !== 'a new directory') await leaveBehind();
 
     // A slow winner must not count as dead.
-    const times = { ...LONG_LEASE, staleAfterMs: 60_000 };
+    const times = { ...LONG_CLAIM, staleAfterMs: 60_000 };
     const outcomes = await Promise.allSettled(Array.from({ length: 8 }, () => lock({ times })));
 
     const won = outcomes.filter((outcome) => outcome.status === 'fulfilled');
@@ -215,7 +215,7 @@ posixTest(
 test('a paused holder continues if no other process has taken the directory', async () => {
   const paused = await lock({ times: PAUSED });
   // A timer may fire a little early.
-  await pause(TIMES.leaseMs + 5);
+  await pause(TIMES.claimMs + 5);
   expect(paused.isValid()).toBe(false);
 
   await paused.waitUntilValid();

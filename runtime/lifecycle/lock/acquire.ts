@@ -1,10 +1,10 @@
 /**
  * Acquires the lock of a data directory, for a node or for a command that changes the directory.
  *
- * The record in lock.json names the holder, which rewrites it periodically. Each rewrite renews its lease: the right to use the
+ * The record in lock.json names the holder, which rewrites it periodically. Each rewrite renews its claim: the right to use the
  * directory for a limited time. A Unix socket often proves that the holder is alive or gone (liveness.ts), and this process then
  * fails or takes the lock at once. Without such proof, it watches the record, and fails if the record changes. If the record
- * stays the same, this process replaces it, and waits until the old lease has expired.
+ * stays the same, this process replaces it, and waits until the old claim has expired.
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -20,7 +20,7 @@ import { describeHolder, LOCK_FILE, readLock, type LockFile } from './record.js'
 import { replaceFile } from '../replace-file.js';
 
 export interface LockOptions {
-  /** Called if another process takes the directory, after which this process must end. Without it, the caller checks the lease. */
+  /** Called if another process takes the directory, after which this process must end. Without it, the caller checks the claim. */
   readonly onLost?: (error: DirectoryLost) => void;
   /** Called before first use if the previous holder may be alive. It must keep that holder's late writes out of our files. */
   readonly fencePreviousOwner?: (directory: string) => Promise<void>;
@@ -51,10 +51,10 @@ export class DirectoryHeld extends StartRefused {
 const DEFAULT_TIMES: LockTimes = {
   renewEveryMs: 1_000,
   // Several times `renewEveryMs`, so that one slow renewal does not interrupt the holder.
-  leaseMs: 4_000,
+  claimMs: 4_000,
   // How long an unchanged record is watched. Several times `renewEveryMs`, so that a healthy holder keeps its lock.
   staleAfterMs: 5_000,
-  // Safety requires more than `leaseMs`: the old holder may have renewed just before its record was replaced.
+  // Safety requires more than `claimMs`: the old holder may have renewed just before its record was replaced.
   takeoverWaitMs: 5_000,
 };
 const POLL_MS = 20;
@@ -161,7 +161,7 @@ async function replaceRecord(
       // If this process was paused between the check and the rename, it may have replaced the record of a newer holder.
       const wasPaused = performance.now() - checkedAt >= times.takeoverWaitMs;
       if (holderState === 'stale' || wasPaused) {
-        await waitOutPreviousLease(lock, times);
+        await waitOutPreviousClaim(lock, times);
         await options.fencePreviousOwner?.(directory);
       }
       await lock.hold(options.onLost);
@@ -191,7 +191,7 @@ async function publishDraft(draftPath: string, directory: string): Promise<boole
 }
 
 /** Renews during the wait, so that our record does not look stale. Throws DirectoryLost if another process takes over. */
-async function waitOutPreviousLease(
+async function waitOutPreviousClaim(
   lock: DirectoryLock,
   { renewEveryMs, takeoverWaitMs }: LockTimes,
 ): Promise<void> {

@@ -1,7 +1,7 @@
 /**
  * Holds the lock that gives one process exclusive use of a data directory. acquire.ts obtains it.
  *
- * The lock is a lease, because the directory may be on a network file system. The holder renews its record in lock.json
+ * The lock is a claim, because the directory may be on a network file system. The holder renews its record in lock.json
  * regularly, and may act only for a limited time after each renewal. So a holder that was paused stops acting before another
  * process takes over.
  */
@@ -26,14 +26,14 @@ import {
   type LockRecord,
 } from './record.js';
 
-/** The times of the lease protocol, in milliseconds. */
+/** The times of the claim protocol, in milliseconds. */
 export interface LockTimes {
   readonly renewEveryMs: number;
   /** How long the holder may act, counted from the start of a renewal. */
-  readonly leaseMs: number;
+  readonly claimMs: number;
   /** If a record does not change for this time, and its holder cannot be probed, the holder counts as dead. */
   readonly staleAfterMs: number;
-  /** How long the new holder waits after it replaces such a record. Must be longer than leaseMs. */
+  /** How long the new holder waits after it replaces such a record. Must be longer than claimMs. */
   readonly takeoverWaitMs: number;
 }
 
@@ -54,7 +54,7 @@ export class DirectoryLost extends Error {
 }
 
 /** The right to use a directory. Code must check it before it writes there. */
-export interface DirectoryLease {
+export interface DirectoryClaim {
   /** Returns true if no other process can have taken the directory yet. It only reads two clocks, so it is cheap. */
   isValid(): boolean;
   /** Resolves when `isValid()` is true again. Rejects with DirectoryLost. */
@@ -63,8 +63,8 @@ export interface DirectoryLease {
   renew(): Promise<void>;
 }
 
-/** The lease of a directory that no other process uses. */
-export const PERMANENT_LEASE: DirectoryLease = {
+/** The claim of a directory that no other process uses. */
+export const PERMANENT_CLAIM: DirectoryClaim = {
   isValid: () => true,
   waitUntilValid: () => Promise.resolve(),
   renew: () => Promise.resolve(),
@@ -79,12 +79,12 @@ const EDITOR_SAVE_MS = 50;
 /** A longer host name is truncated, so that the record fits its fixed length. */
 const HOST_LENGTH_MAX = 64;
 
-export class DirectoryLock implements DirectoryLease {
+export class DirectoryLock implements DirectoryClaim {
   readonly #target: LockTarget;
   #file: FileHandle;
   readonly #livenessServer: Server | null;
   #record: LockRecord;
-  /** When the lease expires, on the monotonic clock and on the wall clock. -Infinity means that there is no valid lease. */
+  /** When the claim expires, on the monotonic clock and on the wall clock. -Infinity means that there is no valid claim. */
   #validUntil = -Infinity;
   #validUntilWallClock = -Infinity;
   #pendingRenewal: Promise<void> | null = null;
@@ -137,7 +137,7 @@ export class DirectoryLock implements DirectoryLease {
   }
 
   isValid(): boolean {
-    // Some monotonic clocks stop while a computer sleeps, so check the wall clock too. It can only end the lease early.
+    // Some monotonic clocks stop while a computer sleeps, so check the wall clock too. It can only end the claim early.
     return performance.now() < this.#validUntil && Date.now() < this.#validUntilWallClock;
   }
 
@@ -145,7 +145,7 @@ export class DirectoryLock implements DirectoryLease {
     while (!this.isValid()) await this.renew();
   }
 
-  /** Concurrent callers share one renewal. After a temporary error, it resolves without extending the lease. */
+  /** Concurrent callers share one renewal. After a temporary error, it resolves without extending the claim. */
   renew(): Promise<void> {
     if (this.#lostError !== null) return Promise.reject(this.#lostError);
     this.#pendingRenewal ??= this.#writeAndVerifyRecord().finally(() => {
@@ -158,7 +158,7 @@ export class DirectoryLock implements DirectoryLease {
   async hold(onLost: (error: DirectoryLost) => void = () => undefined): Promise<void> {
     await this.#pendingRenewal;
     this.#record = { ...this.#record, state: 'held' };
-    // Drop the lease, because a renewal ignores write errors while the lease is valid.
+    // Drop the claim, because a renewal ignores write errors while the claim is valid.
     this.#validUntil = -Infinity;
     await this.renew();
     this.#onLost = onLost;
@@ -203,18 +203,18 @@ export class DirectoryLock implements DirectoryLease {
       if (found.record?.token === token && found.record.renewals !== renewals)
         await this.#adoptCopy();
     } catch (error) {
-      // A lack of file descriptors is temporary. The lease is not extended, but the lock is not lost either.
+      // A lack of file descriptors is temporary. The claim is not extended, but the lock is not lost either.
       if (isOutOfDescriptors(error)) {
         await pause(NO_DESCRIPTOR_PAUSE_MS);
         return;
       }
-      // A holder may retry until its lease ends. A process that is still taking the directory may not.
+      // A holder may retry until its claim ends. A process that is still taking the directory may not.
       if (this.#record.state === 'held' && this.isValid()) return;
       throw this.#markLost(`cannot write ${LOCK_FILE} (${(error as Error).message})`);
     }
     if (found.record?.token !== this.#record.token) throw this.#markLost(explainLoss(found));
-    this.#validUntil = startedAt + times.leaseMs;
-    this.#validUntilWallClock = startedAtWallClock + times.leaseMs;
+    this.#validUntil = startedAt + times.claimMs;
+    this.#validUntilWallClock = startedAtWallClock + times.claimMs;
   }
 
   /** Switches to the copy with which a text editor has replaced lock.json, because other processes now read that copy. */

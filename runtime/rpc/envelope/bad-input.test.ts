@@ -59,7 +59,7 @@ async function raw(address: string, messages: Buffer[]) {
   });
   closeLater(() => client.close());
   const same = (message: Buffer): Buffer => message;
-  const call = client.makeBidiStreamRequest('/relevo.v1.Session/Connect', same, same);
+  const call = client.makeBidiStreamRequest('/relevo.v1.Envelopes/Connect', same, same);
   return new Promise<{ code: number; details: string }>((resolve) => {
     call.on('data', () => undefined);
     call.on('error', () => undefined);

@@ -1,7 +1,7 @@
 import { Journal } from '../transport/testing/journal.js';
 import { PeerKind } from '#proto/generated/relevo/v1/envelope.js';
 import { emptyRequest, RequestKind, type Request } from '#core/envelope/frames.js';
-import { SERVER_OPTIONS, SESSION_LIMITS } from '../server/port-options.js';
+import { SERVER_OPTIONS, FLOOD_LIMITS } from '../server/port-options.js';
 import { GrpcServer } from '../server/grpc-server.js';
 import { ClientStreams, type ClientEvents } from './client-streams.js';
 import type { Sender } from './trust-boundary.js';
@@ -18,7 +18,7 @@ const FORGED: Request = {
 /** Opens a stream to a new server, from a sender that greets `as` this kind. `passed` has what the process gets. */
 async function connect(as: PeerKind, overrides: Partial<ClientEvents> = {}) {
   const server = new GrpcServer(SERVER_OPTIONS, {
-    limits: { ...SESSION_LIMITS, connectionsMax: 9 },
+    limits: { ...FLOOD_LIMITS, connectionsMax: 9 },
   });
   closeLater(() => server.forceShutdown());
   const passed = new Journal<Request>();

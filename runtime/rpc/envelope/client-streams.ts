@@ -1,13 +1,13 @@
 /**
- * Tracks a server's session streams (one long gRPC call per client or proxy, with all its requests), and takes their
+ * Tracks a server's envelope streams (one long gRPC call per client or proxy, with all its requests), and takes their
  * frames through the admission. If a client does not read its replies, has too many unanswered requests, or has no more
  * memory in the pool, its stream is paused until it has caught up. Other clients are not delayed.
  */
 import { status } from '@grpc/grpc-js';
 import type { Admitted } from '#core/admission/admission.js';
 import {
-  SessionAdmission,
-  type SessionAdmissionPorts,
+  StreamAdmission,
+  type StreamAdmissionPorts,
 } from '#core/admission/stream-admission.js';
 import type { Reservation } from '#core/memory/client-memory.js';
 import type { Caller, NodeState, Reply, Request } from '#core/envelope/frames.js';
@@ -17,7 +17,7 @@ import type { RejectionListener } from '../server/rejection-log.js';
 import { hostOf } from '../caller.js';
 import { encodeState } from './codec.js';
 import { sanitizeCallers, type Sender } from './trust-boundary.js';
-import { serveSession, type SessionConnection, type SessionHandler } from './server.js';
+import { serveEnvelopeStream, type EnvelopeConnection, type EnvelopeHandler } from './server.js';
 import type { GrpcServer } from '../server/grpc-server.js';
 
 /** A stream is paused when its unsent replies exceed this size, or this fraction of the clients' memory. */
@@ -31,7 +31,7 @@ const FRAME_BYTES = 384;
  * The events for the node or proxy. `connectionId` is positive and never reused. `address` is
  * the caller's IP address.
  */
-export interface ClientEvents extends Pick<SessionHandler, 'welcome'> {
+export interface ClientEvents extends Pick<EnvelopeHandler, 'welcome'> {
   /** Clients and proxies were refused: they speak another protocol, or look for another cluster. */
   readonly refused: RejectionListener;
   opened?(connectionId: number, address: string): void;
@@ -49,12 +49,12 @@ export interface ClientEvents extends Pick<SessionHandler, 'welcome'> {
 }
 
 interface ClientStream {
-  readonly connection: SessionConnection;
+  readonly connection: EnvelopeConnection;
   readonly sender: Sender;
   /** The address and the certificate of the other end. */
   readonly caller: Caller;
   readonly requestsMax: number;
-  readonly admission: SessionAdmission;
+  readonly admission: StreamAdmission;
   /** The frames that wait until the process is ready, and their memory. */
   held: Request[];
   heldBytes: number;
@@ -76,7 +76,7 @@ export class ClientStreams {
     this.#server = server;
     this.#events = events;
     this.#pendingBytesMax = Math.min(PENDING_BYTES_MAX, bytesMax * PENDING_FRACTION_MAX);
-    serveSession(server, {
+    serveEnvelopeStream(server, {
       refused: events.refused,
       welcome: () => events.welcome(),
       opened: (connection, caller) => this.#open(connection, caller),
@@ -133,7 +133,7 @@ export class ClientStreams {
     for (const { connection } of this.#streams.values()) connection.end();
   }
 
-  #open(connection: SessionConnection, caller: Caller): void {
+  #open(connection: EnvelopeConnection, caller: Caller): void {
     const [server, events] = [this.#server, this.#events];
     const { id, address: peer } = connection;
     const address = hostOf(peer);
@@ -141,14 +141,14 @@ export class ClientStreams {
     const isProxy = sender !== 'client';
     const end = (details: string): void =>
       connection.end({ code: status.RESOURCE_EXHAUSTED, details });
-    const ports: SessionAdmissionPorts = {
+    const ports: StreamAdmissionPorts = {
       now: () => performance.now(),
       // This may run in a timer, outside the guard of the stream.
       admit: (requests) => {
         try {
           events.requests(id, requests, isProxy, address);
         } catch (error) {
-          connection.end(internalError('a session stream', error));
+          connection.end(internalError('an envelope stream', error));
         }
       },
       refuse: (reply) => connection.sendOne(reply),
@@ -162,7 +162,7 @@ export class ClientStreams {
       sender,
       caller,
       requestsMax: events.welcome().requestsMax,
-      admission: new SessionAdmission(server.admission, { connection: peer, isProxy }, ports),
+      admission: new StreamAdmission(server.admission, { connection: peer, isProxy }, ports),
       held: [],
       heldBytes: 0,
       memory: reserveFor(server.requestLimits.memory, peer, 'requests', end),

@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import {
   type Greeting,
   PeerKind,
-  SessionReplies,
-  SessionRequests,
+  EnvelopeReplies,
+  EnvelopeRequests,
 } from '#proto/generated/relevo/v1/envelope.js';
 import { BATCH_BYTES_MAX } from '../transport/channel-options.js';
 import { MalformedMessage } from '#core/protobuf/index.js';
@@ -69,8 +69,8 @@ const reply: fc.Arbitrary<Reply> = fc.record({
 interface Encoder<Message> {
   encode(message: Message): { finish(): Uint8Array };
 }
-const REQUESTS_CODEC: Encoder<{ requests: Request[] }> = SessionRequests;
-const REPLIES_CODEC: Encoder<{ replies: Reply[] }> = SessionReplies;
+const REQUESTS_CODEC: Encoder<{ requests: Request[] }> = EnvelopeRequests;
+const REPLIES_CODEC: Encoder<{ replies: Reply[] }> = EnvelopeReplies;
 
 function encoded<Item>(
   encode: (items: readonly Item[], emit: (message: EncodedMessage) => void) => void,
@@ -104,7 +104,7 @@ describe('against the default writer of ts-proto', () => {
         expect(Buffer.compare(message as Buffer, expected)).toBe(0);
         const decoded = decodeRequests(message as Buffer);
         expect(decoded).toEqual({ greeting: null, requests });
-        expect(SessionRequests.decode(message as Buffer).requests).toHaveLength(requests.length);
+        expect(EnvelopeRequests.decode(message as Buffer).requests).toHaveLength(requests.length);
       }),
     );
   });
@@ -118,7 +118,7 @@ describe('against the default writer of ts-proto', () => {
         expect(Buffer.compare(message as Buffer, expected)).toBe(0);
         expect(decodeReplies(message as Buffer)).toEqual({
           welcome: null,
-          replies: SessionReplies.decode(expected).replies.map((each) => ({
+          replies: EnvelopeReplies.decode(expected).replies.map((each) => ({
             ...each,
             payload: new Uint8Array(each.payload),
           })),
@@ -244,7 +244,7 @@ describe('replies with the same data', () => {
     const message = Buffer.concat(encoded(encodeSharedReplies, replies));
     expect(message.length).toBeLessThan(3_000);
     expect(decodeReplies(message).replies).toEqual(replies);
-    expect(SessionReplies.decode(message).replies[1]?.sameData).toBe(true);
+    expect(EnvelopeReplies.decode(message).replies[1]?.sameData).toBe(true);
   });
 
   test('stay in one message, also if the data fills it', () => {

@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes the messages of a session stream: one gRPC call that carries batches of requests and replies. The
- * generated code for session.proto does most of the work. This file adds deduplication: if consecutive items of a batch have the
+ * Encodes and decodes the messages of an envelope stream: one gRPC call that carries batches of requests and replies. The
+ * generated code for envelope.proto does most of the work. This file adds deduplication: if consecutive items of a batch have the
  * same caller or payload, it is sent only once. `greeting` and `welcome` are the two handshake messages.
  */
 import { MalformedMessage } from '#core/protobuf/index.js';
@@ -37,13 +37,13 @@ const GREETING_BYTES_MAX = 4_096;
 const LONG_PAYLOAD_BYTES = 32 * 1024;
 
 export const encodeGreeting = (greeting: proto.Greeting): Buffer =>
-  encode(proto.SessionRequests, { greeting, requests: [] });
+  encode(proto.EnvelopeRequests, { greeting, requests: [] });
 
 export const encodeWelcome = (welcome: proto.Welcome): Buffer =>
-  encode(proto.SessionReplies, { welcome, replies: [] });
+  encode(proto.EnvelopeReplies, { welcome, replies: [] });
 
 export const encodeState = (state: NodeState): Buffer =>
-  encode(proto.SessionReplies, { state, replies: [] });
+  encode(proto.EnvelopeReplies, { state, replies: [] });
 
 /** The encoded size of a request, without its tag and length. */
 export const requestBytes = (request: Request): number =>
@@ -74,7 +74,7 @@ export function encodeSharedReplies(
     if (payload === replies[index - 1]?.payload || payload === replies[index + 1]?.payload) return;
     emitUpTo(index);
     // The payload is the last field of a Reply, so it can follow the other bytes as it is.
-    const writer = new Writer().write<{ replies: Reply[] }>(proto.SessionReplies, {
+    const writer = new Writer().write<{ replies: Reply[] }>(proto.EnvelopeReplies, {
       replies: [reply],
     });
     emit(new LongMessage([writer.finish(writer.length - payload.length), payload]));
@@ -95,7 +95,7 @@ function omitSameData(reply: proto.Reply, previous: proto.Reply): proto.Reply {
   return isSame ? { ...reply, payload: NO_BYTES, position: NO_BYTES, sameData: true } : reply;
 }
 
-/** Decodes SessionRequests. Payloads are views of `message`. Throws MalformedMessage. */
+/** Decodes EnvelopeRequests. Payloads are views of `message`. Throws MalformedMessage. */
 export function decodeRequests(message: Buffer, framesMax?: number): RequestsMessage {
   const { greeting, items } = decodeItems(proto.Request, message, framesMax);
   let previous: Request | undefined;
@@ -105,7 +105,7 @@ export function decodeRequests(message: Buffer, framesMax?: number): RequestsMes
   };
 }
 
-/** Decodes SessionReplies. Payloads are views of `message`. Throws MalformedMessage. */
+/** Decodes EnvelopeReplies. Payloads are views of `message`. Throws MalformedMessage. */
 export function decodeReplies(message: Buffer): RepliesMessage {
   const { greeting, items, state } = decodeItems(proto.Reply, message);
   let previous: Reply | undefined;

@@ -1,5 +1,5 @@
 /**
- * Opens a session stream: one gRPC call that carries batches of requests and replies. The client library opens one to a proxy
+ * Opens an envelope stream: one gRPC call that carries batches of requests and replies. The client library opens one to a proxy
  * or node, and a proxy to each node. In the handshake, the caller sends a `Greeting` and the server a `Welcome`.
  */
 import { status } from '@grpc/grpc-js';
@@ -31,17 +31,17 @@ import {
   countedRequestBytes,
 } from '#core/envelope/frames.js';
 
-export const SESSION_PATH = '/relevo.v1.Session/Connect';
+export const ENVELOPE_PATH = '/relevo.v1.Envelopes/Connect';
 
 /** An upper bound for the fields of a request that `countedRequestBytes` does not count. */
 const ENVELOPE_BYTES_MAX = 4 * 1024;
 
 /** Events in the order in which they happened: `connecting` and `connected` come first, `lost` last. */
-export interface SessionEvents {
+export interface EnvelopeStreamEvents {
   /** The server has completed a step of the handshake. */
   connecting?(): void;
   connected(welcome: Welcome): void;
-  /** Reports the end of the session once, but not after `close()`. To reconnect, call `dialSession` again. */
+  /** Reports the end of the stream once, but not after `close()`. To reconnect, call `dialEnvelopeStream` again. */
   lost(reason: StreamEnd): void;
   /** Payloads are views of one received message. Copy what you keep. */
   replies(replies: Reply[]): void;
@@ -63,15 +63,15 @@ export interface DialOptions {
 }
 
 /** Requests may be sent at once, before `connected`. */
-export type DialedSession = MessageStream<Request>;
+export type DialedEnvelopeStream = MessageStream<Request>;
 
 /** Makes one attempt to connect to `address` (`host:port`). Never throws: `lost` reports errors, in a later turn. */
-export function dialSession(
+export function dialEnvelopeStream(
   address: string,
   greeting: Greeting,
-  events: SessionEvents,
+  events: EnvelopeStreamEvents,
   options: DialOptions = {},
-): DialedSession {
+): DialedEnvelopeStream {
   const {
     timeout = new ConnectTimeout(GREETING_TIMEOUT_MS),
     identity = null,
@@ -114,12 +114,12 @@ export function dialSession(
       requestBytesMax = welcome.requestBytesMax ?? requestBytesMax;
       events.connected(welcome);
     }
-    // Each event handler may close the session.
+    // Each event handler may close the stream.
     if (state !== null && !stream.isOver) events.state(state);
     if (replies.length > 0 && !stream.isOver) events.replies(replies);
   };
-  const stream: DialedSession = dial(
-    { address, path: SESSION_PATH, tls, names, timeout },
+  const stream: DialedEnvelopeStream = dial(
+    { address, path: ENVELOPE_PATH, tls, names, timeout },
     {
       encode: (requests, push) => encodeRequests(refuseTooLarge(requests), push),
       connecting: () => events.connecting?.(),

@@ -1,5 +1,5 @@
 /**
- * What nodes and proxies need to serve and open session streams. A session stream is one gRPC call that carries all
+ * What nodes and proxies need to serve and open envelope streams. An envelope stream is one gRPC call that carries all
  * requests of a client in batches, and their replies (`core/envelope/frames.ts`).
  *
  * The client library imports `dial.ts` directly, so that it does not load the server and our own HTTP/2.
@@ -10,7 +10,7 @@ export {
   clientPortOptions,
   PROXY_KEEPALIVE,
   SERVER_OPTIONS,
-  SESSION_LIMITS,
+  FLOOD_LIMITS,
 } from '../server/port-options.js';
 export { ConnectionLimit } from '../limits/connection-limit.js';
 export {
@@ -23,6 +23,6 @@ export type { ClientTlsOptions } from '../transport/client-tls.js';
 export { openClient } from '../transport/open-client.js';
 export { logRejections } from '../server/rejection-log.js';
 export { ClientStreams } from './client-streams.js';
-export { type DialedSession, dialSession, type SessionEvents } from './dial.js';
-export { serveSession, type SessionConnection } from './server.js';
+export { type DialedEnvelopeStream, dialEnvelopeStream, type EnvelopeStreamEvents } from './dial.js';
+export { serveEnvelopeStream, type EnvelopeConnection } from './server.js';
 export { PeerKind } from '#proto/generated/relevo/v1/envelope.js';

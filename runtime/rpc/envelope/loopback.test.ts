@@ -8,7 +8,7 @@ import {
 import { status } from '@grpc/grpc-js';
 import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import { encodeState } from './codec.js';
-import { dialSession, PeerKind } from './index.js';
+import { dialEnvelopeStream, PeerKind } from './index.js';
 import { Outcome } from '#core/envelope/frames.js';
 import {
   closeAll,
@@ -261,7 +261,7 @@ test('a long message that arrives slowly is reported while it arrives', async ()
     const ignore = (): void => undefined;
     const receiving = (): void => void seen.push('receiving');
     const events = { connected: ignore, lost: ignore, state: ignore, receiving, replies };
-    const session = dialSession(slowLink, GREETING, events);
+    const session = dialEnvelopeStream(slowLink, GREETING, events);
     closeLater(() => session.close());
     void opened().then((connection) => connection.send([okOf(1, new Uint8Array(1_000_000))]));
   });

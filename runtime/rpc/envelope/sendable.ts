@@ -1,5 +1,5 @@
 /**
- * Checks each reply before the session codec encodes it. An unreadable reply would end the whole stream, and the stream of a
+ * Checks each reply before the codec encodes it. An unreadable reply would end the whole stream, and the stream of a
  * proxy carries the requests of many clients.
  */
 import { failure, Outcome, type Reply } from '#core/envelope/frames.js';

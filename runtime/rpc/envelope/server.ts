@@ -1,5 +1,5 @@
 /**
- * The Session service of a node or a proxy. A session stream is one gRPC call that carries batches of requests and
+ * The Envelopes service of a node or a proxy. An envelope stream is one gRPC call that carries batches of requests and
  * replies. This file checks the caller's `Greeting`, decodes its requests, and ends a stream that breaks a limit.
  * `ClientStreams` adds the admission and back-pressure on top of it.
  */
@@ -30,39 +30,39 @@ import {
 } from './codec.js';
 import { matchesCluster } from '#core/identity/cluster-id.js';
 import { countsTowardRequestsMax, type Reply, type Request } from '#core/envelope/frames.js';
-import { SESSION_PATH } from './dial.js';
+import { ENVELOPE_PATH } from './dial.js';
 import type { ClientMemory } from '#core/memory/client-memory.js';
 import type { GrpcServer } from '../server/grpc-server.js';
 import { reserveFor } from '../limits/port-memory.js';
 
 /** The stream of one caller. Ending it causes the handler's `closed` event. */
-export type SessionConnection = MessageStream<Reply>;
+export type EnvelopeConnection = MessageStream<Reply>;
 
-export interface SessionHandler {
+export interface EnvelopeHandler {
   /** Returns the answer to a new caller's greeting. The server adds its release and protocol version. */
   welcome(): Omit<Welcome, 'protocol' | 'release'>;
   /** Reports a caller that was rejected because of its greeting, so that the process can log it. */
   readonly refused?: ((address: string, message: string) => void) | undefined;
-  opened(connection: SessionConnection, caller: KnownCaller): void;
+  opened(connection: EnvelopeConnection, caller: KnownCaller): void;
   /** A message with more frames is not decoded to its end. */
-  framesMax?(connection: SessionConnection): number;
+  framesMax?(connection: EnvelopeConnection): number;
   /** The stream was ended because its caller broke the protocol. */
-  onViolation?(connection: SessionConnection, reason: string): void;
+  onViolation?(connection: EnvelopeConnection, reason: string): void;
   /** Payloads are views of one received message, which has `bytes` bytes. Copy what you keep. */
-  requests(connection: SessionConnection, requests: Request[], bytes: number): void;
+  requests(connection: EnvelopeConnection, requests: Request[], bytes: number): void;
   /** Called once for each opened connection. Replies sent after this are ignored. */
-  closed(connection: SessionConnection): void;
+  closed(connection: EnvelopeConnection): void;
 }
 
 /** An error quotes at most this many characters of the caller's cluster id. */
 const QUOTED_LENGTH_MAX = 80;
 
-export function serveSession(
+export function serveEnvelopeStream(
   server: GrpcServer,
-  handler: SessionHandler,
+  handler: EnvelopeHandler,
   greetingTimeoutMs = GREETING_TIMEOUT_MS,
 ): void {
-  server.addService(streamService(SESSION_PATH), {
+  server.addService(streamService(ENVELOPE_PATH), {
     connect: (call: IncomingCall) =>
       serveCall(call, handler, server.requestLimits.memory, greetingTimeoutMs),
   });
@@ -70,7 +70,7 @@ export function serveSession(
 
 function serveCall(
   call: IncomingCall,
-  handler: SessionHandler,
+  handler: EnvelopeHandler,
   memory: ClientMemory,
   greetingTimeoutMs: number,
 ): void {
@@ -87,7 +87,7 @@ function serveCall(
     countUnread();
   });
   const countUnread = (): void => unread.resize(connection.pendingBytes);
-  const connection: SessionConnection = answerStream(call, greetingTimeoutMs, {
+  const connection: EnvelopeConnection = answerStream(call, greetingTimeoutMs, {
     encode: (replies, push) => {
       encode(replies, push);
       countUnread();
@@ -125,9 +125,9 @@ function serveCall(
 
 /** Decodes a message. If it is malformed, this ends the connection and returns null. */
 function decodeOrEnd(
-  connection: SessionConnection,
+  connection: EnvelopeConnection,
   message: Buffer,
-  handler: SessionHandler,
+  handler: EnvelopeHandler,
 ): RequestsMessage | null {
   try {
     return decodeRequests(message, handler.framesMax?.(connection));
@@ -137,7 +137,7 @@ function decodeOrEnd(
       code: status.INVALID_ARGUMENT,
       details:
         `a session message of ${message.length} bytes is malformed: ${error.message}; ` +
-        'send SessionRequests as in relevo/v1/session.proto',
+        'send EnvelopeRequests as in relevo/v1/envelope.proto',
     });
     handler.onViolation?.(connection, `a session message is malformed: ${error.message}`);
     return null;
@@ -160,9 +160,9 @@ function checkRequestCount(requests: readonly Request[], requestsMax: number): s
  * client's TLS certificate. It is undefined for nodes, proxies and plaintext connections.
  */
 function acceptGreeting(
-  connection: SessionConnection,
+  connection: EnvelopeConnection,
   greeting: Greeting | null,
-  handler: SessionHandler,
+  handler: EnvelopeHandler,
   tlsUser: string | undefined,
 ): Welcome | null {
   const refuse = (code: status, details: string): null => {
@@ -172,7 +172,7 @@ function acceptGreeting(
   };
   if (greeting === null) {
     const text = "a session's first message has to carry a greeting";
-    return refuse(status.INVALID_ARGUMENT, `${text} (relevo/v1/session.proto, Greeting)`);
+    return refuse(status.INVALID_ARGUMENT, `${text} (relevo/v1/envelope.proto, Greeting)`);
   }
   const isProxy = greeting.kind === PeerKind.PEER_KIND_PROXY;
   if (isProxy && tlsUser !== undefined) {

@@ -1,5 +1,5 @@
 /**
- * The trust boundary of a session stream. The envelope of a request names its caller, and a sender can write anything there.
+ * The trust boundary of an envelope stream. The envelope of a request names its caller, and a sender can write anything there.
  * `ClientStreams` replaces these claims with what the connection proves, so all later code can trust the envelope.
  */
 import { isIP } from 'node:net';

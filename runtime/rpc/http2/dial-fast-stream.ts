@@ -1,4 +1,4 @@
-/** The client's side of a `MessageStream` on our own HTTP/2. Only a proxy uses it, for its sessions with the nodes. */
+/** The client's side of a `MessageStream` on our own HTTP/2. Only a proxy uses it, for its streams to the nodes. */
 import type { StreamTarget } from '../transport/dial-stream.js';
 import { MessageStream, type StreamOwner } from '../transport/message-stream.js';
 import { rememberPeer } from '../transport/open-client.js';

@@ -11,7 +11,7 @@ import {
   ControlFrameLimiter,
   HALF_CLOSED_TIMEOUT_MS,
   TOO_MANY_PINGS,
-  type SessionLimits,
+  type FloodLimits,
   type ServerContext,
 } from '../limits/http2-limits.js';
 import type { HttpExchange } from '../server/http-bridge.js';
@@ -43,7 +43,7 @@ import {
   UNSENT_BYTES_COUNTED_MAX,
 } from '../limits/port-memory.js';
 
-export interface ServerLimits extends Http2Limits, SessionLimits {
+export interface ServerLimits extends Http2Limits, FloodLimits {
   readonly streamsMax: number;
 }
 

@@ -1,4 +1,4 @@
-import { SERVER_OPTIONS, SESSION_LIMITS } from '../server/port-options.js';
+import { SERVER_OPTIONS, FLOOD_LIMITS } from '../server/port-options.js';
 import { GrpcServer } from '../server/grpc-server.js';
 import { streamService, type IncomingCall } from '../server/answer-stream.js';
 import { ClientConnection } from './client-connection.js';
@@ -8,7 +8,7 @@ const MESSAGES = 10;
 
 test('messages that arrive together and take long leave turns for other work', async () => {
   const server = new GrpcServer(SERVER_OPTIONS, {
-    limits: { ...SESSION_LIMITS, connectionsMax: 1 },
+    limits: { ...FLOOD_LIMITS, connectionsMax: 1 },
   });
   const turns = new Set<number>();
   let [turn, handled] = [0, 0];

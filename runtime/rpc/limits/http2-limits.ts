@@ -1,5 +1,5 @@
 /**
- * The limits of one HTTP/2 connection, which Node calls a session. They protect a server from clients that stop reading
+ * The limits of one HTTP/2 connection. They protect a server from clients that stop reading
  * or flood it with frames. `ServerConnection` enforces them.
  */
 import type { Socket } from 'node:net';
@@ -7,7 +7,7 @@ import { performance } from 'node:perf_hooks';
 import { TokenBucket } from '#core/collections/token-bucket.js';
 import type { ClientMemory } from '#core/memory/client-memory.js';
 
-export interface SessionLimits {
+export interface FloodLimits {
   /** Maximum size of a request's headers in bytes, counted as in RFC 9113, 6.5.2. */
   readonly headerListBytesMax: number;
   /** The flow-control window for received data, of a stream and of the connection. */

@@ -1,11 +1,11 @@
 import { PeerMessages } from '#proto/generated/relevo/v1/peer.js';
 import { TooComplex } from '#core/admission/message-cost.js';
 import { BATCH_ITEMS_MAX } from '../transport/batches.js';
-import { decodeBatch, encodeEnvelopes, type Envelope } from './codec.js';
+import { decodeBatch, encodePeerFrames, type PeerFrame } from './codec.js';
 
 test('a sender stays within the number of messages that a receiver accepts', () => {
   const batches: Buffer[] = [];
-  encodeEnvelopes(Array<Envelope>(BATCH_ITEMS_MAX + 1).fill({ term: 1 }), (each) =>
+  encodePeerFrames(Array<PeerFrame>(BATCH_ITEMS_MAX + 1).fill({ term: 1 }), (each) =>
     batches.push(each),
   );
   expect(batches.map((each) => decodeBatch(each).messages.length)).toEqual([BATCH_ITEMS_MAX, 1]);

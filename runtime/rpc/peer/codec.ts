@@ -17,9 +17,9 @@ import {
 import { encode, encodedBytes, Reader } from '../transport/generated-codecs.js';
 
 /** A message between nodes in its generated form: a term, and one of the kinds of message. */
-export type Envelope = PeerMessage;
+export type PeerFrame = PeerMessage;
 
-const SMALL_ENVELOPE_BYTES = 32;
+const SMALL_FRAME_BYTES = 32;
 const GREETING_BYTES_MAX = 64 * 1024;
 /** `decodedBytes` counts about 4 KiB for a forwarded request that has all its fields. So a full batch of them passes. */
 const DECODED_BATCH_BYTES_MAX = BATCH_ITEMS_MAX * 4 * 1024;
@@ -35,20 +35,20 @@ export const encodePeerAnswer = (greeting: PeerGreeting): Buffer => encode(PeerG
 export const decodePeerAnswer = (answer: Buffer): PeerGreeting =>
   decodeGreeting(PeerGreeting, answer, GREETING_BYTES_MAX);
 
-/** The size of an encoded envelope. It is estimated for Raft's messages, so that they are encoded only once. */
-export function envelopeBytes(envelope: Envelope): number {
-  const { kind } = envelope;
-  if (kind?.$case === 'appendRequest') return SMALL_ENVELOPE_BYTES + kind.value.lines.length;
-  if (kind?.$case === 'snapshotChunk') return SMALL_ENVELOPE_BYTES + kind.value.data.length;
+/** The size of an encoded frame. It is estimated for Raft's messages, so that they are encoded only once. */
+export function peerFrameBytes(frame: PeerFrame): number {
+  const { kind } = frame;
+  if (kind?.$case === 'appendRequest') return SMALL_FRAME_BYTES + kind.value.lines.length;
+  if (kind?.$case === 'snapshotChunk') return SMALL_FRAME_BYTES + kind.value.data.length;
   // Only Raft's messages have a term.
-  return envelope.term > 0 ? SMALL_ENVELOPE_BYTES : encodedBytes(PeerMessage, envelope);
+  return frame.term > 0 ? SMALL_FRAME_BYTES : encodedBytes(PeerMessage, frame);
 }
 
-export function encodeEnvelopes(
-  envelopes: readonly Envelope[],
+export function encodePeerFrames(
+  frames: readonly PeerFrame[],
   emit: (batch: Buffer) => void,
 ): void {
-  encodeBatches(PeerMessage, envelopes, emit);
+  encodeBatches(PeerMessage, frames, emit);
 }
 
 /** Decodes PeerMessages. Bytes in the result are views of `batch`. Throws MalformedMessage or TooComplex. */
@@ -60,11 +60,11 @@ export function decodeBatch(batch: Buffer): PeerMessages {
   return { greeting: decodeGreeting(PeerGreeting, greeting, GREETING_BYTES_MAX), messages };
 }
 
-/** Encodes one envelope without a batch, as the simulated network carries it. */
-export const encodeEnvelope = (envelope: Envelope): Uint8Array => encode(PeerMessage, envelope);
+/** Encodes one frame without a batch, as the simulated network carries it. */
+export const encodePeerFrame = (frame: PeerFrame): Uint8Array => encode(PeerMessage, frame);
 
-/** The reverse of `encodeEnvelope`. Throws like `decodeBatch`. */
-export function decodeEnvelope(bytes: Uint8Array): Envelope {
+/** The reverse of `encodePeerFrame`. Throws like `decodeBatch`. */
+export function decodePeerFrame(bytes: Uint8Array): PeerFrame {
   decodedBytes(shapeOfType('relevo.v1.PeerMessage'), bytes);
   return new Reader(bytes).read(PeerMessage);
 }

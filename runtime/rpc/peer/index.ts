@@ -8,4 +8,4 @@ export { HostNames } from '../transport/host-names.js';
 export { PeerLink, type PeerLinkEvents, type PeerLinkOptions, type PeerLoss } from './link.js';
 export { servePeers, type PeerServerHandler } from './server.js';
 export type { PeerGreeting } from '#proto/generated/relevo/v1/peer.js';
-export type { Envelope } from './codec.js';
+export type { PeerFrame } from './codec.js';

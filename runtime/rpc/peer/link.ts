@@ -16,10 +16,10 @@ import { dialStream } from '../transport/dial-stream.js';
 import { peerTlsOptions } from '../transport/client-tls.js';
 import {
   decodePeerAnswer,
-  encodeEnvelopes,
+  encodePeerFrames,
   encodePeerGreeting,
-  envelopeBytes,
-  type Envelope,
+  peerFrameBytes,
+  type PeerFrame,
 } from './codec.js';
 import { greetingMismatch } from './greeting.js';
 import { NO_MEMBER, PEER_PATH } from './server.js';
@@ -84,7 +84,7 @@ export class PeerLink {
   readonly #events: PeerLinkEvents;
   readonly #options: Required<PeerLinkOptions>;
   readonly #timeout: ConnectTimeout;
-  #stream: MessageStream<Envelope> | null = null;
+  #stream: MessageStream<PeerFrame> | null = null;
   #reconnectTimer: NodeJS.Timeout | undefined;
   #isClosed = false;
   /** The size of the messages that are not encoded yet. */
@@ -135,8 +135,8 @@ export class PeerLink {
    * Queues a message for the next batch. Messages keep their order. Returns false if the message was dropped, because
    * there is no connection or too much is pending.
    */
-  send(message: Envelope): boolean {
-    const bytes = envelopeBytes(message);
+  send(message: PeerFrame): boolean {
+    const bytes = peerFrameBytes(message);
     const stream = this.#stream;
     const { pendingBytesMax } = this.#options;
     // A message of any size can be sent while the link is at most half full.
@@ -177,12 +177,12 @@ export class PeerLink {
       return;
     }
     const tls = peerTlsOptions(identity, ours.toNodeId);
-    const stream = dialStream<Envelope>(
+    const stream = dialStream<PeerFrame>(
       { address, path: PEER_PATH, names, tls, timeout: this.#timeout },
       {
         encode: (messages, push) => {
           this.#queuedBytes = 0;
-          encodeEnvelopes(messages, (batch) => {
+          encodePeerFrames(messages, (batch) => {
             this.#events.sent?.(batch.length);
             push(batch);
           });
@@ -199,7 +199,7 @@ export class PeerLink {
   }
 
   /** A peer sends only its greeting on this stream. */
-  #receiveGreeting(stream: MessageStream<Envelope>, ours: PeerGreeting, message: Buffer): void {
+  #receiveGreeting(stream: MessageStream<PeerFrame>, ours: PeerGreeting, message: Buffer): void {
     let theirs: PeerGreeting;
     try {
       theirs = decodePeerAnswer(message);

@@ -17,7 +17,7 @@ import {
   messagesIn,
   relayTo,
 } from './testing/loopback.js';
-import { encodeEnvelope, type Envelope } from './codec.js';
+import { encodePeerFrame, type PeerFrame } from './codec.js';
 
 afterEach(cleanUp);
 
@@ -42,7 +42,7 @@ test('large messages are cut into several, in order, and arrive whole', async ()
   for (const each of sent) link.send(each);
   const seen = await journal.until((all) => messagesIn(all).length === sent.length);
   messagesIn(seen).forEach((got, at) => {
-    expect(Buffer.compare(encodeEnvelope(got), encodeEnvelope(sent[at] as Envelope))).toBe(0);
+    expect(Buffer.compare(encodePeerFrame(got), encodePeerFrame(sent[at] as PeerFrame))).toBe(0);
   });
   expect(seen.filter(({ type }) => type === 'messages').length).toBeGreaterThanOrEqual(3);
 });

@@ -7,7 +7,7 @@ import type { PeerGreeting, PeerMessages } from '#proto/generated/relevo/v1/peer
 import { GREETING_TIMEOUT_MS } from '../transport/channel-options.js';
 import type { MessageStream } from '../transport/message-stream.js';
 import { answerStream, type IncomingCall, streamService } from '../server/answer-stream.js';
-import { decodeBatch, encodePeerAnswer, type Envelope } from './codec.js';
+import { decodeBatch, encodePeerAnswer, type PeerFrame } from './codec.js';
 import { greetingMismatch } from './greeting.js';
 import type { PeerPort } from './port.js';
 
@@ -25,7 +25,7 @@ export interface PeerServerHandler {
   refusal(greeting: PeerGreeting): { readonly message: string; readonly isRemoval: boolean } | null;
   opened(greeting: PeerGreeting): void;
   /** Receives messages in the order in which the peer sent them. Their bytes are views of one batch of `batchBytes`. */
-  messages(peerId: number, messages: Envelope[], batchBytes: number): void;
+  messages(peerId: number, messages: PeerFrame[], batchBytes: number): void;
   /** A long message of this peer is arriving slowly. */
   receiving?(peerId: number): void;
   /** A peer's stream has ended, and the peer has not opened a newer one. */

@@ -1,4 +1,4 @@
-/** The server's side of a `MessageStream`. The Session service and the Peer service make one for each incoming call. */
+/** The server's side of a `MessageStream`. The Envelopes service and the Peer service make one for each incoming call. */
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import { StreamingCall } from '../http2/server-call.js';

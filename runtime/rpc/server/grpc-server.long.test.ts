@@ -5,14 +5,14 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
 import { AdminService, type AdminServer } from '#proto/generated/relevo/v1/admin.js';
 import {
-  dialSession,
+  dialEnvelopeStream,
   GrpcServer,
   PeerKind,
   SERVER_OPTIONS,
-  serveSession,
-  SESSION_LIMITS,
+  serveEnvelopeStream,
+  FLOOD_LIMITS,
   type GrpcServerLimits,
-  type SessionConnection,
+  type EnvelopeConnection,
 } from '../envelope/index.js';
 import { emptyReply, Outcome } from '#core/envelope/frames.js';
 import { PROGRAM } from '#core/identity/versions.js';
@@ -31,9 +31,9 @@ import {
 import { GREETING, GrpcConnection } from './testing/grpc-connection.js';
 import { RawConnection } from './testing/raw-connection.js';
 
-const SESSION = '/relevo.v1.Session/Connect';
+const SESSION = '/relevo.v1.Envelopes/Connect';
 const LIMITS: GrpcServerLimits = {
-  ...SESSION_LIMITS,
+  ...FLOOD_LIMITS,
   stallTimeoutMs: 400,
   connectionsMax: 4,
 };
@@ -52,9 +52,9 @@ afterEach(() => {
 });
 
 async function serve() {
-  const opened: SessionConnection[] = [];
+  const opened: EnvelopeConnection[] = [];
   const server = new GrpcServer(SERVER_OPTIONS, { limits: LIMITS });
-  serveSession(server, {
+  serveEnvelopeStream(server, {
     welcome: () => WELCOME,
     opened: (connection) => opened.push(connection),
     requests: () => undefined,
@@ -100,7 +100,7 @@ async function expectServed({ target }: Served): Promise<void> {
       clusterId: '',
       name: 'test',
     };
-    const session = dialSession(`${target.host}:${target.port}`, greeting, {
+    const session = dialEnvelopeStream(`${target.host}:${target.port}`, greeting, {
       connected: () => resolve(),
       lost: (end) => reject(new Error(end.message)),
       replies: () => undefined,

@@ -16,7 +16,7 @@ import type { Socket } from 'node:net';
 import { ConnectionGate, type ConnectionGateEvents } from './connection-gate.js';
 import type { ConnectionLimits } from '../limits/connection-limit.js';
 import { ReconnectDelay } from './reconnect-delay.js';
-import type { SessionLimits } from '../limits/http2-limits.js';
+import type { FloodLimits } from '../limits/http2-limits.js';
 import type { PortOptions } from './port-options.js';
 import type { RejectionListener } from './rejection-log.js';
 import { admitHandler, guardHandler, type Handler } from './call-boundary.js';
@@ -25,7 +25,7 @@ import { requestErrors } from '../request-errors.js';
 import { countConnection } from '../limits/port-memory.js';
 import { startPolling } from '../../lifecycle/polling.js';
 
-export type GrpcServerLimits = ConnectionLimits & SessionLimits;
+export type GrpcServerLimits = ConnectionLimits & FloodLimits;
 
 export interface GrpcServerOptions {
   readonly limits: GrpcServerLimits;

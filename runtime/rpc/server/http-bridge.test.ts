@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import { connect, constants, type ClientHttp2Stream, type OutgoingHttpHeaders } from 'node:http2';
 import { buffer, text } from 'node:stream/consumers';
-import { SERVER_OPTIONS, SESSION_LIMITS } from './port-options.js';
+import { SERVER_OPTIONS, FLOOD_LIMITS } from './port-options.js';
 import { GrpcServer } from './grpc-server.js';
 
 const cleanups: (() => void)[] = [];
@@ -20,7 +20,7 @@ describe('HTTP/2 that is not gRPC', () => {
   async function serve(listener: RequestListener) {
     const http = createServer(listener);
     const server = new GrpcServer(SERVER_OPTIONS, {
-      limits: { ...SESSION_LIMITS, connectionsMax: 2 },
+      limits: { ...FLOOD_LIMITS, connectionsMax: 2 },
       http1: (socket) => http.emit('connection', socket),
     });
     const client = connect(`http://127.0.0.1:${await server.listen('127.0.0.1', 0)}`);

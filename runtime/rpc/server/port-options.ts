@@ -1,5 +1,5 @@
 /** The options and limits with which nodes and proxies create the `GrpcServer` of their client port. */
-import type { SessionLimits } from '../limits/http2-limits.js';
+import type { FloodLimits } from '../limits/http2-limits.js';
 import {
   MESSAGE_BYTES_MAX,
   messageBytesMaxFor,
@@ -45,8 +45,8 @@ export function clientPortOptions(requestBytesMax: number): PortOptions {
  */
 export const PROXY_KEEPALIVE = { keepaliveMs: 30_000, keepaliveTimeoutMs: 7_220_000 } as const;
 
-/** The limits of each HTTP/2 connection, which Node calls a session. */
-export const SESSION_LIMITS: SessionLimits = {
+/** The limits of each HTTP/2 connection. */
+export const FLOOD_LIMITS: FloodLimits = {
   // Most gRPC implementations and load balancers allow 8 to 60 KiB. Headers have no flow control.
   headerListBytesMax: 64 * 1024,
   windowBytes: WINDOW_BYTES,

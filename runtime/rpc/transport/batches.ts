@@ -1,12 +1,12 @@
 /**
- * A batch is one gRPC message with many items: SessionRequests, SessionReplies or PeerMessages. This file passes the items to
+ * A batch is one gRPC message with many items: EnvelopeRequests, EnvelopeReplies or PeerMessages. This file passes the items to
  * their generated codec one by one. So the sender can end a batch when it is full, and the receiver can stop at a limit.
  */
 import { DELIMITED, MalformedMessage } from '#core/protobuf/index.js';
 import { BATCH_BYTES_MAX, SERVER_MESSAGE_BYTES_MAX } from './channel-options.js';
 import { Reader, Writer, type Codec } from './generated-codecs.js';
 
-/** All batches have the handshake (greeting) in field 1 and the items in field 2. Field 3 is a node's state in SessionReplies. */
+/** All batches have the handshake (greeting) in field 1 and the items in field 2. Field 3 is a node's state in EnvelopeReplies. */
 const GREETING_TAG = (1 << 3) | DELIMITED;
 const ITEM_TAG = (2 << 3) | DELIMITED;
 const STATE_TAG = (3 << 3) | DELIMITED;

@@ -75,7 +75,7 @@ export class ChannelConnection {
         this.#events.handshakeAdvanced();
         const result = await connect(tcpSocket);
         if (result.secure) this.#events.handshakeAdvanced();
-        // grpc-js creates the session as soon as this promise has resolved.
+        // grpc-js creates the HTTP/2 connection as soon as this promise has resolved.
         process.nextTick(() => this.#awaitHandshake(result.socket));
         return result;
       };
@@ -95,7 +95,7 @@ export class ChannelConnection {
 
   #awaitHandshake(socket: Socket): void {
     const session = findSession(this.client, socket);
-    // grpc-js removes all listeners of the session at this event, so ours are added afterwards.
+    // grpc-js removes all listeners of the connection at this event, so ours are added afterwards.
     session?.once('remoteSettings', () => {
       if (this.#socket === null) this.#observe(socket, session);
     });
@@ -138,7 +138,7 @@ export class ChannelConnection {
   }
 }
 
-/** The private fields that lead from a channel of grpc-js to its sessions that are still in their handshake. */
+/** The private fields that lead from a channel of grpc-js to its HTTP/2 connections that are still in their handshake. */
 interface ChannelInternals {
   internalChannel: { subchannelPool: { pool: Record<string, PoolEntry[]> } };
 }

@@ -26,7 +26,7 @@ export function messageBytesMaxFor(requestBytesMax: number): number {
   return Math.max(MESSAGE_BYTES_MAX, 2 * receivedBytesMax(requestBytesMax));
 }
 
-/** How long a server waits for the first message of a stream (its greeting), and the first `ConnectTimeout` of a session. */
+/** How long a server waits for the first message of a stream (its greeting), and the first `ConnectTimeout` of an envelope stream. */
 export const GREETING_TIMEOUT_MS = 5_000;
 
 /**

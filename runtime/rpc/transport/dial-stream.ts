@@ -1,5 +1,5 @@
 /**
- * The client's side of a `MessageStream`, on grpc-js. A node uses it to reach its peers, and the client library for its session.
+ * The client's side of a `MessageStream`, on grpc-js. A node uses it to reach its peers, and the client library for its envelope stream.
  * Each stream has a channel of its own, so the backoff of grpc-js never delays the next attempt.
  */
 import type { ServiceError } from '@grpc/grpc-js';

@@ -1,5 +1,5 @@
 /**
- * The writer and the reader that ts-proto's generated code gets on the session streams and the peer streams. The generated code
+ * The writer and the reader that ts-proto's generated code gets on the envelope streams and the peer streams. The generated code
  * knows the messages. These two classes know only numbers, strings and bytes.
  *
  * They extend the classes of @bufbuild/protobuf, and override only public members. The default writer copies a payload several
@@ -23,7 +23,7 @@ const VARINT_BASE = 0x80;
 
 /**
  * Collects the values of a message, so that `finish` can write them into one buffer of the right size. It overrides the methods for
- * the types of fields that session.proto and peer.proto use. They throw a RangeError for a number that does not fit its field.
+ * the types of fields that envelope.proto and peer.proto use. They throw a RangeError for a number that does not fit its field.
  */
 export class Writer extends BinaryWriter {
   /** The size of the encoded message so far, in bytes. */
@@ -188,7 +188,7 @@ export class Reader extends BinaryReader {
   }
 }
 
-/** Encodes a message of session.proto or peer.proto. Throws a RangeError for a number that does not fit its field. */
+/** Encodes a message of envelope.proto or peer.proto. Throws a RangeError for a number that does not fit its field. */
 export function encode<Message>(codec: Codec<Message>, message: NoInfer<Message>): Buffer {
   return new Writer().write(codec, message).finish();
 }

@@ -1,5 +1,5 @@
 /**
- * Support for gRPC methods whose handlers get their messages as bytes: the session stream and the stream between nodes.
+ * Support for gRPC methods whose handlers get their messages as bytes: the envelope stream and the stream between nodes.
  * These handlers decode the messages and limit their size themselves.
  */
 import { status } from '@grpc/grpc-js';

@@ -261,7 +261,7 @@ export class Calls {
 
   /**
    * Starts a watch. `payload` is an encoded WatchRequest with a `createRequest`. The watch gets a result when its next
-   * change is compacted. With a `minRevision` above 0, it may begin while the cluster has no leader (session.proto).
+   * change is compacted. With a `minRevision` above 0, it may begin while the cluster has no leader (envelope.proto).
    */
   watch(
     payload: Uint8Array,

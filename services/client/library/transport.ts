@@ -1,11 +1,11 @@
 /**
- * A transport opens links for `Calls`; a link is one session stream to a proxy or node. Programs use the network
+ * A transport opens links for `Calls`; a link is one envelope stream to a proxy or node. Programs use the network
  * transport below. A proxy, which calls its own router, and the tests have transports in memory.
  */
 import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import type { TlsIdentity } from '#runtime/tls/index.js';
 import { PeerKind } from '#proto/generated/relevo/v1/envelope.js';
-import { dialSession, type SessionEvents } from '#runtime/rpc/envelope/dial.js';
+import { dialEnvelopeStream, type EnvelopeStreamEvents } from '#runtime/rpc/envelope/dial.js';
 import { GREETING_TIMEOUT_MS } from '#runtime/rpc/transport/channel-options.js';
 import type { Reply, Request, Welcome } from '#core/envelope/frames.js';
 import { PROGRAM } from '#core/identity/versions.js';
@@ -33,7 +33,7 @@ export interface Transport {
   close?(): void;
 }
 
-/** Opens session streams over gRPC to endpoints of the form `host:port`. Without an `identity`, they use no TLS. */
+/** Opens envelope streams over gRPC to endpoints of the form `host:port`. Without an `identity`, they use no TLS. */
 export function networkTransport(
   name: string,
   clusterId: string,
@@ -44,7 +44,7 @@ export function networkTransport(
   const timeout = new ConnectTimeout(GREETING_TIMEOUT_MS);
   return {
     dial: (endpoint, events) => {
-      const handlers: SessionEvents = {
+      const handlers: EnvelopeStreamEvents = {
         connecting: () => events.receiving?.(),
         connected: (welcome) => events.connected(welcome),
         lost: (end) => events.lost(end.message, end.rejected),
@@ -53,7 +53,7 @@ export function networkTransport(
         // Nodes send their state only to proxies.
         state: () => undefined,
       };
-      return dialSession(endpoint, greeting, handlers, { identity, timeout });
+      return dialEnvelopeStream(endpoint, greeting, handlers, { identity, timeout });
     },
     close: () => identity?.close(),
   };

@@ -47,7 +47,7 @@ export interface RequestId {
   readonly lowestAwaited?: number;
 }
 
-/** These values stand for "none" on the wire (session.proto). */
+/** These values stand for "none" on the wire (envelope.proto). */
 export const NO_SESSION = 0;
 export const NO_SEQUENCE = 0;
 export const FIRST_SEQUENCE = 1;

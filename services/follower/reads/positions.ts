@@ -75,7 +75,7 @@ export function resume(
 ): AnyOperation | Refused {
   if (encoded === undefined || operation.kind === 'refused') return operation;
   if (operation.kind !== 'range' && operation.kind !== 'watch') {
-    return refused('invalid', 'only a range or a watch can have a position (session.proto).');
+    return refused('invalid', 'only a range or a watch can have a position (envelope.proto).');
   }
   let position: Position;
   let seen: SeenRevision;

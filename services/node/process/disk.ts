@@ -16,8 +16,8 @@ import { addDuration, newDurations } from '#core/diagnostics/durations.js';
 import {
   isOutOfDescriptors,
   NO_DESCRIPTOR_PAUSE_MS,
-  PERMANENT_LEASE,
-  type DirectoryLease,
+  PERMANENT_CLAIM,
+  type DirectoryClaim,
 } from '#runtime/lifecycle/index.js';
 import {
   SNAPSHOTS,
@@ -66,7 +66,7 @@ export class FileDisk implements Disk {
   readonly syncs = newDurations(SYNC_BOUNDS_MS);
   readonly #root: string;
   readonly #deliver: (completions: DiskCompletion[]) => void;
-  readonly #lease: DirectoryLease;
+  readonly #claim: DirectoryClaim;
   readonly #lanes = new Map<DiskLane, Lane>();
   readonly #openFiles = new Map<string, GuardedFile>();
   readonly #undelivered: DiskCompletion[] = [];
@@ -76,24 +76,24 @@ export class FileDisk implements Disk {
   #repairFailure: Failure | null = null;
 
   /**
-   * `deliver` receives the completed operations. `lease` is this process's time-limited lock of the directory. It is
+   * `deliver` receives the completed operations. `claim` is this process's time-limited lock of the directory. It is
    * checked before each operation, because another process may have taken over while this one was paused. `warn` is
    * called for each repair, and once for each operation that has to wait.
    */
   constructor(
     root: string,
     deliver: (completions: DiskCompletion[]) => void,
-    lease: DirectoryLease = PERMANENT_LEASE,
+    claim: DirectoryClaim = PERMANENT_CLAIM,
     warn: DiskWarning = () => undefined,
   ) {
     this.#root = root;
     this.#deliver = deliver;
-    this.#lease = lease;
+    this.#claim = claim;
     this.#warn = warn;
     this.#repairs = {
       root,
       prepare: async (directory) => {
-        await lease.renew();
+        await claim.renew();
         await this.#restoreDirectory(directory);
       },
       quarantine: (name, change) => this.#quarantine(name, change),
@@ -183,7 +183,7 @@ export class FileDisk implements Disk {
   async #retry<Result>(describe: () => string, perform: () => Promise<Result>): Promise<Result> {
     for (let attempt = 1; ; attempt += 1) {
       try {
-        if (!this.#lease.isValid()) await this.#lease.waitUntilValid();
+        if (!this.#claim.isValid()) await this.#claim.waitUntilValid();
         return await perform();
       } catch (error) {
         if (!isOutOfDescriptors(error) && !isFileBusy(error)) throw error;
@@ -256,7 +256,7 @@ export class FileDisk implements Disk {
 
   async #remove(name: string): Promise<DiskResult> {
     await this.#closeFile(name);
-    if (!this.#lease.isValid()) await this.#lease.waitUntilValid();
+    if (!this.#claim.isValid()) await this.#claim.waitUntilValid();
     await rm(this.#resolve(name), { force: true });
     return DONE;
   }
@@ -275,7 +275,7 @@ export class FileDisk implements Disk {
 
   async #rename(from: string, to: string): Promise<DiskResult> {
     await this.#closeFile(to);
-    if (!this.#lease.isValid()) await this.#lease.waitUntilValid();
+    if (!this.#claim.isValid()) await this.#claim.waitUntilValid();
     const file = this.#openFiles.get(from);
     if (file === undefined) await replaceFile(this.#resolve(from), this.#resolve(to));
     else {
@@ -320,7 +320,7 @@ export class FileDisk implements Disk {
     this.#openFiles.set(name, file);
     this.#cacheNewestSegment();
     // Checked again: another process may have taken over the directory before the file was opened.
-    if (!this.#lease.isValid()) await this.#lease.waitUntilValid();
+    if (!this.#claim.isValid()) await this.#claim.waitUntilValid();
     return file;
   }
 
@@ -345,7 +345,7 @@ export class FileDisk implements Disk {
   async #restoreDirectory(name: string): Promise<void> {
     if (!SUBDIRECTORIES.includes(name) || statOrUndefined(this.#resolve(name)) !== undefined)
       return;
-    await this.#lease.renew();
+    await this.#claim.renew();
     await this.#repairStep({ op: 'make-directory', path: name });
     await this.#finishRepair(name, 'removed', null);
   }

@@ -3,7 +3,7 @@
  * entry points of tests and lessons wrap them, so the code that injects faults stays outside a deployed node.
  */
 import type { Durations } from '#core/diagnostics/durations.js';
-import type { DirectoryLease } from '#runtime/lifecycle/index.js';
+import type { DirectoryClaim } from '#runtime/lifecycle/index.js';
 import type { InflictRequest } from '#proto/generated/relevo/v1/observe.js';
 import type { Disk, DiskCompletion, Steps } from '#core/storage/index.js';
 import type { Ports, ReplicaEvent } from '../ports.js';
@@ -45,7 +45,7 @@ export interface Environment {
   disk(
     root: string,
     deliver: (completions: DiskCompletion[]) => void,
-    lease: DirectoryLease,
+    claim: DirectoryClaim,
     warn: DiskWarning,
   ): NodeDisk;
   /** Returns the ports that the replica gets instead of these. */
@@ -58,6 +58,6 @@ export interface Environment {
 
 /** The real disk and network. */
 export const PRODUCTION: Environment = {
-  disk: (root, deliver, lease, warn) => new FileDisk(root, deliver, lease, warn),
+  disk: (root, deliver, claim, warn) => new FileDisk(root, deliver, claim, warn),
   ports: (ports) => ports,
 };

@@ -10,7 +10,7 @@ import { PeerPort, PEER_PORT_LIMITS } from '#runtime/rpc/peer/index.js';
 import {
   clientPortOptions,
   GrpcServer,
-  SESSION_LIMITS,
+  FLOOD_LIMITS,
   logRejections,
 } from '#runtime/rpc/envelope/index.js';
 import { HTTP_CONNECTIONS, type Log } from '#runtime/telemetry/index.js';
@@ -46,7 +46,7 @@ export function createGrpcServers(
     log('warn', 'few-open-files', { message: `few open files: ${limits.warning}` });
   const connectionRejected = (port: number) => logRejections(log, 'connection-rejected', port);
   const clients = new GrpcServer(clientPortOptions(config.requestBytesMax), {
-    limits: { ...SESSION_LIMITS, ...limits.clients },
+    limits: { ...FLOOD_LIMITS, ...limits.clients },
     identity: identities.server ?? identities.cluster,
     clusterIdentity: identities.cluster,
     acceptsForwarded: true,

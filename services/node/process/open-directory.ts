@@ -6,7 +6,7 @@ import { statfs } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
 import type { NodeConfig } from '#runtime/config/index.js';
-import { SESSION_PATH } from '#runtime/rpc/envelope/dial.js';
+import { ENVELOPE_PATH } from '#runtime/rpc/envelope/dial.js';
 import {
   answerStream,
   streamService,
@@ -97,7 +97,7 @@ export async function explainRefusal(
   return new StartRefused(`DATA_DIR ${directory} (${freeSpaceText}): ${message}`);
 }
 
-/** Listens for `ANNOUNCE_MS`, and rejects every session with the reason. It uses the TLS settings of a running node. */
+/** Listens for `ANNOUNCE_MS`, and rejects every envelope stream with the reason. It uses the TLS settings of a running node. */
 async function announceRefusal(
   config: NodeConfig,
   identities: Identities,
@@ -110,7 +110,7 @@ async function announceRefusal(
     () => undefined,
   );
   const details = `${config.name} cannot start: ${reason}`;
-  clients.addService(streamService(SESSION_PATH), {
+  clients.addService(streamService(ENVELOPE_PATH), {
     connect(call: IncomingCall): void {
       const ignore = (): void => undefined;
       const stream = answerStream(call, ANNOUNCE_MS, {

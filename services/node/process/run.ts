@@ -38,7 +38,7 @@ import { addNodeMetrics } from './telemetry/node-metrics.js';
 import { startNode, type RunningNode, type StartOptions } from './start.js';
 import { PRODUCTION, type Environment } from './environment.js';
 
-const SERVICES = ['relevo.v1.Session', 'relevo.v1.Admin'];
+const SERVICES = ['relevo.v1.Envelopes', 'relevo.v1.Admin'];
 
 /** Runs one node until a signal stops it. `argv` excludes the program name. `environment` can inject faults. */
 export function runNode(

@@ -222,7 +222,7 @@ async function startLocked(
 
   await listen(config, servers);
   logStart(log, config, incarnation, options.asksToLead && identity.askedToLead);
-  const files = { directory: config.dataDirectory, owner: identity, lease: lock, disk, keysFile };
+  const files = { directory: config.dataDirectory, owner: identity, claim: lock, disk, keysFile };
   const fileChecks = new FileChecks({ ...files, fatal: options.fatal });
   eventLoop.run({
     handle: (event, now) => {

@@ -44,5 +44,5 @@ export function wrongKindRefusal(subject: string | AnyOperation | Refused): Refu
   // Handlers pass any result of `validateRequest` that they cannot use. A refusal keeps its own, more exact reason.
   if (typeof subject !== 'string' && subject.kind === 'refused') return subject;
   const name = typeof subject === 'string' ? subject : subject.kind;
-  return refused('invalid', `${name} does not fit the kind of the request (session.proto).`);
+  return refused('invalid', `${name} does not fit the kind of the request (envelope.proto).`);
 }

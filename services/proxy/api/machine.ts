@@ -54,7 +54,7 @@ export interface CallPorts {
   send(id: number, method: Method, request: Uint8Array, isDetached: boolean): void;
   /**
    * Begins a watch at the back end. `position` is an encoded `Position`, which says what the watch has already seen.
-   * Messages and result are those of REQUEST_KIND_WATCH (session.proto).
+   * Messages and result are those of REQUEST_KIND_WATCH (envelope.proto).
    */
   watch(id: number, request: Uint8Array, position?: Uint8Array): void;
   /** Acknowledges one message of a watch, so that it may send another one. */

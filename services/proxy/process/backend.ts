@@ -71,13 +71,13 @@ export interface BackendServices {
   readonly checkRoot: (purpose: Purpose, call: ApiCall) => Promise<unknown>;
   /** If this is absent, the dashboard checks its viewers through Relevo's own API. */
   readonly viewers?: Viewers;
-  /** If this is absent, the router gets the requests of session streams unchanged. */
-  readonly filterSession?: (ports: SessionPorts) => SessionFilter;
+  /** If this is absent, the router gets the requests of envelope streams unchanged. */
+  readonly filterStream?: (ports: SessionPorts) => StreamFilter;
   readonly close?: () => void;
 }
 
-/** Stands between one session stream and the router, and may answer requests itself. */
-export interface SessionFilter {
+/** Stands between one envelope stream and the router, and may answer requests itself. */
+export interface StreamFilter {
   fromClient(requests: Admitted<readonly Request[]>): void;
   fromRouter(replies: readonly Reply[]): void;
   close(): void;

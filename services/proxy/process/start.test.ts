@@ -188,7 +188,7 @@ describe('a proxy in front of one real node', () => {
     expect([all.kvs.map(({ key }) => key), all.count, all.more]).toEqual([keys, 20, false]);
   });
 
-  test('R6 clients without a session stream get the same over gRPC', async () => {
+  test('R6 clients without an envelope stream get the same over gRPC', async () => {
     const { header } = await unary('Put', { key: 'u', value: '1' });
     expect(header).toMatchObject({ memberId: 1 });
     expect(await unary('Range', { key: 'u' })).toMatchObject({ header, kvs: [{ version: 1 }] });

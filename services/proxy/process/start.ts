@@ -34,7 +34,7 @@ import {
   GrpcServer,
   logRejections,
   PROXY_KEEPALIVE,
-  SESSION_LIMITS,
+  FLOOD_LIMITS,
 } from '#runtime/rpc/envelope/index.js';
 import type { Reply, Request, Welcome } from '#core/envelope/frames.js';
 import { PROGRAM } from '#core/identity/versions.js';
@@ -63,7 +63,7 @@ import type {
   Backend,
   BackendServices,
   BackendStatus,
-  SessionFilter,
+  StreamFilter,
 } from './backend.js';
 import { UnreadResponses } from './api/unread-responses.js';
 import { createMachineHandlers, WatchStreams } from './api/machines.js';
@@ -85,7 +85,7 @@ import {
 import { ClientMemory } from '#core/memory/client-memory.js';
 
 /** The gRPC services that are not in the table of methods. Health checks and reflection list them too. */
-const OTHER_SERVICES = ['relevo.v1.Session', 'relevo.v1.Admin', 'relevo.v1.Archive'];
+const OTHER_SERVICES = ['relevo.v1.Envelopes', 'relevo.v1.Admin', 'relevo.v1.Archive'];
 /** How long requests in flight may take to finish when the proxy stops. */
 const DRAIN_TIMEOUT_MS = 3_000;
 /** How long clients with a session in this process get to leave. Closing their streams makes their writes `unknown`. */
@@ -127,8 +127,8 @@ export class RunningProxy {
   readonly #backend: Backend & BackendStatus;
   readonly #services: BackendServices;
   readonly #clients: ClientStreams;
-  /** The back end's filter of each session stream, if it has any. */
-  readonly #sessionFilters = new Map<number, SessionFilter>();
+  /** The back end's filter of each envelope stream, if it has any. */
+  readonly #streamFilters = new Map<number, StreamFilter>();
   readonly #upstream: Upstream;
   readonly #dashboardTransport: DashboardTransport;
   readonly #endpoints: readonly Endpoint[];
@@ -257,7 +257,7 @@ export class RunningProxy {
     this.#eventLoop.handle({ type: 'stop' });
     const drainDeadline = performance.now() + DRAIN_TIMEOUT_MS;
     const leaveDeadline = performance.now() + LEAVE_TIMEOUT_MS;
-    while (this.#sessionFilters.size > 0 && performance.now() < leaveDeadline)
+    while (this.#streamFilters.size > 0 && performance.now() < leaveDeadline)
       await sleep(STOP_POLL_MS);
     // `inFlight` does not count running watches. They end in the next step.
     while (this.view().inFlight > 0 && performance.now() < drainDeadline) await sleep(STOP_POLL_MS);
@@ -308,7 +308,7 @@ export class RunningProxy {
     const { port, requestBytesMax } = this.#config;
     const channelOptions = { ...clientPortOptions(requestBytesMax), ...PROXY_KEEPALIVE };
     return new GrpcServer(channelOptions, {
-      limits: { ...SESSION_LIMITS, ...this.#connectionLimits.clients, keepsStalledReaders: true },
+      limits: { ...FLOOD_LIMITS, ...this.#connectionLimits.clients, keepsStalledReaders: true },
       identity: this.#tlsIdentities.server,
       http1: (socket) => this.#serveHttp1(socket),
       memory: this.#clientMemory,
@@ -370,7 +370,7 @@ export class RunningProxy {
     this.#dashboard.addProxyEvent(event);
   }
 
-  /** Serves the session streams of Relevo's own clients. */
+  /** Serves the envelope streams of Relevo's own clients. */
   #createClientStreams(): ClientStreams {
     return new ClientStreams(this.#server, {
       welcome: () => ({
@@ -381,8 +381,8 @@ export class RunningProxy {
       opened: (connection, address) => this.#openStream(connection, address),
       requests: (connection, requests) => this.#receiveRequests(connection, requests),
       closed: (connection) => {
-        this.#sessionFilters.get(connection)?.close();
-        this.#sessionFilters.delete(connection);
+        this.#streamFilters.get(connection)?.close();
+        this.#streamFilters.delete(connection);
         this.#eventLoop.handle({ type: 'client-closed', connection });
       },
       // No proxy stands in front of another one, so a caller that claims to be a proxy counts as a client.
@@ -392,7 +392,7 @@ export class RunningProxy {
 
   #openStream(connection: number, address: string): void {
     this.#eventLoop.handle({ type: 'client-opened', connection, address });
-    const filter = this.#services.filterSession?.({
+    const filter = this.#services.filterStream?.({
       address,
       connection: `session ${connection}`,
       toRouter: (request) => {
@@ -402,17 +402,17 @@ export class RunningProxy {
       toClient: (reply) => this.#clients.reply(connection, [reply]),
       unreadBytes: () => this.#clients.unread(connection),
     });
-    if (filter !== undefined) this.#sessionFilters.set(connection, filter);
+    if (filter !== undefined) this.#streamFilters.set(connection, filter);
   }
 
   #receiveRequests(connection: number, requests: Admitted<readonly Request[]>): void {
-    const filter = this.#sessionFilters.get(connection);
+    const filter = this.#streamFilters.get(connection);
     if (filter !== undefined) filter.fromClient(requests);
     else this.#eventLoop.handle({ type: 'client-requests', connection, requests });
   }
 
   #replyOnStream(connection: number, replies: readonly Reply[]): void {
-    const filter = this.#sessionFilters.get(connection);
+    const filter = this.#streamFilters.get(connection);
     if (filter !== undefined) filter.fromRouter(replies);
     else this.#clients.reply(connection, replies);
   }

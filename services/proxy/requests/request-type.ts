@@ -1,5 +1,5 @@
 /**
- * Sorts the many kinds of requests of the session protocol into four types, by the nodes that may answer them. The
+ * Sorts the many kinds of requests of the envelope protocol into four types, by the nodes that may answer them. The
  * router routes and queues requests by these types.
  */
 import { RequestKind, type Request } from '#core/envelope/frames.js';

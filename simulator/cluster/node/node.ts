@@ -11,7 +11,7 @@ import type { Stream } from '../network.js';
 import { listed, showReply, showRequest } from './descriptions.js';
 import type { Named } from './config.js';
 import { clientBytesOf, capacityOf, replicaConfigOf, welcomeOf } from './config.js';
-import { NodeSessions } from './streams.js';
+import { NodeStreams } from './streams.js';
 import { NodeStart } from './start.js';
 import type { Greeting } from './peer-links.js';
 import { NodePeers, type PeersOwner } from './peers.js';
@@ -58,7 +58,7 @@ export class SimulatedNode extends Process implements PeersOwner {
   /** If an older copy has replaced the disk: the last index before that; 0 when the node has those entries again. */
   lost = 0;
   readonly peers: NodePeers;
-  private readonly sessions: NodeSessions;
+  private readonly sessions: NodeStreams;
   private streams: AdmittedStreams | null = null;
   private starting: NodeStart | null = null;
   /** The release of the current run. */
@@ -91,7 +91,7 @@ export class SimulatedNode extends Process implements PeersOwner {
       },
       this.random.fork(),
     );
-    this.sessions = new NodeSessions((stream, message) => {
+    this.sessions = new NodeStreams((stream, message) => {
       this.world.network.send(stream, 1, message, this.world.now);
     });
     const mean = world.plan.diskMsMean;

@@ -11,7 +11,7 @@ interface Connection {
 /** As in production: a node sends a large answer in several messages, each of which is an event of its own. */
 export const MESSAGE_BYTES_MAX = 1 << 20;
 
-export class NodeSessions {
+export class NodeStreams {
   private readonly connections = new Map<number, Connection>();
   private readonly byStream = new Map<number, number>();
   private next = 1;

@@ -122,7 +122,7 @@ export class Channel {
 
   /** One message of the session. Only its first request has the token; the others refer to that one. */
   #batch({ envelope }: Target, payload: Buffer, count: number): Buffer {
-    const type = this.#arsenal.schema.method('Session/Connect').request;
+    const type = this.#arsenal.schema.method('Envelopes/Connect').request;
     const request = {
       ...envelope,
       id: FIRST_ID,

@@ -1,5 +1,5 @@
 /**
- * The session stream. It knows just enough of the protocol to get past the greeting, to open a session, and to find the
+ * The envelope stream. It knows just enough of the protocol to get past the greeting, to open a session, and to find the
  * request of each reply. Requests of all kinds then come in any order.
  */
 import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
@@ -27,11 +27,11 @@ interface Session {
   sequence: bigint;
 }
 
-export const attackSession: Attack = async (round, attacker, arsenal) => {
+export const attackEnvelopes: Attack = async (round, attacker, arsenal) => {
   const connection = await round.connect(attacker);
   const session = { id: 0n, sequence: 0n };
-  const open = (): SessionStream =>
-    new SessionStream(round, attacker, arsenal, connection, session);
+  const open = (): AttackedStream =>
+    new AttackedStream(round, attacker, arsenal, connection, session);
   const converse = async (): Promise<void> => {
     let stream = open();
     for (let left = BURSTS; left > 0 && !connection.destroyed; left -= 1) {
@@ -43,7 +43,7 @@ export const attackSession: Attack = async (round, attacker, arsenal) => {
   await Promise.all(Array.from({ length: STREAMS }, converse));
 };
 
-class SessionStream {
+class AttackedStream {
   readonly #round: Round;
   readonly #attacker: Attacker;
   readonly #sender: Sender;
@@ -71,7 +71,7 @@ class SessionStream {
     this.#sender = round.senderOf(attacker);
     this.#arsenal = arsenal;
     this.#session = session;
-    this.#method = schema.method('Session/Connect');
+    this.#method = schema.method('Envelopes/Connect');
     this.#encoding = random.chance(0.05) ? 'gzip' : null;
     const headers = { ':path': this.#method.path, 'grpc-encoding': this.#encoding ?? 'identity' };
     this.#stream = openCall(connection, headers, {

@@ -144,7 +144,7 @@ export function attackWire(name: string, wireCase: WireCase): Attack {
   const { layer, connections = 1, pieces = 1, piece, afterwards } = wireCase;
   return async (round, attacker, { random, schema }) => {
     const { kind, number } = round.port;
-    const { path } = kind === 'proxy' ? METHODS.Watch : schema.method('Session/Connect');
+    const { path } = kind === 'proxy' ? METHODS.Watch : schema.method('Envelopes/Connect');
     const origin = layer === 'tcp' ? { ...attacker.origin, tls: null } : attacker.origin;
     const input = round.sent(attacker, name, Buffer.alloc(0), () => `${connections} connections`);
     const converse = async (): Promise<void> => {

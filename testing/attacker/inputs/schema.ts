@@ -63,7 +63,7 @@ export interface NodeMethod extends Method {
 
 const nodeMethods = new WeakMap<protobuf.Root, readonly NodeMethod[]>();
 
-/** The methods whose messages can be the payload of a request or reply of the session stream. `type`: any type of the schema. */
+/** The methods whose messages can be the payload of a request or reply of the envelope stream. `type`: any type of the schema. */
 export function nodeMethodsOf({ root }: protobuf.Type): readonly NodeMethod[] {
   const found =
     nodeMethods.get(root) ??

@@ -40,7 +40,7 @@ async function logIn(): Promise<string> {
   return decode(METHODS.Authenticate.response, await call('Authenticate', ROOT)).token;
 }
 
-/** Sends the requests in one message of a new session stream, and waits for their replies. */
+/** Sends the requests in one message of a new envelope stream, and waits for their replies. */
 async function ask(port: Port, requests: readonly Partial<Request>[]): Promise<Reply[]> {
   const { session, journal } = dial(addresses[port]);
   // The welcome has the limit for the size of a request.

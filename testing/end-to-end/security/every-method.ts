@@ -39,7 +39,7 @@ const TEXTS: Partial<Record<string, string>> = {
 
 /**
  * The methods that are not refused for lack of a login or a right. At a proxy they are calls of gRPC, and at a node
- * requests on the session stream. `lease`: the key `OTHER` is attached to it.
+ * requests on the envelope stream. `lease`: the key `OTHER` is attached to it.
  */
 export async function allowedMethods(
   caller: Caller,

@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { execa } from 'execa';
 import { AdminClient } from '#proto/generated/relevo/v1/admin.js';
 import { metadataOf } from '#runtime/rpc/caller.js';
-import { dialSession, PeerKind } from '#runtime/rpc/envelope/index.js';
+import { dialEnvelopeStream, PeerKind } from '#runtime/rpc/envelope/index.js';
 import { GREETING } from '#runtime/rpc/envelope/testing/loopback.js';
 import { clientTlsOptions } from '#runtime/rpc/transport/client-tls.js';
 import { openClient } from '#runtime/rpc/transport/open-client.js';
@@ -95,7 +95,7 @@ function identityOf(name: string | null, asService: boolean): TlsIdentity {
 function greet(port: number, identity: TlsIdentity): Promise<string> {
   const greeting = { ...GREETING, kind: PeerKind.PEER_KIND_PROXY, clusterId: '' };
   return new Promise((resolve) => {
-    const dial = dialSession(
+    const dial = dialEnvelopeStream(
       address(port),
       greeting,
       {

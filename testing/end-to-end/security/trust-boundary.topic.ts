@@ -1,4 +1,4 @@
-/** Requests that our own client never sends, on the session streams of real processes with TLS and users. */
+/** Requests that our own client never sends, on the envelope streams of real processes with TLS and users. */
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { METHODS } from '#core/api/methods.js';
 import {
@@ -10,7 +10,7 @@ import {
 } from '#core/envelope/frames.js';
 import { encode } from '#core/protobuf/index.js';
 import { Position } from '#proto/generated/messages.js';
-import { dialSession, PeerKind } from '#runtime/rpc/envelope/index.js';
+import { dialEnvelopeStream, PeerKind } from '#runtime/rpc/envelope/index.js';
 import { GREETING } from '#runtime/rpc/envelope/testing/loopback.js';
 import { identityIn } from '#runtime/tls/testing/certificates.js';
 import { encodeRequest } from '#services/client/index.js';
@@ -20,7 +20,7 @@ import { OTHER, OWN } from './ways-in.js';
 
 type Ask = (kind: number, more: Partial<Request>) => Promise<Reply>;
 
-/** A session stream with the certificate of this name. */
+/** An envelope stream with the certificate of this name. */
 async function streamOf(name: string, port: 'proxy' | 'node'): Promise<Ask> {
   const { cluster } = await sharedCluster(WITH_TLS_AND_USERS);
   const address = (port === 'proxy' ? cluster.endpoints[0] : cluster.nodes[1]?.address) ?? '';
@@ -33,7 +33,7 @@ async function streamOf(name: string, port: 'proxy' | 'node'): Promise<Ask> {
     state: () => undefined,
     replies: (replies: Reply[]) => replies.forEach((reply) => waiting.get(reply.id)?.(reply)),
   };
-  const session = dialSession(address, greeting, events, { identity });
+  const session = dialEnvelopeStream(address, greeting, events, { identity });
   afterTest(() => identity.close());
   afterTest(() => session.close());
   return (kind, more) =>
@@ -50,7 +50,7 @@ function field(number: number, ...parts: (string | Uint8Array)[]): Uint8Array {
   return new BinaryWriter().tag(number, WireType.LengthDelimited).bytes(content).finish();
 }
 
-describe.each(['proxy', 'node'] as const)('a session stream at a %s', (port) => {
+describe.each(['proxy', 'node'] as const)('an envelope stream at a %s', (port) => {
   test('a certificate that names no user can not act as root', async () => {
     const ask = await streamOf('laptop', port);
     // A generated decoder leaves the inner message at a zero byte, and reads the rest as fields of the outer one.

@@ -13,10 +13,10 @@ import {
   GrpcServer,
   PeerKind,
   SERVER_OPTIONS,
-  serveSession,
-  SESSION_LIMITS,
+  serveEnvelopeStream,
+  FLOOD_LIMITS,
 } from '#runtime/rpc/envelope/index.js';
-import { SessionRequests } from '#proto/generated/relevo/v1/envelope.js';
+import { EnvelopeRequests } from '#proto/generated/relevo/v1/envelope.js';
 import { Metrics, startHttpPort } from '#runtime/telemetry/index.js';
 import { CLUSTER_SERVER_NAME } from '#runtime/tls/index.js';
 import type { KeyAndCertificate } from '#runtime/tls/authority/index.js';
@@ -33,7 +33,7 @@ import {
 import { until } from '#tools/cluster/until.js';
 
 const SECRET = 'the-name-of-this-cluster';
-const SESSION_PATH = '/relevo.v1.Session/Connect';
+const ENVELOPE_PATH = '/relevo.v1.Envelopes/Connect';
 const PEER_PATH = '/relevo.v1.Peer/Connect';
 
 let directory = '';
@@ -70,7 +70,7 @@ async function clientPort(kind = PeerKind.PEER_KIND_CLIENT): Promise<Port> {
   const clusterIdentity = identityIn(ours('nodes/bob'), 'cluster');
   cleanups.push(() => clusterIdentity.close());
   const [opened, refused]: [string[], string[]] = [[], []];
-  const limits = { ...SESSION_LIMITS, connectionsMax: 100 };
+  const limits = { ...FLOOD_LIMITS, connectionsMax: 100 };
   const server = new GrpcServer(SERVER_OPTIONS, {
     limits,
     identity,
@@ -78,7 +78,7 @@ async function clientPort(kind = PeerKind.PEER_KIND_CLIENT): Promise<Port> {
     acceptsForwarded: true,
     connectionRejected: (_address, why) => refused.push(why),
   });
-  serveSession(server, {
+  serveEnvelopeStream(server, {
     welcome: () => ({
       clusterId: 'c',
       name: SECRET,
@@ -95,9 +95,9 @@ async function clientPort(kind = PeerKind.PEER_KIND_CLIENT): Promise<Port> {
   cleanups.push(() => identity.close());
   cleanups.push(() => server.forceShutdown());
   const greeting = { ...PROGRAM, kind, clusterId: '', name: 'somebody' };
-  const bytes = SessionRequests.encode({ greeting, requests: [] }).finish();
+  const bytes = EnvelopeRequests.encode({ greeting, requests: [] }).finish();
   const address = `127.0.0.1:${port}`;
-  return { address, path: SESSION_PATH, greeting: Buffer.from(bytes), opened, refused };
+  return { address, path: ENVELOPE_PATH, greeting: Buffer.from(bytes), opened, refused };
 }
 
 async function peerPort(): Promise<Port> {
@@ -347,7 +347,7 @@ describe('the port of a proxy, which also answers HTTP/1.1', () => {
     cleanups.push(() => identity.close());
     const gateway = createServer((_request, response) => response.end(SECRET));
     const server = new GrpcServer(SERVER_OPTIONS, {
-      limits: { ...SESSION_LIMITS, connectionsMax: 9 },
+      limits: { ...FLOOD_LIMITS, connectionsMax: 9 },
       identity,
       http1: (socket) => {
         gateway.emit('connection', socket);

@@ -6,7 +6,7 @@ import { until } from '#tools/cluster/index.js';
 import { attackCalls } from '../../attacker/attacks/calls.js';
 import { attackHttp } from '../../attacker/attacks/http.js';
 import { Round } from '../../attacker/attacks/round.js';
-import { attackSession } from '../../attacker/attacks/envelopes.js';
+import { attackEnvelopes } from '../../attacker/attacks/envelopes.js';
 import { Secrets } from '../../attacker/checks/secrets.js';
 import { frame, openCall, openConnection } from '../../attacker/grpc.js';
 import { Corpus } from '../../attacker/inputs/corpus.js';
@@ -33,7 +33,7 @@ export async function sendHostileRequests({ scene, world, isOver }: Activity): P
       token: '',
       origin: scene.originOf(user ?? 'stranger', ATTACKER_ADDRESS),
     };
-    const attacks = [attackCalls, attackSession, ...(kind === 'proxy' ? [attackHttp] : [])];
+    const attacks = [attackCalls, attackEnvelopes, ...(kind === 'proxy' ? [attackHttp] : [])];
     await Promise.all(attacks.map((attack) => attack(round, attacker, arsenal)));
     round.close();
     requests += round.inputs.length;
@@ -66,7 +66,7 @@ export async function hoardMemory({ scene, isOver }: Activity): Promise<string> 
   const reads = waitingReads(scene, 'KV/Range', { key: Buffer.from('a') }, 8_000);
   const transactions = waitingReads(scene, 'KV/Txn', nest(nest(nest({}))), 140);
   for (const connection of connections) {
-    for (const bytes of [reads, transactions]) open(connection, 'Session/Connect')?.write(bytes);
+    for (const bytes of [reads, transactions]) open(connection, 'Envelopes/Connect')?.write(bytes);
   }
   // Logins wait for their turn. The padding is a field that their message does not have.
   const padding = scene.encode('KV/Txn', { failure: [{ request_put: { value: LARGE_VALUE } }] });
@@ -99,6 +99,6 @@ function waitingReads(scene: Scene, name: string, request: object, count: number
     requests: [{ ...read, id: at + 1 }],
   }));
   return Buffer.concat(
-    [{ greeting }, ...messages].map((each) => scene.frame('Session/Connect', each)),
+    [{ greeting }, ...messages].map((each) => scene.frame('Envelopes/Connect', each)),
   );
 }

@@ -2,7 +2,7 @@
 import fc, { type Arbitrary } from 'fast-check';
 import { logIndex, nodeId, term, type Message } from '#core/raft/index.js';
 import type { PeerMessage } from '#services/node/ports.js';
-import { encodeEnvelope, toWire } from '#services/node/process/index.js';
+import { encodePeerFrame, toWire } from '#services/node/process/index.js';
 import { count, replies, requests, upTo } from './frames.js';
 import { weighted } from './mutations.js';
 import { bodies, linesOfEntries } from './storage.js';
@@ -77,5 +77,5 @@ export function wireOf(sent: PeerMessage): Uint8Array {
     chainAt: () => '00000000',
     linesBetween: () => linesOfEntries('00000000', entries),
   };
-  return new Uint8Array(encodeEnvelope(toWire(sent, lines)));
+  return new Uint8Array(encodePeerFrame(toWire(sent, lines)));
 }

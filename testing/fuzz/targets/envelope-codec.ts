@@ -1,4 +1,4 @@
-/** What a server sends on the session. The attacker sends the other direction. */
+/** What a server sends on an envelope stream. The attacker sends the other direction. */
 import fc, { type Arbitrary } from 'fast-check';
 import {
   decodeReplies,
@@ -34,7 +34,7 @@ const messages = fc
   )
   .map((parts) => joined(...parts));
 
-export const sessionReplies: Target<Uint8Array> = {
+export const envelopeReplies: Target<Uint8Array> = {
   name: 'session-replies',
   about:
     'replies, states and welcomes of nodes: MalformedMessage, or frames that come back the same',

@@ -13,12 +13,12 @@ import { raft } from './raft.js';
 import { replica } from './replica.js';
 import { restore } from './restore.js';
 import { router } from './router.js';
-import { sessionReplies } from './envelope-codec.js';
+import { envelopeReplies } from './envelope-codec.js';
 
 export const TARGETS: readonly Target<unknown>[] = [
   http2Server,
   http2Client,
-  sessionReplies,
+  envelopeReplies,
   payload,
   peerMessages,
   peerGreetings,

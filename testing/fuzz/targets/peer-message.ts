@@ -1,6 +1,6 @@
 /** The streams between nodes: messages and greetings, as bytes. */
 import fc from 'fast-check';
-import { decodeEnvelope, fromWire } from '#services/node/process/index.js';
+import { decodePeerFrame, fromWire } from '#services/node/process/index.js';
 import { PeerGreeting } from '#proto/generated/relevo/v1/peer.js';
 import { LinesMalformed } from '#core/storage/index.js';
 import { PROGRAM } from '#core/identity/versions.js';
@@ -30,7 +30,7 @@ function decodedBy<Message>(
 /** Null: the stream would drop it, with a message that is safe to log. */
 export function peerMessageOf(bytes: Uint8Array): PeerMessage | null {
   try {
-    return fromWire(decodeEnvelope(bytes));
+    return fromWire(decodePeerFrame(bytes));
   } catch (error) {
     if (!(error instanceof MalformedMessage) && !(error instanceof LinesMalformed)) throw error;
     checkMessage(error.message);

@@ -18,7 +18,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import { ConnectionProblems, NodeState } from './session.js';
+import { ConnectionProblems, NodeState } from './envelope.js';
 import { ClusterHealth, Failover } from './status.js';
 
 export const protobufPackage = 'relevo.v1';

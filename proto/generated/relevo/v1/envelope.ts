@@ -2,7 +2,7 @@
 // versions:
 //   protoc-gen-ts_proto  v2.18.0
 //   protoc               unknown
-// source: relevo/v1/session.proto
+// source: relevo/v1/envelope.proto
 
 /* eslint-disable */
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
@@ -21,7 +21,7 @@ import { LeaderTimeout } from './status.js';
 
 export const protobufPackage = 'relevo.v1';
 
-export const protobufFileName = 'relevo/v1/session.proto';
+export const protobufFileName = 'relevo/v1/envelope.proto';
 
 export enum PeerKind {
   PEER_KIND_UNSPECIFIED = 0,
@@ -107,7 +107,7 @@ export enum NodeRole {
   UNRECOGNIZED = -1,
 }
 
-export interface SessionRequests {
+export interface EnvelopeRequests {
   /** Only the first message has this field. */
   greeting?: Greeting | undefined;
   requests: Request[];
@@ -185,7 +185,7 @@ export interface Caller {
   certificate?: string | undefined;
 }
 
-export interface SessionReplies {
+export interface EnvelopeReplies {
   /** Only the first message has this field. */
   welcome?: Welcome | undefined;
   replies: Reply[];
@@ -342,12 +342,12 @@ export interface ConnectionProblem {
   isMisconfigured: boolean;
 }
 
-function createBaseSessionRequests(): SessionRequests {
+function createBaseSessionRequests(): EnvelopeRequests {
   return { greeting: undefined, requests: [] };
 }
 
-export const SessionRequests: MessageFns<SessionRequests> = {
-  encode(message: SessionRequests, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const EnvelopeRequests: MessageFns<EnvelopeRequests> = {
+  encode(message: EnvelopeRequests, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.greeting !== undefined) {
       Greeting.encode(message.greeting, writer.uint32(10).fork()).join();
     }
@@ -357,7 +357,7 @@ export const SessionRequests: MessageFns<SessionRequests> = {
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): SessionRequests {
+  decode(input: BinaryReader | Uint8Array, length?: number): EnvelopeRequests {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -772,12 +772,12 @@ export const Caller: MessageFns<Caller> = {
   },
 };
 
-function createBaseSessionReplies(): SessionReplies {
+function createBaseSessionReplies(): EnvelopeReplies {
   return { welcome: undefined, replies: [], state: undefined };
 }
 
-export const SessionReplies: MessageFns<SessionReplies> = {
-  encode(message: SessionReplies, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const EnvelopeReplies: MessageFns<EnvelopeReplies> = {
+  encode(message: EnvelopeReplies, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.welcome !== undefined) {
       Welcome.encode(message.welcome, writer.uint32(10).fork()).join();
     }
@@ -790,7 +790,7 @@ export const SessionReplies: MessageFns<SessionReplies> = {
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): SessionReplies {
+  decode(input: BinaryReader | Uint8Array, length?: number): EnvelopeReplies {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -1734,56 +1734,56 @@ export const ConnectionProblem: MessageFns<ConnectionProblem> = {
   },
 };
 
-export type SessionService = typeof SessionService;
-export const SessionService = {
+export type EnvelopesService = typeof EnvelopesService;
+export const EnvelopesService = {
   /**
    * The first message in each direction contains the greeting. Then requests and replies follow in batches.
    * Replies can come in any order; they have the id of their request.
    */
   connect: {
-    path: '/relevo.v1.Session/Connect' as const,
+    path: '/relevo.v1.Envelopes/Connect' as const,
     requestStream: true as const,
     responseStream: true as const,
-    requestSerialize: (value: SessionRequests): Buffer =>
-      Buffer.from(SessionRequests.encode(value).finish()),
-    requestDeserialize: (value: Buffer): SessionRequests => SessionRequests.decode(value),
-    responseSerialize: (value: SessionReplies): Buffer =>
-      Buffer.from(SessionReplies.encode(value).finish()),
-    responseDeserialize: (value: Buffer): SessionReplies => SessionReplies.decode(value),
+    requestSerialize: (value: EnvelopeRequests): Buffer =>
+      Buffer.from(EnvelopeRequests.encode(value).finish()),
+    requestDeserialize: (value: Buffer): EnvelopeRequests => EnvelopeRequests.decode(value),
+    responseSerialize: (value: EnvelopeReplies): Buffer =>
+      Buffer.from(EnvelopeReplies.encode(value).finish()),
+    responseDeserialize: (value: Buffer): EnvelopeReplies => EnvelopeReplies.decode(value),
   },
 } as const;
 
-export interface SessionServer extends UntypedServiceImplementation {
+export interface EnvelopesServer extends UntypedServiceImplementation {
   /**
    * The first message in each direction contains the greeting. Then requests and replies follow in batches.
    * Replies can come in any order; they have the id of their request.
    */
-  connect: handleBidiStreamingCall<SessionRequests, SessionReplies>;
+  connect: handleBidiStreamingCall<EnvelopeRequests, EnvelopeReplies>;
 }
 
-export interface SessionClient extends Client {
+export interface EnvelopesClient extends Client {
   /**
    * The first message in each direction contains the greeting. Then requests and replies follow in batches.
    * Replies can come in any order; they have the id of their request.
    */
-  connect(): ClientDuplexStream<SessionRequests, SessionReplies>;
-  connect(options: Partial<CallOptions>): ClientDuplexStream<SessionRequests, SessionReplies>;
+  connect(): ClientDuplexStream<EnvelopeRequests, EnvelopeReplies>;
+  connect(options: Partial<CallOptions>): ClientDuplexStream<EnvelopeRequests, EnvelopeReplies>;
   connect(
     metadata: Metadata,
     options?: Partial<CallOptions>,
-  ): ClientDuplexStream<SessionRequests, SessionReplies>;
+  ): ClientDuplexStream<EnvelopeRequests, EnvelopeReplies>;
 }
 
-export const SessionClient = makeGenericClientConstructor(
-  SessionService,
-  'relevo.v1.Session',
+export const EnvelopesClient = makeGenericClientConstructor(
+  EnvelopesService,
+  'relevo.v1.Envelopes',
 ) as unknown as {
   new (
     address: string,
     credentials: ChannelCredentials,
     options?: Partial<ClientOptions>,
-  ): SessionClient;
-  service: typeof SessionService;
+  ): EnvelopesClient;
+  service: typeof EnvelopesService;
   serviceName: string;
 };
 

@@ -17,7 +17,7 @@ import {
   type Metadata,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import { Reply, Request } from './session.js';
+import { Reply, Request } from './envelope.js';
 
 export const protobufPackage = 'relevo.v1';
 

@@ -1,12 +1,12 @@
-/** A session server and its callers in one process, over real sockets. The tests in this folder use it. */
+/** A server of envelope streams and its callers in one process, over real sockets. The tests in this folder use it. */
 import type { TlsIdentity } from '#runtime/tls/index.js';
 import { Journal } from '../../transport/testing/journal.js';
-import { SERVER_OPTIONS, SESSION_LIMITS } from '../../server/port-options.js';
+import { SERVER_OPTIONS, FLOOD_LIMITS } from '../../server/port-options.js';
 import type { StreamEnd } from '../../transport/stream-end.js';
 import { GrpcServer } from '../../server/grpc-server.js';
 import { PeerKind } from '#proto/generated/relevo/v1/envelope.js';
 import { PROGRAM } from '#core/identity/versions.js';
-import { type DialedSession, dialSession } from '../dial.js';
+import { type DialedEnvelopeStream, dialEnvelopeStream } from '../dial.js';
 import {
   emptyReply,
   NodeRole,
@@ -17,7 +17,7 @@ import {
   RequestKind,
   type Welcome,
 } from '#core/envelope/frames.js';
-import { serveSession, type SessionConnection } from '../server.js';
+import { serveEnvelopeStream, type EnvelopeConnection } from '../server.js';
 import { ClientMemory } from '#core/memory/client-memory.js';
 
 export const WELCOME: Welcome = {
@@ -82,8 +82,8 @@ export const okOf = (id: number, payload = new Uint8Array(0)): Reply => ({
 });
 
 export type ServerEntry =
-  | { type: 'opened' | 'closed'; connection: SessionConnection }
-  | { type: 'requests'; connection: SessionConnection; requests: Request[] };
+  | { type: 'opened' | 'closed'; connection: EnvelopeConnection }
+  | { type: 'requests'; connection: EnvelopeConnection; requests: Request[] };
 
 export type ClientEntry =
   | { type: 'connected'; welcome: Welcome }
@@ -108,12 +108,12 @@ export async function serve({
   identity = null,
 }: { identity?: TlsIdentity | null; memoryBytes?: number; greetingTimeoutMs?: number } = {}) {
   const server = new GrpcServer(SERVER_OPTIONS, {
-    limits: { ...SESSION_LIMITS, connectionsMax: 100 },
+    limits: { ...FLOOD_LIMITS, connectionsMax: 100 },
     memory: new ClientMemory(memoryBytes),
     identity,
   });
   const journal = new Journal<ServerEntry>();
-  serveSession(
+  serveEnvelopeStream(
     server,
     {
       welcome: () => WELCOME,
@@ -125,7 +125,7 @@ export async function serve({
   );
   const port = await server.listen('127.0.0.1', 0);
   cleanups.push(() => server.forceShutdown());
-  const opened = async (): Promise<SessionConnection> => {
+  const opened = async (): Promise<EnvelopeConnection> => {
     const [first] = await journal.until((all) => all.some(({ type }) => type === 'opened'));
     return (first as ServerEntry).connection;
   };
@@ -135,10 +135,10 @@ export async function serve({
 export function dial(
   address: string,
   greeting = GREETING,
-  options: Parameters<typeof dialSession>[3] = {},
-): { session: DialedSession; journal: Journal<ClientEntry>; lost: () => Promise<StreamEnd> } {
+  options: Parameters<typeof dialEnvelopeStream>[3] = {},
+): { session: DialedEnvelopeStream; journal: Journal<ClientEntry>; lost: () => Promise<StreamEnd> } {
   const journal = new Journal<ClientEntry>();
-  const session = dialSession(
+  const session = dialEnvelopeStream(
     address,
     greeting,
     {

@@ -10,7 +10,7 @@ import {
   type ServerDuplexStream,
   type ServerUnaryCall,
 } from '@grpc/grpc-js';
-import { SERVER_OPTIONS, SESSION_LIMITS } from '../../server/port-options.js';
+import { SERVER_OPTIONS, FLOOD_LIMITS } from '../../server/port-options.js';
 import { GrpcServer, type GrpcServerOptions } from '../../server/grpc-server.js';
 import { ConnectionGate } from '../../server/connection-gate.js';
 import { guardHandler, type Handler } from '../../server/call-boundary.js';
@@ -82,7 +82,7 @@ const STREAMING: readonly (readonly [path: string, type: string, handle: Streami
 
 export type Echo = Awaited<ReturnType<typeof serveEcho | typeof serveEchoWithGrpcJs>>;
 
-const LIMITS = { ...SESSION_LIMITS, connectionsMax: 500 };
+const LIMITS = { ...FLOOD_LIMITS, connectionsMax: 500 };
 const CODEC = [refusing(UNWRITABLE), refusing(UNREADABLE)] as const;
 
 /** `/hold` does not answer. For its calls, the result emits `call` with a function that answers, and later `cancelled`. */

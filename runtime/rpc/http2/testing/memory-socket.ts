@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { CLIENT_LIMITS } from '../../transport/channel-options.js';
-import { SESSION_LIMITS } from '../../server/port-options.js';
+import { FLOOD_LIMITS } from '../../server/port-options.js';
 import type { ServerContext } from '../../limits/http2-limits.js';
 import { FrameReader } from '../frame-reader.js';
 import { FrameBuffer, INT31_MAX, NO_BYTES } from '../frames.js';
@@ -109,7 +109,7 @@ export function serveInMemory(
     socket.asSocket,
     {
       ...CLIENT_LIMITS,
-      ...SESSION_LIMITS,
+      ...FLOOD_LIMITS,
       streamsMax: INT31_MAX,
       ...limits,
     },
@@ -117,7 +117,7 @@ export function serveInMemory(
       methods,
       responseBytesMax: Infinity,
       explain: () => null,
-      requests: { memory, stallTimeoutMs: SESSION_LIMITS.stallTimeoutMs, shapeOf: () => undefined },
+      requests: { memory, stallTimeoutMs: FLOOD_LIMITS.stallTimeoutMs, shapeOf: () => undefined },
     },
     {
       sanitizeMetadata: () => undefined,

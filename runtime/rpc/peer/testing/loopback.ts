@@ -1,7 +1,7 @@
 /** Two nodes that are connected over loopback: what each side reports is kept in a journal. */
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import {
-  type Envelope,
+  type PeerFrame,
   PeerPort,
   PEER_PORT_LIMITS,
   type PeerGreeting,
@@ -39,7 +39,7 @@ export const greetingOf = (
 });
 
 /** The streams do not look into a message, so it can have any fields. */
-export const message = (number: number, size = 3): Envelope => ({
+export const message = (number: number, size = 3): PeerFrame => ({
   term: 3,
   kind: {
     $case: 'appendRequest',
@@ -49,7 +49,7 @@ export const message = (number: number, size = 3): Envelope => ({
 
 type ServerEntry =
   | { type: 'opened'; greeting: PeerGreeting }
-  | { type: 'messages'; from: number; messages: Envelope[] }
+  | { type: 'messages'; from: number; messages: PeerFrame[] }
   | { type: 'closed'; from: number }
   | { type: 'refused'; message: string };
 
@@ -122,7 +122,7 @@ export function linkTo(
   return { link, journal, first };
 }
 
-export const messagesIn = (entries: ServerEntry[]): Envelope[] =>
+export const messagesIn = (entries: ServerEntry[]): PeerFrame[] =>
   entries.flatMap((entry) => (entry.type === 'messages' ? entry.messages : []));
 
 /** A TCP relay whose connections can be cut. It waits `pauseMs` after each read from the client. */

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { COMMITTED, encodeCommitted, type Owner } from '#core/storage/index.js';
 import { FILE_MODE } from '#runtime/config/index.js';
-import type { DirectoryLease } from '#runtime/lifecycle/index.js';
+import type { DirectoryClaim } from '#runtime/lifecycle/index.js';
 import type { NodeDisk } from '../environment.js';
 import type { KeysFile } from './keys-file.js';
 import { startPolling } from '#runtime/lifecycle/polling.js';
@@ -22,7 +22,7 @@ export interface CheckedFiles {
   /** Has the id of the data directory, which committed.json contains. */
   readonly owner: Owner;
   /** This process's time-limited lock on the directory. */
-  readonly lease: DirectoryLease;
+  readonly claim: DirectoryClaim;
   readonly disk: NodeDisk;
   readonly keysFile: KeysFile;
   /** Called if a file cannot be repaired. The process must exit. */
@@ -69,13 +69,13 @@ export class FileChecks {
 
   /** The write needs no sync and may fail: an older index is still committed, and recovery ignores a damaged file. */
   async #saveCommitIndex(): Promise<void> {
-    const { directory, owner, lease } = this.#dependencies;
+    const { directory, owner, claim } = this.#dependencies;
     const withoutTruncation = { flag: constants.O_WRONLY | constants.O_CREAT, mode: FILE_MODE };
     const { signal } = this.#closing;
     for (let index = 0; index < this.#commitIndex;) {
       index = this.#commitIndex;
       const line = encodeCommitted(owner, index);
-      if (lease.isValid())
+      if (claim.isValid())
         await writeFile(join(directory, COMMITTED), line, withoutTruncation).catch(() => undefined);
       await pause(SAVE_INTERVAL_MS_MIN, undefined, { signal }).catch(() => undefined);
     }

@@ -18,7 +18,7 @@ import {
   segmentPath,
   snapshotPath,
 } from '#core/storage/paths.js';
-import { PERMANENT_LEASE } from '#runtime/lifecycle/index.js';
+import { PERMANENT_CLAIM } from '#runtime/lifecycle/index.js';
 import { IS_POSIX } from '#testing/jest/needs.js';
 import { IS_FULL_SIZE } from '#testing/jest/size.js';
 import { FileDisk } from '../disk.js';
@@ -59,7 +59,7 @@ async function start(): Promise<void> {
       events.push(...completions.flatMap((one) => storage.complete(one, 0)));
       onCompletion();
     },
-    { ...PERMANENT_LEASE, renew },
+    { ...PERMANENT_CLAIM, renew },
     (_, { message }) => warnings.push(message),
   );
   if (filesIn(directory).length === 0)

@@ -6,7 +6,7 @@ import { performance } from 'node:perf_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { KeyListing, Store } from '#core/kv/index.js';
 import { Driver, put, remove } from '#core/kv/testing/driver.js';
-import { PERMANENT_LEASE } from '#runtime/lifecycle/index.js';
+import { PERMANENT_CLAIM } from '#runtime/lifecycle/index.js';
 import { KeysFile } from './keys-file.js';
 
 let directory = '';
@@ -27,7 +27,7 @@ afterEach(async () => {
 
 function begin(store: Store, where = directory): { store: Store } {
   const source = { store, raft: { commitIndex: 0, leader: null } };
-  file = new KeysFile(where, 'ada:6787', source, PERMANENT_LEASE, (_, event, data) => {
+  file = new KeysFile(where, 'ada:6787', source, PERMANENT_CLAIM, (_, event, data) => {
     logged.push(`${event}: ${JSON.stringify(data)}`);
   });
   file.update(performance.now());

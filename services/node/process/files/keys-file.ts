@@ -11,7 +11,7 @@ import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promi
 import { KeyListing, type Store } from '#core/kv/index.js';
 import { KEYS, UNFINISHED } from '#core/storage/index.js';
 import { FILE_MODE } from '#runtime/config/index.js';
-import type { DirectoryLease } from '#runtime/lifecycle/index.js';
+import type { DirectoryClaim } from '#runtime/lifecycle/index.js';
 import type { Log } from '#runtime/telemetry/index.js';
 import { replaceFile } from '#runtime/lifecycle/replace-file.js';
 import { shellQuote } from '#core/text/shell-quote.js';
@@ -37,7 +37,7 @@ export class KeysFile {
   readonly #path: string;
   readonly #address: string;
   readonly #source: KeysSource;
-  readonly #lease: DirectoryLease;
+  readonly #claim: DirectoryClaim;
   readonly #log: Log;
   readonly #schedule: KeysFileSchedule;
   #writing: Promise<void> | null = null;
@@ -52,14 +52,14 @@ export class KeysFile {
     directory: string,
     address: string,
     source: KeysSource,
-    lease: DirectoryLease,
+    claim: DirectoryClaim,
     log: Log,
   ) {
     this.#directory = directory;
     this.#path = join(directory, KEYS);
     this.#address = address;
     this.#source = source;
-    this.#lease = lease;
+    this.#claim = claim;
     this.#log = log;
     this.#schedule = new KeysFileSchedule(source.raft.commitIndex, performance.now());
   }
@@ -108,7 +108,7 @@ export class KeysFile {
   /** Changes the first line, and appends the command that shows the current keys. A file without our header is replaced. */
   async #markOutdated(store: Store): Promise<void> {
     await this.#assertFreeSpace(store, 0);
-    await this.#lease.waitUntilValid();
+    await this.#claim.waitUntilValid();
     const notice =
       '# This file may be outdated: a node writes a large one rarely, to spare the disk. For the current keys, run:\n' +
       `# relevo ls --node ${shellQuote(this.#address)} --consistency stale\n`;
@@ -134,11 +134,11 @@ export class KeysFile {
     const temporaryPath = this.#path + UNFINISHED;
     try {
       await this.#assertFreeSpace(store, 0);
-      // The lease is this process's time-limited lock on the directory. It may have lapsed during an `await`.
-      await this.#lease.waitUntilValid();
+      // The claim is this process's time-limited lock on the directory. It may have lapsed during an `await`.
+      await this.#claim.waitUntilValid();
       const file = await open(temporaryPath, 'wx', FILE_MODE);
       const isComplete = await this.#writeListing(file, listing, store).finally(() => file.close());
-      await this.#lease.waitUntilValid();
+      await this.#claim.waitUntilValid();
       if (!isComplete) {
         this.#schedule.invalidate();
         await rm(temporaryPath);
@@ -205,7 +205,7 @@ export class KeysFile {
       });
     }
     this.#isFailing = true;
-    if (!this.#lease.isValid()) return;
+    if (!this.#claim.isValid()) return;
     const paths = [this.#path + UNFINISHED, this.#path];
     await Promise.allSettled(paths.map((path) => rm(path, { force: true })));
   }

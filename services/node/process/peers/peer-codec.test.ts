@@ -3,7 +3,7 @@ import { logIndex, nodeId, term, type Message } from '#core/raft/index.js';
 import { emptyReply, emptyRequest } from '#core/envelope/frames.js';
 import { encodeEntries } from '#core/storage/log/entry-line.js';
 import { PeerMessage as Generated } from '#proto/generated/relevo/v1/peer.js';
-import { decodeEnvelope, encodeEnvelope } from '#runtime/rpc/peer/codec.js';
+import { decodePeerFrame, encodePeerFrame } from '#runtime/rpc/peer/codec.js';
 import { MalformedMessage } from '#core/protobuf/index.js';
 import type { PeerMessage } from '../../ports.js';
 import { fromWire, toWire } from './peer-codec.js';
@@ -21,7 +21,7 @@ const membership = { voters: [nodeId(1), nodeId(200)], learners: [nodeId(3)] };
 const [request, reply] = [emptyRequest(8, 1), emptyReply(9, 1)];
 const refusal = { refusedIndex: logIndex(4), success: false, lost: true } as const;
 
-const read = (bytes: Uint8Array): PeerMessage => fromWire(decodeEnvelope(bytes));
+const read = (bytes: Uint8Array): PeerMessage => fromWire(decodePeerFrame(bytes));
 
 const RAFT: readonly WithoutTerm<Message>[] = [
   { type: 'pre-vote-request', last: position, hinted: true },
@@ -71,7 +71,7 @@ test.each(MESSAGES.map((message) => [toWire(message, LOG).kind?.$case, message] 
   '%s has the bytes that the default writer of ts-proto makes, and is read from them',
   (_kind, message) => {
     const bytes = Generated.encode(toWire(message, LOG)).finish();
-    expect([...encodeEnvelope(toWire(message, LOG))]).toEqual([...bytes]);
+    expect([...encodePeerFrame(toWire(message, LOG))]).toEqual([...bytes]);
     expect(read(bytes)).toEqual(message);
   },
 );

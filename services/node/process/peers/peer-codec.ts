@@ -13,20 +13,20 @@ import {
 } from '#core/raft/index.js';
 import { NO_BYTES } from '#core/envelope/frames.js';
 import { decodeLines, type Storage } from '#core/storage/index.js';
-import type { Envelope } from '#runtime/rpc/peer/codec.js';
+import type { PeerFrame } from '#runtime/rpc/peer/codec.js';
 import { restoreReply, restoreRequest } from '#runtime/rpc/envelope/codec.js';
 import { sendable } from '#runtime/rpc/envelope/sendable.js';
 import type { PeerMessage } from '../../ports.js';
 
 type LineSource = Pick<Storage, 'linesBetween' | 'chainAt'>;
-type Body = NonNullable<Envelope['kind']>;
+type Body = NonNullable<PeerFrame['kind']>;
 type RaftBody = Exclude<
   Body,
   { $case: 'forwardRequest' | 'forwardReply' | 'leadershipRequest' | 'stateHashes' }
 >;
 
 /** Only Raft messages have a term; the others get 0. `log` must still contain the entries of an append request. */
-export function toWire(message: PeerMessage, log: LineSource): Envelope {
+export function toWire(message: PeerMessage, log: LineSource): PeerFrame {
   return message.type === 'raft'
     ? { term: message.message.term, kind: toBody(message.message, log) }
     : { term: 0, kind: toBody(message, log) };
@@ -90,7 +90,7 @@ function toBody(value: Message | Exclude<PeerMessage, { type: 'raft' }>, log: Li
 }
 
 /** Maps a received message. Throws `MalformedMessage`, or `LinesMalformed` of the storage. */
-export function fromWire({ term, kind }: Envelope): PeerMessage {
+export function fromWire({ term, kind }: PeerFrame): PeerMessage {
   if (kind === undefined)
     throw new MalformedMessage('a message of no known kind; is the other node newer than this?');
   const { $case, value } = kind;

@@ -21,7 +21,7 @@ import {
 import { StartRefused } from '#runtime/lifecycle/index.js';
 import {
   type PeerPort,
-  type Envelope,
+  type PeerFrame,
   type HostNames,
   PeerLink,
   type PeerLinkEvents,
@@ -337,7 +337,7 @@ export class Peers {
   }
 
   /** Drops the whole batch if one message is malformed. Raft repeats important messages. */
-  #receive(from: NodeId, batch: readonly Envelope[], bytes: number): void {
+  #receive(from: NodeId, batch: readonly PeerFrame[], bytes: number): void {
     if (this.#isRejected(from)) return;
     // A node that was away may not know its leader as a member yet, and must still answer it.
     if (!this.#links.has(from) && !this.#isClosed) this.#links.set(from, this.#openLink(from));

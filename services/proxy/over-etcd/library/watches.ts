@@ -1,4 +1,4 @@
-/** Translates the beginning and the end of a library's watch. Its messages already have the form of session.proto. */
+/** Translates the beginning and the end of a library's watch. Its messages already have the form of envelope.proto. */
 import { decode, encode } from '#core/protobuf/index.js';
 import { Outcome, type Reply } from '#core/envelope/frames.js';
 import { Position, WatchResponse } from '#proto/generated/messages.js';

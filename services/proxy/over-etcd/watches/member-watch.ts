@@ -184,7 +184,7 @@ export class MemberWatch {
   #send({ payload, position, nextRevision }: WatchMessage): void {
     const reply = emptyReply(this.id, Outcome.ok);
     reply.more = true;
-    // The session protocol numbers the first message of a watch 0, and all later ones 1.
+    // The envelope protocol numbers the first message of a watch 0, and all later ones 1.
     reply.number = this.isNew ? 0 : 1;
     reply.payload = payload;
     reply.position = position;

@@ -88,7 +88,7 @@ export interface Cluster extends Headers {
   answer?(method: Method, request: Uint8Array, call: ApiCall): Promise<EncodedMessage>;
   /**
    * Begins one watch, from a WatchRequest with a `createRequest`. The messages and the result are WatchResponses, as
-   * session.proto describes them for REQUEST_KIND_WATCH. Throws a `RelevoError` if the client may not watch these keys.
+   * envelope.proto describes them for REQUEST_KIND_WATCH. Throws a `RelevoError` if the client may not watch these keys.
    * The caller must acknowledge each message.
    */
   watch(

@@ -1,14 +1,14 @@
 /**
- * Keeps a session stream open to one node. `Nodes` has one dialer per node. The dialer verifies that the expected node
+ * Keeps an envelope stream open to one node. `Nodes` has one dialer per node. The dialer verifies that the expected node
  * answers at the address. When the stream breaks, it reconnects: first at once, and then with exponential backoff.
  */
 import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import {
-  dialSession,
+  dialEnvelopeStream,
   type HostNames,
   PeerKind,
-  type DialedSession,
-  type SessionEvents,
+  type DialedEnvelopeStream,
+  type EnvelopeStreamEvents,
 } from '#runtime/rpc/envelope/index.js';
 import { dialFastStream } from '#runtime/rpc/http2/dial-fast-stream.js';
 import { GREETING_TIMEOUT_MS } from '#runtime/rpc/transport/channel-options.js';
@@ -25,7 +25,7 @@ const BACKOFF_MS_MAX = 250;
 const REJECTED_DELAY_MS = 2_000;
 
 /** The events of the stream, from the time when the expected node has answered. */
-type NodeEvents = Omit<Required<SessionEvents>, 'connecting' | 'lost'> & {
+type NodeEvents = Omit<Required<EnvelopeStreamEvents>, 'connecting' | 'lost'> & {
   readonly lost: (reason: string) => void;
 };
 
@@ -48,7 +48,7 @@ export class NodeDialer {
   readonly #log: Log;
   readonly #timeout = new ConnectTimeout(GREETING_TIMEOUT_MS);
   /** The current stream. It is null between two attempts. */
-  stream: DialedSession | null = null;
+  stream: DialedEnvelopeStream | null = null;
   #redialTimer: NodeJS.Timeout | undefined;
   #rejectionReason = '';
   /** Set if the wrong node answers. The rejection waits for its first state, to quote its member list in the error. */
@@ -82,7 +82,7 @@ export class NodeDialer {
 
   dial(): void {
     if (this.#isClosed) return;
-    const events: SessionEvents = {
+    const events: EnvelopeStreamEvents = {
       ...this.#events,
       connected: (welcome) => this.#onWelcome(welcome),
       lost: (end) => this.#onLost(end.message, end.rejected, end.timedOut),
@@ -96,7 +96,7 @@ export class NodeDialer {
     const kind = PeerKind.PEER_KIND_PROXY;
     const greeting = { ...PROGRAM, kind, name, clusterId: clusterName };
     const options = { identity, names, dial: dialFastStream, timeout: this.#timeout };
-    this.stream = dialSession(this.#address, greeting, events, options);
+    this.stream = dialEnvelopeStream(this.#address, greeting, events, options);
   }
 
   close(): void {

@@ -9,7 +9,7 @@ import { createEtcdHandlers } from './handlers.js';
 import { ApiClient } from './library/api-client.js';
 import { ClusterMethods } from './library/cluster-methods.js';
 import { LibraryMethods } from './library/methods.js';
-import { SessionStream } from './library/library-stream.js';
+import { LibraryStream } from './library/library-stream.js';
 import { EtcdMembers } from './members.js';
 
 const SESSION_SWEEP_MS = 60_000;
@@ -32,7 +32,7 @@ export class OverEtcd extends EtcdMembers implements Backend {
       // etcd has no call that only checks a right. Only the role root may list the roles.
       checkRoot: (_purpose, call) => api.call('RoleList', {}, call),
       viewers: this.viewers,
-      filterSession: (ports) => new SessionStream(ports, shared),
+      filterStream: (ports) => new LibraryStream(ports, shared),
       close: () => clearInterval(sweep),
     };
   }

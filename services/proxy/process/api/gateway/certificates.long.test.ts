@@ -5,7 +5,7 @@ import { json } from 'node:stream/consumers';
 import { asAdmitted } from '#core/admission/admission.js';
 import { METHODS } from '#core/api/methods.js';
 import { encode } from '#core/protobuf/index.js';
-import { SERVER_OPTIONS, SESSION_LIMITS } from '#runtime/rpc/server/port-options.js';
+import { SERVER_OPTIONS, FLOOD_LIMITS } from '#runtime/rpc/server/port-options.js';
 import { GrpcServer } from '#runtime/rpc/server/grpc-server.js';
 import { proxyProfiles } from '#runtime/tls/index.js';
 import { NO_TLS } from '#runtime/tls/testing/certificates.js';
@@ -39,7 +39,7 @@ needs('OpenSSL 3', hasOpenssl())('the gateway with certificates', () => {
     const identity = fixedIdentity(proxyProfiles(settings, false).server);
     files.remove();
     const server: GrpcServer = new GrpcServer(SERVER_OPTIONS, {
-      limits: { ...SESSION_LIMITS, connectionsMax: 8 },
+      limits: { ...FLOOD_LIMITS, connectionsMax: 8 },
       identity,
       http1: (socket) => {
         gateway.emit('connection', socket);

@@ -1,5 +1,5 @@
 /**
- * Serves one session stream of Relevo's library in front of etcd. Each request becomes a call of etcd's API. Only
+ * Serves one envelope stream of Relevo's library in front of etcd. Each request becomes a call of etcd's API. Only
  * pings and watches go to the router directly, because it has their flow control and counts their memory.
  */
 import { randomInt } from 'node:crypto';
@@ -30,7 +30,7 @@ import { SMALL_BYTES_MAX } from '#services/proxy/api/index.js';
 import { apiError } from '../../api/errors.js';
 import { OpenCall } from '../../api/open-call.js';
 import * as errorReplies from '#services/proxy/requests/error-replies.js';
-import type { ProxyContext, SessionFilter, SessionPorts } from '../../backend.js';
+import type { ProxyContext, StreamFilter, SessionPorts } from '../../backend.js';
 import { findCode, toFailureReply } from '#services/proxy/over-etcd/library/error-codes.js';
 import type { SessionTable } from '#services/proxy/over-etcd/library/session-table.js';
 import { toWatchResult, withoutEpoch } from '#services/proxy/over-etcd/library/watches.js';
@@ -85,7 +85,7 @@ interface OpenWatch {
   result?: Reply;
 }
 
-class SessionCall extends OpenCall {
+class LibraryCall extends OpenCall {
   /** A write outlives its connection, so that its retry gets the answer. */
   isWrite = false;
   /** How many more messages of a long range the client accepts. */
@@ -93,11 +93,11 @@ class SessionCall extends OpenCall {
   onCredit: (() => void) | undefined;
 }
 
-export class SessionStream implements SessionFilter {
+export class LibraryStream implements StreamFilter {
   readonly #ports: SessionPorts;
   readonly #shared: StreamDependencies;
   /** The open calls and watches, by the id of their request. */
-  readonly #calls = new Map<number, SessionCall>();
+  readonly #calls = new Map<number, LibraryCall>();
   readonly #watches = new Map<number, OpenWatch>();
 
   constructor(ports: SessionPorts, shared: StreamDependencies) {
@@ -206,7 +206,7 @@ export class SessionStream implements SessionFilter {
     }
     const timeoutMs = effectiveTimeoutMs(request, requestTimeoutMs);
     const caller = { ...request.caller, address, connection };
-    const call = new SessionCall(caller, Date.now() + timeoutMs, []);
+    const call = new LibraryCall(caller, Date.now() + timeoutMs, []);
     call.isWrite = kind === RequestKind.write;
     if (credit > 0) call.credit = credit;
     void this.#run(copyRequest(request), call, timeoutMs, mapResult).finally(() =>
@@ -216,7 +216,7 @@ export class SessionStream implements SessionFilter {
 
   async #run(
     request: Request,
-    call: SessionCall,
+    call: LibraryCall,
     timeoutMs: number,
     mapResult: (reply: Reply) => Reply,
   ): Promise<void> {
@@ -240,11 +240,11 @@ export class SessionStream implements SessionFilter {
     call.end();
   }
 
-  async #waitForClientToRead(call: SessionCall, unreadBytesMax: number): Promise<void> {
+  async #waitForClientToRead(call: LibraryCall, unreadBytesMax: number): Promise<void> {
     while (!call.aborted && this.#ports.unreadBytes() > unreadBytesMax) await sleep(UNREAD_POLL_MS);
   }
 
-  #answer(request: Request, call: SessionCall): Reply | Promise<Reply> {
+  #answer(request: Request, call: LibraryCall): Reply | Promise<Reply> {
     const { kind, session, sequence, lowestAwaited, method, payload } = request;
     const { sessions, methods } = this.#shared;
     const identify = (): string => methods.identify(call.caller);
@@ -262,7 +262,7 @@ export class SessionStream implements SessionFilter {
   }
 
   /** Never rejects: an error becomes a reply. */
-  async #execute(request: Request, call: SessionCall): Promise<Reply> {
+  async #execute(request: Request, call: LibraryCall): Promise<Reply> {
     const { methods, isStopping } = this.#shared;
     if (isStopping()) return errorReplies.stopping(request.id);
     try {
@@ -297,7 +297,7 @@ export class SessionStream implements SessionFilter {
   }
 
   /** As at Relevo's nodes, a range of the newest keys begins again if its revision is compacted. */
-  async #sendRange(request: Request, call: SessionCall): Promise<Reply> {
+  async #sendRange(request: Request, call: LibraryCall): Promise<Reply> {
     const range = decode(METHODS.Range.request, request.payload);
     range.serializable ||= isStaleRead(request);
     call.addEventListener('abort', () => call.onCredit?.());
@@ -311,7 +311,7 @@ export class SessionStream implements SessionFilter {
   }
 
   /** Sends all parts but the last, which is the result. They have no position, so a retry starts from the beginning. */
-  async #sendParts(request: Request, pages: RangePages, call: SessionCall): Promise<Reply> {
+  async #sendParts(request: Request, pages: RangePages, call: LibraryCall): Promise<Reply> {
     const { members, methods } = this.#shared;
     let number = 0;
     const toReply = ({ pairs, summary, isLast }: Page): Reply => ({

@@ -65,7 +65,11 @@ const OURS = {
   '@typescript-eslint/ban-ts-comment': ['error', { 'ts-expect-error': true }],
   'no-restricted-imports': [
     'error',
-    { patterns: [{ regex: '^(\\.\\./){3}', message: 'Use a subpath import, such as #core/raft/index.js.' }] },
+    {
+      patterns: [
+        { regex: '^(\\.\\./){3}', message: 'Use a subpath import, such as #core/raft/index.js.' },
+      ],
+    },
   ],
   'no-debugger': 'error',
   'no-warning-comments': 'error',

@@ -2,11 +2,7 @@
 import fc from 'fast-check';
 import { logIndex, nodeId, term, type Entry, type LogIndex, type Vote } from '../raft/index.js';
 import { entryText } from '../raft/testing/entry-text.js';
-import {
-  commands,
-  StorageHarness,
-  type RecoveredWithLines,
-} from '#simulator/cluster/index.js';
+import { commands, StorageHarness, type RecoveredWithLines } from '#simulator/cluster/index.js';
 import { RULES } from './rules.js';
 import type { StorageEvent } from './types.js';
 import { sized } from '#testing/jest/size.js';

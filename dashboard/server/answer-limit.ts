@@ -2,13 +2,7 @@
  * Limits the size of each answer that the dashboard's server reads from the cluster. The server makes only a few calls
  * at a time, so this bounds the memory that browsers can make the proxy use.
  */
-import {
-  emptyRequest,
-  failure,
-  Outcome,
-  RequestKind,
-  type Reply,
-} from '#core/envelope/frames.js';
+import { emptyRequest, failure, Outcome, RequestKind, type Reply } from '#core/envelope/frames.js';
 import type { Link, Transport } from '#services/client/index.js';
 
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;

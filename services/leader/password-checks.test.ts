@@ -2,12 +2,7 @@
 import { encodeCommand, Store, type AuthChange } from '#core/kv/index.js';
 import { decode } from '#core/protobuf/index.js';
 import { nodeId } from '#core/raft/index.js';
-import {
-  emptyRequest,
-  RequestKind,
-  type Reply,
-  type Request,
-} from '#core/envelope/frames.js';
+import { emptyRequest, RequestKind, type Reply, type Request } from '#core/envelope/frames.js';
 import { AuthenticateResponse } from '#proto/generated/messages.js';
 import { encodeRequest } from '#services/client/session/encoded-request.js';
 import type { EncodedRequest } from '#services/client/index.js';

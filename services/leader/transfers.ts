@@ -4,13 +4,7 @@
  * leader answers it.
  */
 import { refused, type ClusterContext, type Refused } from '#core/kv/index.js';
-import {
-  nodeId,
-  type NodeId,
-  type Raft,
-  type RaftEvent,
-  type Term,
-} from '#core/raft/index.js';
+import { nodeId, type NodeId, type Raft, type RaftEvent, type Term } from '#core/raft/index.js';
 import type { TransferLeadershipRequest } from '#proto/generated/messages.js';
 import type { ReplicaConfig } from '#services/node/replica-config.js';
 

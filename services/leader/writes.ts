@@ -27,12 +27,7 @@ import {
   type WriteOperation,
 } from '#core/kv/index.js';
 import type { NodeId } from '#core/raft/index.js';
-import {
-  ANONYMOUS,
-  RequestKind,
-  effectiveTimeoutMs,
-  type Request,
-} from '#core/envelope/frames.js';
+import { ANONYMOUS, RequestKind, effectiveTimeoutMs, type Request } from '#core/envelope/frames.js';
 import { auditWrite } from '#services/node/auth/audit.js';
 import { identifyUser } from '#services/node/auth/users.js';
 import type { Ports } from '#services/node/ports.js';

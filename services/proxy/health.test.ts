@@ -1,10 +1,4 @@
-import {
-  emptyRequest,
-  failure,
-  NodeRole,
-  Outcome,
-  RequestKind,
-} from '#core/envelope/frames.js';
+import { emptyRequest, failure, NodeRole, Outcome, RequestKind } from '#core/envelope/frames.js';
 import { CLIENT, nodeState, trackNodes, threeNodes, write, type Bench } from './testing/bench.js';
 
 const ALL = [1, 2, 3];

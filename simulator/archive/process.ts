@@ -3,13 +3,7 @@ import { concatenate } from '#core/collections/concatenate.js';
 import { Archiver } from '#services/archiver/archiver.js';
 import type { ArchiverConfig, Outcome } from '#services/archiver/archiver.js';
 import { CallFailed, Compacted, dispatch } from '#services/archiver/ports.js';
-import type {
-  Call,
-  ClusterCalls,
-  Report,
-  Steps,
-  WatchMessage,
-} from '#services/archiver/ports.js';
+import type { Call, ClusterCalls, Report, Steps, WatchMessage } from '#services/archiver/ports.js';
 import type { Random } from '../cluster/random.js';
 import type { History } from './history.js';
 import { createHash, type MemoryStore } from './store.js';

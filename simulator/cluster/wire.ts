@@ -5,7 +5,12 @@ import {
   Request as WireRequest,
 } from '#proto/generated/relevo/v1/envelope.js';
 import type { NodeState, Reply, Request } from '#core/envelope/frames.js';
-import { decodePeerFrame, encodePeerFrame, fromWire, toWire } from '#services/node/process/index.js';
+import {
+  decodePeerFrame,
+  encodePeerFrame,
+  fromWire,
+  toWire,
+} from '#services/node/process/index.js';
 import type { Wire } from './codecs.js';
 
 export const productionWire: Wire = {

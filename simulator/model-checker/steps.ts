@@ -2,14 +2,7 @@
  * The possible steps of a node, computed by the real core. A step depends only on the node and the event. So each step
  * is computed once and reused in all worlds that contain the node.
  */
-import type {
-  Effect,
-  Message,
-  RaftConfig,
-  RaftEvent,
-  RaftState,
-  Rules,
-} from '#core/raft/index.js';
+import type { Effect, Message, RaftConfig, RaftEvent, RaftState, Rules } from '#core/raft/index.js';
 import { InvariantBroken, logIndex, Raft } from '#core/raft/index.js';
 import type { Bound } from './bound.js';
 import { unitOf } from './bound.js';

@@ -11,10 +11,7 @@ import type {
   CompactResult,
   RevokeResult,
 } from '#core/kv/index.js';
-import type {
-  EtcdCall,
-  WriteCodec,
-} from '#services/proxy/over-etcd/exactly-once/types.js';
+import type { EtcdCall, WriteCodec } from '#services/proxy/over-etcd/exactly-once/types.js';
 
 export type EtcdWrite = Operation | Grant | Revoke | Compact;
 export type EtcdRequest = EtcdWrite | { readonly kind: 'time-to-live'; readonly lease: LeaseId };

@@ -6,11 +6,7 @@ import { Readable } from 'node:stream';
 import { execa, type Subprocess } from 'execa';
 import { printable } from '#core/text/safe-text.js';
 import type { CliEnvironment, Output } from '#services/client/cli/environment.js';
-import {
-  COMMANDS,
-  exitCodeForError,
-  terminalEnvironment,
-} from '#services/client/cli/index.js';
+import { COMMANDS, exitCodeForError, terminalEnvironment } from '#services/client/cli/index.js';
 import { runCli, type Terminal } from '#services/client/cli/run-cli.js';
 import type { RelevoClient } from '#services/client/index.js';
 import { REPOSITORY } from '../fault-injection/repository.js';

@@ -16,10 +16,7 @@ import {
 import { makeDataDirectory } from '#services/node/process/files/data-directory.js';
 import { FileDisk } from '#services/node/process/disk.js';
 import { Random } from '#simulator/cluster/random.js';
-import {
-  recoverWithLines,
-  type RecoveredWithLines,
-} from '#simulator/cluster/storage-harness.js';
+import { recoverWithLines, type RecoveredWithLines } from '#simulator/cluster/storage-harness.js';
 import { entryOf, MARKER_EVERY, PLANTED, stateOf, voteOf, type CutReport } from './cut-report.js';
 
 const EXPECT = { clusterId: 'a1b2c3d4', nodeId: nodeId(1), name: 'ada' };

@@ -10,10 +10,7 @@ import {
   type Refusal,
   type StorageRules,
 } from '#core/storage/index.js';
-import {
-  recoverWithLines,
-  type RecoveredWithLines,
-} from '#simulator/cluster/storage-harness.js';
+import { recoverWithLines, type RecoveredWithLines } from '#simulator/cluster/storage-harness.js';
 import { isReadAtStart, type CrashState, type CrashStates } from './crash-states.js';
 import { Volume } from './volume.js';
 

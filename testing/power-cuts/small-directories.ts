@@ -1,10 +1,7 @@
 /** Small data directories, each with something in every file that a start reads. */
 import { logIndex, nodeId, term, type Entry } from '#core/raft/index.js';
 import { Storage } from '#core/storage/index.js';
-import {
-  recoverWithLines,
-  type RecoveredWithLines,
-} from '#simulator/cluster/storage-harness.js';
+import { recoverWithLines, type RecoveredWithLines } from '#simulator/cluster/storage-harness.js';
 import { encodeTruncation } from '#core/storage/metadata-files.js';
 import { CUT } from '#core/storage/paths.js';
 import { RecordingDisk } from './recording-disk.js';

@@ -236,7 +236,9 @@ type Role = 'leader' | 'follower' | 'proxy';
 function programFolder(options: LayoutOptions, role: Role): string {
   const { exercises, control, breakable = control !== undefined } = options;
   if (exercises !== undefined) return EXERCISE_PROGRAM;
-  return breakable && role !== 'proxy' ? `services/node/process/faults/${role}` : `services/${role}`;
+  return breakable && role !== 'proxy'
+    ? `services/node/process/faults/${role}`
+    : `services/${role}`;
 }
 
 function buildProcessSettings(

@@ -5,11 +5,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { IDENTITY } from '#core/storage/index.js';
-import {
-  computeClusterId,
-  DIRECTORY_MODE,
-  describePortHolder,
-} from '#runtime/config/index.js';
+import { computeClusterId, DIRECTORY_MODE, describePortHolder } from '#runtime/config/index.js';
 import { FIRST_NODE_PORT, isPortFree, portsFrom, type NodePorts } from './ports.js';
 import { writeAtomically } from '#runtime/lifecycle/atomic-file.js';
 import { ClusterError } from './error.js';

@@ -4,11 +4,7 @@ import { resolve } from 'node:path';
 import process from 'node:process';
 import wrapAnsi from 'wrap-ansi';
 import { escapeControl, printable } from '#core/text/safe-text.js';
-import {
-  EXERCISE_NAMES,
-  EXERCISES,
-  type ExerciseName,
-} from '#simulator/exercises/catalogue.js';
+import { EXERCISE_NAMES, EXERCISES, type ExerciseName } from '#simulator/exercises/catalogue.js';
 import type { Mistake } from '#simulator/exercises/inputs/index.js';
 import type { CounterExample } from '#simulator/exercises/judge.js';
 import { checkFile } from './check.js';

@@ -2,12 +2,7 @@
  * Writes the state as etcd's database file (`schema.ts`), for `etcdctl snapshot save`. The node sends the file in parts
  * while writes continue, and never has all of it in memory.
  */
-import {
-  KeyValue,
-  StoredLease,
-  StoredRole,
-  StoredUser,
-} from '#proto/generated/messages.js';
+import { KeyValue, StoredLease, StoredRole, StoredUser } from '#proto/generated/messages.js';
 import {
   entryOf,
   computeLayout,

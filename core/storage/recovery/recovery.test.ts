@@ -1,10 +1,6 @@
 /** R38, rule 41: what a start makes of files that are not as they were written. */
 import { entryText } from '../../raft/testing/entry-text.js';
-import {
-  commands,
-  StorageHarness,
-  type RecoveredWithLines,
-} from '#simulator/cluster/index.js';
+import { commands, StorageHarness, type RecoveredWithLines } from '#simulator/cluster/index.js';
 import { segmentPath } from '../paths.js';
 import { encodeNote } from '../log/notes-and-headers.js';
 import {

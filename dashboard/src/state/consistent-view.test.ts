@@ -1,8 +1,4 @@
-import type {
-  ClusterStatus,
-  MemberStatus,
-  NodeStatus,
-} from '#proto/generated/relevo/v1/status.js';
+import type { ClusterStatus, MemberStatus, NodeStatus } from '#proto/generated/relevo/v1/status.js';
 import { Playground, type Action } from '#simulator/playground/index.js';
 import { findImpossible, type DrawnNode } from '#testing/browser/impossible-pictures.js';
 import { consistentView, findLeader, REPORT_AGE_MS_MAX } from './consistent-view.js';

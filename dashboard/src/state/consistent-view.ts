@@ -6,11 +6,7 @@
  * the entries that the node has acknowledged since (the leader's match index). So each number is one that a node has
  * reported. A node is unknown, and has no `status`, if it does not answer or if its report is outdated.
  */
-import type {
-  ClusterStatus,
-  MemberStatus,
-  NodeStatus,
-} from '#proto/generated/relevo/v1/status.js';
+import type { ClusterStatus, MemberStatus, NodeStatus } from '#proto/generated/relevo/v1/status.js';
 import { isAheadOf, isOutdated, termAt } from './report-order.js';
 
 /** A node that answers reports well within this time. A contradiction that lasts longer is real, so it is shown. */

@@ -3,12 +3,7 @@
  * a component that calls them is drawn again when the user chooses another language.
  */
 import { signal } from '@preact/signals';
-import {
-  formatPhrase,
-  toEnglish,
-  type Phrase,
-  type Placeholder,
-} from '#core/events/phrase.js';
+import { formatPhrase, toEnglish, type Phrase, type Placeholder } from '#core/events/phrase.js';
 import { LANGUAGES, type Language } from '#simulator/scenarios/language/texts.js';
 import { CLUSTER_TEXTS } from './cluster.js';
 import { DATA_TEXTS } from './data.js';

@@ -3,10 +3,7 @@
  * hashes, but can often reach only a proxy or one node.
  */
 import { status, type Metadata, type sendUnaryData, type ServerUnaryCall } from '@grpc/grpc-js';
-import type {
-  HashKeysRequest,
-  HashKeysResponse,
-} from '#proto/generated/relevo/v1/admin.js';
+import type { HashKeysRequest, HashKeysResponse } from '#proto/generated/relevo/v1/admin.js';
 import type { TlsIdentity } from '../../tls/index.js';
 import { adminClient } from './admin.js';
 import { OUTCOME_TRAILER, unaryError } from '../errors.js';

@@ -5,10 +5,7 @@
  */
 import { status } from '@grpc/grpc-js';
 import type { Admitted } from '#core/admission/admission.js';
-import {
-  StreamAdmission,
-  type StreamAdmissionPorts,
-} from '#core/admission/stream-admission.js';
+import { StreamAdmission, type StreamAdmissionPorts } from '#core/admission/stream-admission.js';
 import type { Reservation } from '#core/memory/client-memory.js';
 import type { Caller, NodeState, Reply, Request } from '#core/envelope/frames.js';
 import { CALL_BYTES, reserveFor } from '../limits/port-memory.js';

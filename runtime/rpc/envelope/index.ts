@@ -23,6 +23,10 @@ export type { ClientTlsOptions } from '../transport/client-tls.js';
 export { openClient } from '../transport/open-client.js';
 export { logRejections } from '../server/rejection-log.js';
 export { ClientStreams } from './client-streams.js';
-export { type DialedEnvelopeStream, dialEnvelopeStream, type EnvelopeStreamEvents } from './dial.js';
+export {
+  type DialedEnvelopeStream,
+  dialEnvelopeStream,
+  type EnvelopeStreamEvents,
+} from './dial.js';
 export { serveEnvelopeStream, type EnvelopeConnection } from './server.js';
 export { PeerKind } from '#proto/generated/relevo/v1/envelope.js';

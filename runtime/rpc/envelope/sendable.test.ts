@@ -1,11 +1,5 @@
 /** A writer checks each limit of its reader, so that one reply or batch can't end a stream. */
-import {
-  emptyReply,
-  emptyRequest,
-  failure,
-  Outcome,
-  type Reply,
-} from '#core/envelope/frames.js';
+import { emptyReply, emptyRequest, failure, Outcome, type Reply } from '#core/envelope/frames.js';
 import { SERVER_MESSAGE_BYTES_MAX } from '../transport/channel-options.js';
 import { asBuffer } from '../transport/encoded-message.js';
 import { decodeReplies, decodeRequests, encodeRequests, encodeSharedReplies } from './codec.js';

@@ -4,11 +4,7 @@
  * `ClientStreams` adds the admission and back-pressure on top of it.
  */
 import { status } from '@grpc/grpc-js';
-import {
-  type Greeting,
-  PeerKind,
-  type Welcome,
-} from '#proto/generated/relevo/v1/envelope.js';
+import { type Greeting, PeerKind, type Welcome } from '#proto/generated/relevo/v1/envelope.js';
 import { PROGRAM, protocolProblem } from '#core/identity/versions.js';
 import { callerOf, certificateUser, type KnownCaller } from '../caller.js';
 import { GREETING_TIMEOUT_MS } from '../transport/channel-options.js';

@@ -3,11 +3,7 @@
  * environment, which overrides `.env` and the defaults.
  */
 import { InvalidArgumentError, Option, type Command as Parser } from 'commander';
-import {
-  DEFAULT_PORT,
-  loadClientConfig,
-  type ClientConfig,
-} from '#runtime/config/index.js';
+import { DEFAULT_PORT, loadClientConfig, type ClientConfig } from '#runtime/config/index.js';
 import { normalizeEndpoint } from '#runtime/text/addresses.js';
 import { parseRequestId } from '../index.js';
 import type { CliEnvironment } from './environment.js';

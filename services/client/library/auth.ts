@@ -1,8 +1,5 @@
 /** Implements `client.auth`, which manages users, roles and permissions through etcd's Auth API. */
-import {
-  PermissionType,
-  type Permission as WirePermission,
-} from '#proto/generated/messages.js';
+import { PermissionType, type Permission as WirePermission } from '#proto/generated/messages.js';
 import { callMethod } from './call-method.js';
 import type { Calls } from './calls.js';
 import { checkArguments } from './argument-checks.js';

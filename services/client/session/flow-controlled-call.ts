@@ -3,12 +3,7 @@
  * credit: the number of further messages that the server may send. `PendingCall` extends this class instead of holding
  * an instance, so that a call needs only one object.
  */
-import {
-  countedRequestBytes,
-  NO_BYTES,
-  RequestKind,
-  type Reply,
-} from '#core/envelope/frames.js';
+import { countedRequestBytes, NO_BYTES, RequestKind, type Reply } from '#core/envelope/frames.js';
 import {
   storePosition,
   type OutgoingCall,

@@ -3,12 +3,7 @@
  * flight until `endAttempt`. A retry returns it to the queue. It is settled when its caller has the final result. After a
  * timeout or a cancellation, a settled call may still be in flight.
  */
-import {
-  Outcome,
-  RequestKind,
-  serverTimeoutMs,
-  type Caller,
-} from '#core/envelope/frames.js';
+import { Outcome, RequestKind, serverTimeoutMs, type Caller } from '#core/envelope/frames.js';
 import { loadPosition, type OutgoingCalls } from '#core/envelope/outgoing-calls.js';
 import { FlowControlledCall } from './flow-controlled-call.js';
 import {

@@ -26,12 +26,7 @@ import {
   type AnyOperation,
 } from '#core/kv/index.js';
 import type { NodeId } from '#core/raft/index.js';
-import {
-  ANONYMOUS,
-  NO_BYTES,
-  effectiveTimeoutMs,
-  type Request,
-} from '#core/envelope/frames.js';
+import { ANONYMOUS, NO_BYTES, effectiveTimeoutMs, type Request } from '#core/envelope/frames.js';
 import { auditRecord } from '#services/node/auth/audit.js';
 import { findUser, identifyUser } from '#services/node/auth/users.js';
 import type { ConnectionId, Ports } from '#services/node/ports.js';

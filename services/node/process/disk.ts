@@ -37,7 +37,12 @@ import {
   type Steps,
 } from '#core/storage/index.js';
 import { isFileBusy, replaceFile } from '#runtime/lifecycle/replace-file.js';
-import { GuardedFile, statOrUndefined, type Change, type RepairPorts } from './files/guarded-file.js';
+import {
+  GuardedFile,
+  statOrUndefined,
+  type Change,
+  type RepairPorts,
+} from './files/guarded-file.js';
 
 useNativeCrc32(zlib.crc32);
 

@@ -5,11 +5,7 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  endpointText,
-  explainListenError,
-  type NodeConfig,
-} from '#runtime/config/index.js';
+import { endpointText, explainListenError, type NodeConfig } from '#runtime/config/index.js';
 import { hasClusterTls } from '#runtime/tls/index.js';
 import {
   lockDirectory,
@@ -18,11 +14,7 @@ import {
   type DirectoryLock,
   type EventDurations,
 } from '#runtime/lifecycle/index.js';
-import {
-  ClientStreams,
-  logRejections,
-  type GrpcServer,
-} from '#runtime/rpc/envelope/index.js';
+import { ClientStreams, logRejections, type GrpcServer } from '#runtime/rpc/envelope/index.js';
 import { AdminService } from '#proto/generated/relevo/v1/admin.js';
 import { ObserverService } from '#proto/generated/relevo/v1/observe.js';
 import { Refused } from '#core/storage/index.js';

@@ -38,11 +38,7 @@ import {
   type ErrorCode,
   failure,
 } from '#core/envelope/frames.js';
-import {
-  SnapshotResponse,
-  WatchDetails,
-  WatchResponse,
-} from '#proto/generated/messages.js';
+import { SnapshotResponse, WatchDetails, WatchResponse } from '#proto/generated/messages.js';
 import { type ConnectionId, type Ports, forwarderOf } from '../ports.js';
 import { encodePosition, positionOfWatch } from '#services/follower/reads/positions.js';
 import { RequestEvents } from '../status/request-events.js';

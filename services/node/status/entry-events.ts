@@ -3,12 +3,7 @@
  * observes. The limiter decides once for each entry, so an entry has all of its lines or none.
  */
 import { EventLimiter, REQUEST_LIMITS, type Summary } from '#core/events/limiter.js';
-import {
-  formatNodes,
-  phrase,
-  type Arguments,
-  type Phrase,
-} from '#core/events/phrase.js';
+import { formatNodes, phrase, type Arguments, type Phrase } from '#core/events/phrase.js';
 import { CommandMalformed, decodeCommand, type Applied } from '#core/kv/index.js';
 import type { Entry, NodeId, Raft } from '#core/raft/index.js';
 import type { Ports } from '../ports.js';

@@ -5,21 +5,11 @@
  */
 import { FAILOVER_PROBE_KEY } from '#core/api/reserved.js';
 import type { Store } from '#core/kv/index.js';
-import {
-  logIndex,
-  type Entry,
-  type Raft,
-  type Role,
-  allMembers,
-} from '#core/raft/index.js';
+import { logIndex, type Entry, type Raft, type Role, allMembers } from '#core/raft/index.js';
 import { NodeRole, type LeaderTimeout, type NodeState } from '#core/envelope/frames.js';
 import { PROGRAM } from '#core/identity/versions.js';
 import { withoutVerifiers } from '#core/text/hidden-verifiers.js';
-import type {
-  LogCell,
-  NodeStatus,
-  TimerStatus,
-} from '#proto/generated/relevo/v1/status.js';
+import type { LogCell, NodeStatus, TimerStatus } from '#proto/generated/relevo/v1/status.js';
 import type { NodeHealth } from '../health/node-health.js';
 import { describeDifference, type Difference } from '../health/state-check.js';
 import type { Members } from '../members.js';

@@ -1,12 +1,7 @@
 /** A leader without peers and disk: it commits what it proposes at once. */
 import { encodeCommand, Store, type AuthChange } from '#core/kv/index.js';
 import { nodeId } from '#core/raft/index.js';
-import {
-  emptyRequest,
-  RequestKind,
-  type Reply,
-  type Request,
-} from '#core/envelope/frames.js';
+import { emptyRequest, RequestKind, type Reply, type Request } from '#core/envelope/frames.js';
 import { LeaderDuties, type LeaderConfig } from '#services/leader/duties.js';
 import type { AuditRecord, Ports, Report } from '../ports.js';
 import { CLIENT_BOUNDS, type ReplicaConfig } from '../replica-config.js';

@@ -1,9 +1,5 @@
 /** The memory for what one call will send to its client: a response, or the events of a watch stream. */
-import type {
-  ClientMemory,
-  MemoryOwner,
-  Reservation,
-} from '#core/memory/client-memory.js';
+import type { ClientMemory, MemoryOwner, Reservation } from '#core/memory/client-memory.js';
 
 /** Output up to this size never waits. The port counts it while it is unsent. */
 export const SMALL_BYTES_MAX = 32 * 1024;

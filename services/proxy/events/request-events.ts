@@ -1,11 +1,6 @@
 /** Reports where each request went, how long it waited, or why it failed. Under load it reports counts instead. */
 import { Status } from '#core/api/errors.js';
-import {
-  METHODS,
-  methodWithNumber,
-  type MethodName,
-  type RequestOf,
-} from '#core/api/methods.js';
+import { METHODS, methodWithNumber, type MethodName, type RequestOf } from '#core/api/methods.js';
 import { loggedRequestId } from '#core/diagnostics/request-id.js';
 import { formatKey } from '#core/events/key-text.js';
 import {
@@ -17,13 +12,7 @@ import {
 } from '#core/events/limiter.js';
 import { phrase, type Phrase } from '#core/events/phrase.js';
 import { decode, MalformedMessage } from '#core/protobuf/index.js';
-import {
-  NodeRole,
-  Outcome,
-  RequestKind,
-  type Reply,
-  type Request,
-} from '#core/envelope/frames.js';
+import { NodeRole, Outcome, RequestKind, type Reply, type Request } from '#core/envelope/frames.js';
 import type { Health } from '../health.js';
 import type { PendingRequest } from '../requests/pending-request.js';
 import type { Report, RouterNodeView } from '../types.js';

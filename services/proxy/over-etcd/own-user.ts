@@ -3,10 +3,7 @@
  * decides when to get a new one. It is pure code: ../login.ts and the simulator make the calls.
  */
 import { decode, encode } from '#core/protobuf/index.js';
-import {
-  AuthenticateRequest,
-  AuthenticateResponse,
-} from '#proto/generated/messages.js';
+import { AuthenticateRequest, AuthenticateResponse } from '#proto/generated/messages.js';
 
 /** The next call to make: the caller's request with this token (empty before a login), or a login. */
 export type LoginStep =

@@ -1,11 +1,6 @@
 import fc from 'fast-check';
 import { decode, decodeViews, encode, type Encodable } from '#core/protobuf/index.js';
-import {
-  RangeRequest,
-  RangeResponse,
-  SortOrder,
-  SortTarget,
-} from '#proto/generated/messages.js';
+import { RangeRequest, RangeResponse, SortOrder, SortTarget } from '#proto/generated/messages.js';
 import { NO_BYTES } from '#core/envelope/frames.js';
 import { RangePages, splitPage } from './range-pages.js';
 

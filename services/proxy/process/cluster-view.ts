@@ -2,11 +2,7 @@
  * Describes the cluster as this proxy sees it, for `relevo cluster`, the readiness check, the metrics and the
  * dashboard. It uses only the states that the nodes have reported, so it also works during an outage.
  */
-import {
-  evaluateHealth,
-  unknownNodeState,
-  type ClusterView,
-} from '#runtime/rpc/admin/admin.js';
+import { evaluateHealth, unknownNodeState, type ClusterView } from '#runtime/rpc/admin/admin.js';
 import type { NodeState } from '#core/envelope/frames.js';
 import type { NodeReport } from '#core/identity/seen-clusters.js';
 import type { BackendStatus } from './backend.js';

@@ -4,20 +4,11 @@ import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Relevo, RelevoError } from '#services/client/index.js';
-import {
-  loadNodeConfig,
-  loadProxyConfig,
-  type ProxyConfig,
-} from '#runtime/config/index.js';
+import { loadNodeConfig, loadProxyConfig, type ProxyConfig } from '#runtime/config/index.js';
 import { StartRefused } from '#runtime/lifecycle/index.js';
 import { startNode, type RunningNode } from '#services/node/process/index.js';
 import { AdminClient, type ClusterResponse } from '#proto/generated/relevo/v1/admin.js';
-import {
-  METHODS,
-  type MethodName,
-  type NewRequest,
-  type ResponseOf,
-} from '#core/api/methods.js';
+import { METHODS, type MethodName, type NewRequest, type ResponseOf } from '#core/api/methods.js';
 import { decode, encode } from '#core/protobuf/index.js';
 import { startProxy, type RunningProxy } from './start.js';
 

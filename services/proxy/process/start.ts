@@ -59,12 +59,7 @@ import { serveGrpc } from './api/grpc/server.js';
 import { CutOffCalls } from './api/cut-off-calls.js';
 import { explainRefusal } from './api/grpc/transport-errors.js';
 import { Upstream } from './api/upstream.js';
-import type {
-  Backend,
-  BackendServices,
-  BackendStatus,
-  StreamFilter,
-} from './backend.js';
+import type { Backend, BackendServices, BackendStatus, StreamFilter } from './backend.js';
 import { UnreadResponses } from './api/unread-responses.js';
 import { createMachineHandlers, WatchStreams } from './api/machines.js';
 import { Nodes } from './nodes/nodes.js';

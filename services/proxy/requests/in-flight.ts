@@ -3,12 +3,7 @@
  * uses their waiting times to notice a node that is alive, but answers nothing. Times are milliseconds on the router's
  * clock.
  */
-import {
-  emptyRequest,
-  mayWaitLong,
-  RequestKind,
-  type Welcome,
-} from '#core/envelope/frames.js';
+import { emptyRequest, mayWaitLong, RequestKind, type Welcome } from '#core/envelope/frames.js';
 import { OutgoingCalls, type NextId } from '#core/envelope/outgoing-calls.js';
 import { createFrame, type AssignedNode, type PendingRequest } from './pending-request.js';
 

@@ -2,12 +2,7 @@ import { ERRORS } from '#core/api/errors.js';
 import { METHODS } from '#core/api/methods.js';
 import { decode, encode } from '#core/protobuf/index.js';
 import { Outcome, RequestKind, type Reply, type Request } from '#core/envelope/frames.js';
-import {
-  Position,
-  RangeRequest,
-  RangeResponse,
-  TxnRequest,
-} from '#proto/generated/messages.js';
+import { Position, RangeRequest, RangeResponse, TxnRequest } from '#proto/generated/messages.js';
 import { CLIENT, read, reply, threeNodes, write, type Bench } from '../testing/bench.js';
 
 const KEY = { key: 'k', serializable: true };

@@ -11,12 +11,7 @@
 import { ERRORS } from '#core/api/errors.js';
 import { METHODS } from '#core/api/methods.js';
 import { decodeViews, encode, MalformedMessage } from '#core/protobuf/index.js';
-import {
-  RequestKind,
-  type NodeState,
-  type Reply,
-  type Request,
-} from '#core/envelope/frames.js';
+import { RequestKind, type NodeState, type Reply, type Request } from '#core/envelope/frames.js';
 import {
   CompactionResponse as OnlyHeader,
   Position,

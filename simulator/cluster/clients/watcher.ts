@@ -5,12 +5,7 @@
  */
 import type { Change, Watch, WatchResult } from '#core/kv/index.js';
 import { decode } from '#core/protobuf/index.js';
-import {
-  EventType,
-  FilterType,
-  WatchResponse,
-  type Event,
-} from '#proto/generated/messages.js';
+import { EventType, FilterType, WatchResponse, type Event } from '#proto/generated/messages.js';
 import { encodeRequest } from '#services/client/session/encoded-request.js';
 import type { EncodedRequest, Settlement } from '#services/client/session/session-types.js';
 import { revisionOf } from './actions.js';

@@ -1,11 +1,6 @@
 /** Each wrong way to serve a watch must be found. */
 import type { HistoryChange } from '#core/kv/types.js';
-import {
-  encodeCommand,
-  type Change,
-  type Watch,
-  type WatchResult,
-} from '#core/kv/index.js';
+import { encodeCommand, type Change, type Watch, type WatchResult } from '#core/kv/index.js';
 import { compaction } from '#core/kv/commands/command-text.js';
 import { logIndex, term } from '#core/raft/index.js';
 import { operationOf } from '../testing/operations.js';

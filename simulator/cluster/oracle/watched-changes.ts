@@ -4,13 +4,7 @@
  */
 import { isBefore, startOf } from '#core/kv/data/history-position.js';
 import { inRange } from '#core/kv/data/key-range.js';
-import type {
-  Change,
-  HistoryChange,
-  HistoryPosition,
-  Watch,
-  WatchResult,
-} from '#core/kv/index.js';
+import type { Change, HistoryChange, HistoryPosition, Watch, WatchResult } from '#core/kv/index.js';
 import { PropertyBroken } from '../invariants/broken.js';
 import type { ReferenceStore } from './reference-store.js';
 

@@ -3,10 +3,7 @@ import { SESSION_RULES, type SessionRules } from '#services/client/session/sessi
 import { DETECTOR_RULES, type DetectorRules } from '#core/failure-detector/index.js';
 import { productionRules, type StateRules } from '#core/kv/index.js';
 import { NODE_RULES, type NodeRules } from '#services/node/replica.js';
-import {
-  IDENTITY_RULES,
-  type IdentityRules,
-} from '#services/proxy/cluster-identity.js';
+import { IDENTITY_RULES, type IdentityRules } from '#services/proxy/cluster-identity.js';
 import { ROUTER_RULES, type RouterRules } from '#services/proxy/router.js';
 import { RULES, type Rules } from '#core/raft/index.js';
 import type { WorldRules } from '../../cluster/index.js';

@@ -8,10 +8,7 @@ import {
   type Request,
   type Welcome,
 } from '#core/envelope/frames.js';
-import {
-  FAILURE_DETECTION,
-  SlowReads,
-} from '#services/proxy/over-etcd/slow-reads.js';
+import { FAILURE_DETECTION, SlowReads } from '#services/proxy/over-etcd/slow-reads.js';
 import { Router, ROUTER_DEFAULTS, type RouterRules } from '#services/proxy/router.js';
 import type { RouterEvent } from '#services/proxy/types.js';
 import { EventQueue } from '../../cluster/event-queue.js';

@@ -4,16 +4,9 @@
  */
 import type { Change } from '#core/kv/index.js';
 import { decode, encode } from '#core/protobuf/index.js';
-import {
-  WatchRequest,
-  WatchResponse,
-  type WatchCreateRequest,
-} from '#proto/generated/messages.js';
+import { WatchRequest, WatchResponse, type WatchCreateRequest } from '#proto/generated/messages.js';
 import type { Selection } from '#services/proxy/over-etcd/watches/member-watch.js';
-import type {
-  WatchCall,
-  WatchCallEvents,
-} from '#services/proxy/over-etcd/watches/ports.js';
+import type { WatchCall, WatchCallEvents } from '#services/proxy/over-etcd/watches/ports.js';
 import type { Random } from '../../cluster/random.js';
 import type { ModelEtcd } from '../etcd.js';
 import type { Note } from './events.js';

@@ -2,13 +2,7 @@
 import type { Put } from '#core/kv/index.js';
 import { ClientMemory } from '#core/memory/client-memory.js';
 import { decode, encode } from '#core/protobuf/index.js';
-import {
-  emptyRequest,
-  failure,
-  Outcome,
-  RequestKind,
-  type Reply,
-} from '#core/envelope/frames.js';
+import { emptyRequest, failure, Outcome, RequestKind, type Reply } from '#core/envelope/frames.js';
 import { WatchRequest, WatchResponse } from '#proto/generated/messages.js';
 import type { Selection } from '#services/proxy/over-etcd/watches/member-watch.js';
 import { SharedWatches } from '#services/proxy/over-etcd/watches/shared-watches.js';

@@ -22,10 +22,7 @@ import {
 import { loadProxyConfig } from '#runtime/config/index.js';
 import { notConnectedError } from '#services/proxy/process/over-etcd/failures.js';
 import { recordKey } from '#services/proxy/process/over-etcd/reserved-keys.js';
-import {
-  WriteSessions,
-  WriteTarget,
-} from '#services/proxy/process/over-etcd/write-sessions.js';
+import { WriteSessions, WriteTarget } from '#services/proxy/process/over-etcd/write-sessions.js';
 import { startProxy } from '#services/proxy/process/start.js';
 import { EtcdConnection } from '../../bench/etcd/etcd-connection.js';
 import { choosePort } from '#tools/cluster/ports.js';

@@ -1,23 +1,8 @@
 /** The admission of real ports, with users on. A Relevo cluster also acts as the etcd behind a second proxy. */
-import {
-  METHODS,
-  type Method,
-  type MethodName,
-  type NewRequest,
-} from '#core/api/methods.js';
+import { METHODS, type Method, type MethodName, type NewRequest } from '#core/api/methods.js';
 import { decode, encode } from '#core/protobuf/index.js';
-import {
-  emptyRequest,
-  RequestKind,
-  type Reply,
-  type Request,
-} from '#core/envelope/frames.js';
-import {
-  closeAll,
-  closeLater,
-  dial,
-  repliesIn,
-} from '#runtime/rpc/envelope/testing/loopback.js';
+import { emptyRequest, RequestKind, type Reply, type Request } from '#core/envelope/frames.js';
+import { closeAll, closeLater, dial, repliesIn } from '#runtime/rpc/envelope/testing/loopback.js';
 import { EtcdConnection } from '../../bench/etcd/etcd-connection.js';
 import { startProxyHere } from '../../etcd/behind-proxy.js';
 import { afterTest, leaderOf, sharedCluster } from '../fixture.js';

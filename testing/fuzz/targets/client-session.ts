@@ -10,10 +10,7 @@ import {
   type Welcome,
 } from '#core/envelope/frames.js';
 import { ClientSession } from '#services/client/session/session.js';
-import {
-  SESSION_DEFAULTS,
-  type SessionEvent,
-} from '#services/client/session/session-types.js';
+import { SESSION_DEFAULTS, type SessionEvent } from '#services/client/session/session-types.js';
 import { replies, WELCOME, welcomes } from '../inputs/frames.js';
 import { weighted } from '../inputs/mutations.js';
 import { holds, type Target } from '../target.js';

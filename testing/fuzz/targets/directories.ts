@@ -1,12 +1,6 @@
 /** Whole data directories, as a start and `inspect` read them. */
 import fc from 'fast-check';
-import {
-  compare,
-  inspect,
-  Refused,
-  type Inspection,
-  type Steps,
-} from '#core/storage/index.js';
+import { compare, inspect, Refused, type Inspection, type Steps } from '#core/storage/index.js';
 import {
   isRecovered,
   smallDirectories,

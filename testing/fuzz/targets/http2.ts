@@ -6,12 +6,7 @@ import fc, { type Arbitrary } from 'fast-check';
 import { ClientConnection } from '#runtime/rpc/http2/client-connection.js';
 import type { Connection } from '#runtime/rpc/http2/connection.js';
 import { Flag, FrameType } from '#runtime/rpc/http2/frames.js';
-import {
-  encodeRequest,
-  encodeTrailers,
-  OK,
-  RESPONSE_HEADERS,
-} from '#runtime/rpc/http2/headers.js';
+import { encodeRequest, encodeTrailers, OK, RESPONSE_HEADERS } from '#runtime/rpc/http2/headers.js';
 import { encodeFields, type Field } from '#runtime/rpc/http2/hpack.js';
 import {
   frame,

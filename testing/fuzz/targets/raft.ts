@@ -1,12 +1,6 @@
 /** The consensus core, with peers that send well-formed garbage. */
 import fc from 'fast-check';
-import {
-  InvariantBroken,
-  logIndex,
-  term,
-  type Effect,
-  type Message,
-} from '#core/raft/index.js';
+import { InvariantBroken, logIndex, term, type Effect, type Message } from '#core/raft/index.js';
 import { validateMessage } from '#core/raft/message-validation.js';
 import { entriesOf, Solo } from '#core/raft/testing/solo.js';
 import { toEnglish } from '#core/events/phrase.js';

@@ -10,11 +10,7 @@ import {
 import { InvariantBroken, nodeId } from '#core/raft/index.js';
 import { awaitsReply, RequestKind } from '#core/envelope/frames.js';
 import { Storage, type DiskCompletion } from '#core/storage/index.js';
-import {
-  decodeRequests,
-  encodeReplies,
-  encodeRequests,
-} from '#runtime/rpc/envelope/codec.js';
+import { decodeRequests, encodeReplies, encodeRequests } from '#runtime/rpc/envelope/codec.js';
 import { SimulatedDisk } from '#simulator/cluster/disk/disk.js';
 import { MalformedMessage } from '#core/protobuf/index.js';
 import { Random } from '#simulator/cluster/random.js';

@@ -1,10 +1,7 @@
 /** The lines of the storage, one by one. */
 import fc, { type Arbitrary } from 'fast-check';
 import { decodeLines, encodeEntries, LinesMalformed } from '#core/storage/index.js';
-import {
-  encodeSnapshotHeader,
-  readSnapshotHeader,
-} from '#core/storage/snapshot/snapshot-file.js';
+import { encodeSnapshotHeader, readSnapshotHeader } from '#core/storage/snapshot/snapshot-file.js';
 import {
   encodeTruncation,
   encodeIdentity,

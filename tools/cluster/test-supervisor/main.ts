@@ -5,11 +5,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import {
-  checkSettingName,
-  PER_PROCESS_SETTINGS,
-  prefixedName,
-} from '#runtime/config/index.js';
+import { checkSettingName, PER_PROCESS_SETTINGS, prefixedName } from '#runtime/config/index.js';
 import { Cluster } from '../cluster.js';
 import { reservePorts } from '../ports.js';
 import { findReadinessProblemOverHttp } from '../readiness.js';

@@ -1,10 +1,6 @@
 /** Types lines at the prompt of a real cluster, as on a terminal with 80 columns. */
 import { Connections } from '#services/client/cli/connections.js';
-import {
-  COMMANDS,
-  settingsForEndpoints,
-  terminalEnvironment,
-} from '#services/client/cli/index.js';
+import { COMMANDS, settingsForEndpoints, terminalEnvironment } from '#services/client/cli/index.js';
 import { runLine } from '#services/client/cli/prompt/run-line.js';
 import type { Cluster } from '../cluster.js';
 import { createLauncher } from '../prompt/launcher.js';

@@ -3,11 +3,7 @@
  * loads such code. It is not part of the package, which is also what a host installs.
  */
 import { basename, resolve } from 'node:path';
-import {
-  EXERCISE_NAMES,
-  EXERCISES,
-  isExerciseName,
-} from '#simulator/exercises/catalogue.js';
+import { EXERCISE_NAMES, EXERCISES, isExerciseName } from '#simulator/exercises/catalogue.js';
 import { worldRules, type Wrong } from '#simulator/mutants/bugs/wrong.js';
 import { ORDER_VARIABLE, type ExerciseOrder } from '../../cluster/exercise.js';
 import { compileExercise, ExerciseError, exerciseFile, loadExercise } from '../loader.js';

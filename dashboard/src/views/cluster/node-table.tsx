@@ -3,11 +3,7 @@
  * behind the picture of the cluster, and screen readers use it instead of that picture.
  */
 import type { ComponentChild } from 'preact';
-import type {
-  MemberStatus,
-  NodeStatus,
-  TimerStatus,
-} from '#proto/generated/relevo/v1/status.js';
+import type { MemberStatus, NodeStatus, TimerStatus } from '#proto/generated/relevo/v1/status.js';
 import { NO_NODE } from '../../sources/source.js';
 import {
   frame,

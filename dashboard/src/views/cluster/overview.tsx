@@ -3,11 +3,7 @@
  * the next one takes.
  */
 import type { ComponentChildren } from 'preact';
-import type {
-  ClusterStatus,
-  Failover,
-  MemberStatus,
-} from '#proto/generated/relevo/v1/status.js';
+import type { ClusterStatus, Failover, MemberStatus } from '#proto/generated/relevo/v1/status.js';
 import { findLeader } from '../../state/consistent-view.js';
 import { frame, nodeName } from '../../state/store.js';
 import { t } from '../../texts/translations.js';

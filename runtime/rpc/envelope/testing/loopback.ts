@@ -136,7 +136,11 @@ export function dial(
   address: string,
   greeting = GREETING,
   options: Parameters<typeof dialEnvelopeStream>[3] = {},
-): { session: DialedEnvelopeStream; journal: Journal<ClientEntry>; lost: () => Promise<StreamEnd> } {
+): {
+  session: DialedEnvelopeStream;
+  journal: Journal<ClientEntry>;
+  lost: () => Promise<StreamEnd>;
+} {
   const journal = new Journal<ClientEntry>();
   const session = dialEnvelopeStream(
     address,

@@ -10,11 +10,7 @@ import {
 import { describePosition } from '#services/archiver/archive.js';
 import { lifeName } from '#services/archiver/layout.js';
 import { readChangesAfter, readMoment } from '#services/archiver/moments.js';
-import {
-  NEWEST,
-  type KeyConsumer,
-  type SeriesState,
-} from '#services/archiver/series-reader.js';
+import { NEWEST, type KeyConsumer, type SeriesState } from '#services/archiver/series-reader.js';
 import { UNKNOWN_TTL_SECONDS } from '#services/archiver/series-writer.js';
 import { readIdentity } from '#services/archiver/process/cluster-port.js';
 import { BackupWriter } from '../backup/backup-writer.js';

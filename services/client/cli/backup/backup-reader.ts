@@ -10,11 +10,7 @@ import {
   restoredLine,
   type RestorePlan,
 } from '#core/kv/index.js';
-import {
-  backupReader,
-  type BackupHeader,
-  type LineFileReader,
-} from '#core/storage/index.js';
+import { backupReader, type BackupHeader, type LineFileReader } from '#core/storage/index.js';
 import { PreconditionFailed, UsageError } from '../exit-code.js';
 import type { Progress } from '../output/progress.js';
 

@@ -5,12 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  beginRestore,
-  LineTooLong,
-  restoreDirectory,
-  RESTORING,
-} from '#core/storage/index.js';
+import { beginRestore, LineTooLong, restoreDirectory, RESTORING } from '#core/storage/index.js';
 import { quorumSize } from '#runtime/config/node-list.js';
 import { isLockFile } from '#runtime/lifecycle/index.js';
 import { UsageError } from '../exit-code.js';

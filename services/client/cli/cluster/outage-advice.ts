@@ -1,11 +1,7 @@
 /** What `relevo cluster` and `relevo doctor` advise if the nodes belong to several clusters, or wait for other nodes. */
 import { formatTime } from '#core/kv/index.js';
 import type { NodeState } from '#core/envelope/frames.js';
-import {
-  hasLeader,
-  nameCluster,
-  type SeenCluster,
-} from '#core/identity/seen-clusters.js';
+import { hasLeader, nameCluster, type SeenCluster } from '#core/identity/seen-clusters.js';
 import type { ClusterConflict } from '#proto/generated/relevo/v1/admin.js';
 import { parseNodeList } from '#runtime/config/index.js';
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';

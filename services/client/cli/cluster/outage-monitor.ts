@@ -6,11 +6,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { status, type ServiceError } from '@grpc/grpc-js';
 import { parseEndpoint } from '#runtime/config/index.js';
-import {
-  connectionCauses,
-  isPartitioned,
-  mayNodeBeRestarting,
-} from './connection-causes.js';
+import { connectionCauses, isPartitioned, mayNodeBeRestarting } from './connection-causes.js';
 import { streamEnd } from '#runtime/rpc/transport/stream-end.js';
 import { probeCause } from '#runtime/rpc/transport/port-probe.js';
 import { hasCode, RelevoError } from '../../index.js';

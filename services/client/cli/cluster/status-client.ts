@@ -12,11 +12,7 @@ import {
 } from '@grpc/grpc-js';
 import type { Profile, TlsIdentity } from '#runtime/tls/index.js';
 import { loadIdentity } from '../../library/tls.js';
-import {
-  adminClient,
-  evaluateHealth,
-  type ClusterView,
-} from '#runtime/rpc/admin/admin.js';
+import { adminClient, evaluateHealth, type ClusterView } from '#runtime/rpc/admin/admin.js';
 import { metadataOf } from '#runtime/rpc/caller.js';
 import { OUTCOME_TRAILER } from '#runtime/rpc/errors.js';
 import { explainBareEtcd } from '#runtime/rpc/transport/stream-end.js';

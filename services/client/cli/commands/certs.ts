@@ -2,11 +2,7 @@
  * `relevo certs` creates and renews a cluster's two certificate authorities (CAs), and a certificate for each process
  * (node, proxy or client). This file parses options and prints; `runtime/tls/authority` issues the certificates.
  */
-import type {
-  Certificate,
-  CertificateDirectory,
-  Process,
-} from '#runtime/tls/authority/index.js';
+import type { Certificate, CertificateDirectory, Process } from '#runtime/tls/authority/index.js';
 import { nodeName } from '#runtime/config/index.js';
 import type { Invocation } from '../invocation.js';
 import { ExitCode, UsageError } from '../exit-code.js';

@@ -6,11 +6,7 @@ import { existsSync, renameSync, rmSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { clusterNameOf } from '#core/identity/cluster-id.js';
 import { restoredHead, tableLines } from '#core/kv/index.js';
-import {
-  AtomicFile,
-  syncDirectory,
-  WriteFailed,
-} from '#runtime/lifecycle/atomic-file.js';
+import { AtomicFile, syncDirectory, WriteFailed } from '#runtime/lifecycle/atomic-file.js';
 import { nodes as nodeList } from '#runtime/config/node-list.js';
 import { shellQuote } from '#core/text/shell-quote.js';
 import { createCluster, describeStart, type FirstNode } from '../backup/new-cluster.js';

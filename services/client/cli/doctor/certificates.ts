@@ -1,11 +1,6 @@
 /** The TLS checks of `relevo doctor`. They find invalid files, and certificates and CAs that expire soon. */
 import type { X509Certificate } from 'node:crypto';
-import {
-  readMaterial,
-  TlsProblem,
-  type NodeProfiles,
-  type Profile,
-} from '#runtime/tls/index.js';
+import { readMaterial, TlsProblem, type NodeProfiles, type Profile } from '#runtime/tls/index.js';
 import { badFinding, warnFinding, okFinding, type Finding } from './finding.js';
 
 /** The TLS settings of a process, for each role that it has in a connection. */

@@ -1,10 +1,5 @@
 /** Collects the names of the nodes while `inspect` reads a directory. Votes and memberships contain only ids. */
-import {
-  CommandMalformed,
-  decodeCommand,
-  Malformed,
-  parseStateLine,
-} from '#core/kv/index.js';
+import { CommandMalformed, decodeCommand, Malformed, parseStateLine } from '#core/kv/index.js';
 import type { StateReader } from '#core/storage/index.js';
 import { printableLine } from '#core/text/safe-text.js';
 

@@ -22,11 +22,7 @@ import {
 } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
-import {
-  AtomicFile,
-  writeAtomically,
-  WriteFailed,
-} from '#runtime/lifecycle/atomic-file.js';
+import { AtomicFile, writeAtomically, WriteFailed } from '#runtime/lifecycle/atomic-file.js';
 import { tryRead } from '../backup/backup-reader.js';
 import { PreconditionFailed } from '../exit-code.js';
 import type { Edit, Step } from './plan.js';

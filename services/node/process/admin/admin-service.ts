@@ -3,22 +3,10 @@
  * describes the cluster as it sees it. None of these calls needs a leader.
  */
 import { type NodeId, allMembers } from '#core/raft/index.js';
-import type {
-  AdminServer,
-  ClusterResponse,
-  MemberList,
-} from '#proto/generated/relevo/v1/admin.js';
+import type { AdminServer, ClusterResponse, MemberList } from '#proto/generated/relevo/v1/admin.js';
 import { NodeRole } from '#proto/generated/relevo/v1/envelope.js';
-import {
-  endpointText,
-  parseNodeAddress,
-  type NodeConfig,
-} from '#runtime/config/index.js';
-import {
-  evaluateHealth,
-  unknownNodeState,
-  type ReportedNode,
-} from '#runtime/rpc/admin/admin.js';
+import { endpointText, parseNodeAddress, type NodeConfig } from '#runtime/config/index.js';
+import { evaluateHealth, unknownNodeState, type ReportedNode } from '#runtime/rpc/admin/admin.js';
 import { forwardHashKeys, wasForwarded } from '#runtime/rpc/admin/hash-keys.js';
 import { internalError } from '#runtime/rpc/server/call-boundary.js';
 import type { TlsIdentity } from '#runtime/tls/index.js';

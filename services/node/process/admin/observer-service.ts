@@ -4,16 +4,9 @@
  * needs the role root.
  */
 import { status, type sendUnaryData } from '@grpc/grpc-js';
-import type {
-  ObserverServer,
-  ReadFileRequest,
-} from '#proto/generated/relevo/v1/observe.js';
+import type { ObserverServer, ReadFileRequest } from '#proto/generated/relevo/v1/observe.js';
 import type { Purpose } from '#core/api/purposes.js';
-import {
-  listDataFiles,
-  readDataFile,
-  allowedPath,
-} from '#runtime/rpc/admin/data-files.js';
+import { listDataFiles, readDataFile, allowedPath } from '#runtime/rpc/admin/data-files.js';
 import type { OperatorCall, Operators } from './operators.js';
 import { SUBSCRIBERS_MAX, type Observation } from './observation.js';
 import type { FaultInjector } from '../environment.js';

@@ -8,12 +8,7 @@ import { asAdmitted } from '#core/admission/admission.js';
 import { METHODS } from '#core/api/methods.js';
 import type { Purpose } from '#core/api/purposes.js';
 import type { Refused } from '#core/kv/index.js';
-import {
-  emptyRequest,
-  RequestKind,
-  type Caller,
-  type Reply,
-} from '#core/envelope/frames.js';
+import { emptyRequest, RequestKind, type Caller, type Reply } from '#core/envelope/frames.js';
 import { callerOf } from '#runtime/rpc/caller.js';
 import { unaryError, type UnaryError } from '#runtime/rpc/errors.js';
 import { auditRecord } from '../../auth/audit.js';

@@ -2,12 +2,7 @@
  * Wraps the real disk of a node, and makes it hang, be full, or fail while `ActiveFaults` has such a fault. So the
  * dashboard and the lessons can show these failures with real processes.
  */
-import type {
-  DiskCompletion,
-  DiskErrorCode,
-  DiskRequest,
-  Steps,
-} from '#core/storage/index.js';
+import type { DiskCompletion, DiskErrorCode, DiskRequest, Steps } from '#core/storage/index.js';
 import type { NodeDisk } from '../environment.js';
 import type { ActiveFaults } from './active-faults.js';
 

@@ -4,12 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { logIndex, nodeId, term, type Entry } from '#core/raft/index.js';
-import {
-  encodeCommitted,
-  inspect,
-  Storage,
-  type StorageEvent,
-} from '#core/storage/index.js';
+import { encodeCommitted, inspect, Storage, type StorageEvent } from '#core/storage/index.js';
 import {
   COMMITTED,
   SNAPSHOTS,

@@ -4,11 +4,7 @@
  */
 import { bucketReading } from '#runtime/lifecycle/index.js';
 import { isHalted } from '#runtime/rpc/admin/cluster-health.js';
-import {
-  addEtcdServerMetrics,
-  memberLabel,
-  type Metrics,
-} from '#runtime/telemetry/index.js';
+import { addEtcdServerMetrics, memberLabel, type Metrics } from '#runtime/telemetry/index.js';
 import { allMembers } from '#core/raft/index.js';
 import { ROUND_TRIP_BOUNDS_MS, type PeerTraffic } from '../../status/peer-traffic.js';
 import type { RunningNode } from '../start.js';

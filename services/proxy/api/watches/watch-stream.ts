@@ -9,11 +9,7 @@
 import { WATCH_PARTS_MAX } from '#core/api/sizes.js';
 import { NO_BYTES } from '#core/envelope/frames.js';
 import { decode, encode, type Int64 } from '#core/protobuf/index.js';
-import {
-  Position,
-  WatchRequest,
-  type WatchCreateRequest,
-} from '#proto/generated/messages.js';
+import { Position, WatchRequest, type WatchCreateRequest } from '#proto/generated/messages.js';
 import {
   createFailure,
   type CallEvent,

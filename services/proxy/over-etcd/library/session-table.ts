@@ -5,11 +5,7 @@
  * Sessions exist only in the memory of this process. Forgetting one is always safe: its client gets `session-expired`,
  * reports the writes that it had sent before as unknown, and opens a new session for the others.
  */
-import {
-  ClientMemory,
-  type MemoryOwner,
-  type Reservation,
-} from '#core/memory/client-memory.js';
+import { ClientMemory, type MemoryOwner, type Reservation } from '#core/memory/client-memory.js';
 import {
   emptyReply,
   failure,

@@ -1,16 +1,7 @@
 /** The router's side of one watch: how far it is, its flow control, and the messages that wait for its client. */
 import { decode } from '#core/protobuf/index.js';
-import {
-  emptyReply,
-  NO_BYTES,
-  Outcome,
-  type Request,
-} from '#core/envelope/frames.js';
-import {
-  Position,
-  WatchCreateRequest,
-  WatchRequest,
-} from '#proto/generated/messages.js';
+import { emptyReply, NO_BYTES, Outcome, type Request } from '#core/envelope/frames.js';
+import { Position, WatchCreateRequest, WatchRequest } from '#proto/generated/messages.js';
 import { WatchMessage, type EventMessage } from './messages.js';
 import type { Outbox } from './outbox.js';
 import type { WatchPorts } from './ports.js';

@@ -7,15 +7,8 @@ import type { SeenRevision } from '#core/kv/index.js';
 import type { ClientMemory, Reservation } from '#core/memory/client-memory.js';
 import { encode } from '#core/protobuf/index.js';
 import { NO_BYTES } from '#core/envelope/frames.js';
-import {
-  Position,
-  WatchDetails,
-  WatchResponse,
-} from '#proto/generated/messages.js';
-import {
-  readEventRevision,
-  type EncodedEvent,
-} from '../../api/watches/watch-updates.js';
+import { Position, WatchDetails, WatchResponse } from '#proto/generated/messages.js';
+import { readEventRevision, type EncodedEvent } from '../../api/watches/watch-updates.js';
 
 /** The estimated memory of a queued message without its payload. */
 const OVERHEAD_BYTES = 1024;

@@ -4,17 +4,9 @@
  * server/etcdserver/api/v3rpc/watch.go.
  */
 import type { Reservation } from '#core/memory/client-memory.js';
-import {
-  encode,
-  totalLength,
-  type Encodable,
-  type Int64,
-} from '#core/protobuf/index.js';
+import { encode, totalLength, type Encodable, type Int64 } from '#core/protobuf/index.js';
 import { failure, NO_BYTES, Outcome, type Reply } from '#core/envelope/frames.js';
-import {
-  WatchRequest,
-  type WatchCreateRequest,
-} from '#proto/generated/messages.js';
+import { WatchRequest, type WatchCreateRequest } from '#proto/generated/messages.js';
 import { SMALL_BYTES_MAX } from '../../api/output-memory.js';
 import {
   parseUpdate,

@@ -1,10 +1,5 @@
 /** The state machine for all watches at one member of etcd. It divides them into groups that share streams (README.md). */
-import {
-  failure,
-  Outcome,
-  type Reply,
-  type Request,
-} from '#core/envelope/frames.js';
+import { failure, Outcome, type Reply, type Request } from '#core/envelope/frames.js';
 import { MemberWatch } from './member-watch.js';
 import type { WatchPorts } from './ports.js';
 import { WatchGroup } from './watch-group.js';

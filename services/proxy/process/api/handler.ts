@@ -6,7 +6,12 @@
 import type { Method, MethodName, METHODS } from '#core/api/methods.js';
 import type { KnownCaller } from '#runtime/rpc/caller.js';
 import type { EncodedMessage } from '#runtime/rpc/transport/encoded-message.js';
-import type { CallSettings, CancelSignal, OpenWatch, WatchListener } from '#services/client/index.js';
+import type {
+  CallSettings,
+  CancelSignal,
+  OpenWatch,
+  WatchListener,
+} from '#services/client/index.js';
 import type { Headers, PageOptions } from '../../api/machine.js';
 
 /** The context of one call. A handler may copy it with another deadline or signal, for a request of its own. */

@@ -25,10 +25,7 @@ import { runInTurn } from './queueing.js';
 import type { Admission } from '#core/admission/admission.js';
 import type { ClientMemory, MemoryOwner } from '#core/memory/client-memory.js';
 import { totalLength } from '#core/protobuf/index.js';
-import {
-  LongMessage,
-  type EncodedMessage,
-} from '#runtime/rpc/transport/encoded-message.js';
+import { LongMessage, type EncodedMessage } from '#runtime/rpc/transport/encoded-message.js';
 
 type MachineFactory = (ports: CallPorts, call: ApiCall) => CallMachine;
 /** What a machine needs of the back end. */

@@ -10,10 +10,7 @@ import { METHODS } from '#core/api/methods.js';
 import { withoutPairs, type PairsMethod } from '#core/api/omitted-pairs.js';
 import { decodeViews, encode, totalLength } from '#core/protobuf/index.js';
 import type { Reply } from '#core/envelope/frames.js';
-import {
-  LeaseTimeToLiveRequest,
-  LeaseTimeToLiveResponse,
-} from '#proto/generated/messages.js';
+import { LeaseTimeToLiveRequest, LeaseTimeToLiveResponse } from '#proto/generated/messages.js';
 import {
   completeResponse,
   hasCode,

@@ -5,11 +5,7 @@
 import { Status } from '#core/api/errors.js';
 import { METHODS, type NewRequest } from '#core/api/methods.js';
 import { decode, encode, type Int64 } from '#core/protobuf/index.js';
-import type {
-  ChangeMemberResponse,
-  Member,
-  MemberDescription,
-} from '#proto/generated/messages.js';
+import type { ChangeMemberResponse, Member, MemberDescription } from '#proto/generated/messages.js';
 import { normalizePeerUrls, listPeerUrls } from '#runtime/config/peer-urls.js';
 import { UINT32_MAX } from '#runtime/rpc/transport/generated-codecs.js';
 import { hasCode } from '#services/client/index.js';

@@ -16,12 +16,7 @@ import {
   ConnectionWatch,
   type MissingConnection,
 } from '#runtime/rpc/transport/connection-watch.js';
-import type {
-  ConnectionProblems,
-  NodeState,
-  Request,
-  Welcome,
-} from '#core/envelope/frames.js';
+import type { ConnectionProblems, NodeState, Request, Welcome } from '#core/envelope/frames.js';
 import type { NodeReport, SeenCluster } from '#core/identity/seen-clusters.js';
 import type { TlsIdentity } from '#runtime/tls/index.js';
 import type { RouterEvent } from '../../types.js';

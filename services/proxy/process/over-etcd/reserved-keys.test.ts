@@ -1,12 +1,7 @@
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { METHODS } from '#core/api/methods.js';
 import { decode, encode, MalformedMessage } from '#core/protobuf/index.js';
-import {
-  Compare,
-  RangeRequest,
-  TxnRequest,
-  WatchRequest,
-} from '#proto/generated/messages.js';
+import { Compare, RangeRequest, TxnRequest, WatchRequest } from '#proto/generated/messages.js';
 import { FIRST_LEASE } from '#core/api/reserved.js';
 import { hideReservedKeys, recordKey, RECORDS } from './reserved-keys.js';
 

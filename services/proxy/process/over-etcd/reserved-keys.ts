@@ -8,12 +8,7 @@
 import type { MethodName } from '#core/api/methods.js';
 import { isReservedLease, RECORDS_PREFIX } from '#core/api/reserved.js';
 import { WATCH_PARTS_MAX } from '#core/api/sizes.js';
-import {
-  decodeViews,
-  encode,
-  type Int64,
-  type MessageType,
-} from '#core/protobuf/index.js';
+import { decodeViews, encode, type Int64, type MessageType } from '#core/protobuf/index.js';
 import {
   Compare,
   DeleteRangeRequest,

@@ -18,7 +18,13 @@ import {
 import type { Log } from '#runtime/telemetry/index.js';
 import { apiError } from '../api/errors.js';
 import { ExactlyOnceSession, type SessionResult } from '../../over-etcd/exactly-once/session.js';
-import type { CallResult, EtcdCall, Member, WritePorts, Step } from '../../over-etcd/exactly-once/types.js';
+import type {
+  CallResult,
+  EtcdCall,
+  Member,
+  WritePorts,
+  Step,
+} from '../../over-etcd/exactly-once/types.js';
 import { toCallResult, isMemberDown, notConnectedError, unknownOutcomeError } from './failures.js';
 import type { Invoke, InvokeAs } from './login.js';
 import { EtcdWriteCodec } from './write-codec.js';

@@ -1,11 +1,6 @@
 import fc from 'fast-check';
 import { ALL_METHODS } from '#core/api/methods.js';
-import {
-  encode,
-  splitFields,
-  wrapInField,
-  type MessageType,
-} from '#core/protobuf/index.js';
+import { encode, splitFields, wrapInField, type MessageType } from '#core/protobuf/index.js';
 import { anyMessage } from '#core/protobuf/testing/arbitraries.js';
 import { toJson, toJsonChunks } from './json-responses.js';
 import { referenceOf } from './testing/reference.js';

@@ -4,11 +4,7 @@
  */
 import { ERRORS } from '#core/api/errors.js';
 import type { NewResponse } from '#core/api/methods.js';
-import type {
-  Member,
-  MemberChange,
-  TransferLeadershipRequest,
-} from '#proto/generated/messages.js';
+import type { Member, MemberChange, TransferLeadershipRequest } from '#proto/generated/messages.js';
 import type { AdminServer } from '#proto/generated/relevo/v1/admin.js';
 import { unaryError } from '#runtime/rpc/errors.js';
 import { RelevoError, transferLeadership } from '#services/client/index.js';

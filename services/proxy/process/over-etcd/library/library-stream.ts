@@ -34,7 +34,12 @@ import type { ProxyContext, StreamFilter, SessionPorts } from '../../backend.js'
 import { findCode, toFailureReply } from '#services/proxy/over-etcd/library/error-codes.js';
 import type { SessionTable } from '#services/proxy/over-etcd/library/session-table.js';
 import { toWatchResult, withoutEpoch } from '#services/proxy/over-etcd/library/watches.js';
-import { PAGE_BYTES, PART_BYTES, RangePages, type Page } from '#services/proxy/over-etcd/range-pages.js';
+import {
+  PAGE_BYTES,
+  PART_BYTES,
+  RangePages,
+  type Page,
+} from '#services/proxy/over-etcd/range-pages.js';
 import { relayRange } from '../long-ranges.js';
 import { hasOrderedProgress } from '#services/proxy/over-etcd/releases.js';
 import type { EtcdMembers } from '../members.js';

@@ -3,12 +3,7 @@
  * (extensions.proto) are built from several calls, each with the rights of the caller.
  */
 import { createHash, randomBytes } from 'node:crypto';
-import {
-  METHODS,
-  methodWithNumber,
-  type NewResponse,
-  type RequestOf,
-} from '#core/api/methods.js';
+import { METHODS, methodWithNumber, type NewResponse, type RequestOf } from '#core/api/methods.js';
 import { isReservedLease } from '#core/api/reserved.js';
 import { decode, encode } from '#core/protobuf/index.js';
 import { RequestKind, type Caller, type Request } from '#core/envelope/frames.js';

@@ -342,7 +342,7 @@ export interface ConnectionProblem {
   isMisconfigured: boolean;
 }
 
-function createBaseSessionRequests(): EnvelopeRequests {
+function createBaseEnvelopeRequests(): EnvelopeRequests {
   return { greeting: undefined, requests: [] };
 }
 
@@ -366,7 +366,7 @@ export const EnvelopeRequests: MessageFns<EnvelopeRequests> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseSessionRequests();
+      const message = createBaseEnvelopeRequests();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -772,7 +772,7 @@ export const Caller: MessageFns<Caller> = {
   },
 };
 
-function createBaseSessionReplies(): EnvelopeReplies {
+function createBaseEnvelopeReplies(): EnvelopeReplies {
   return { welcome: undefined, replies: [], state: undefined };
 }
 
@@ -799,7 +799,7 @@ export const EnvelopeReplies: MessageFns<EnvelopeReplies> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseSessionReplies();
+      const message = createBaseEnvelopeReplies();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {

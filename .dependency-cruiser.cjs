@@ -63,7 +63,7 @@ const ALLOWED = [
     [...BASICS, 'core/api', 'core/protobuf'],
     'Requests and replies do not depend on their payloads. They use only the byte functions of the codec.',
   ],
-  ['core/identity', [], 'Ids and versions are compared in the same way by every program.'],
+  ['core/identity', ['core/envelope'], 'Ids and versions are compared in the same way by every program.'],
   [
     'core/storage',
     ['core/raft', ...BASICS, 'core/protobuf'],

@@ -39,7 +39,7 @@ async function setUp() {
   await alone(async () => {
     if (!isInstalled()) install();
     if (!isGenerated()) generate(TEST_CLIENT);
-    if (!isBuilt()) await import('../../esbuild.config.js');
+    if (!isBuilt()) await import('./build.js');
   });
 }
 

@@ -19,7 +19,7 @@ const dashboardInputs = ['dashboard', 'simulator/scenarios'];
 
 /** The bundles contain packages, so the lock file counts too. */
 const ofTheBuild = [
-  'esbuild.config.js',
+  'tools/build/build.js',
   'tools/package/bundle.js',
   'package.json',
   'package-lock.json',

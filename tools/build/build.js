@@ -1,9 +1,9 @@
 // `npm run build`: writes dist/ with esbuild. It only removes the types; `npm run typecheck` checks them.
 import { build } from 'esbuild';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { buildDashboard } from './dashboard/build.js';
-import { BUNDLED_PROTOS, PROGRAM_OPTIONS } from './tools/package/bundle.js';
-import { BUILD, sources } from './tools/build/sources.js';
+import { buildDashboard } from '../../dashboard/build.js';
+import { BUNDLED_PROTOS, PROGRAM_OPTIONS } from '../package/bundle.js';
+import { BUILD, sources } from './sources.js';
 
 // A source that changes during the build must cause another one.
 const stamp = BUILD.stamp();

@@ -183,14 +183,14 @@ module.exports = {
     },
     {
       name: 'library-uses-grpc-js',
-      comment: 'Our own HTTP/2 is only for nodes and proxies (docs/decisions/fast-http2.md).',
+      comment: 'Our own HTTP/2 is only for nodes and proxies (docs/decisions.md#fast-http2).',
       severity: 'error',
       from: { path: '^services/client/library/', pathNot: TEST },
       to: { path: '^runtime/rpc/http2/', reachable: true },
     },
     {
       name: 'aws-sdk-only-on-demand',
-      comment: 'Only a request to S3 loads the AWS SDK (docs/decisions/aws-sdk.md).',
+      comment: 'Only a request to S3 loads the AWS SDK (docs/decisions.md#aws-sdk).',
       severity: 'error',
       from: { pathNot: `/store/s3-client[.]ts$|${TEST}` },
       to: {

@@ -1,5 +1,5 @@
 /**
- * The one place where a process decides whose request goes next (docs/decisions/admission.md). Each address has a fixed
+ * The one place where a process decides whose request goes next (docs/decisions.md#admission). Each address has a fixed
  * *share* of requests that it may have begun. Further requests wait, and the connections of the address take turns.
  *
  * The room of a finished request is reused only in the next *round*, and between two rounds the process runs several

@@ -1,7 +1,7 @@
 /**
  * The keys and leases that are reserved in an etcd cluster behind a proxy. The proxy keeps a record of each write
  * there, to deduplicate retries, and hides the records from clients
- * (services/proxy/over-etcd/exactly-once/README.md).
+ * (services/proxy/over-etcd/exactly-once/records.ts).
  * One more key belongs to `npm start`.
  */
 import type { Int64 } from '../protobuf/index.js';

@@ -3,7 +3,7 @@
  *
  * Each *topic*, such as the reads of a proxy, has its own limits, so that a flood of one topic hides no other. A topic
  * that exceeds them is counted from then on, with a summary now and then, until it pauses. Times are in ms, from a
- * monotonic clock. docs/decisions/events.md has the reasons.
+ * monotonic clock. docs/decisions.md#events has the reasons.
  */
 import { TokenBucket } from '../collections/token-bucket.js';
 

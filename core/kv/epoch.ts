@@ -4,7 +4,7 @@
  * Clients outlive a cluster that is wiped, restored, or started from older copies of its disks. Such a cluster uses the
  * same log indexes, terms and revisions again. So the ids of leases and sessions contain the id of the epoch. A
  * revision and its epoch identify one history, as an index and its term do in one Raft log. See
- * docs/decisions/epochs.md.
+ * docs/decisions.md#epochs.
  */
 import {
   asCount,

@@ -1,6 +1,6 @@
 /**
  * Divides the memory of a process into parts, once, at its start. Every limit on a total of memory derives from one of
- * these parts, so the limits together cannot exceed the host. docs/decisions/memory-budget.md has the reasons.
+ * these parts, so the limits together cannot exceed the host. docs/decisions.md#memory-budget has the reasons.
  */
 const MIB = 1024 * 1024;
 

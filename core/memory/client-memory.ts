@@ -1,5 +1,5 @@
 /**
- * The one pool for all memory that clients make a process hold (docs/decisions/limits-by-memory.md). Each holder has a
+ * The one pool for all memory that clients make a process hold (docs/decisions.md#limits-by-memory). Each holder has a
  * `Reservation`, which grows in one of two ways:
  *
  * - It asks first, with `tryGrow` or `wait`. For each use, an address may hold as much as is still free. So it gets at

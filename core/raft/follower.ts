@@ -139,7 +139,7 @@ function logMatchesAt({ log, rules }: RunningState, index: LogIndex, term: Term)
 
 /**
  * Appends the entries that the log lacks, and truncates it only where an entry has another term. Otherwise a delayed or
- * duplicated request would remove acknowledged entries (rule 14 in docs/rules.md).
+ * duplicated request would remove acknowledged entries (rule 14 in README.md).
  */
 function appendNewEntries(raft: RunningState, { previous, entries }: AppendRequest): void {
   const { log, rules } = raft;
@@ -165,7 +165,7 @@ function appendNewEntries(raft: RunningState, { previous, entries }: AppendReque
   if (firstNew < entries.length) append(raft, firstNew === 0 ? entries : entries.slice(firstNew));
 }
 
-/** Truncates the log. If that removes a membership, the previous one applies again (rule 37 in docs/rules.md). */
+/** Truncates the log. If that removes a membership, the previous one applies again (rule 37 in README.md). */
 function truncateFrom(raft: RunningState, from: LogIndex): void {
   const { log, rules, commitIndex } = raft;
   if (from <= commitIndex) {

@@ -1,6 +1,6 @@
 /**
- * The entry point of the Raft module. Nodes and the simulator use the class `Raft` and its types. README.md is the
- * contract.
+ * The entry point of the Raft module. Nodes and the simulator use the class `Raft` and its types. README.md is a guide
+ * to its files.
  */
 export * from './types.js';
 export { InvariantBroken, LeaderLacksEntries } from './invariants.js';

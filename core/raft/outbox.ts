@@ -1,5 +1,5 @@
 /**
- * Holds messages back until the term and the vote are on disk (README, item 1). Every message that Raft creates passes
+ * Holds messages back until the term and the vote are on disk (raft.ts, item 1). Every message that Raft creates passes
  * through `send`.
  *
  * A node that sent its vote and then crashed before the write would forget the vote. It could vote again in the same

@@ -1,7 +1,22 @@
 /**
- * The public class of the Raft module. Its driver, which is the code that does the I/O, passes events to `step` and
- * carries out the effects. Most other methods only read the state. The algorithm begins in `step.ts`, and README.md is
- * the contract.
+ * The public class of the Raft module. Its *driver*, which is the code that does the I/O, passes events to `step` and
+ * carries out the effects. Most other methods only read the state. The algorithm begins in `step.ts`.
+ *
+ * Raft holds each message back until it is safe to send:
+ *
+ * 1. A message of term T is sent only after a vote record of term T or later is durable. A vote request or a granted
+ *    vote waits for the record with this vote.
+ * 2. A follower acknowledges an entry only when it is durable, and was verified with the leader of this term.
+ * 3. A leader sends entries while its own disk still writes them. It counts itself only for those that are durable.
+ *
+ * The driver must:
+ *
+ * 4. Carry out the effects of a step in order, before the next step. It may combine writes and report them late, but
+ *    never early or in another order.
+ * 5. Use a new `config.seed` at each start, so that a late answer to an earlier process is not taken for a new one.
+ * 6. Leave removed entries out of `log-durable` if their write began before a `truncate-log`. The same entry may come
+ *    back later.
+ * 7. Decide which nodes may connect. Raft accepts messages from nodes that are not members (dissertation, 4.1).
  */
 import type { RaftConfig, RaftStart } from './config.js';
 import { loadState, dumpState, type RunningState } from './running-state.js';

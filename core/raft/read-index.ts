@@ -36,7 +36,7 @@ export function onLeaderRead(raft: RunningState, read: PendingRead): void {
   startRound(raft, reads);
 }
 
-/** Before its first commit, a leader may not know that older entries are committed (rule 28 in docs/rules.md). */
+/** Before its first commit, a leader may not know that older entries are committed (rule 28 in README.md). */
 function hasCommittedInTerm(raft: RunningState): boolean {
   return raft.rules.mayAnswerReads(raft.log.termAt(raft.commitIndex), raft.term);
 }
@@ -147,7 +147,7 @@ export function requestReadIndex(raft: RunningState, read: number): void {
   if (readIndexRequests.open.length === 0) sendReadIndexRequest(raft);
 }
 
-/** Every ReadIndex request has its own id, even if it repeats an earlier one (rule 29 in docs/rules.md). */
+/** Every ReadIndex request has its own id, even if it repeats an earlier one (rule 29 in README.md). */
 function sendReadIndexRequest(raft: RunningState): void {
   const { readIndexRequests, leader, term } = raft;
   if (leader === null) return;

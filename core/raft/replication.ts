@@ -55,7 +55,7 @@ export function replicate(raft: RunningState, peer: Progress): void {
 
 /**
  * Sends the entries from `nextIndex` on, and returns them. If they were compacted, it starts a snapshot
- * transfer and returns null (rule 22 in docs/rules.md).
+ * transfer and returns null (rule 22 in README.md).
  */
 function sendBatch(raft: RunningState, peer: Progress): readonly Entry[] | null {
   const { log, commitIndex } = raft;

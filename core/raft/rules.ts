@@ -1,6 +1,6 @@
 /**
  * The rules of the protocol as small functions. Tests and the dashboard's lessons replace one with a wrong version, to
- * show what breaks. That is why even constant rules are functions. The numbers refer to docs/rules.md.
+ * show what breaks. That is why even constant rules are functions. The numbers refer to README.md.
  */
 import { isQuorum } from './quorum.js';
 import type { LogIndex, LogPosition, NodeId, Term, Vote } from './types.js';

@@ -46,7 +46,7 @@ export function onSnapshotChunk(raft: RunningState, { snapshot, offset, data }: 
 }
 
 /**
- * Returns true if this node already has everything in the snapshot: it is committed (rule 35 in docs/rules.md), or the
+ * Returns true if this node already has everything in the snapshot: it is committed (rule 35 in README.md), or the
  * log has its last entry. In the second case, this also commits the log up to that entry (paper, figure 13, step 6).
  */
 function commitIfKnown(raft: RunningState, { index, term }: SnapshotMeta): boolean {
@@ -94,7 +94,7 @@ export function onSnapshotRejected(raft: RunningState, index: LogIndex): void {
   onSnapshotStored(raft, index, 0);
 }
 
-/** The snapshot replaces the whole log, including entries after it that conflict (rule 34 in docs/rules.md). */
+/** The snapshot replaces the whole log, including entries after it that conflict (rule 34 in README.md). */
 export function onSnapshotInstalled(raft: RunningState, snapshot: SnapshotMeta): void {
   const { index, term } = snapshot;
   if (index <= raft.commitIndex) {

@@ -174,7 +174,7 @@ function onVoteDurable(raft: RunningState, vote: Vote): void {
   countDurableOwnVote(raft);
 }
 
-/** Ignores a report about entries that were truncated since their write began (rule 23 in docs/rules.md). */
+/** Ignores a report about entries that were truncated since their write began (rule 23 in README.md). */
 function onLogDurable(raft: RunningState, { index, term }: LogPosition): void {
   const { log, rules } = raft;
   if (index > log.lastIndex || !rules.isStillInLog(log.termAt(index), term)) return;

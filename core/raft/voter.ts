@@ -70,7 +70,7 @@ function checkVote(
 
 /**
  * Grants the vote. `send` holds the reply back until the vote is on disk, so that a restart can't undo it. A repeated
- * request gets the same answer, because the first reply may have been lost (rules 2 and 4 in docs/rules.md).
+ * request gets the same answer, because the first reply may have been lost (rules 2 and 4 in README.md).
  */
 function grantVote(raft: RunningState, candidate: NodeId, reason: Phrase): void {
   const { term, vote } = raft;
@@ -115,7 +115,7 @@ export function onPreVoteRequest(
   send(raft, from, { type: 'pre-vote-reply', term: raft.term, granted, proposedTerm });
 }
 
-/** Returns the reason for a refusal, or null. A pre-vote never changes the term or the vote (rule 9 in docs/rules.md). */
+/** Returns the reason for a refusal, or null. A pre-vote never changes the term or the vote (rule 9 in README.md). */
 function checkPreVote(
   raft: RunningState,
   from: NodeId,

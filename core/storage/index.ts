@@ -1,6 +1,6 @@
 /**
  * The public interface of the storage. A node uses `Storage` for its vote, log and snapshots. The command line uses the
- * rest to inspect, back up and restore data directories. README.md has the contract.
+ * rest to inspect, back up and restore data directories. FORMAT.md describes the files.
  */
 
 export * from './types.js';

@@ -1,6 +1,6 @@
 /**
  * The durability rules of the storage, as named functions. Production always uses `RULES`. A test or a lesson replaces
- * one rule with a wrong one, to show why it is needed. The numbers refer to docs/rules.md.
+ * one rule with a wrong one, to show why it is needed. The numbers refer to core/raft/README.md.
  */
 import type { DiskResult } from './types.js';
 

@@ -3,7 +3,12 @@
  *
  * It does no I/O itself. A method such as `append` submits requests to a `Disk`. The node passes each completion to
  * `complete`, which returns events such as `log-durable`. `LogWriter` writes the log, `Snapshots` the node's own
- * snapshots, and `SnapshotReceiver` those from the leader. README.md has the contract.
+ * snapshots, and `SnapshotReceiver` those from the leader. FORMAT.md describes the files.
+ *
+ * An event reports a vote, an entry or a snapshot only after it is synced, and recovery keeps all that was reported.
+ * The log has one write at a time, and entries that arrive in the meantime share the next one (group commit). A failed
+ * write or sync is reported once and never retried, and nothing is written after it. The node must give each event to
+ * Raft before it passes the next completion.
  */
 import {
   logIndex,

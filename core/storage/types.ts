@@ -120,7 +120,7 @@ export interface Identity {
   readonly askedToLead: boolean;
   /**
    * The `source` was restored. A `founder` started empty while only the source had data, so it may vote at once. All other
-   * nodes lack this field. See docs/decisions/restore-once.md.
+   * nodes lack this field. See docs/decisions.md#restore-once.
    */
   readonly restore?: 'source' | 'founder';
   /** The node's own address in NODES at its last start. It is absent until a node has started with this directory. */

@@ -1,4 +1,4 @@
-/** The public interface of the settings. Each program loads one validated, frozen configuration here. See README.md. */
+/** The public interface of the settings. Each program loads one validated, frozen configuration here. */
 export { explainListenError, describePortHolder } from './host/busy-port.js';
 export { type ClientConfig, loadClientConfig } from './client.js';
 export { dataDirectorySetting } from './host/data-directory.js';

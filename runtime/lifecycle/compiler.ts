@@ -1,4 +1,4 @@
-/** Makes V8 compile and optimise functions earlier. docs/decisions/flags-and-private-fields.md has the gains. */
+/** Makes V8 compile and optimise functions earlier. See docs/decisions.md#flags-and-private-fields. */
 import process from 'node:process';
 import { setFlagsFromString } from 'node:v8';
 

@@ -1,6 +1,9 @@
 /**
  * Follows a cluster into an archive. It keeps nothing outside the archive, so the recovery from an error is the same as that
- * from a crash: it compares the archive with the cluster (`resume.ts`), and goes on. README.md has the contract.
+ * from a crash: it compares the archive with the cluster (`resume.ts`), and goes on.
+ *
+ * A file has whole revisions, names the SHA-256 of the file before it, and is never overwritten. A restore returns the
+ * exact keys of its moment, or refuses.
  */
 import { Archive, UNKNOWN_TIME, Unusable } from './archive.js';
 import { Collector, type Start } from './collector.js';

@@ -1,7 +1,7 @@
 /**
  * Decides when the leader compacts the history of old versions by itself, so that it cannot fill the memory.
  * `LeaderDuties` proposes the compaction. The history is limited by its number of revisions, by its size, and by the
- * part of the memory quota that the current data leaves free. docs/decisions/history.md has the reasons.
+ * part of the memory quota that the current data leaves free. docs/decisions.md#history has the reasons.
  */
 import { RecentRevisions } from '#services/node/recent-revisions.js';
 

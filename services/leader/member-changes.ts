@@ -2,7 +2,7 @@
  * Decides the changes of members that `Writes` has accepted, one at a time (Raft dissertation, section 4.1).
  *
  * Each decision is one entry with the request's id, which `Writes` answers like a put. A refusal is an entry too, so
- * that a delayed copy of the request cannot succeed later. See docs/decisions/operators-calls.md.
+ * that a delayed copy of the request cannot succeed later. See docs/decisions.md#operators-calls.
  */
 import {
   refused,

@@ -1,6 +1,6 @@
 /**
  * Makes client writes wait while background work is behind, like the write stalls of RocksDB. It is the only place
- * where a write waits before the leader proposes it. docs/decisions/memory-budget.md has the reasons.
+ * where a write waits before the leader proposes it. docs/decisions.md#memory-budget has the reasons.
  *
  * Two things hold a write back. The *window* limits the bytes that are proposed and not applied yet. The *rate* limits
  * the bytes per second while a snapshot or a follower is behind. Writes leave first in, first out.

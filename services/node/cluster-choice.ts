@@ -1,6 +1,6 @@
 /**
  * Decides which cluster a node without data belongs to, from the answers of the other nodes in NODES. It never chooses
- * between two clusters. See docs/decisions/restore-once.md.
+ * between two clusters. See docs/decisions.md#restore-once.
  */
 import { nodeId, type Raft } from '#core/raft/index.js';
 import { RESTORED_INDEX, type Identity } from '#core/storage/index.js';

@@ -1,7 +1,7 @@
 /**
  * The rule for a new cluster: it is founded only when every node has said that it is empty. A majority is not enough,
  * because the missing node may have the data, for example after a restore. Until then, an empty node is `muted`: it
- * neither votes nor campaigns. Consul's `bootstrap_expect` is the model. See docs/decisions/restore-once.md.
+ * neither votes nor campaigns. Consul's `bootstrap_expect` is the model. See docs/decisions.md#restore-once.
  */
 import type { NodeId, Raft } from '#core/raft/index.js';
 import type { ReplicaConfig } from './replica-config.js';

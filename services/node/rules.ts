@@ -1,7 +1,7 @@
 /**
  * The safety rules of a node outside Raft: what it applies, whom it answers, and which peers it accepts. Production
  * uses `NODE_RULES`. Tests and lessons replace one rule with a wrong one, to show what goes wrong without it. The
- * numbers of rules are those of docs/rules.md.
+ * numbers of rules are those of core/raft/README.md.
  */
 import type { HistoryPosition } from '#core/kv/index.js';
 import type { LogIndex } from '#core/raft/index.js';

@@ -4,7 +4,10 @@
  * request along its route.
  *
  * It is a deterministic state machine without I/O: it gets events and the time, and calls its ports (output callbacks).
- * The proxy's process and the simulator both run it. README.md has its contract.
+ * The proxy's process and the simulator both run it.
+ *
+ * If a node is lost, its requests move to another one. Writes keep their order and their request ids, so each is
+ * applied once. "Not the leader" never reaches a client: the request waits until a node reports a new state.
  */
 import { Outcome, type NodeState, type Reply } from '#core/envelope/frames.js';
 import { ElectionQueue } from './election-queue.js';

@@ -1,6 +1,7 @@
 /**
  * Removes time from the core's state. A step compares the clock with at most one deadline. So it is enough to take each
- * step at a few moments (README.md).
+ * step at three moments: at once, after one heartbeat interval, and after a long time. Random numbers are left out too.
+ * They choose election timeouts, and here a timer may expire at any time.
  */
 import type { RaftConfig, RaftState } from '#core/raft/index.js';
 import { nodeId, type Rules } from '#core/raft/index.js';

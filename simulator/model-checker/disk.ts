@@ -41,7 +41,7 @@ export function queued(disk: Disk, effect: Effect): Disk {
   }
 }
 
-/** The core's contract, duty 6: reports of writes before a truncation must not include truncated entries. */
+/** Item 6 in core/raft/raft.ts: reports of writes before a truncation must not include truncated entries. */
 function capped(writes: readonly LogWrite[], from: number): LogWrite[] {
   let kept: LogPosition | null = null;
   return writes.map((write) => {

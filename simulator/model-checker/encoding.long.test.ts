@@ -6,7 +6,7 @@ import { PERMUTATIONS } from './permutation.js';
 import type { Permutation } from './permutation.js';
 import { stepsOfSample } from './testing/sample.js';
 
-/** The fields that are not hashed. README.md has the reason for each. */
+/** The fields that are not hashed. clock.ts explains why time and randomness do not matter. */
 const NOT_HASHED = [
   // Time and randomness.
   'core.now',

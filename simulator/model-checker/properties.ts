@@ -14,9 +14,9 @@ export const PROPERTIES = [
   'commit never back',
   /** A durable vote never changes within its term, even after a crash. */
   'one vote a term',
-  /** A message is sent only after the data that it depends on is durable (core/raft/README.md, duties 1 and 2). */
+  /** A message is sent only after the data that it depends on is durable (core/raft/raft.ts, items 1 and 2). */
   'durable before sent',
-  /** When an entry is committed, a majority has it on disk (duty 3). */
+  /** When an entry is committed, a majority has it on disk (item 3). */
   'committed on a majority',
   /** The index of a read includes all entries that were committed when the read was requested (dissertation, 6.4). */
   'reads are fresh',

@@ -1,6 +1,9 @@
 /**
  * The entry point of the playground: a simulated cluster that a person controls. The dashboard and the scenarios use
- * it. It needs nothing of Node, so it also runs in browsers. README.md has its contract.
+ * it. It needs nothing of Node, so it also runs in browsers.
+ *
+ * Nothing fails or is repaired by itself. The same start and the same actions give the same history, so going back in
+ * time replays them.
  */
 export { named } from '../cluster/state-machines.js';
 export { describeFailure } from './calls.js';

@@ -1,4 +1,8 @@
-/** `npm run proof -- attack`: attacks every way into real processes, while a polite user works. README.md describes it. */
+/**
+ * `npm run proof -- attack`: attacks every way into real processes, while a polite user works. It checks the promise in
+ * docs/decisions.md#admission after each *cell*, which is one tactic against one target. The targets come from the
+ * `.proto` files and the table of methods, so a new method is attacked without a change here.
+ */
 import { randomInt } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import process from 'node:process';

@@ -1,6 +1,6 @@
 // A plugin for `buf generate`. It describes the messages as data, in two files of proto/generated:
 // - messages.ts has the types and the fields of the API's messages, for core/protobuf, and the list of its methods.
-//   docs/decisions/one-api.md says why ts-proto's code is not used for them.
+//   docs/decisions.md#one-api says why ts-proto's code is not used for them.
 // - shapes.ts says which fields of each request are nested. Servers measure a request with it before they decode it.
 import process from 'node:process';
 import { buffer } from 'node:stream/consumers';

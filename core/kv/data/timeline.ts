@@ -4,7 +4,7 @@
  *
  * A clock may be wrong, so the stamps keep what the leaders wrote, and readers get corrected times: the highest time so
  * far, without those that are ahead of the newest stamp. These never decrease from one revision to the next. See
- * docs/decisions/history.md.
+ * docs/decisions.md#history.
  */
 import { binarySearch } from '../../collections/binary-search.js';
 import { Column } from './column.js';

@@ -1,4 +1,4 @@
-/** Exactly once: dissertation, 6.3; rule 39 of docs/rules.md. */
+/** Exactly once: dissertation, 6.3; rule 39 of core/raft/README.md. */
 import { encodeCommand } from '../commands/command-text.js';
 import { productionRules } from '../rules.js';
 import { Driver, put, range, remove, storeFrom, txn } from '../testing/driver.js';

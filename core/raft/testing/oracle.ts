@@ -57,7 +57,7 @@ export class Oracle {
     }
   }
 
-  /** Checks items 1 and 2 of the README. */
+  /** Checks items 1 and 2 in the header of raft.ts. */
   maySend(effect: EffectOf<'send'>, disk: TestDisk): void {
     const { message, to } = effect;
     const { vote } = disk;

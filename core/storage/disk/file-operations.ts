@@ -39,7 +39,7 @@ export const finishFile = (
   ...syncDirectory(directory, rules),
 ];
 
-/** Replaces a file atomically (rule 32 in docs/rules.md): write, sync, rename, sync the directory. */
+/** Replaces a file atomically (rule 32 in core/raft/README.md): write, sync, rename, sync the directory. */
 export function replaceFile(
   path: string,
   data: Uint8Array,

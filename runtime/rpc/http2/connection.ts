@@ -1,6 +1,6 @@
 /**
  * The base class of `ClientConnection` and `ServerConnection`, our own HTTP/2 (RFC 9113). It does what both sides need:
- * settings, flow control, keepalive and errors. docs/decisions/fast-http2.md says why this code exists.
+ * settings, flow control, keepalive and errors. docs/decisions.md#fast-http2 says why this code exists.
  *
  * For speed, the frames of one event leave in one system call. For fairness, a connection handles a limited number of
  * frames in one turn, and then lets the event loop serve other connections.

@@ -245,7 +245,7 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
    * Streams the changes of the selected keys: `for await (const { changes } of client.watch({ prefix: 'a/' }))`. It
    * resumes after a failover, so each change comes once and in order. It ends with `break`, with its signal, or when
    * the client closes. Throws a `RelevoError` with the code `revision-compacted` if you read more slowly than old
-   * revisions are removed (docs/decisions/history.md).
+   * revisions are removed (docs/decisions.md#history).
    */
   watch(selector: Data | KeySelector, options: WatchOptions = {}): Watcher {
     return new Watch(this.#calls, toSelector(selector), options);

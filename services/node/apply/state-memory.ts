@@ -1,5 +1,5 @@
 /**
- * Keeps the state of a node within the parts `data` and `snapshots` of its memory (docs/decisions/memory-budget.md).
+ * Keeps the state of a node within the parts `data` and `snapshots` of its memory (docs/decisions.md#memory-budget).
  * The quota limits the keys and their history. Beyond them, a node has old versions that cursors still read, and free
  * space in its slabs. This *excess* has three remedies:
  *

@@ -3,7 +3,7 @@
  * `NodeHealth` updates it, and every service of the node relies on it.
  *
  * A node that replays its log, joins, or receives a snapshot passes through old states. These lack keys, and may date
- * from before authentication was enabled, so they would let every caller in. See docs/decisions/incomplete-state.md.
+ * from before authentication was enabled, so they would let every caller in. See docs/decisions.md#incomplete-state.
  */
 import { isCommand, type Store } from '#core/kv/index.js';
 import type { Entry, NodeId, Raft } from '#core/raft/index.js';

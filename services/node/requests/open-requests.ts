@@ -1,6 +1,6 @@
 /**
  * The table of all requests that this node has received and not finished, with their memory in the pool for clients
- * (docs/decisions/limits-by-memory.md). A request is open from its arrival until its last reply, or until its
+ * (docs/decisions.md#limits-by-memory). A request is open from its arrival until its last reply, or until its
  * connection ends. So the queues in which it waits meanwhile need no limits of their own.
  *
  * A request above the share of its client's address is rejected before it is decoded. It cannot wait here, because its

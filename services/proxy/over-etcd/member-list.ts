@@ -1,7 +1,7 @@
 /**
  * The client URLs that the proxy shows in etcd's list of members. Programs take their endpoints from this list, so it
  * must never lead them past the proxies. `etcdctl endpoint health --cluster` checks the same URLs, so it must not hide a
- * member that is down (docs/decisions/operators-calls.md).
+ * member that is down (docs/decisions.md#operators-calls).
  *
  * A *member URL* is the URL of a proxy with zeros before its port: `:02379` for the first member of the list, `:002379`
  * for the second. It reaches the same port, and the `:authority` of a call then shows which member the call means.

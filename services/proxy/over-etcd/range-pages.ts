@@ -1,7 +1,7 @@
 /**
  * Plans the *pages* in which the proxy reads a long range from etcd: ordinary ranges with a limit, all at the revision
  * of the first. Any member of any release can answer a page, so a failover repeats only that page.
- * docs/decisions/large-responses.md says why the proxy does not call etcd's RangeStream.
+ * docs/decisions.md#large-responses says why the proxy does not call etcd's RangeStream.
  */
 import type { PageOptions } from '../api/machine.js';
 import type { ErrorCode } from '#core/api/errors.js';

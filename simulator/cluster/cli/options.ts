@@ -6,7 +6,7 @@ import type { PlanOverrides } from '../plan.js';
 export const USAGE = `Usage: npm run simulate -- [options]
 
 Runs whole clusters with random faults, in simulated time.
-simulator/cluster/README.md explains it.
+simulator/README.md explains it.
 
   --seeds N     the number of seeds (default 300)
   --start S     the first of them (default 1)

@@ -1,5 +1,5 @@
 /**
- * A node that has started does not serve the past (docs/decisions/incomplete-state.md). It answers no stale read before it has
+ * A node that has started does not serve the past (docs/decisions.md#incomplete-state). It answers no stale read before it has
  * replayed its log. Before it has what the running nodes had at its start, it is no healthy follower, and it answers stale reads
  * only if it has waited for a leader.
  */

@@ -1,4 +1,4 @@
-/** Mutants of elections: rules 1 to 11 of docs/rules.md. */
+/** Mutants of elections: rules 1 to 11 of core/raft/README.md. */
 import { boundOf } from '../../model-checker/index.js';
 import { RULES } from '#core/raft/index.js';
 import type { Mutant } from '../bug.js';

@@ -110,7 +110,7 @@ export const STATE_BUGS: readonly Mutant[] = [
   },
 ];
 
-/** Leases: docs/rules.md has no numbers for them. */
+/** Leases: core/raft/README.md has no numbers for them. */
 export const LEASE_BUGS: readonly Mutant[] = [
   {
     name: 'old-lease-deadlines',

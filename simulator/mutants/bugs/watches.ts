@@ -1,4 +1,4 @@
-/** Mutants of watches: docs/rules.md has no numbers for them. */
+/** Mutants of watches: core/raft/README.md has no numbers for them. */
 import type { Mutant } from '../bug.js';
 import { WATCHES, WATCHES_BEHIND, WATCHES_IN_PARTS, WATCHES_MOVED } from './courses.js';
 import { worldRules } from './wrong.js';

@@ -1,4 +1,4 @@
-/** The promise that all is normal 10 s after a flood (docs/decisions/admission.md). */
+/** The promise that all is normal 10 s after a flood (docs/decisions.md#admission). */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Violation, violationOf } from './violation.js';
 

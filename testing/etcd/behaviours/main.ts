@@ -1,4 +1,4 @@
-/** `npm run proof -- etcd-behaviours`: see README.md. Ends with exit status 1 if a result differs, and with 77 if there is no etcd. */
+/** `npm run proof -- etcd-behaviours`: compares a proxy with the etcd behind it. Exit status 1: a result differs; 77: no etcd. */
 import process from 'node:process';
 import { isDeepStrictEqual } from 'node:util';
 import { Command } from 'commander';

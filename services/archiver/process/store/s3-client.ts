@@ -1,4 +1,4 @@
-/** Configures the AWS SDK. Only the first request to S3 loads this file (docs/decisions/aws-sdk.md). */
+/** Configures the AWS SDK. Only the first request to S3 loads this file (docs/decisions.md#aws-sdk). */
 import process from 'node:process';
 import { S3 } from '@aws-sdk/client-s3';
 

@@ -1,6 +1,6 @@
 /**
  * Creates the first node of a new cluster from saved data, for `relevo restore` and `relevo recover`. The other nodes
- * start empty, and get the data from this one (docs/decisions/restore-once.md).
+ * start empty, and get the data from this one (docs/decisions.md#restore-once).
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, rmSync } from 'node:fs';

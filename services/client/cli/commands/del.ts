@@ -11,7 +11,7 @@ import { formatUndo } from '../undo/undo-command.js';
 import type { Scope } from '../undo/scope.js';
 
 const PREVIEW_LINES_MAX = 10;
-/** The part of the quota that the deletion of one key takes (docs/decisions/history.md). */
+/** The part of the quota that the deletion of one key takes (docs/decisions.md#history). */
 const BYTES_PER_DELETION = 40;
 
 export const del: Command<[string?], { prefix?: string; yes?: true }> = {

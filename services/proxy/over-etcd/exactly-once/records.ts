@@ -1,11 +1,18 @@
 /**
  * Applies a transaction in etcd at most once, however often it is retried. protocols.ts uses this for puts, deletes and
- * transactions. README.md explains why it is safe.
+ * transactions. A *record* is a key that this proxy owns. An attempt is *lost* if its outcome is unknown; it may still
+ * reach etcd at any later time. A write is not applied twice, because:
  *
- * A *record* is a key that this proxy owns. Each attempt has a *guard*: the condition that its record still has a known
- * revision. An attempt is *lost* if its outcome is unknown. An attempt that changes anything also puts a *tag* into the
- * record, which identifies the write. etcd never reuses a revision, so at most one attempt with the same guard changes
- * anything. A write gets a new guard only if it is certain that no attempt with the old guard was applied, or can be.
+ * 1. Each attempt has a *guard*: the condition that its record still has a known revision. etcd never reuses a revision,
+ *    so the guard never holds again after the record has changed or was deleted.
+ * 2. An attempt that changes anything also puts a *tag* into the record, which identifies the write. So at most one
+ *    attempt with the same guard changes anything. After a lost attempt, the next one puts the tag in any case.
+ * 3. If the guard fails after a lost attempt, the first change of the record decides. If it has the tag of this write,
+ *    the write was applied. If it has another value, the write was not applied, and gets a new guard. If the record
+ *    has changed again since then, the outcome is unknown.
+ * 4. If etcd refuses an attempt after a lost one, the proxy changes the record itself, under the same guard. This
+ *    *fence* shuts out the lost attempt, or shows that it was applied.
+ * 5. Only the proxy can compute a tag, and nobody sees it before its write is applied.
  */
 import { repeat } from './exchange.js';
 import {

@@ -1,7 +1,7 @@
 /**
  * Deduplicates the writes of one session in front of etcd. When the router retries a write under the same sequence
  * number, the write's `Exchange` continues where it was, or returns its stored result. This is pure code, which
- * write-sessions.ts and the simulator run. README.md has its contract.
+ * write-sessions.ts and the simulator run. records.ts explains why it is safe.
  */
 import { Exchange } from './exchange.js';
 import { chooseProtocol } from './protocols.js';

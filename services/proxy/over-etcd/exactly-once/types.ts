@@ -3,7 +3,7 @@
  * builds and reads etcd's messages. They keep the protocol pure, so that the simulator can run it.
  *
  * A *record* is a key of the proxy in etcd. A *guard* is the condition that a record has not changed. A *tag* is the
- * value with which a write marks its record. README.md explains how they work together.
+ * value with which a write marks its record. records.ts explains how they work together.
  */
 import type { MethodName } from '#core/api/methods.js';
 import type { Int64 } from '#core/protobuf/index.js';

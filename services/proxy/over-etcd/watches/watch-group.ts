@@ -1,8 +1,15 @@
 /**
- * Serves watches that have one login with a few streams (README.md).
+ * Serves watches that have one login with a few streams (docs/decisions.md#shared-watches). A *watch* is a request of the
+ * router, and a *watcher* is its counterpart at etcd.
  *
- * Each attached watch has a *live* watcher, which started "from now on". A watch that needs earlier events reads a
- * *replay* watcher on another stream, until it has caught up with its live watcher.
+ * 1. Each watch creates a *live* watcher, which starts "from now on". So etcd checks its rights.
+ * 2. If the group has an equal watcher, the watch joins that one, and cancels its own.
+ * 3. A watch that needs earlier events reads a *replay* watcher on another stream, until it has caught up. On the live
+ *    stream, a watcher that is behind would make etcd drop all progress requests.
+ * 4. If its client reads too slowly, the watch leaves its watchers. It starts again when the client has read.
+ *
+ * A replay stream takes no new watcher after its first progress request. etcd's answer names no watcher, so a later one
+ * would take it as its own, and skip events.
  */
 import { emptyReply, Outcome, type Reply } from '#core/envelope/frames.js';
 import type { WatchCreateRequest } from '#proto/generated/messages.js';

@@ -3,7 +3,7 @@
  * response as one message, so the proxy holds all of it until the client has read it.
  *
  * A read reserves memory while its response grows. If there is none, the read is abandoned, waits, and starts again
- * (docs/decisions/large-responses.md).
+ * (docs/decisions.md#large-responses).
  */
 import { Status } from '#core/api/errors.js';
 import type { ClientMemory, Reservation } from '#core/memory/client-memory.js';

@@ -3,7 +3,7 @@
  * transactions and the keys of a lease.
  *
  * A node may leave the key-value pairs out of a response, and then sets `pairsOmitted`. etcd's clients expect the pairs. So
- * the proxy reads them from the history, within its memory for large responses (docs/decisions/large-responses.md).
+ * the proxy reads them from the history, within its memory for large responses (docs/decisions.md#large-responses).
  */
 import { Status } from '#core/api/errors.js';
 import { METHODS } from '#core/api/methods.js';

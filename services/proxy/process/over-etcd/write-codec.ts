@@ -1,5 +1,5 @@
 /**
- * Builds and reads etcd's messages for the protocol that deduplicates writes (proxy/over-etcd/exactly-once/README.md).
+ * Builds and reads etcd's messages for the protocol that deduplicates writes (services/proxy/over-etcd/exactly-once/records.ts).
  * `WriteCodec` describes each method.
  *
  * A client's write is wrapped in a transaction. Its condition, the *guard*, is that a key of the proxy, the *record*,

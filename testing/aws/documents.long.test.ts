@@ -1,17 +1,11 @@
-/** The commands of the pages work on an installed host, and the pages that the scripts name exist. */
-import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { ROOT } from '../repository/tree.js';
-import { files } from './checkers.js';
+/** The commands of the pages work on an installed host. */
+import { textOf } from '../repository/tree.js';
 import { failingCommands } from './documented-commands.js';
-import { INSTANCE } from './host.js';
-
-const text = (file: string): string => readFileSync(file, 'utf8');
+import { PAGES } from './lab/five-hosts/pages.js';
 
 test('every command that touches the files of a service works for a user with sudo', () => {
-  const forHosts = [join(ROOT, 'docs/ec2.md'), ...files(join(ROOT, 'docs/runbooks'))];
-  expect(forHosts.map(text).flatMap(failingCommands)).toEqual([]);
+  const forHosts = [...PAGES, 'docs/runbooks.md'];
+  expect(forHosts.map(textOf).flatMap(failingCommands)).toEqual([]);
 });
 
 test('planted: no sudo, or a pattern, a redirection or cd that the shell of the user would need to handle', () => {
@@ -25,11 +19,4 @@ test('planted: no sudo, or a pattern, a redirection or cd that the shell of the 
   const right = "sudo sh -c 'cat /var/lib/relevo/data/log/*'";
   expect(failingCommands(['```sh', right, ...wrong, '```'].join('\n'))).toEqual(wrong);
   expect(failingCommands(`Run \`${[right, ...wrong].join('` or `')}\`.`)).toEqual(wrong);
-});
-
-test('every runbook that a script names exists', () => {
-  const sources = files(join(INSTANCE, 'lib'));
-  const named = sources.flatMap((file) => text(file).match(/docs\/runbooks\/[a-z-]+\.md/g) ?? []);
-  assert.ok(named.length > 0);
-  expect(named.filter((file) => !existsSync(join(ROOT, file)))).toEqual([]);
 });

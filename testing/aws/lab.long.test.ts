@@ -4,9 +4,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ROOT } from '../repository/tree.js';
+import { ROOT, textOf } from '../repository/tree.js';
 import { ingressOfPage, PAGE } from './lab/five-hosts/five-hosts.js';
-import { blocksOf } from './lab/five-hosts/runbooks.js';
+import { blocksOf, PAGES } from './lab/five-hosts/pages.js';
 import { namesOf } from './lab/machine/names.js';
 import { leftovers } from './lab/machine/teardown.js';
 import { files } from './checkers.js';
@@ -20,10 +20,10 @@ const markedIn = (...texts: string[]): string[] =>
     .map(({ name }) => name)
     .sort();
 
-/** The names of the blocks that the lab's code takes from the page, or from the runbooks. */
-function takenFrom(source: 'page' | 'runbooks'): string[] {
+/** The names of the blocks that the lab's code takes from the pages. */
+function takenByLab(): string[] {
   const code = textsIn('testing/aws/lab/five-hosts').join('');
-  const calls = code.matchAll(new RegExp(`${source}\\s*\\.take\\('([\\w.-]+)'\\)`, 'g'));
+  const calls = code.matchAll(/pages\s*\.take\('([\w.-]+)'\)/g);
   return [...new Set([...calls].map(([, name = '']) => name))].sort();
 }
 
@@ -46,11 +46,11 @@ test('a folder and a process that are left behind are named', async () => {
   expect(leftovers(names)).toEqual([]);
 });
 
-describe('runbooks', () => {
+describe('the pages', () => {
   test('every marked block is used by a step, and every used block exists', () => {
-    const marked = markedIn(...textsIn('docs/runbooks'));
+    const marked = markedIn(...PAGES.map(textOf));
     assert.ok(marked.length > 0);
-    expect(marked).toEqual(takenFrom('runbooks'));
+    expect(marked).toEqual(takenByLab());
   });
 
   test('a block within a list loses only its indent', () => {
@@ -62,8 +62,7 @@ describe('runbooks', () => {
 describe('docs/ec2.md', () => {
   const page = readFileSync(PAGE, 'utf8');
 
-  test('every block of commands or settings is marked, and taken by a step', () => {
-    expect(markedIn(page)).toEqual(takenFrom('page'));
+  test('every block of commands or settings is marked', () => {
     assert.doesNotMatch(page, /^```(?:sh|dotenv|ssh-config)$/m);
   });
 

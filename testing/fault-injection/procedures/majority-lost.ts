@@ -11,7 +11,7 @@ import { nodeThatIs, procedure, type World } from '../faults/fault.js';
 import { REPOSITORY } from '../repository.js';
 import { relevo } from './operator.js';
 
-const RUNBOOK = join(REPOSITORY, 'docs/runbooks/quorum-lost.md');
+const RUNBOOK = join(REPOSITORY, 'docs/runbooks.md');
 /** The directory in the commands of the runbook. */
 const PRINTED_DIRECTORY = '/var/lib/relevo/data';
 const LOAD_MS = 8_000;
@@ -58,9 +58,12 @@ async function destroyAllButOneFollower({ system, load }: World): Promise<Cluste
   return survivor;
 }
 
-/** The lines of all blocks of commands. */
+/** The lines of all blocks of commands in the section "Quorum lost". */
 function printedCommands(): readonly string[] {
-  const blocks = readFileSync(RUNBOOK, 'utf8').matchAll(/^ *```sh\n([^]*?)^ *```$/gm);
+  const sections = readFileSync(RUNBOOK, 'utf8').split(/^## /m);
+  const section = sections.find((text) => text.startsWith('Quorum lost\n'));
+  if (section === undefined) throw new Error(`${RUNBOOK} has no section "Quorum lost"`);
+  const blocks = section.matchAll(/^ *```sh\n([^]*?)^ *```$/gm);
   const lines = [...blocks].flatMap(([, block = '']) => block.split('\n'));
   return lines.map((line) => line.trim()).filter((line) => line !== '');
 }
@@ -73,7 +76,7 @@ async function carryOut(cluster: Cluster, { name, dataDirectory }: ClusterNode, 
   };
   if (line === 'sudo systemctl stop relevo-node') await cluster.stop(name);
   else if (line === 'sudo systemctl start relevo-node') await cluster.start(name);
-  else if (/^sudo bash install\.sh follower .*--join/.test(line)) {
+  else if (/^sudo bash install\.sh follower .*--replace-data/.test(line)) {
     for (const node of cluster.nodes) if (node.name !== name) await cluster.start(node.name);
   } else if (program !== 'relevo') throw new Error(`the runbook has an unknown command: ${line}`);
   else await relevo(args.map((arg) => actual[arg] ?? arg));

@@ -1,4 +1,4 @@
-/** The commands of docs/runbooks/backup-restore.md for the hosts of docs/ec2.md. */
+/** The commands of docs/backup.md for the hosts of docs/ec2.md. */
 import assert from 'node:assert/strict';
 import type { Step } from '../course.js';
 import { until } from '../machine/until.js';
@@ -25,7 +25,7 @@ for (let n = 0; ; n++) {
 }'`;
 
 const typed = (world: FiveHosts, lines: string): Promise<string> =>
-  world.type(`${world.runbooks.take('archive-location')}\n${lines}`).succeeded();
+  world.type(`${world.pages.take('archive-location')}\n${lines}`).succeeded();
 
 const saveSettings = (world: FiveHosts, ...lines: string[]): Promise<string> =>
   typed(world, `cat >archive.env <<'END'\n${lines.join('\n')}\nEND`);
@@ -85,8 +85,8 @@ async function countWritten(world: FiveHosts, prefix: string): Promise<number> {
 /** Restores on new hosts. If the archive has several `lives`, it chooses the last from the list in the refusal. */
 async function restoreOnNewHosts(world: FiveHosts, lives: number): Promise<void> {
   await world.launchAnew();
-  await typed(world, world.page.take('copy'));
-  const restore = world.runbooks.take('restore-first-host');
+  await typed(world, world.pages.take('copy'));
+  const restore = world.pages.take('restore-first-host');
   if (lives === 1) await typed(world, restore);
   else {
     const refusal = await typed(world, `${restore.trim()} || true`);
@@ -94,7 +94,7 @@ async function restoreOnNewHosts(world: FiveHosts, lives: number): Promise<void>
     assert.equal(listed.length, lives, refusal);
     await typed(world, restore.replace('$ARCHIVE', listed.at(-1) ?? ''));
   }
-  await typed(world, world.runbooks.take('restore-other-hosts'));
+  await typed(world, world.pages.take('restore-other-hosts'));
   await waitUntilHealthy(world);
 }
 
@@ -105,12 +105,12 @@ export const allLost: Step = {
   isLong: true,
   async run(world) {
     await world.launchAnew();
-    await typed(world, world.page.take('copy'));
-    await typed(world, world.page.take('install'));
+    await typed(world, world.pages.take('copy'));
+    await typed(world, world.pages.take('install'));
     const variables = await startS3Server(GATEWAY, 'my-bucket');
     await saveSettings(world, INTERVAL, ...Object.entries(variables).map((pair) => pair.join('=')));
-    const verify = world.runbooks.take('verify-archive');
-    await typed(world, world.runbooks.take('start-archive'));
+    const verify = world.pages.take('verify-archive');
+    await typed(world, world.pages.take('start-archive'));
     await writeAndArchive(world, verify);
     const counts = new Map<string, number>();
     const results: string[] = [];
@@ -145,20 +145,20 @@ export const restoreInPlace: Step = {
     const inFolder = (lines: string) => `ARCHIVE=/mnt/archive\n${withTls(lines)}`;
     const login = '--user root:secret';
     await world.launchAnew();
-    await typed(world, world.page.take('copy'));
-    await typed(world, world.page.take('certificates'));
-    await typed(world, world.page.take('install-tls'));
+    await typed(world, world.pages.take('copy'));
+    await typed(world, world.pages.take('certificates'));
+    await typed(world, world.pages.take('install-tls'));
     await typed(world, 'ssh client relevo auth enable secret');
     await saveSettings(world, INTERVAL, 'RELEVO_USER=root:secret');
-    const verify = inFolder(world.runbooks.take('verify-archive'));
-    await typed(world, inFolder(world.runbooks.take('start-archive')));
+    const verify = inFolder(world.pages.take('verify-archive'));
+    await typed(world, inFolder(world.pages.take('start-archive')));
     await writeAndArchive(world, verify, login);
 
-    await typed(world, world.runbooks.take('save-backup').replace('relevo backup', `$& ${login}`));
+    await typed(world, world.pages.take('save-backup').replace('relevo backup', `$& ${login}`));
     await typed(world, `ssh client relevo set state wrong ${login}`);
-    const text = await typed(world, withTls(world.runbooks.take('restore-same-hosts')));
+    const text = await typed(world, withTls(world.pages.take('restore-same-hosts')));
     assert.match(text, /created for ada/);
-    await typed(world, world.page.take('install-tls'));
+    await typed(world, world.pages.take('install-tls'));
     await waitUntilHealthy(world);
     assert.equal(await world.host('client').must(`relevo get state ${login}`), 'archived');
     assert.equal((await world.host('client').run('relevo get state')).status, 2);

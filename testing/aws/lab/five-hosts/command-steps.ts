@@ -106,7 +106,7 @@ const command: Step = {
     await world.terminateAll();
     hosts = new LabHosts(world);
     await serve(hosts);
-    const lines = world.page.take('command').replaceAll('npm run aws -- ', '').split('\n');
+    const lines = world.pages.take('command').replaceAll('npm run aws -- ', '').split('\n');
     const [up = '', terminate = '', files = '', replace = '', down = ''] = lines;
     const asking = aws(world, up);
     await asking.shows(/0\.08 USD an hour[^]*Launch them\?/);

@@ -14,7 +14,7 @@ import type { LabNames } from '../machine/names.js';
 import { Network } from '../machine/network.js';
 import { until } from '../machine/until.js';
 import { serveDownloads, SITES } from './downloads.js';
-import { Runbooks } from './runbooks.js';
+import { Pages } from './pages.js';
 import { Terminal } from './terminal.js';
 
 export const PAGE = join(REPOSITORY, 'docs/ec2.md');
@@ -42,8 +42,7 @@ export function ingressOfPage(text = readFileSync(PAGE, 'utf8')): readonly Rule[
 }
 
 export class FiveHosts {
-  readonly page = new Runbooks([PAGE]);
-  readonly runbooks = new Runbooks();
+  readonly pages = new Pages();
   readonly instances: Instance[] = [];
   /** What the hosts can download. */
   readonly downloads: string;
@@ -85,7 +84,7 @@ export class FiveHosts {
   type(lines: string): Terminal {
     return new Terminal(
       this.host('laptop'),
-      `cd ~/relevo\n${this.page.take('addresses')}\n${this.page.take('address-dee')}\n${lines}`,
+      `cd ~/relevo\n${this.pages.take('addresses')}\n${this.pages.take('address-dee')}\n${lines}`,
     );
   }
 

@@ -1,4 +1,4 @@
-/** docs/ec2.md from top to bottom. Each command comes from the page; the steps add what a person does in the console. */
+/** docs/ec2.md from top to bottom, and the other pages for its hosts. Each command comes from a page; the steps add what a person does in the console. */
 import assert from 'node:assert/strict';
 import { copyFileSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -29,7 +29,7 @@ async function probed(
   world: FiveHosts,
   during: (leader: HostName) => Promise<RegExp>,
 ): Promise<string> {
-  const probe = world.type(world.page.take('probe'));
+  const probe = world.type(world.pages.take('probe'));
   const [, leader] = await probe.shows(LEADS);
   const written = () => Number([...probe.text.matchAll(/(\d+) writes, /g)].at(-1)?.[1] ?? 0);
   const writesMore = async (before = written()) =>
@@ -72,7 +72,7 @@ async function sameKeys(world: FiveHosts, nodes: readonly HostName[], line: stri
 }
 
 async function writesAndReads(world: FiveHosts): Promise<void> {
-  const text = await typed(world, world.page.take('write'));
+  const text = await typed(world, world.pages.take('write'));
   assert.match(text, /^hello \(from [\w -]+\)$/m);
   assert.match(text, /leader/);
 }
@@ -83,10 +83,10 @@ const install: Step = {
   async run(world) {
     await world.launchAnew();
     assert.notEqual((await world.host('ada').run('command -v node || command -v aws')).status, 0);
-    await world.prependSshConfig(world.page.take('ssh-config'));
-    await typed(world, world.page.take('key'));
-    await typed(world, world.page.take('copy'));
-    const text = await typed(world, world.page.take('install'));
+    await world.prependSshConfig(world.pages.take('ssh-config'));
+    await typed(world, world.pages.take('key'));
+    await typed(world, world.pages.take('copy'));
+    const text = await typed(world, world.pages.take('install'));
     assert.match(text, /ada is running; .*waits[^]*cy is healthy[^]*proxy is healthy/);
     await writesAndReads(world);
     return /Node v.*/.exec(text)?.[0] ?? assert.fail(text);
@@ -98,7 +98,7 @@ const dashboard: Step = {
   shows: 'the laptop reaches the dashboard through the tunnel with the token, and in no other way',
   isLong: true,
   async run(world) {
-    const tunnel = world.type(world.page.take('dashboard'));
+    const tunnel = world.type(world.pages.take('dashboard'));
     const [, address = '', token = ''] = await tunnel.shows(/(http:\S+)#token=(\S+)\n/);
     const status = async (url: string, header = 'x-none: 1'): Promise<string> => {
       const line = `curl -s -m 2 -o /dev/null -w '%{http_code}' -H '${header}' ${url}`;
@@ -130,7 +130,7 @@ const again: Step = {
       );
     });
     const before = await states();
-    await typed(world, world.page.take('install'));
+    await typed(world, world.pages.take('install'));
     const wrong = world.type(
       'ssh bob sudo bash install.sh follower 203.0.113.11,203.0.113.12 --plaintext',
     );
@@ -150,17 +150,17 @@ const orderly: Step = {
     'the leader’s instance is terminated in order while the probe writes; the files of the others are equal',
   isLong: true,
   async run(world) {
-    await typed(world, world.page.take('transfer'));
+    await typed(world, world.pages.take('transfer'));
     const [lost, summary] = await terminateLeader(world, 'orderly');
     assert.equal(lost, 'ada');
     await sameKeys(world, ['bob', 'cy'], 'greeting = hello');
-    const journals = await typed(world, world.page.take('journals'));
+    const journals = await typed(world, world.pages.take('journals'));
     assert.match(
       journals,
       /put greeting → [^]*ada is (?:lost|stopping)[^]*(?:bob|cy) leads in term/,
     );
     assert.match(journals, /bob: entry (\d+) .*put greeting[^]*bob: entry \1 committed/);
-    const files = await typed(world, world.page.take('files'));
+    const files = await typed(world, world.pages.take('files'));
     assert.match(files, /^greeting = hello$/m);
     const [one, other] = files.match(/^[0-9a-f]{64}/gm) ?? [];
     assert.ok(one !== undefined && one === other, files);
@@ -174,18 +174,18 @@ const inspect: Step = {
     'inspect explains a directory, compares the hosts, and follows the log; doctor and the logs work',
   isLong: true,
   async run(world) {
-    const follow = world.type(world.page.take('follow'));
+    const follow = world.type(world.pages.take('follow'));
     await typed(world, 'ssh client relevo set x 1');
     await follow.shows(/put x = 1/);
     follow.interrupt();
     await follow.ended();
     await sameKeys(world, ['bob', 'cy'], 'x = 1');
     // The commands report the lost node in their exit status.
-    const inspected = world.type(`set +e\n${world.page.take('inspect')}`);
+    const inspected = world.type(`set +e\n${world.pages.take('inspect')}`);
     await inspected.ended();
     assert.match(inspected.text, /put x = 1[^]*ada[^]*bob[^]*cy/);
     // A warning gives the exit status 1.
-    const checked = await typed(world, `set +e\n${world.page.take('doctor')}\ntest $? -le 1`);
+    const checked = await typed(world, `set +e\n${world.pages.take('doctor')}\ntest $? -le 1`);
     assert.match(checked, /172\.31\.0\.11[^]*\/var\/lib\/relevo\/data/);
     return 'put x = 1';
   },
@@ -197,9 +197,9 @@ const replace: Step = {
   isLong: true,
   async run(world) {
     await world.launch('dee');
-    await world.prependSshConfig(world.page.take('ssh-config-dee'));
-    await typed(world, world.page.take('add'));
-    assert.match(await typed(world, world.page.take('join')), /dee +.*voter/);
+    await world.prependSshConfig(world.pages.take('ssh-config-dee'));
+    await typed(world, world.pages.take('add'));
+    assert.match(await typed(world, world.pages.take('join')), /dee +.*voter/);
     await sameKeys(world, ['bob', 'cy', 'dee'], 'greeting = hello');
     return 'dee is a voter';
   },
@@ -234,11 +234,11 @@ const upgrade: Step = {
   isLong: true,
   async run(world) {
     await typed(world, `sed -i 's/"version": ".*"/"version": "1.999.0"/' package.json`);
-    await typed(world, world.page.take('copy').replace('ada bob cy', 'bob cy dee'));
-    await typed(world, world.page.take('upgrade'));
+    await typed(world, world.pages.take('copy').replace('ada bob cy', 'bob cy dee'));
+    await typed(world, world.pages.take('upgrade').replace('ada bob cy', 'bob cy dee'));
     for (const name of SURVIVORS)
       assert.match(await world.host(name).must('relevo --version'), /1\.999\.0/);
-    await typed(world, world.page.take('remove'));
+    await typed(world, world.pages.take('remove'));
     const left =
       'ls -d /opt/relevo /etc/relevo /usr/local/bin/relevo* /etc/systemd/system/relevo* /etc/systemd/system/*/relevo*; pgrep -u relevo';
     assert.equal((await world.host('bob').run(left)).output, '');
@@ -272,9 +272,9 @@ const certificates: Step = {
   isLong: true,
   async run(world) {
     await world.launchAnew();
-    await typed(world, world.page.take('copy'));
-    await typed(world, world.page.take('certificates'));
-    await typed(world, world.page.take('install-tls'));
+    await typed(world, world.pages.take('copy'));
+    await typed(world, world.pages.take('certificates'));
+    await typed(world, world.pages.take('install-tls'));
     await writesAndReads(world);
     await dashboard.run(world);
     const plain =
@@ -296,7 +296,7 @@ const userData: Step = {
       copyFileSync(join(clone, path), join(world.downloads, basename(path)));
     const roles = { ada: 'leader', proxy: 'proxy', client: 'client' } as Record<string, string>;
     await world.launchAnew((name) =>
-      world.page
+      world.pages
         .take('user-data')
         .replace('SCRIPT_URL', `${BUCKET}/install.sh?signature=a&expires=1`)
         .replace('ARTEFACT_URL', `${BUCKET}/${file}?signature=b&expires=1`)
@@ -320,8 +320,8 @@ const fromClone: Step = {
   async run(world) {
     await world.terminateAll();
     const files = {
-      proxy: world.page.take('env-proxy'),
-      client: world.page.take('env-client'),
+      proxy: world.pages.take('env-proxy'),
+      client: world.pages.take('env-client'),
     } as Record<string, string>;
     const scripts = { ada: 'leader', bob: 'follower', cy: 'follower', proxy: 'proxy' } as Record<
       string,
@@ -331,7 +331,7 @@ const fromClone: Step = {
       FIVE.map(async (name) => {
         const host = await world.launchWithClone(name);
         await host.must(
-          `cat >~/relevo/.env <<'END'\n${files[name] ?? world.page.take('env-node')}\nEND`,
+          `cat >~/relevo/.env <<'END'\n${files[name] ?? world.pages.take('env-node')}\nEND`,
         );
         const script = scripts[name];
         return script === undefined ? null : new Terminal(host, `cd ~/relevo\nnpm run ${script}`);

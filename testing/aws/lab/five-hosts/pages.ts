@@ -1,9 +1,10 @@
-/** Takes commands from the text of the runbooks, so that the lab tests exactly what is documented. */
-import { readdirSync, readFileSync } from 'node:fs';
+/** Takes commands from the text of the pages, so that the lab tests exactly what is documented. */
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPOSITORY } from '#testing/fault-injection/repository.js';
 
-const FOLDER = join(REPOSITORY, 'docs/runbooks');
+/** The pages that have commands for the hosts of docs/ec2.md. */
+export const PAGES = ['docs/ec2.md', 'docs/operate.md', 'docs/tls.md', 'docs/backup.md'];
 
 export interface Block {
   /** The name in the code fence: ```sh lab=NAME */
@@ -20,15 +21,12 @@ export function blocksOf(text: string): readonly Block[] {
   }));
 }
 
-export class Runbooks {
-  readonly #blocks: readonly Block[];
+export class Pages {
+  readonly #blocks = PAGES.flatMap((page) =>
+    blocksOf(readFileSync(join(REPOSITORY, page), 'utf8')),
+  );
 
-  /** `files`: Markdown; by default the runbooks. */
-  constructor(files: readonly string[] = readdirSync(FOLDER).map((name) => join(FOLDER, name))) {
-    this.#blocks = files.flatMap((file) => blocksOf(readFileSync(file, 'utf8')));
-  }
-
-  /** Throws if no runbook has the block, or two have it. */
+  /** Throws if no page has the block, or two have it. */
   take(name: string): string {
     const [found, ...more] = this.#blocks.filter((block) => block.name === name);
     if (found === undefined || more.length > 0)

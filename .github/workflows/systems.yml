@@ -1,4 +1,4 @@
-# The README's two commands on each system, and the checks of the sources. This workflow has not run yet: see docs/status.md#systems.
+# The README's two commands on each system, and the checks of the sources. This workflow has not run yet.
 name: systems
 on: [push, pull_request, workflow_dispatch]
 permissions:

@@ -107,7 +107,7 @@ export const ENGLISH = {
   'snapshot-installed': 'snapshot of index {index} installed, {bytes} bytes',
   'snapshot-damaged': 'the snapshot of index {index} did not verify: {detail}',
   'snapshot-failed':
-    'snapshot failed at entry {index}: {detail} · this is a bug, but no data is lost; see docs/runbooks/unreadable-entry.md',
+    'snapshot failed at entry {index}: {detail} · this is a bug, but no data is lost; see docs/runbooks.md#unreadable-entry',
   recovered: 'recovered its log up to entry {last}, and its snapshot up to entry {applied}',
   'recovered-with-repairs':
     'recovered its log up to entry {last}, and its snapshot up to entry {applied}; {detail}',
@@ -115,7 +115,7 @@ export const ENGLISH = {
   'write-refused': 'refuses a request: {code}',
   'request-error': 'a request has ended with an unexpected error',
   'command-refused':
-    'command refused: {detail} · this is a bug, but no data is lost; see docs/runbooks/unreadable-entry.md',
+    'command refused: {detail} · this is a bug, but no data is lost; see docs/runbooks.md#unreadable-entry',
   'no-disk-space':
     'disk full: {detail} · free some space, and the node takes part again by itself; until then it answers only stale reads',
   'disk-failed': 'disk failed: {detail}',

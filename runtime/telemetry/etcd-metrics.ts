@@ -1,6 +1,6 @@
 /**
  * Registers the metrics with etcd's names that both nodes and proxies have, so that dashboards and alerts written for etcd work
- * with Relevo. deploy/monitoring/README.md lists them all.
+ * with Relevo.
  */
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '#core/api/version.js';
 import type { Metrics, MetricValue } from './metrics.js';

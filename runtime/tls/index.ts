@@ -1,4 +1,4 @@
-/** The public interface for using certificates: loading them, and deciding who may connect. README.md explains the rules. */
+/** The public interface for using certificates: loading them, and deciding who may connect. `trust.ts` has the rules. */
 export { readMaterial, TlsProblem, type IdentityFiles, type Profile } from './files.js';
 export { callerNames, CLUSTER_SERVER_NAME, shareCaller, TlsGate } from './gate.js';
 export { TlsIdentity } from './identity.js';

@@ -1,6 +1,6 @@
 /**
  * Turns the TLS settings of a process into profiles. A profile has the files and the trust rule for one role, such as the
- * server for clients or the caller of other nodes. `TlsIdentity` loads it. README.md explains the rules.
+ * server for clients or the caller of other nodes. `TlsIdentity` loads it. `trust.ts` explains the rules.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

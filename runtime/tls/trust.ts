@@ -1,6 +1,11 @@
 /**
  * Decides whether the other side of a connection is a client, a proxy or a node, after OpenSSL has verified its certificate
- * chain. Proxies and nodes may act for any user, so a client must never pass as one. README.md explains the rules.
+ * chain. Proxies and nodes may act for any user, so a client must never pass as one.
+ *
+ * So there are two kinds of handshakes, each with its own authorities. A client's handshake has etcd's rules, and never
+ * makes the caller a proxy or a node. The cluster's handshake accepts only nodes and proxies. It uses the first of these
+ * rules that applies: listed names, the URIs of `relevo certs`, or an authority that is separate from that of the clients
+ * (`chains.ts`). If none applies, a node does not start. A caller checks a node by the same rule.
  */
 import type { X509Certificate } from 'node:crypto';
 import { formatSubject } from './chains.js';

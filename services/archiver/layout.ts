@@ -2,7 +2,7 @@
  * Names and groups the files of an archive. In its *location*, a folder or a path in S3, each file is called
  * `LIFE/SERIES-NUMBER.jsonl`, such as `life-c1-7/00000002-00000015.jsonl`.
  *
- * A *life* is the time of a cluster between two wipes or restores (docs/archive.md). Each has its own folder, because
+ * A *life* is the time of a cluster between two wipes or restores (docs/backup.md). Each has its own folder, because
  * revisions can repeat in the next. A *series* is a full backup, the *base*, and the files of changes after it.
  * No file is overwritten, so two archivers cannot continue a series in different ways.
  */

@@ -275,7 +275,7 @@ test('a node stops before a committed entry that it cannot read', () => {
   expect(node.replica.state().problem).toBe('unreadable-entry');
   const failures = node.reports.filter(({ type }) => type === 'unreadable-entry');
   const message = expect.stringMatching(
-    `entry ${first + 1}.*unknown kind.*unreadable-entry.md`,
+    `entry ${first + 1}.*unknown kind.*runbooks.md#unreadable-entry`,
   ) as string;
   expect(failures).toEqual([{ type: 'unreadable-entry', message }]);
 });

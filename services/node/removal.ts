@@ -3,7 +3,7 @@
  *
  * There is no list of removed ids, because `member replace` uses an id again. And a node whose log is behind must accept
  * a leader or a candidate that it does not know as a member (Raft dissertation, section 4.1). So only a node with a
- * working leader refuses strangers. Against a host that lies, only revocation helps (docs/runbooks/stolen-host.md).
+ * working leader refuses strangers. Against a host that lies, only revocation helps (docs/tls.md#a-host-was-stolen).
  */
 import { isMember, isQuorum, type NodeId, type Raft } from '#core/raft/index.js';
 import { shellQuote } from '#core/text/shell-quote.js';

@@ -146,7 +146,7 @@ class Run {
         faults.watchSilentUntil = until;
         return;
       case 'compaction':
-        // The limit of docs/status.md: a wiped etcd that has compacted the last archived put looks like the old one.
+        // The limit of docs/limits.md: a wiped etcd that has compacted the last archived put looks like the old one.
         if (history.origin === null && this.#histories.length > 1) this.#disconnect();
         history.compacted = history.revision;
         return;

@@ -83,7 +83,7 @@ describe('a node', () => {
     rmSync(host.path('calls'));
     const { status, output } = bootstrap();
     assert.equal(status, 5, output);
-    assert.match(output, /no identity\.json, but ada already had data\. Refused/);
+    assert.match(output, /no identity\.json, but ada already had data\. It must not start empty/);
     assert.ok(!host.calls().some((call) => call.startsWith('systemctl start')));
   });
 });

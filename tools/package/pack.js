@@ -21,7 +21,7 @@ import { BUNDLED_PROTOS, LIBRARY_IMPORTS, bundlePackage } from './bundle.js';
 
 const { types, out } = program
   .name('npm run package --')
-  .description('Makes the package, and a file with its SHA-256. See docs/releases.md.')
+  .description('Makes the package, and a file with its SHA-256. See CONTRIBUTING.md.')
   .option('--no-types', "leave out the library's types, whose build installs the test tools")
   .option('--out <folder>', 'where to write the two files', '.')
   .parse()

@@ -29,7 +29,7 @@ const BUILDS = [
 
 if (process.argv.length > 2) {
   console.log(
-    `Usage: npm run release\n\nBuilds the package twice, compares the bytes, and writes ${OUTPUT}/. It publishes nothing. See docs/releases.md.`,
+    `Usage: npm run release\n\nBuilds the package twice, compares the bytes, and writes ${OUTPUT}/. It publishes nothing. See CONTRIBUTING.md.`,
   );
   process.exit(process.argv.includes('--help') ? 0 : 2);
 }

@@ -17,8 +17,8 @@ export class Refused extends Error {
 
 /** The advice at the end of each message about damage. The directory may have the only copy of the data. */
 export const RESTORE_ADVICE =
-  'Nothing was changed. Keep this directory, and put no older files into it. If the other nodes still accept writes, replace this node ' +
-  '(docs/runbooks/change-members.md). If not, or if it is the only node, save its data with relevo recover (docs/runbooks/quorum-lost.md), or restore a backup into another directory.';
+  'Nothing was changed. Keep this directory, and do not copy older files into it. If the other nodes still accept writes, replace this node ' +
+  '(docs/operate.md#replace-a-node). If they do not, or if this is the only node, save its data with relevo recover (docs/runbooks.md#quorum-lost), or restore a backup into another directory.';
 
 export const damageError = (what: string): Refused =>
   new Refused({ code: 'damaged', message: `${what}. ${RESTORE_ADVICE}` });

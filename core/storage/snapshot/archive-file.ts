@@ -1,5 +1,5 @@
 /**
- * The files of a continuous backup (docs/archive.md). They have the form of `line-file.ts`. A base is a backup with more
+ * The files of a continuous backup (docs/backup.md). They have the form of `line-file.ts`. A base is a backup with more
  * fields in its header. The header of the other files has another name, so that none of them is restored alone.
  */
 import { asObject, FORMAT, isCount, seal, unseal } from '../sealed-line.js';

@@ -59,7 +59,7 @@ export function findMissing(plan: Plan, instances: readonly Instance[]): Host[] 
   if (!plan.hasServed || 2 * empty.length < nodes.length) return missing;
   throw new Failure(
     `The data of ${empty.map(({ name }) => name).join(' and ')} is gone, so the cluster has lost its majority. ` +
-      `To save what is left, see docs/runbooks/quorum-lost.md. To begin again, run: ${COMMAND} down`,
+      `To save what is left, see docs/runbooks.md#quorum-lost. To begin again, run: ${COMMAND} down`,
   );
 }
 

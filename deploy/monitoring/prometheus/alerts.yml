@@ -35,13 +35,13 @@ groups:
         labels: { severity: page }
         annotations:
           summary: 'The data on {{ $labels.node }} differs from that on other nodes of {{ $labels.job }}'
-          action: 'Run `relevo cluster`, and follow docs/runbooks/state-differs.md.'
+          action: 'Run `relevo cluster`, and follow docs/runbooks.md#state-differs.'
       - alert: RelevoUnreadableText
         expr: increase(relevo_unreadable_commands_total[10m]) > 0 or increase(relevo_snapshots_failed_total[10m]) > 0
         labels: { severity: warn }
         annotations:
           summary: '{{ $labels.node }} did not write a command or a snapshot, because it could not have read it'
-          action: 'This is a bug. See the log of the node, and docs/runbooks/unreadable-entry.md.'
+          action: 'This is a bug. See the log of the node, and docs/runbooks.md#unreadable-entry.'
       - alert: RelevoLeaderFlapping
         expr: sum by (job) (increase(relevo_elections_total[10m])) > 5
         labels: { severity: warn }
@@ -95,7 +95,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.job }} refuses writes that add data, because the data has reached its limit'
-          action: 'Delete keys, or give every node more memory (docs/runbooks/data-full.md). Reads and deletes work.'
+          action: 'Delete keys, or give every node more memory (docs/runbooks.md#data-full). Reads and deletes work.'
       - alert: RelevoMemoryLow
         expr: min_over_time(relevo_heap_used_bytes[10m]) / relevo_heap_limit_bytes > 0.8
         labels: { severity: page }

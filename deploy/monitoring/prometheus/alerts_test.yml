@@ -174,7 +174,7 @@ tests:
           - exp_labels: { severity: page, job: relevo }
             exp_annotations:
               summary: 'relevo refuses writes that add data, because the data has reached its limit'
-              action: 'Delete keys, or give every node more memory (docs/runbooks/data-full.md). Reads and deletes work.'
+              action: 'Delete keys, or give every node more memory (docs/runbooks.md#data-full). Reads and deletes work.'
   - name: a node whose data differs, until it is replaced
     interval: 1m
     input_series:
@@ -188,7 +188,7 @@ tests:
           - exp_labels: { severity: page, job: relevo, node: cy }
             exp_annotations:
               summary: 'The data on cy differs from that on other nodes of relevo'
-              action: 'Run `relevo cluster`, and follow docs/runbooks/state-differs.md.'
+              action: 'Run `relevo cluster`, and follow docs/runbooks.md#state-differs.'
       - { eval_time: 11m, alertname: RelevoStateDiffers }
   - name: a command and a snapshot that could not have been read
     interval: 1m
@@ -203,11 +203,11 @@ tests:
           - exp_labels: { severity: warn, job: relevo, node: bob }
             exp_annotations:
               summary: 'bob did not write a command or a snapshot, because it could not have read it'
-              action: 'This is a bug. See the log of the node, and docs/runbooks/unreadable-entry.md.'
+              action: 'This is a bug. See the log of the node, and docs/runbooks.md#unreadable-entry.'
           - exp_labels: { severity: warn, job: relevo, node: cy }
             exp_annotations:
               summary: 'cy did not write a command or a snapshot, because it could not have read it'
-              action: 'This is a bug. See the log of the node, and docs/runbooks/unreadable-entry.md.'
+              action: 'This is a bug. See the log of the node, and docs/runbooks.md#unreadable-entry.'
       - { eval_time: 20m, alertname: RelevoUnreadableText }
   - name: syncs that take long
     interval: 1m

@@ -19,11 +19,11 @@ export function greetingMismatch(received: PeerGreeting, ours: PeerGreeting): st
   if (theirs.clusterId !== ours.clusterId) {
     const remedy =
       describeListDifference(theirs, ours) ??
-      'check CLUSTER_NAME, and whose data directory it is. After a restore, only the restored node starts with data (docs/runbooks/backup-restore.md)';
+      'check CLUSTER_NAME and DATA_DIR on both. After a restore, all other nodes must start empty (docs/backup.md#restore-a-backup)';
     return (
       `${who} belongs to cluster ${theirs.clusterId}, but ${ours.name} to cluster ${ours.clusterId}; ` +
-      `${remedy}. If one of them has no data ` +
-      'yet, correct its settings and restart it: it then joins the other. If both have data, see with relevo inspect which you want, and move the other directory aside'
+      `${remedy}. If one of the two has no data ` +
+      'yet, correct its settings and restart it. If both have data, compare them with relevo inspect, and rename the directory that you do not want'
     );
   }
   if (theirs.toNodeId !== ours.nodeId) {

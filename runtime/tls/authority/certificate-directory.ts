@@ -1,7 +1,7 @@
 /**
  * Maintains the directory of `relevo certs`: it creates, renews and rotates the certificates of one cluster. The directory has
- * two CAs, and a subdirectory for each process. A subdirectory contains exactly the files that its process needs
- * (../README.md), and the operator copies it to that host.
+ * two CAs, and a subdirectory for each process. A subdirectory contains exactly the files that its process needs,
+ * and the operator copies it to that host.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';

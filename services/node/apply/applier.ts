@@ -202,6 +202,6 @@ function createGrowthCounters(markerIndex: number) {
 function unreadableEntryFailure(name: string, { index }: Entry, error: CommandMalformed): Failure {
   const message =
     `${name} cannot read the committed entry ${index}: ${error.message} It stops, so that its ` +
-    'data cannot differ from that of other nodes. See docs/runbooks/unreadable-entry.md.';
+    'data cannot differ from that of other nodes. See docs/runbooks.md#unreadable-entry';
   return { code: 'unreadable-entry', message };
 }

@@ -138,5 +138,5 @@ export function describeDifference({ index, isOutvoted, others }: Difference): s
   const from = isOutvoted
     ? `the majority (nodes ${nodes}), so it serves no clients`
     : `node ${nodes}`;
-  return `its data at index ${index} differs from that of ${from}: see docs/runbooks/state-differs.md`;
+  return `its data at index ${index} differs from that of ${from}: see docs/runbooks.md#state-differs`;
 }

@@ -6,7 +6,7 @@ import { StartRefused } from '#runtime/lifecycle/index.js';
 import { shellQuote } from '#core/text/shell-quote.js';
 import type { NodeDisk } from './environment.js';
 
-const RUNBOOK = 'See docs/runbooks/copied-disk.md';
+const RUNBOOK = 'See docs/runbooks.md#copied-disk';
 
 /**
  * Writes the node's address to identity.json, and returns the new identity. Throws `StartRefused` if the directory has
@@ -34,7 +34,7 @@ function describeOtherAddress(config: NodeConfig, recorded: string, address: str
     `${dataDirectory} has the data of ${name} at ${recorded}, but NODES gives it the address ${address}. It has contacted no other node.`,
     'If this is a copy, make it a cluster of its own:',
     `  relevo recover ${shellQuote(dataDirectory)} --new-cluster`,
-    `If the node has moved, and never runs at ${recorded} again, start it once with this setting (with install.sh, add --moved):`,
+    `If the node has moved, and will never run at ${recorded} again, start it once with this setting (with install.sh, add --moved):`,
     `  MOVED_TO=${address}`,
     RUNBOOK,
   ].join('\n');
@@ -46,6 +46,6 @@ export function explainLostWrites(error: unknown, directory: string): unknown {
   return new StartRefused(
     `${error.message}. Another node probably started from an older copy of its disk. Keep ${directory}: it may have the only ` +
       `copy of acknowledged writes. Save them with \`relevo recover ${shellQuote(directory)} saved.jsonl\`. Then ` +
-      `\`relevo import saved.jsonl\` shows the keys that differ, and asks before it overwrites them, also newer values. ${RUNBOOK}`,
+      `\`relevo import saved.jsonl\` shows the keys that differ, and asks. It overwrites newer values too. ${RUNBOOK}`,
   );
 }

@@ -8,7 +8,7 @@ test.each(PAUSE_TRIALS)('%s', (name) => {
     expect([seed, complaintOfPauses(name, seed)]).toEqual([seed, null]);
 });
 
-// After a lost packet, TCP delivers nothing for 200 ms and a round trip. docs/status.md names this limit.
+// After a lost packet, TCP delivers nothing for 200 ms and a round trip. docs/limits.md names this limit.
 test.each([
   [150, 0],
   [260, 2],

@@ -300,7 +300,7 @@ export class SimulatedNode extends Process implements PeersOwner {
   }
 
   /**
-   * Whether damage has cost durable entries, but only those that docs/status.md allows. Raft is not safe with such a
+   * Whether damage has cost durable entries, but only those that docs/limits.md allows. Raft is not safe with such a
    * node, so the simulator replaces it. After any other loss the node starts, and `DurableStays` fails.
    */
   private hasLostUnconfirmed({ entries, base }: RecoveredReplica): boolean {

@@ -64,7 +64,7 @@ export const MEMBERSHIP_BUGS: readonly Mutant[] = [
     name: 'removed-not-forgotten',
     what: 'The record of a removed member stays, so the node can never return with an empty disk.',
     rule: 'kv forgetsRemovedMembers',
-    source: 'docs/runbooks/change-members.md',
+    source: 'docs/operate.md#change-the-members',
     symptom: 'NotConverged',
     hunt: {
       by: 'simulator',

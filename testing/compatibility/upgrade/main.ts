@@ -1,6 +1,6 @@
 /**
  * Upgrades two proxies and three nodes from one package to another and back, under load and with TLS. It follows
- * docs/runbooks/upgrade.md: first the proxies, and then `relevo rolling` of the package that is being installed.
+ * docs/operate.md#upgrade: first the proxies, and then `relevo rolling` of the package that is being installed.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -63,7 +63,7 @@ describe('after a bug', () => {
     const doctor = await relevo('doctor');
     expect(doctor).toMatchObject({
       status: 6,
-      out: expect.stringContaining('state-differs.md') as string,
+      out: expect.stringContaining('runbooks.md#state-differs') as string,
     });
     const metrics = await Promise.all(cluster.nodes.map((node) => pageOf(node, '/metrics')));
     const alarms = metrics.map((text) => /^relevo_state_differs\S* (\d)/m.exec(text)?.[1]);

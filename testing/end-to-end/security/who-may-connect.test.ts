@@ -1,4 +1,4 @@
-/** Tests each row of the table in runtime/tls/README.md: which peers are accepted, and what the others see. */
+/** Which callers each port accepts with the certificates of `relevo certs`, and what the others see. */
 import { Client, credentials, Metadata, type ServiceError } from '@grpc/grpc-js';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';

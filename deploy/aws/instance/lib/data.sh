@@ -22,7 +22,9 @@ prepare_data_root() {
 }
 
 # refuse_lost_data REASON
-refuse_lost_data() { fail 5 "$1, but $NAME already had data. Refused; see docs/runbooks/change-members.md#replace-a-node"; }
+refuse_lost_data() {
+  fail 5 "$1, but $NAME already had data. It must not start empty. Mount its volume, or replace the node: see docs/operate.md#replace-a-node"
+}
 
 write_marker() {
   # The directory belongs to the service, so root must not follow a link in it.

@@ -123,7 +123,7 @@ function decodeEntry({ index, text }: InspectedEntry): Command {
   } catch (error) {
     if (!(error instanceof CommandMalformed)) throw error;
     throw new UsageError(
-      `this release cannot read entry ${index}: ${error.message} See docs/runbooks/unreadable-entry.md`,
+      `this release cannot read entry ${index}: ${error.message} See docs/runbooks.md#unreadable-entry`,
     );
   }
 }

@@ -6,7 +6,7 @@ import type { ClusterConflict } from '#proto/generated/relevo/v1/admin.js';
 import { parseNodeList } from '#runtime/config/index.js';
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 
-const RUNBOOK = 'docs/runbooks/quorum-lost.md';
+const RUNBOOK = 'docs/runbooks.md#quorum-lost';
 
 /** Returns the lines that compare the clusters, and say how to end each. It recommends none: only the operator knows. */
 export function describeConflict({ clusters, servedId }: ClusterConflict): string[] {
@@ -17,8 +17,8 @@ export function describeConflict({ clusters, servedId }: ClusterConflict): strin
       `  cluster ${nameCluster(cluster)}: ${describeData(cluster)}`,
       ...cluster.nodes.map((node) => `    to end it, stop ${node.name}: ${stopCommand(node)}`),
     ]),
-    '  Then rename the data directories of the ended cluster, and keep them. Its nodes may start again, empty.',
-    `  Restart each proxy that has served it. See ${RUNBOOK}#two-clusters`,
+    '  Then rename the data directories of the stopped nodes, and keep them. You can start these nodes again, empty.',
+    '  Restart each proxy that has served the stopped cluster. See docs/runbooks.md#two-clusters',
   ];
 }
 
@@ -48,5 +48,5 @@ export function adviseOnOutage({ nodes }: ClusterView): string {
   const names = missing.map(({ state, address }) =>
     state?.name ? `${state.name} (${address})` : `the node at ${address}`,
   );
-  return `start ${names.join(' and ')}: the others wait for that. If data is lost for good, see ${RUNBOOK}`;
+  return `start ${names.join(' and ')}: the others wait for that. If the data cannot come back, see ${RUNBOOK}`;
 }

@@ -1,4 +1,4 @@
-/** `relevo archive` writes and verifies a continuous backup. docs/archive.md has its rules. */
+/** `relevo archive` writes and verifies a continuous backup. docs/backup.md describes it. */
 import { describePosition } from '#services/archiver/archive.js';
 import { listLives } from '#services/archiver/moments.js';
 import { verifyLife, type Verification } from '#services/archiver/verify.js';

@@ -1,4 +1,4 @@
-/** `relevo undo` writes past values again. docs/undo.md has its rules. */
+/** `relevo undo` writes past values again. docs/backup.md describes it. */
 import { InvalidArgumentError, Option } from 'commander';
 import { hasCode } from '../../index.js';
 import type { Command } from '../command.js';

@@ -121,7 +121,7 @@ function compareChecksums(
   if (namesPerChecksum.length > 1) {
     const verdict =
       `DIFFERENT: at revision ${revision}, the keys of ${namesPerChecksum.join(' differ from those of ')}. ` +
-      'See docs/runbooks/state-differs.md';
+      'See docs/runbooks.md#state-differs';
     return { exit: ExitCode.negative, verdict };
   }
   if (compared.length < Math.min(2, nodes.length)) {

@@ -50,7 +50,7 @@ async function* readEntries(
     }
   }
   const head = toUtf8(await readHead(path)).toString();
-  // A later format of an export must begin with a header too, and `BackupReader` refuses it (docs/releases.md).
+  // A later format of an export must begin with `{"export":{"format":2}}`, which `BackupReader` refuses.
   if (/^\{"(backup|snapshot|export)":/.test(head)) {
     const backup = new BackupReader(path, progress);
     yield* parseStateLines(backup.keyLines(backup.check()));

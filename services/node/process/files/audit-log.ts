@@ -1,5 +1,5 @@
 /**
- * Writes the file that AUDIT_LOG names, with one JSON object in each line (docs/operate.md). It implements
+ * Writes the file that AUDIT_LOG names, with one JSON object in each line (docs/tls.md). It implements
  * `Ports.audit`. Requests never wait for this file: lines are buffered, a failed write is retried, and lost lines
  * are reported in the process's log. The file is rotated, because it is often on the disk of the data.
  */

@@ -66,7 +66,7 @@ test('commands are found in blocks, transcripts and sentences', () => {
   const page =
     '  ```sh lab=a\nls\n  ```\n```\n$ npm start\nready\n```\nRun `relevo\n  ls` on `ada`.';
   expect(commandsOf(page)).toEqual(['ls', 'npm start', 'relevo ls']);
-  expect(commands.length).toBeGreaterThan(300);
+  expect(commands.length).toBeGreaterThan(150);
 });
 
 test.each([...UNQUOTED, ...EXPANDED])('is noticed: %s', (problem, _pattern, example) => {

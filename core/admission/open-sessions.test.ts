@@ -73,9 +73,7 @@ test('a client that connects again and again still has what it left open', () =>
   const admitted = connections(most + 10, '10.0.0.1').filter(Boolean);
   expect(admitted).toHaveLength(most);
   const refusal = all.trackOrRefuse(new ConnectionSessions('10.0.0.1'), open(1), MAX, 0);
-  expect(refusal).toMatch(
-    /clients at 10.0.0.1 have 200 sessions open.*their share of MAX_SESSIONS/,
-  );
+  expect(refusal).toMatch(/clients at 10.0.0.1 have 200 sessions open.*the limit for one address/);
   expect(connections(1, '10.0.0.2')).toEqual([true]);
   expect(connections(1, '10.0.0.1', 300_001)).toEqual([true]);
 });

@@ -83,12 +83,12 @@ export class OpenSessions {
     const sessions = this.#byAddress.get(address) ?? new Map<number, OpenSession>();
     removeIdle(sessions, now);
     if (connection.sessionCount >= limit) {
-      return `this connection has opened ${limit} sessions, its share of MAX_SESSIONS; close those that are not needed any more.`;
+      return `this connection has opened ${limit} sessions, which is its limit; close those that you no longer need.`;
     }
     if (sessions.size >= limit * ADDRESS_LIMIT_FACTOR) {
       return (
-        `clients at ${address} have ${sessions.size} sessions open, their share of ` +
-        `MAX_SESSIONS; close those that are not needed any more.`
+        `clients at ${address} have ${sessions.size} sessions open, which is the limit ` +
+        `for one address; close those that you no longer need.`
       );
     }
     this.#byAddress.set(address, sessions);

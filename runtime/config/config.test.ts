@@ -1,10 +1,9 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
   asksForHelp,
   ConfigError,
-  envExample,
   loadClientConfig,
   loadNodeChoices,
   loadNodeConfig,
@@ -203,7 +202,6 @@ describe('NODES', () => {
 
 describe('contradictions', () => {
   const cases: [string, Record<string, string>, string, RegExp][] = [
-    ['a peer port that differs from NODES', { PEER_PORT: '7000' }, 'PEER_PORT', /16787.*\/7000/],
     ['one port twice', { HTTP_PORT: '6787' }, 'HTTP_PORT', /three different ports/],
     [
       'an address that other machines cannot reach',
@@ -220,7 +218,7 @@ describe('contradictions', () => {
 
   test('an invalid setting causes only one error', () => {
     const problems = problemsOf(() =>
-      node([], { NODES: 'non sense', QUORUM: '2', PEER_PORT: '3' }),
+      node([], { NODES: 'non sense', QUORUM: '2', HTTP_PORT: '6787' }),
     );
     expect(problems.map(({ name }) => name)).toEqual(['NODES']);
   });
@@ -351,7 +349,6 @@ test('an error shows a value without control characters', () => {
   }
 });
 
-const ENV_EXAMPLE = envExample();
 const TABLES: Readonly<Record<string, SettingTable>> = {
   node: NODE_SETTINGS,
   proxy: PROXY_SETTINGS,
@@ -360,13 +357,11 @@ const TABLES: Readonly<Record<string, SettingTable>> = {
 
 describe.each(Object.entries(TABLES))('R11 the table of the %s', (_kind, table) => {
   test.each(Object.values(table).map((each) => [each.name, each] as const))(
-    '%s has unit, default and reason, and is in .env.example',
-    (name, each) => {
-      expect(each.unit).not.toBe('');
+    '%s has a description and a valid default',
+    (_name, each) => {
       expect(each.description.length).toBeGreaterThan(20);
       expect(each.description).toMatch(/[.]$/);
       if (each.default !== null) expect(each.parser.parse(each.default)).not.toBeNull();
-      expect(ENV_EXAMPLE).toContain(`\n#${name}=${each.default ?? ''}\n`);
     },
   );
 
@@ -375,14 +370,6 @@ describe.each(Object.entries(TABLES))('R11 the table of the %s', (_kind, table) 
     expect(new Set(all.map(({ name }) => name)).size).toBe(all.length);
     expect(new Set(all.map(({ flag }) => flag)).size).toBe(all.length);
   });
-});
-
-test('R11 .env.example matches the tables, and using it as .env changes nothing', () => {
-  const file = readFileSync(new URL('../../.env.example', import.meta.url), 'utf8');
-  expect(file).toBe(envExample());
-  const plain = node();
-  writeFileSync(join(directory, '.env'), file.replaceAll(/^#(?=[A-Z_]+=)/gm, ''));
-  expect(node()).toEqual(plain);
 });
 
 test.each<[string[], Record<string, string>, string[]]>([
@@ -401,8 +388,8 @@ test.each<[string[], Record<string, string>, string[]]>([
 );
 
 test('--help says where all settings are, and is not an unknown flag', () => {
-  expect(nodeUsage('x')).toContain('.env.example');
-  expect(proxyUsage('x')).toContain('.env.example');
+  expect(nodeUsage('x')).toContain('docs/settings.md');
+  expect(proxyUsage('x')).toContain('docs/settings.md');
   expect(asksForHelp(['--node-id', '1', '--help'])).toBe(true);
   expect(asksForHelp([])).toBe(false);
   expect(node(['--help']).nodeId).toBe(6787);
@@ -416,7 +403,6 @@ describe('variables that a container platform sets for a service with the name o
     PROXY_SERVICE_HOST: '10.96.0.7',
     PROXY_HTTP_PORT: 'udp://10.96.0.8:80',
     HTTP_PORT: CLUSTER_IP,
-    PEER_PORT: CLUSTER_IP,
     // Of a service `relevo-proxy`.
     RELEVO_PROXY_PORT: CLUSTER_IP,
     // Docker's links.
@@ -433,7 +419,7 @@ describe('variables that a container platform sets for a service with the name o
     );
     const { warnings, ...config } = node([], links);
     expect(config).toMatchObject({ name: 'ada', peerPort: 16787, httpPort: 26787 });
-    expect(warnings).toHaveLength(3);
+    expect(warnings).toHaveLength(2);
   });
 
   test('do not override a prefixed variable or .env', () => {

@@ -23,7 +23,7 @@ export const ETCD_FLAGS: readonly EtcdFlags[] = [
   row('initial-cluster initial-advertise-peer-urls discovery*', 'list the nodes in `NODES`'),
   row('initial-cluster-token', 'set `CLUSTER_NAME`'),
   row('initial-cluster-state', 'set `CLUSTER_STATE`'),
-  row('listen-peer-urls', 'set `HOST` and `PEER_PORT`'),
+  row('listen-peer-urls', 'set `HOST`; the port comes from `NODES`'),
   row(
     'listen-client-urls listen-client-http-urls',
     'set `PROXY_HOST` and `PROXY_PORT` on the proxy',
@@ -63,7 +63,7 @@ export const ETCD_FLAGS: readonly EtcdFlags[] = [
   ),
   row(
     'peer-client-cert-auth peer-cert-allowed-cn peer-cert-allowed-hostname peer-skip-client-san-verification',
-    'peers always show a certificate; list their names in `PEER_CERT_ALLOWED_CN` or `PEER_CERT_ALLOWED_HOSTNAME`',
+    'peers always present a certificate; list their names in `PEER_CERT_ALLOWED_CN` or `PEER_CERT_ALLOWED_HOSTNAME`',
   ),
   row(
     'tls-min-version tls-max-version cipher-suites',
@@ -81,7 +81,7 @@ export const ETCD_FLAGS: readonly EtcdFlags[] = [
     'the log goes to the standard output',
   ),
   row('force-new-cluster', 'run `relevo recover`'),
-  row('auth-token', 'a login is always valid on every node'),
+  row('auth-token', 'a login is always valid on every node; remove the flag'),
   row(
     'pre-vote strict-reconfig-check enable-grpc-gateway corrupt-check-time compact-hash-check-time initial-corrupt-check',
     'this is always on',

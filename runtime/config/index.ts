@@ -8,7 +8,7 @@ export {
   invocationDirectory,
   misspeltVariables,
 } from './sources/dot-env.js';
-export { envExample, nodeUsage, proxyUsage } from './env-example.js';
+export { nodeUsage, proxyUsage } from './usage.js';
 export { DIRECTORY_MODE, FILE_MODE } from './host/file-modes.js';
 export { inferHostRole, type HostRole } from './host/host-role.js';
 export { loadNodeChoices, loadNodeConfig, type NodeConfig } from './node.js';

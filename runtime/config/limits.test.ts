@@ -22,16 +22,6 @@ test.each([
   [{ SNAPSHOT_BYTES: '1MiB' }, { trailingBytes: MIB }],
   [{ MAX_MEMORY: '320MiB' }, { sessionsMax: 20_000, bytesPerConnection: 8 * MIB }],
   [{ MAX_MEMORY: '2GiB' }, { sessionsMax: 100_000 }],
-  [{ MAX_SESSIONS: '7' }, { sessionsMax: 7 }],
 ])('with %j, a node has %j', (environment, limits) => {
   expect(loadNodeConfig([], environment, directory)).toMatchObject(limits);
-});
-
-test.each([
-  ['1000000', 1_000],
-  ['2500', 10],
-])('with MAX_SESSIONS=%s, a connection may open %i sessions', (MAX_SESSIONS, sessions) => {
-  for (const load of [loadNodeConfig, loadProxyConfig]) {
-    expect(load([], { MAX_SESSIONS }, directory).sessionsPerConnection).toBe(sessions);
-  }
 });

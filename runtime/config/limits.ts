@@ -11,14 +11,14 @@ import { MIB } from './settings/units.js';
 /** On a small node the window shrinks, so that a client rather waits than exceeds its share of the pool for clients. */
 const WINDOW_FRACTION_OF_POOL = 1 / 8;
 const WINDOW_BYTES_MIN = 8 * MIB;
-/** A session takes 400 bytes of the quota. So by default, idle sessions can fill a tenth of it. */
+/** A session takes 400 bytes of the quota. So idle sessions can fill a tenth of it. */
 const DATA_BYTES_PER_SESSION = 4_000;
-/** The range of the default of MAX_SESSIONS. The lower end is twice the default share of one address. */
-const DEFAULT_SESSIONS_MIN = 20_000;
-const DEFAULT_SESSIONS_MAX = 100_000;
-/** One connection may open MAX_SESSIONS divided by this number, but at least the minimum below. */
-const CONNECTIONS_TO_FILL_SESSIONS = 1_000;
-const SESSIONS_PER_CONNECTION_MIN = 10;
+/** The range of the limit on sessions in the cluster. The lower end is twice the share of one address. */
+const SESSIONS_MIN = 20_000;
+const SESSIONS_MAX = 100_000;
+const SESSIONS_PER_CONNECTION = 100;
+/** A session expires after this time without a message. The cluster then cannot deduplicate its retried writes. */
+const SESSION_TIMEOUT_MS = 60_000;
 /** The log keeps a tenth of SNAPSHOT_ENTRIES before a snapshot. */
 const TRAILING_DIVISOR = 10;
 
@@ -35,36 +35,32 @@ export interface ConnectionLimits {
 export interface NodeLimits extends ConnectionLimits {
   /** The maximum number of sessions in the cluster while this node leads. */
   readonly sessionsMax: number;
+  readonly sessionTimeoutMs: number;
   /** How many entries before a snapshot stay in the log, so that a follower that is a little behind needs no snapshot. */
   readonly trailingEntries: number;
   /** The maximum total size of these entries, in bytes. */
   readonly trailingBytes: number;
 }
 
-/** Computes the limits for one connection from the value of MAX_SESSIONS, which is null if it is not set. */
-export function deriveConnectionLimits(sessionsMax: number | null): ConnectionLimits {
-  const share = Math.floor((sessionsMax ?? DEFAULT_SESSIONS_MAX) / CONNECTIONS_TO_FILL_SESSIONS);
-  return {
-    requestsPerConnection: WINDOW_REQUESTS,
-    bytesPerConnection: WINDOW_BYTES,
-    sessionsPerConnection: Math.max(SESSIONS_PER_CONNECTION_MIN, share),
-  };
-}
+export const CONNECTION_LIMITS: ConnectionLimits = {
+  requestsPerConnection: WINDOW_REQUESTS,
+  bytesPerConnection: WINDOW_BYTES,
+  sessionsPerConnection: SESSIONS_PER_CONNECTION,
+};
 
 export function deriveNodeLimits(
   values: ValuesOf<typeof NODE_SETTINGS>,
   memory: MemoryBudget,
 ): NodeLimits {
   return {
-    ...deriveConnectionLimits(values.sessionsMax),
+    ...CONNECTION_LIMITS,
     bytesPerConnection: clamp(
       memory.clients * WINDOW_FRACTION_OF_POOL,
       WINDOW_BYTES_MIN,
       WINDOW_BYTES,
     ),
-    sessionsMax:
-      values.sessionsMax ??
-      clamp(memory.data / DATA_BYTES_PER_SESSION, DEFAULT_SESSIONS_MIN, DEFAULT_SESSIONS_MAX),
+    sessionsMax: clamp(memory.data / DATA_BYTES_PER_SESSION, SESSIONS_MIN, SESSIONS_MAX),
+    sessionTimeoutMs: SESSION_TIMEOUT_MS,
     trailingEntries: Math.floor(values.snapshotEntries / TRAILING_DIVISOR),
     trailingBytes: values.snapshotBytes,
   };

@@ -35,7 +35,6 @@ export const PER_PROCESS_SETTINGS: readonly string[] = [
   NODE_SETTINGS.name,
   NODE_SETTINGS.host,
   NODE_SETTINGS.port,
-  NODE_SETTINGS.peerPort,
   NODE_SETTINGS.httpPort,
   NODE_SETTINGS.dataDirectory,
   NODE_SETTINGS.tlsDirectory,

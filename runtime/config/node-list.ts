@@ -36,8 +36,8 @@ export interface NodeAddress {
  */
 export const nodes: Parser<readonly NodeAddress[]> = {
   expected:
-    `expected 1 to ${NODES_MAX} nodes, separated by commas: all as addresses, such as 10.0.0.1,10.0.0.2,10.0.0.3, or ` +
-    'all as id=host:port (or id=host:port/peerPort), without duplicate ids or addresses',
+    `expected 1 to ${NODES_MAX} nodes, separated by commas, such as 10.0.0.1,10.0.0.2,10.0.0.3. To choose the ids, ` +
+    'write every node as id=host:port or id=host:port/peerPort. No id or address may appear twice',
   parse(text) {
     const hasIds = text.includes('=');
     const list = parseItems(text, (each, index) =>

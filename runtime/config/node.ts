@@ -37,7 +37,7 @@ import { budgetMemory, warnAboutMemory } from './host/capacity.js';
 /** If one of these is set, the node does not belong to the cluster that `npm start` keeps in the directory. */
 const CLUSTER_SELECTORS = ['NODES', 'CLUSTER_NAME', 'DATA_DIR'];
 /** Each of these settings selects one specific node. Without them, the process may become any local node that is not running. */
-const NODE_SELECTORS = ['NODE_ID', 'NODE_NAME', 'DATA_DIR', 'PEER_PORT', 'HTTP_PORT'];
+const NODE_SELECTORS = ['NODE_ID', 'NODE_NAME', 'DATA_DIR', 'HTTP_PORT'];
 /** With ELECTION_TIMEOUT=auto, a node uses this range while it knows no leader. */
 const TIMEOUT_WITHOUT_LEADER: MsRange = { min: 1_000, max: 2_000 };
 const DEFAULT_HEARTBEAT_MS = 100;
@@ -56,7 +56,7 @@ const WELL_KNOWN_NAMES: ReadonlyMap<number, string> = new Map([
 type NodeValues = ValuesOf<typeof NODE_SETTINGS>;
 
 /** The settings (settings/node.ts) with their defaults, and what follows from them. Times are in milliseconds, sizes in bytes. */
-export interface NodeConfig extends Omit<NodeValues, keyof NodeLimits>, NodeLimits {
+export interface NodeConfig extends NodeValues, NodeLimits {
   readonly memory: MemoryBudget;
   readonly nodeId: number;
   readonly host: string;
@@ -114,7 +114,7 @@ export function loadNodeConfig(
     name,
     host: values.host ?? (ownEntry === undefined ? '' : defaultListenAddress(ownEntry)),
     port,
-    peerPort: values.peerPort ?? ownEntry?.peerPort ?? 0,
+    peerPort: ownEntry?.peerPort ?? 0,
     httpPort: values.httpPort ?? offsetPort(port, HTTP_PORT_OFFSET),
     nodeList: formatNodeList(values.nodes),
     clusterId: computeClusterId(values.clusterName, values.nodes),
@@ -133,7 +133,7 @@ export function loadNodeConfig(
   };
   checkQuorum(reader, values);
   checkEntry(reader, values, ownEntry, machine);
-  checkPorts(reader, config, ownEntry);
+  checkPorts(reader, config);
   reader.check([NODE_SETTINGS.heartbeatMs, NODE_SETTINGS.electionTimeout], () =>
     config.heartbeatMs <= heartbeatMsMax
       ? null
@@ -205,22 +205,12 @@ function checkEntry(
   }
 }
 
-function checkPorts(
-  reader: SettingsReader,
-  { port: clientPortNumber, peerPort: peerPortNumber, httpPort: httpPortNumber }: NodeConfig,
-  ownEntry: NodeAddress | undefined,
-): void {
-  const { nodeId, nodes, port, peerPort, httpPort } = NODE_SETTINGS;
-  reader.check([peerPort, nodes, nodeId], () =>
-    ownEntry === undefined || peerPortNumber === ownEntry.peerPort
+function checkPorts(reader: SettingsReader, { port, peerPort, httpPort }: NodeConfig): void {
+  const settings = NODE_SETTINGS;
+  reader.check([settings.httpPort, settings.port, settings.nodes, settings.nodeId], () =>
+    new Set([port, peerPort, httpPort]).size === 3
       ? null
-      : `expected ${ownEntry.peerPort}, which is this node's peer port in NODES; or write ` +
-        `${ownEntry.id}=${ownEntry.host}:${ownEntry.port}/${peerPortNumber} in NODES on every node and proxy`,
-  );
-  reader.check([httpPort, port, peerPort, nodes, nodeId], () =>
-    new Set([clientPortNumber, peerPortNumber, httpPortNumber]).size === 3
-      ? null
-      : `expected three different ports, but PORT is ${clientPortNumber}, PEER_PORT is ${peerPortNumber} and HTTP_PORT is ${httpPortNumber}`,
+      : `expected three different ports, but PORT is ${port}, the peer port in NODES is ${peerPort} and HTTP_PORT is ${httpPort}`,
   );
 }
 
@@ -235,7 +225,7 @@ function choosePort(
   const from = sources.given(NODE_SETTINGS.port.name)?.from;
   const mismatch = `PORT is ${port}, but proxies look for this node at port ${listedPort}, as NODES says`;
   if (from === 'environment') {
-    const remedy = `it is ignored, because it comes from the environment, where it is usually meant for another program. To use it, set RELEVO_PORT=${port}`;
+    const remedy = `Relevo ignores PORT in the environment, because it is usually meant for another program. To use this port, set RELEVO_PORT=${port}`;
     return { port: listedPort, warnings: [`${mismatch}; ${remedy}`] };
   }
   return {

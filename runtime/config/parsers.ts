@@ -31,14 +31,12 @@ export function integer(min: number, max: number): Parser<number> {
 
 export const port: Parser<number> = {
   ...integer(1, PORT_MAX),
-  unit: 'port',
   expected: 'expected a port from 1 to 65535',
 };
 
 /** A duration in milliseconds: by default at least 1 ms and at most ten minutes. */
 export function duration(minMs = 1, maxMs = DURATION_MS_MAX): Parser<number> {
   return {
-    unit: 'time in ms, s or m',
     expected: `expected a time with a unit, such as 100ms or 10s, from ${minMs}ms to ${maxMs}ms`,
     parse(text) {
       const ms = parseMs(text, null);
@@ -67,7 +65,6 @@ export const timeoutRange: Parser<MsRange> = {
 
 export function autoOr<Value>(parser: Parser<Value>): Parser<Value | 'auto'> {
   return {
-    ...(parser.unit !== undefined && { unit: `auto, or ${parser.unit}` }),
     expected: parser.expected.replace('expected ', 'expected auto, or '),
     parse: (text) => (text.toLowerCase() === 'auto' ? 'auto' : parser.parse(text)),
   };
@@ -76,7 +73,6 @@ export function autoOr<Value>(parser: Parser<Value>): Parser<Value | 'auto'> {
 /** A number of bytes: `4096`, `64KiB`, `1.5MiB`. */
 export function byteCount(min: number, max: number): Parser<number> {
   return {
-    unit: 'size in bytes, KiB, MiB or GiB',
     expected: `expected a size from ${formatBytes(min)} to ${formatBytes(max)}, in bytes or with the unit KiB, MiB or GiB`,
     parse(text) {
       const match = /^(\d+(?:\.\d+)?)\s*([a-z]*)$/i.exec(text);
@@ -90,7 +86,6 @@ export function byteCount(min: number, max: number): Parser<number> {
 
 export function choice<const Word extends string>(words: readonly Word[]): Parser<Word> {
   return {
-    unit: words.join(', ').replace(/, ([^,]*)$/, ' or $1'),
     expected: `expected one of ${words.join(', ')}`,
     parse: (text) => words.find((word) => word === text) ?? null,
   };
@@ -102,14 +97,12 @@ const BOOLEANS: ReadonlyMap<string, boolean> = new Map([
 ]);
 
 export const boolean: Parser<boolean> = {
-  unit: 'true or false',
   expected: 'expected true or false',
   parse: (text) => BOOLEANS.get(text.toLowerCase()) ?? null,
 };
 
 /** A name that appears in tables, logs and paths. */
 export const name: Parser<string> = {
-  unit: 'name',
   expected:
     'expected 1 to 40 letters, digits, dots, dashes or underscores, starting with a letter or digit',
   parse: (text) => (/^[\p{L}\p{N}][\p{L}\p{N}._-]{0,39}$/u.test(text) ? text : null),
@@ -117,10 +110,9 @@ export const name: Parser<string> = {
 
 /** As in etcd, a name is refused: Debian and Ubuntu resolve a machine's own name to 127.0.1.1, which no other machine reaches. */
 export const listenAddress: Parser<string> = {
-  unit: 'IP address',
   expected:
     'expected an IP address of this machine without a port, or 0.0.0.0 for all. A host name is not allowed, ' +
-    'because it often means a loopback address on its own machine',
+    'because a machine often resolves its own name to a loopback address',
   parse: (text) => (isIP(text) !== 0 || text === 'localhost' ? text : null),
 };
 
@@ -143,8 +135,8 @@ export const token: Parser<string> = {
 };
 
 export const path: Parser<string> = {
-  unit: 'path',
-  expected: 'expected a path, with the full name of a folder instead of ~',
+  expected:
+    'expected the path of a file or a directory; write your home directory in full instead of ~',
   // Only a shell knows `~`. A node would create a folder with this name, which is dangerous to remove.
   parse: (text) => (text.includes('\0') || isPem(text) || /^~(?:[/\\]|$)/.test(text) ? null : text),
 };
@@ -167,7 +159,7 @@ export const etcdAddresses: Parser<{
   readonly addresses: readonly string[];
 }> = {
   expected:
-    'expected etcd://host:port, or several as etcd://host:port,host:port; with TLS etcds://; a login belongs in BACKEND_USER',
+    'expected etcd://host:port,host:port, or etcds://host:port,host:port for TLS; a login belongs in BACKEND_USER',
   parse(text) {
     if (text === 'relevo') return { isSecure: false, addresses: [] };
     const [, tlsSuffix, list = ''] = ETCD_URL.exec(text) ?? [];
@@ -217,7 +209,6 @@ function inRangeOrNull(value: number, min: number, max: number): number | null {
 
 /** Parses `name:password`. The name ends at the first colon, so the password may contain colons. */
 export const userAndPassword: Parser<{ readonly name: string; readonly password: string }> = {
-  unit: 'name:password',
   isSecret: true,
   expected: 'expected a name and a password, such as root:secret',
   parse(text) {

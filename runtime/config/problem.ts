@@ -25,7 +25,7 @@ export class ConfigError extends Error {
         `${count}; the program did not start:`,
         ...problems.map(formatProblem),
         ...problems.filter(isFromEnvironment).slice(0, 1).map(prefixHint),
-        '.env.example describes every setting and its default.',
+        'docs/settings.md describes every setting and its default.',
       ].join('\n'),
     );
     this.problems = problems;
@@ -38,7 +38,7 @@ function isFromEnvironment({ name, given }: Problem): boolean {
 }
 
 function prefixHint({ name }: Problem): string {
-  return `If another program needs ${shorten(name)} in the environment, set ${prefixedName(name)}, which has priority.`;
+  return `If ${shorten(name)} in the environment is meant for another program, set ${prefixedName(name)}, which has priority.`;
 }
 
 function formatProblem(problem: Problem): string {

@@ -8,7 +8,7 @@ import { endpointText, hostOf } from '../text/addresses.js';
 import { clientProfile, checkPlaintextHosts, type Profile } from '../tls/index.js';
 import { withDirectoryCluster } from './sources/directory-cluster.js';
 import { thisMachine, type Machine } from './host/machine.js';
-import { deriveConnectionLimits, type ConnectionLimits } from './limits.js';
+import { CONNECTION_LIMITS, type ConnectionLimits } from './limits.js';
 import { formatNodeList } from './node-list.js';
 import { checkListenAddress } from './host/own-entry.js';
 import { resolvePath } from './parsers.js';
@@ -101,7 +101,7 @@ export function loadProxyConfig(
     sources.given(PROXY_SETTINGS.requestBytesMax.name) === undefined;
   return deepFreeze({
     ...(proxyValues as Omit<ProxyValues, keyof BackendValues>),
-    ...deriveConnectionLimits(values.sessionsMax),
+    ...CONNECTION_LIMITS,
     memory: budgetMemory(values.memoryBytesMax, 'proxy'),
     requestBytesMax: leavesLimitToEtcd ? REQUEST_BYTES_CEILING : values.requestBytesMax,
     fragmentBytesMax: values.requestBytesMax + GRPC_OVERHEAD_BYTES,
@@ -136,7 +136,9 @@ function checkBackend(reader: SettingsReader, values: ProxyValues): void {
   const hasFiles =
     (values.backendAuthority ?? values.backendCertificate ?? values.backendKey) !== null;
   reader.check([backend, ...files], () =>
-    hasFiles && !isSecure ? 'certificates need an address that begins with etcds://' : null,
+    hasFiles && !isSecure
+      ? 'expected etcds:// instead of etcd://, because certificates for etcd are set'
+      : null,
   );
   reader.check([backendCertificate, backendKey], () =>
     values.backendCertificate !== null || values.backendKey === null

@@ -64,7 +64,7 @@ test('a path that begins with ~ is refused, because only a shell knows it', () =
 });
 
 test('the content of a key is no path, which a later error would print', () => {
-  expect(complaintOf(loadClientConfig, [`--cert=${PEM}`])).toContain('expected a path');
+  expect(complaintOf(loadClientConfig, [`--cert=${PEM}`])).toContain('expected the path');
 });
 
 test.each([

@@ -1,14 +1,12 @@
 /**
- * Defines what a setting is: a name, a default, a description and a parser. Settings are data, so that parsing, .env.example
- * and --help all come from the same tables (settings/).
+ * Defines what a setting is: a name, a default, a description and a parser. Settings are data, so that parsing, the
+ * documentation and --help all come from the same tables (settings/).
  */
 import { PREFIX } from './sources/names.js';
 
 /** Converts a text to a value. Returns null if the text is invalid; `expected` describes a valid one. */
 export interface Parser<Value> {
   readonly expected: string;
-  /** The unit of the value, for people: `size in bytes, KiB, MiB or GiB`. */
-  readonly unit?: string;
   /** Marks a value that error messages must not show. */
   readonly isSecret?: true;
   parse(text: string): Value | null;
@@ -19,13 +17,11 @@ export interface Setting<Value> {
   readonly name: string;
   /** The flag on the command line, with its dashes. */
   readonly flag: string;
-  /** What the value is, for people: `port`, `number of reads`, ... */
-  readonly unit: string;
   /** The default as a user would write it, or null if there is no fixed default. */
   readonly default: string | null;
   /** The default for documentation and messages. It describes the default in words if there is no fixed one. */
   readonly defaultText: string;
-  /** Explains in .env.example what the setting does. */
+  /** Says what the setting does, and names its values or its unit unless the default shows them. Literal values are in backticks. */
   readonly description: string;
   readonly parser: Parser<Value>;
 }
@@ -39,8 +35,6 @@ export type ValuesOf<Table extends SettingTable> = {
 };
 
 interface Definition<Value> {
-  /** Overrides the unit of the parser. */
-  readonly unit?: string;
   readonly default: string;
   readonly description: string;
   readonly parser: Parser<Value>;
@@ -50,7 +44,6 @@ export function setting<Value>(name: string, definition: Definition<Value>): Set
   return {
     name,
     flag: toFlag(name),
-    unit: definition.parser.unit ?? 'text',
     defaultText: definition.default,
     ...definition,
   };

@@ -1,12 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { transformSync } from 'esbuild';
-import {
-  ConfigError,
-  envExample,
-  loadClientConfig,
-  loadNodeConfig,
-  loadProxyConfig,
-} from './index.js';
+import { ConfigError, loadClientConfig, loadNodeConfig, loadProxyConfig } from './index.js';
 import type { Machine } from './host/machine.js';
 
 const NODES = '172.31.0.11,172.31.0.12,172.31.0.13';
@@ -60,7 +54,7 @@ test.each([
   [{ NODES: '172.31.0.11,3.80.1.2', NODE_ID: '2' }, /3.80.1.2 is a public.*HOST=0.0.0.0/],
   [{ NODES: '172.31.0.11,172.31.0.21' }, /none of these is an address.*correct NODES/],
   [{ NODES, NODE_ID: '1' }, /node 1 \(NODE_ID\), but 172.31.0.11 is not an address/],
-  [{ NODES: 'ada,bob' }, /with host names, set NODE_ID/],
+  [{ NODES: 'ada,bob' }, /host names, set NODE_ID/],
   [{ NODES: '172.31.0.12:1,172.31.0.12:2' }, /set NODE_ID to one of 1, 2/],
 ])('a node that is not found in %j says why', (settings, text) => {
   expect(problemsOf(() => node({ ...SHORT, ...settings }))).toEqual({
@@ -122,7 +116,7 @@ test('the PORT of a hosting platform is ignored, with a remark', () => {
   expect(node({ ...SHORT, PORT: '3000' })).toMatchObject({
     port: 6787,
     httpPort: 26787,
-    warnings: [expect.stringMatching(/^PORT is 3000, .* port 6787.* ignored.* RELEVO_PORT=3000$/)],
+    warnings: [expect.stringMatching(/^PORT is 3000, .* port 6787.* ignores.* RELEVO_PORT=3000$/)],
   });
   expect(node({ ...SHORT, PORT: '6787' }).warnings).toEqual([]);
 });
@@ -132,13 +126,6 @@ test('a port that is meant for the node is used, with a remark if NODES has anot
     expect(config.port).toBe(3000);
     expect(config.warnings).toEqual([expect.stringContaining('at port 6787, as NODES says')]);
   }
-});
-
-test('.env.example begins with the settings for several hosts, and has each setting once', () => {
-  const names = [...envExample().matchAll(/^#(\w+)=/gm)].map(([, name]) => name);
-  const first = ['NODES', 'PLAINTEXT', 'TLS_DIR', 'PROXY_HOST', 'RELEVO_ENDPOINTS'];
-  expect(names.slice(0, first.length)).toEqual(first);
-  expect(new Set(names).size).toBe(names.length);
 });
 
 test('Node.js 12, which Ubuntu 22.04 has, can parse the script that says that it is too old', () => {

@@ -7,7 +7,7 @@ const PORTS: PortLimits = {
   peers: { connectionsMax: 128 },
   http: { connectionsMax: 256 },
 };
-const ASKED = { ...PORTS, memoryBytes: 2 ** 30 };
+const ASKED = { peers: PORTS.peers, http: PORTS.http, memoryBytes: 4_096 * 112 * 1024 };
 
 test('the ports leave files for the process itself, whatever its limit', () => {
   fc.assert(
@@ -31,11 +31,11 @@ test('a limit that is high enough changes nothing', () => {
 test('a limit of 1,024 is warned of, with what it comes to and the remedy', () => {
   const { clients, warning } = budgetDescriptors({ ...ASKED, peers: NO_CONNECTIONS }, 1_024);
   expect(clients).toEqual({ connectionsMax: 777, isCapped: true });
-  expect(warning).toMatch(/MAX_CONNECTIONS is 4096.*only 1024 files.*only 777 .*ulimit -n/);
+  expect(warning).toMatch(/only 1024 files.*only 777 .*ulimit -n/);
 });
 
-test('without a setting, clients get the files that are left, and a warning only if those are few', () => {
-  const asked = { ...ASKED, clients: { connectionsMax: null } };
+test('with much memory, clients get the files that are left, and a warning only if those are few', () => {
+  const asked = { ...ASKED, memoryBytes: 2 ** 30 };
   const { clients, warning } = budgetDescriptors(asked, 6_000);
   expect([clients.connectionsMax, warning]).toEqual([5_440, null]);
   expect(budgetDescriptors(asked, 1_024).warning).toMatch(/^this process can open only 1024 files/);

@@ -16,9 +16,7 @@ export interface PortLimits {
 }
 
 export interface RequestedLimits extends Omit<PortLimits, 'clients'> {
-  /** If `connectionsMax` is null, the descriptors and the memory of the process determine it. */
-  readonly clients: { readonly connectionsMax: number | null };
-  /** The clients' part of the memory budget. */
+  /** The clients' part of the memory budget. It limits their connections. */
   readonly memoryBytes: number;
 }
 
@@ -46,11 +44,11 @@ const OPEN_FILES_MIN = 128;
 /** The peer port and the HTTP port (side ports) may each use an eighth of the available descriptors, but at least 16. */
 const SIDE_PORT_MIN = 16;
 const SIDE_PORT_FRACTION = 1 / 8;
-/** The default connection limit is the clients' memory divided by this size, so TLS connections leave room for calls. */
+/** The limit on client connections is the clients' memory divided by this size, so TLS connections leave room for calls. */
 const MEMORY_BYTES_PER_CONNECTION = 112 * 1024;
 /** The HTTP port may have this fraction of that number. */
 const HTTP_PORT_FRACTION = 1 / 4;
-/** Without MAX_CONNECTIONS, there is a warning if the descriptors allow fewer connections than this. */
+/** There is a warning if the descriptors allow fewer connections than this. */
 const ENOUGH_CONNECTIONS = 4_096;
 
 const REMEDY =
@@ -79,17 +77,14 @@ export function budgetDescriptors(
     Math.ceil(fitInMemory * HTTP_PORT_FRACTION),
   );
   const http = fitToDescriptors({ connectionsMax: httpMax }, perSidePort);
-  const configured = requested.clients.connectionsMax;
-  const connectionsMax = configured ?? fitInMemory;
   const clients = fitToDescriptors(
-    { connectionsMax },
+    { connectionsMax: fitInMemory },
     available - countDescriptors(peers) - countDescriptors(http),
   );
-  const hasTooFewConnections =
-    clients.isCapped && clients.connectionsMax < (configured ?? ENOUGH_CONNECTIONS);
+  const hasTooFewConnections = clients.isCapped && clients.connectionsMax < ENOUGH_CONNECTIONS;
   const warning =
-    `${configured === null ? '' : `MAX_CONNECTIONS is ${configured}, but `}this process can open only ` +
-    `${openFilesMax} files. So it accepts only ${clients.connectionsMax} client connections; ${REMEDY}`;
+    `this process can open only ${openFilesMax} files, so it accepts only ` +
+    `${clients.connectionsMax} client connections; ${REMEDY}`;
   return { clients, peers, http, warning: hasTooFewConnections === true ? warning : null };
 }
 

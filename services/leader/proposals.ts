@@ -59,7 +59,7 @@ export class Proposals {
     return this.#bytes;
   }
 
-  /** The number of proposals that will open a session. They count towards MAX_SESSIONS. */
+  /** The number of proposals that will open a session. They count towards the limit on sessions. */
   get openingSessions(): number {
     return this.#openingSessionCount;
   }

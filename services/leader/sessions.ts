@@ -98,12 +98,12 @@ export class Sessions {
     const sessionCount =
       store.sessionCount + proposals.openingSessions + (caughtUp ? 0 : unapplied);
     if (sessionCount >= sessionsMax) {
-      return `the cluster has MAX_SESSIONS ${sessionsMax} sessions open`;
+      return `the cluster has ${sessionsMax} sessions open, which is its limit`;
     }
     if (owner === undefined) return null;
     // A user may have only as many sessions as remain free, so that it cannot lock out the others.
     const ownerCount = store.countSessions(owner);
     if (ownerCount < sessionsMax - sessionCount) return null;
-    return `this user has ${ownerCount} sessions open, its share of MAX_SESSIONS ${sessionsMax}`;
+    return `this user has ${ownerCount} sessions open, which is its share of the cluster's ${sessionsMax}`;
   }
 }

@@ -105,10 +105,10 @@ test('a proxy names its own address to the clients of etcd', () => {
 });
 
 describe('the settings that are written for Relevo', () => {
-  const example = readFileSync(join(REPOSITORY, '.env.example'), 'utf8');
-  const known = new Set([...example.matchAll(/^#? ?([A-Z_]+)=/gm)].map(([, name]) => name));
+  const page = readFileSync(join(REPOSITORY, 'docs/settings.md'), 'utf8');
+  const known = new Set([...page.matchAll(/^\| `([A-Z_]+)`/gm)].map(([, name]) => name));
 
-  test('use only names from .env.example', () => {
+  test('use only names from docs/settings.md', () => {
     assert.equal(bootstrap().status, 0);
     rmSync(host.path('etc/instance.conf'));
     assert.equal(bootstrap('proxy').status, 0);

@@ -25,7 +25,7 @@ test.each(programs)(
     });
     expect(status).toBe(0);
     expect(stdout).toMatch(/^Usage: (npm|relevo) /);
-    expect(stdout).toMatch(/\.md\b|\.env\.example|help all/);
+    expect(stdout).toMatch(/\.md\b|help all/);
     expect(stdout.match(/.{0,80}\n?/g)?.length).toBeLessThanOrEqual(TWO_SCREENS);
   },
 );

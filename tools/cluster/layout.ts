@@ -172,7 +172,6 @@ export function nodeSettings(layout: Layout, node: NodeRecord): ProcessSettings 
     NODE_NAME: node.name,
     HOST: processHost(layout, node.name),
     PORT: String(node.port),
-    PEER_PORT: String(node.peerPort),
     HTTP_PORT: String(node.httpPort),
     DATA_DIR: nodeDirectory(layout, node),
     ...(timeout === undefined ? {} : { ELECTION_TIMEOUT: timeout }),

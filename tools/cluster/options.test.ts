@@ -61,9 +61,8 @@ describe('the options of npm start', () => {
   });
 });
 
-test('the help names no page, because the package has none', () => {
+test('the help names only the page that the package has', () => {
   let help = '';
   expect(() => parseStartOptions(['--wrong'], '/here', (text) => void (help += text))).toThrow();
-  expect(help).toContain('.env.example');
-  expect(help).not.toContain('docs/');
+  expect(help.match(/docs\/\S+/g)).toEqual(['docs/settings.md']);
 });

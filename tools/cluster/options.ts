@@ -49,7 +49,7 @@ export function parseStartOptions(
     .configureOutput({ writeErr: write })
     .addHelpText(
       'after',
-      '\nAt the prompt, "help" lists the commands. .env.example explains all settings.',
+      '\nAt the prompt, "help" lists the commands. docs/settings.md has all settings.',
     )
     .showHelpAfterError()
     .option('--nodes <count>', 'number of nodes: 1, 3 or 5 (default: 3)', parseCount)

@@ -16,7 +16,7 @@ import type { Action, Command, Reply, Request, Started } from './test-supervisor
 export interface TestClusterOptions {
   /** The number of nodes. The default is 1. A failover needs 3. */
   readonly nodes?: 1 | 3 | 5;
-  /** Settings of the nodes and the proxy, as in `.env.example`: `{ MAX_REQUEST_BYTES: '4MiB' }`. */
+  /** Settings of the nodes and the proxy, as in docs/settings.md: `{ MAX_REQUEST_BYTES: '4MiB' }`. */
   readonly settings?: Readonly<Record<string, string>>;
 }
 

@@ -40,6 +40,7 @@ const files = [
   file('README.md'),
   file('LICENSE'),
   file('.env.example'),
+  file('docs/settings.md'),
   ...tree('proto', 'proto', '.proto'),
   ...BUNDLED_PROTOS.flatMap(([from, to]) => tree(from, to, '.proto')),
   ...tree('deploy/aws/instance', 'instance', ''),

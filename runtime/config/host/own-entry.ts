@@ -31,7 +31,7 @@ export function explainMissingEntry(nodes: readonly NodeAddress[], machine: Mach
   const hosts = nodes.map(({ host }) => host);
   const remedy = hosts.every((host) => isIP(host) !== 0)
     ? addressRemedy(hosts)
-    : 'with host names, set NODE_ID to say which node this is';
+    : 'if you use host names, set NODE_ID to say which node this is';
   return `none of these is an address of this machine (${formatAddresses(machine)}); ${remedy}`;
 }
 
@@ -47,7 +47,7 @@ export function checkEntryAddress({ id, host }: NodeAddress, machine: Machine): 
 /** Returns an error message if `host` is a public address that this machine does not have, and otherwise null. */
 export function checkListenAddress(host: string, machine: Machine): string | null {
   if (!isPublicAddress(host) || isOwnHost(machine, host)) return null;
-  return `this is a public address, which this machine does not have itself; use its private address (${formatAddresses(machine)})`;
+  return `this machine cannot listen on a public address that is only forwarded to it; use its private address (${formatAddresses(machine)})`;
 }
 
 /**

@@ -4,33 +4,30 @@ import { optionalSetting, setting } from '../setting.js';
 
 export const BACKEND_SETTINGS = {
   backend: setting('BACKEND', {
-    unit: 'relevo, or etcd://host:port,host:port',
     default: 'relevo',
     description:
-      'The members of an existing etcd cluster. The proxy then sends its requests to them instead of ' +
-      "to Relevo's nodes. For TLS, write etcds://host:port,host:port.",
+      "The members of an etcd cluster to use instead of Relevo's nodes: `etcd://host:port,host:port`, or " +
+      '`etcds://` with TLS.',
     parser: parsers.etcdAddresses,
   }),
   backendAuthority: optionalSetting('BACKEND_CACERT', {
-    default: 'the authorities that Node.js knows',
-    description: 'The certificate of the authority of the etcd cluster, as a PEM file.',
+    default: 'the CAs that Node.js trusts',
+    description: 'The CA certificate of the etcd cluster.',
     parser: parsers.path,
   }),
   backendCertificate: optionalSetting('BACKEND_CERT', {
     default: 'none',
-    description: 'The certificate of the proxy, if the etcd cluster requires one.',
+    description: 'The certificate that the proxy presents to etcd.',
     parser: parsers.path,
   }),
   backendKey: optionalSetting('BACKEND_KEY', {
-    default: 'the key in BACKEND_CERT',
+    default: 'in BACKEND_CERT',
     description: 'The private key of BACKEND_CERT.',
     parser: parsers.path,
   }),
   backendUser: optionalSetting('BACKEND_USER', {
     default: 'none',
-    description:
-      "The proxy's own login, if the etcd cluster requires authentication. docs/over-etcd.md lists the " +
-      'rights that it needs. The requests of clients use the logins of those clients.',
+    description: "The proxy's own login (`name:password`), if etcd requires authentication.",
     parser: parsers.userAndPassword,
   }),
 } as const;

@@ -1,65 +1,57 @@
-/** The settings of the command `relevo`. ../client.ts loads them, and .env.example shows their descriptions. */
+/** The settings of the command `relevo`. ../client.ts loads them, and docs/settings.md lists them. */
 import * as parsers from '../parsers.js';
 import { optionalSetting, setting } from '../setting.js';
 import { SECURITY_SETTINGS } from './shared.js';
 
 export const CLIENT_SETTINGS = {
   endpoints: setting('RELEVO_ENDPOINTS', {
-    unit: 'host, host:port or URLs, separated by commas',
     default: '127.0.0.1:2379',
     description:
-      'Addresses of proxies. The client uses the first one that answers, so one address is ' +
-      'enough. If a cluster runs in the current directory (started with npm start, or with npm run ' +
-      'proxy), the client uses the proxies of that cluster by default.',
+      'The addresses of the proxies, separated by commas. One is enough. If a cluster runs in the current ' +
+      'directory, its proxies are the default.',
     parser: parsers.endpointsOrUrls,
   }),
   timeoutMs: setting('RELEVO_TIMEOUT', {
     default: '30s',
     description:
-      'Time limit of each call. The default is long enough for several elections. If you do not ' +
-      'set it, a command fails after about 5 s when the proxy or most nodes cannot be reached.',
+      'The timeout of each call. If you do not set it, a command fails after about 5 s when the cluster is unreachable.',
     parser: parsers.duration(1),
   }),
   consistency: setting('RELEVO_CONSISTENCY', {
     default: 'linearizable',
     description:
-      'How reads work. linearizable: a read sees every write that was acknowledged before it. ' +
-      'stale: any node answers with the data that it has, which may be old. This also works ' +
-      'without a leader.',
+      '`linearizable`: a read sees every acknowledged write. `stale`: a read may return old data, but needs no leader.',
     parser: parsers.choice(['linearizable', 'stale']),
   }),
   user: optionalSetting('RELEVO_USER', {
     default: 'none',
-    description: 'The user that sends the commands. You need it after `relevo auth enable`.',
+    description: 'The login (`name:password`), if authentication is enabled.',
     parser: parsers.userAndPassword,
   }),
   archiveIntervalMs: setting('RELEVO_ARCHIVE_INTERVAL', {
     default: '60s',
     description:
-      'How often `relevo archive run` saves the changes. If all hosts are lost, about this much is missing.',
+      'How often `relevo archive run` saves the changes. If all hosts are lost, so are the writes since the last save.',
     parser: parsers.duration(10),
   }),
   archiveDays: setting('RELEVO_ARCHIVE_DAYS', {
-    unit: 'days',
     default: '7',
-    description: 'An archive keeps every revision for at least this long.',
+    description: 'The number of days for which an archive keeps every revision.',
     parser: parsers.integer(0, 36_500),
   }),
   ...SECURITY_SETTINGS,
   authority: optionalSetting('RELEVO_CACERT', {
-    default: 'the authority in TLS_DIR, or those that Node.js knows',
-    description:
-      'The authorities that sign the certificates of the proxies, as a PEM file. With it, the client uses TLS.',
+    default: 'from TLS_DIR, or the CAs that Node.js trusts',
+    description: 'The CA certificate of the proxies. The client then uses TLS.',
     parser: parsers.path,
   }),
   certificate: optionalSetting('RELEVO_CERT', {
-    default: 'the certificate in TLS_DIR, or none',
-    description:
-      'The certificate of this client, followed by its intermediates. With it, the client uses TLS.',
+    default: 'from TLS_DIR',
+    description: 'The certificate that the client presents to the proxies.',
     parser: parsers.path,
   }),
   key: optionalSetting('RELEVO_KEY', {
-    default: 'the key in RELEVO_CERT',
+    default: 'in RELEVO_CERT',
     description: 'The private key of RELEVO_CERT.',
     parser: parsers.path,
   }),

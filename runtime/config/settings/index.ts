@@ -1,4 +1,4 @@
-/** All settings. .env.example and --help are generated from these tables, in their order. */
+/** All settings. docs/settings.md and .env.example are generated from these tables. */
 export { CLIENT_SETTINGS } from './client.js';
 export { NODE_SETTINGS } from './node.js';
 export { BACKEND_SETTINGS } from './backend.js';

@@ -8,13 +8,11 @@ import * as parsers from '../parsers.js';
 import { optionalSetting, setting, type Parser } from '../setting.js';
 
 const commonNames: Parser<readonly string[]> = {
-  unit: 'names, separated by commas',
   expected: 'expected names, separated by commas',
   parse: (text) => parsers.parseList(text, (name) => name !== ''),
 };
 
 const hostnames: Parser<readonly string[]> = {
-  unit: 'host names or IP addresses, separated by commas',
   expected: parsers.hosts.expected,
   parse: (text) => parsers.parseList(text, (name) => isHost(name.replace(/^\*\./, ''))),
 };
@@ -25,36 +23,27 @@ const fileSetting = (name: string, defaultText: string, description: string) =>
 export const CLIENT_PORT_FILES = {
   certFile: fileSetting(
     'CERT_FILE',
-    'server.pem or tls.crt in TLS_DIR',
-    'The certificate that this process presents to clients, followed by its intermediates, as a PEM file. With it, clients must use TLS.',
+    'from TLS_DIR',
+    'The certificate that this process presents to clients. They must then use TLS.',
   ),
-  keyFile: fileSetting(
-    'KEY_FILE',
-    'the key in CERT_FILE, or in TLS_DIR',
-    'The private key of CERT_FILE.',
-  ),
+  keyFile: fileSetting('KEY_FILE', 'in CERT_FILE or TLS_DIR', 'The private key of CERT_FILE.'),
   trustedCaFile: fileSetting(
     'TRUSTED_CA_FILE',
-    'client-ca.pem or ca.crt in TLS_DIR',
-    'The authorities that sign the certificates of clients. With it, each client needs a certificate, as in etcd.',
+    'from TLS_DIR',
+    'The CAs that sign the certificates of clients. Each client then needs a certificate.',
   ),
-  clientCrlFile: fileSetting(
-    'CLIENT_CRL_FILE',
-    'none',
-    'A list of revoked certificates of clients, in PEM or DER.',
-  ),
+  clientCrlFile: fileSetting('CLIENT_CRL_FILE', 'none', 'The revoked certificates of clients.'),
 } as const;
 
 export const PEER_FILES = {
   peerCertFile: fileSetting(
     'PEER_CERT_FILE',
-    'the files in TLS_DIR',
-    'The certificate that this node or proxy presents to other nodes and proxies, followed by its intermediates. With it, ' +
-      'the connections among them use TLS.',
+    'from TLS_DIR',
+    'The certificate that this process presents to other nodes and proxies.',
   ),
   peerKeyFile: fileSetting(
     'PEER_KEY_FILE',
-    'the key in PEER_CERT_FILE, or in TLS_DIR',
+    'in PEER_CERT_FILE or TLS_DIR',
     'The private key of PEER_CERT_FILE.',
   ),
   peerClientCertFile: fileSetting(
@@ -64,19 +53,19 @@ export const PEER_FILES = {
   ),
   peerClientKeyFile: fileSetting(
     'PEER_CLIENT_KEY_FILE',
-    'the key in PEER_CLIENT_CERT_FILE',
+    'in PEER_CLIENT_CERT_FILE',
     'The private key of PEER_CLIENT_CERT_FILE.',
   ),
   peerTrustedCaFile: fileSetting(
     'PEER_TRUSTED_CA_FILE',
-    'the files in TLS_DIR',
-    'The authorities that sign the certificates of nodes and proxies. If they are separate from TRUSTED_CA_FILE, a node ' +
-      'trusts each of their certificates. Otherwise you must list the names of the nodes and proxies.',
+    'from TLS_DIR',
+    'The CAs that sign the certificates of nodes and proxies. If they differ from TRUSTED_CA_FILE, each of ' +
+      'their certificates is trusted. Otherwise, list the trusted names in PEER_CERT_ALLOWED_CN.',
   ),
   peerCrlFile: fileSetting(
     'PEER_CRL_FILE',
     'none',
-    'A list of revoked certificates of nodes and proxies, in PEM or DER.',
+    'The revoked certificates of nodes and proxies.',
   ),
 } as const;
 
@@ -85,15 +74,14 @@ export const PEER_NAMES = {
   peerCommonNames: optionalSetting('PEER_CERT_ALLOWED_CN', {
     default: 'none',
     description:
-      'The common names of the certificates that are trusted as a node or as a proxy. They can change all data, so ' +
-      'no client may have such a name.',
+      'The common names that are trusted as a node or a proxy. Such a certificate can change all data, so never' +
+      ' give one to a client.',
     parser: commonNames,
   }),
   peerHostnames: optionalSetting('PEER_CERT_ALLOWED_HOSTNAME', {
     default: 'none',
     description:
-      'Like PEER_CERT_ALLOWED_CN, but for subject alternative names. The names must match exactly: to ' +
-      'trust a wildcard certificate, list its name, such as *.nodes.example.org.',
+      'Like PEER_CERT_ALLOWED_CN, but for subject alternative names. They must match exactly, also wildcards.',
     parser: hostnames,
   }),
   proxyCommonNames: optionalSetting('PROXY_CERT_ALLOWED_CN', {
@@ -112,34 +100,31 @@ export const PEER_NAMES = {
 export const TLS_SETTINGS = {
   ...CLIENT_PORT_FILES,
   clientCertAuth: optionalSetting<boolean | 'optional'>('CLIENT_CERT_AUTH', {
-    default: 'true with the authority in TLS_DIR, otherwise false',
+    default: 'true with the CA from TLS_DIR, otherwise false',
     description:
-      'With true, each client needs a certificate, which logs it in as the user in its common name. ' +
-      'With optional, clients without a certificate are accepted too. With false, a certificate does ' +
-      'not log a client in, and clients need one only if TRUSTED_CA_FILE is set.',
+      '`true`: each client needs a certificate, whose common name is its user. `optional`: clients may also ' +
+      'connect without one. `false`: a certificate does not log a client in.',
     parser: {
-      unit: 'true, false or optional',
       expected: 'expected true, false or optional',
       parse: (text) => (text === 'optional' ? text : parsers.boolean.parse(text)),
     },
   }),
   clientHostnames: optionalSetting('CLIENT_CERT_ALLOWED_HOSTNAME', {
     default: 'any name',
-    description: 'The certificate of a client must be valid for one of these names.',
+    description: "A client's certificate must be valid for one of these host names.",
     parser: hostnames,
   }),
   ...PEER_FILES,
   ...PEER_NAMES,
   tlsMinVersion: setting('TLS_MIN_VERSION', {
     default: 'TLS1.2',
-    description: 'The oldest version of TLS that this process accepts.',
+    description: 'The oldest accepted version of TLS: `TLS1.2` or `TLS1.3`.',
     parser: parsers.choice(TLS_VERSIONS),
   }),
   cipherSuites: optionalSetting<readonly string[]>('CIPHER_SUITES', {
-    default: 'those with ECDHE and AES or ChaCha20',
-    description: 'The cipher suites for TLS 1.2. Those of TLS 1.3 are always allowed.',
+    default: 'ECDHE with AES or ChaCha20',
+    description: 'The allowed cipher suites for TLS 1.2.',
     parser: {
-      unit: 'names, separated by commas',
       expected: 'expected names such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, separated by commas',
       parse: (text) => translateCipherSuites(text.split(',').map((name) => name.trim())),
     },

@@ -20,12 +20,9 @@ export const COMMON_NAMES: readonly string[] = [
   'CORS',
   'BACKEND',
   'HEARTBEAT',
-  'MAX_CONNECTIONS',
   'MAX_MEMORY',
-  'MAX_SESSIONS',
   'QUEUE_TIMEOUT',
   'REQUEST_TIMEOUT',
-  'SESSION_TIMEOUT',
 ];
 
 /**

@@ -69,7 +69,7 @@ export function findDirectoryCluster(dataRoot: string): DirectoryCluster {
   if (first === undefined) {
     if (readSavedCluster(dataRoot) === null) return { type: 'none' };
     const problem =
-      `the cluster of this directory (${dataRoot}) is not running; start it with ${COMMAND_NAMES.start}, or name the proxy of ` +
+      `the cluster of this directory (${dataRoot}) is not running; start it with ${COMMAND_NAMES.start}, or connect to ` +
       'another cluster with --endpoints HOST:PORT';
     return { type: 'unreachable', problem };
   }

@@ -160,11 +160,11 @@ test.each(WINDOWS_ENCODINGS)('a .env in %s is read', (_, encode) => {
 test('a line that PowerShell has appended in UTF-16 is an error', () => {
   const appended = Buffer.from('RELEVO_TIMEOUT=5s\r\n', 'utf16le');
   write(stood, Buffer.concat([Buffer.from('NODE_ID=6788\n'), appended]));
-  expect(complaintOf(() => loadClientConfig([], {}, stood))).toContain('is UTF-16');
+  expect(complaintOf(() => loadClientConfig([], {}, stood))).toContain('mixes UTF-16');
 });
 
 test('a line in UTF-8 after lines in UTF-16 is an error', () => {
   const start = Buffer.from('\ufeffNODE_ID=6788\r\n', 'utf16le');
   write(stood, Buffer.concat([start, Buffer.from('RELEVO_TIMEOUT=5s\n')]));
-  expect(complaintOf(() => loadClientConfig([], {}, stood))).toContain('is UTF-16');
+  expect(complaintOf(() => loadClientConfig([], {}, stood))).toContain('mixes UTF-16');
 });

@@ -80,7 +80,7 @@ export function readDotEnv(
   const text = toUtf8(bytes).toString();
   // UTF-16 has a zero byte in each ASCII character, and UTF-8 has none.
   if (text.includes('\0') || (bytes.includes(0) && /\w{3}=/.test(bytes.toString('latin1')))) {
-    const expected = `a part of ${file} is UTF-16, as after >> in PowerShell; write the file again in an editor`;
+    const expected = `${file} mixes UTF-16 with another encoding (>> in PowerShell can cause this); write the file again in an editor`;
     problems.push({ name: DOT_ENV, given: '', expected });
     return {};
   }
@@ -98,7 +98,7 @@ export function readDotEnv(
   if (ignored.length > 0) {
     warnings.add(
       `${DOT_ENV} belongs to an application, so Relevo ignores its ${ignored.join(', ')}; ` +
-        `to use such a setting, give it the prefix ${PREFIX}`,
+        `to set one of these for Relevo, add the prefix ${PREFIX}`,
     );
   }
   const isForRelevo = (name: string): boolean =>
@@ -136,7 +136,7 @@ export function checkSettingName(name: string): string | null {
   const closest = nearest(name.toUpperCase(), ALL_NAMES);
   const remedy =
     closest === null
-      ? 'remove the line; .env.example lists all settings'
+      ? 'remove the line, or look up the name in docs/settings.md'
       : `did you mean ${closest}?`;
   return `no setting has this name; ${remedy}`;
 }

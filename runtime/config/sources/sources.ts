@@ -52,7 +52,7 @@ export function openSources(
       if (!isServiceLink(variable.name, variable.text)) return variable;
       warnings.add(
         `${variable.name}=${JSON.stringify(variable.text)} in the environment is ignored, because a container platform set it for a ` +
-          `service with that name; to override it, set ${prefixedName(settingName)} yourself`,
+          `service with that name; to choose a value, set ${prefixedName(settingName)} yourself`,
       );
     }
     return findVariables(dotEnvValues, DOT_ENV, settingName)[0];

@@ -30,7 +30,7 @@ test('a crowd with open calls makes room for other addresses, but not for itself
   const { closed, enter, crowd } = port(20);
   crowd('x', 20, false);
   enter('honest');
-  expect(enter('x again')).toMatch(/this port has 20 connections.*MAX_CONNECTIONS$/);
+  expect(enter('x again')).toMatch(/this port has 20 connections.*MAX_MEMORY/);
   expect(closed).toEqual(['x0']);
 });
 

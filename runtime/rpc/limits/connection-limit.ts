@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 
 export interface ConnectionLimits {
   readonly connectionsMax: number;
-  /** True if the limit is lower than configured because the process may not open more files. */
+  /** True if the limit is lower than the memory allows, because the process may not open more files. */
   readonly isCapped?: boolean;
 }
 
@@ -63,7 +63,7 @@ export class ConnectionLimit {
     if (this.#size >= connectionsMax) {
       const remedy = isCapped
         ? 'let this process open more files (ulimit -n)'
-        : 'raise MAX_CONNECTIONS';
+        : 'give this process more memory (MAX_MEMORY)';
       const reason = `this port has ${this.#size} connections, which is its limit; use another proxy or node, or ${remedy}`;
       const victim = this.#chooseVictim(address);
       if (victim === undefined) return reason;

@@ -132,7 +132,7 @@ describe('a client port', () => {
     const refused = raw(served).greet();
     await refused.closed;
     expect(refused.goAway?.code).toBe(11);
-    expect(refused.goAway?.text).toMatch(/this port has 4 connections.*MAX_CONNECTIONS/);
+    expect(refused.goAway?.text).toMatch(/this port has 4 connections.*MAX_MEMORY/);
   });
 
   test('a flood of PINGs is ended with the message that gRPC clients know', async () => {

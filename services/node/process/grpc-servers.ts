@@ -27,7 +27,6 @@ export type Identities = Readonly<Record<keyof NodeProfiles, TlsIdentity | null>
 /** The maximum number of connections of each port. Throws `StartRefused` if the process may not open enough files. */
 export function connectionLimits(config: NodeConfig): DescriptorBudget {
   return budgetDescriptors({
-    clients: config,
     peers: PEER_PORT_LIMITS,
     http: HTTP_CONNECTIONS,
     memoryBytes: config.memory.clients,

@@ -323,7 +323,9 @@ async function listen(config: NodeConfig, servers: GrpcServers): Promise<void> {
   const throwListenError = (setting: string, failedPort: number) => (error: unknown) => {
     throw explainListenError(error, setting, host, failedPort);
   };
-  await servers.peers.listen(host, peerPort).catch(throwListenError('PEER_PORT', peerPort));
+  await servers.peers
+    .listen(host, peerPort)
+    .catch(throwListenError('the peer port in NODES', peerPort));
   await servers.clients.listen(host, port).catch(throwListenError('PORT', port));
 }
 

@@ -210,7 +210,7 @@ describe('what clients make a node hold is bounded, and one more is told which b
     bench.settle(0);
     expect(bench.handler.writes.proposals.queued).toHaveLength(2);
     expect(bench.replies).toMatchObject([{ id: 3, outcome: Outcome.notDone }]);
-    expect(bench.replies[0]?.message).toContain('MAX_SESSIONS 3');
+    expect(bench.replies[0]?.message).toContain('has 3 sessions open');
   });
 
   test('a leader that has yet to apply what was before it counts all of that', () => {
@@ -226,7 +226,7 @@ describe('what clients make a node hold is bounded, and one more is told which b
     for (const id of [4, 5, 6]) bench.ask(RequestKind.openSession, id, {}, true);
     bench.settle(0);
     expect(bench.refused).toEqual([[3, 'too-many-sessions']]);
-    expect(bench.replies[0]?.message).toContain('2 sessions, its share of MAX_SESSIONS');
+    expect(bench.replies[0]?.message).toContain('2 sessions, which is its limit');
   });
 
   test('no read waits for longer than ten minutes', () => {

@@ -149,7 +149,6 @@ export class RunningProxy {
     this.#log = (level, event, fields) => log(level, event, { ...fields, currentTerm: this.#term });
     this.#tlsIdentities = loadIdentities(proxyProfiles(config, config.backend === null), this.#log);
     this.#connectionLimits = budgetDescriptors({
-      clients: config,
       peers: NO_CONNECTIONS,
       http: HTTP_CONNECTIONS,
       memoryBytes: config.memory.clients,

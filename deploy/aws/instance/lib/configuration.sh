@@ -5,7 +5,7 @@
 # ROLE          leader, follower, proxy or client; a leader asks for the leadership on its first start
 # CLUSTER_NAME  as in .env
 # NAME          the name of this host: ada, bob, proxy ...
-# NODES         id=host:port of every node, as in .env.example
+# NODES         id=host:port of every node, as in docs/settings.md
 # NODE_ID       the id of this node in NODES
 # MOVED_TO      as in .env: the address to which this node has moved with its data
 # STATE         new, joining or existing: only an existing node must have its data, and only a new one forms a cluster

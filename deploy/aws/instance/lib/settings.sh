@@ -6,7 +6,7 @@ readonly SETTINGS=${RELEVO_SETTINGS:-/etc/relevo}
 
 # The settings that come from the configuration. All other lines of a .env belong to the user, and stay.
 readonly OWN_SETTINGS='NODES|CLUSTER_NAME|NODE_ID|NODE_NAME|MOVED_TO|CLUSTER_STATE|DATA_DIR|HOST|PROXY_NAME|PROXY_HOST|PROXY_ENDPOINTS|TLS_DIR|PLAINTEXT'
-readonly HEADING='# install.sh writes the first block. Add other settings at the end; /opt/relevo/current/.env.example explains them.'
+readonly HEADING='# install.sh writes the first block. Add other settings at the end; /opt/relevo/current/docs/settings.md explains them.'
 
 # This file exists while the service may still run with older settings, so an interrupted run does not lose the restart.
 readonly NEEDS_RESTART=$SETTINGS/needs-restart

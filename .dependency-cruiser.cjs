@@ -125,7 +125,7 @@ const ALLOWED = [
     ['core', 'runtime', 'services/client', 'services/client/cli', 'simulator', MESSAGES],
     'Tools start processes and talk to them as a client does.',
   ],
-  ...['tools/build', 'tools/package'].map((folder) => [folder, ['tools'], 'The build runs before any TypeScript is compiled.']),
+  ...['tools/build', 'tools/package'].map((folder) => [folder, ['tools', 'dashboard'], 'The build runs before any TypeScript is compiled.']),
   ['deploy', ['runtime'], 'A deployment installs the package, and does not load the services.'],
 ];
 

@@ -21,7 +21,7 @@ export function buildCommit(revision: string): string {
   run(REPOSITORY, 'git', 'archive', '--output', archive, hash);
   run(directory, 'tar', '-xf', archive);
   rmSync(archive);
-  run(directory, process.execPath, 'tools/build/setup.js');
+  run(directory, 'npm', 'run', '--silent', 'build');
   writeFileSync(marker, '');
   return directory;
 }

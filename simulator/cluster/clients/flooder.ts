@@ -12,6 +12,8 @@ import type { WireMessage, Signal } from '../process.js';
 const SESSIONS = 150;
 const FAR_READS = 300;
 const READS = 1_500;
+/** With keys of this size, the waiting reads of a full flood need more than a caller's share of a node's memory. */
+const FAR_KEY_BYTES = 8 * 1024;
 const FAR_REVISION = 1e12;
 const TIMEOUT_MS = 20_000;
 
@@ -24,7 +26,7 @@ export class Flooder extends Process {
   flood(target: Process): void {
     this.start();
     const greeting: WireMessage = { type: 'greeting', from: 'client', name: this.name };
-    this.world.network.dial('session', this.number, target.number, greeting, this.world.now);
+    this.world.network.dial('envelope', this.number, target.number, greeting, this.world.now);
   }
 
   /** Clients accept no connections. */
@@ -56,10 +58,11 @@ export class Flooder extends Process {
   private opened(stream: Stream<WireMessage>): void {
     const read = encodeRequest('Range', EVERYTHING);
     const staleRead = encodeRequest('Range', EVERYTHING, true);
+    const farRead = encodeRequest('Range', { key: 'k'.repeat(FAR_KEY_BYTES) }, true);
     const scaled = (count: number): number => scaledToFlood(this.world.plan, count);
     const requests = [
       ...this.requests(scaled(SESSIONS), { kind: RequestKind.openSession }),
-      ...this.requests(scaled(FAR_READS), { ...staleRead, minRevision: FAR_REVISION }),
+      ...this.requests(scaled(FAR_READS), { ...farRead, minRevision: FAR_REVISION }),
       // Request one part, and never grant another.
       ...this.requests(1, { ...staleRead, credit: 1 }),
       ...this.requests(scaled(READS), read),

@@ -43,7 +43,7 @@ class Pair {
   }
 
   open(): number {
-    const stream = this.network.dial('session', 0, 1, -1, this.now);
+    const stream = this.network.dial('envelope', 0, 1, -1, this.now);
     this.run();
     return stream;
   }

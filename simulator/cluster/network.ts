@@ -46,7 +46,7 @@ export interface Lane<WireMessage> {
 
 export interface Stream<WireMessage> {
   readonly id: number;
-  readonly kind: 'peer' | 'session';
+  readonly kind: 'peer' | 'envelope';
   /** Process numbers of the two sides. */
   readonly ends: readonly [number, number];
   /** The greeting of the dialler, and the answer. */
@@ -116,7 +116,7 @@ export class Network<WireMessage> {
   ) {}
 
   dial(
-    kind: 'peer' | 'session',
+    kind: 'peer' | 'envelope',
     from: number,
     to: number,
     greeting: WireMessage,

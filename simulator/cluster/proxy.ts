@@ -1,4 +1,4 @@
-/** A proxy process: runs the production router with its sessions to the nodes and the streams of its clients. */
+/** A proxy process: runs the production router with its links to the nodes and the streams of its clients. */
 import { WINDOW_BYTES } from '#core/api/sizes.js';
 import { AdmittedStreams } from './admitted-streams.js';
 import type { Welcome } from '#core/envelope/frames.js';
@@ -14,7 +14,7 @@ import { Process } from './process.js';
 import type { WireMessage, Signal, Environment } from './process.js';
 import { PROGRAM } from '#core/identity/versions.js';
 
-interface NodeStream {
+interface NodeLink {
   readonly node: SimulatedNode;
   stream: number | null;
   open: boolean;
@@ -35,7 +35,7 @@ export class SimulatedProxy extends Process {
   /** This is null if the process is down, or no client speaks etcd's API. */
   private api: ApiServer | null = null;
   private streams: AdmittedStreams | null = null;
-  private readonly sessions: NodeStream[] = [];
+  private readonly links: NodeLink[] = [];
   /** The connection of a client has the number of its stream. */
   private readonly clients = new Set<number>();
 
@@ -59,15 +59,15 @@ export class SimulatedProxy extends Process {
 
   /** Starts to dial this node. */
   meet(node: SimulatedNode): void {
-    const session = { node, stream: null, open: false, backOffMs: REDIAL_MS_MIN };
-    this.sessions.push(session);
-    if (this.isUp) this.dial(session);
+    const link = { node, stream: null, open: false, backOffMs: REDIAL_MS_MIN };
+    this.links.push(link);
+    if (this.isUp) this.dial(link);
   }
 
   /** Stops dialling this node, after it has left. */
   part(node: SimulatedNode): void {
-    const at = this.sessions.findIndex((session) => session.node === node);
-    if (at >= 0) this.sessions.splice(at, 1);
+    const at = this.links.findIndex((link) => link.node === node);
+    if (at >= 0) this.links.splice(at, 1);
   }
 
   accept(): WireMessage | null {
@@ -102,10 +102,10 @@ export class SimulatedProxy extends Process {
       },
       {
         toNode: (node, requests) => {
-          const session = this.sessions.find((one) => Number(one.node.id) === node);
-          if (session?.open !== true || session.stream === null) return;
+          const link = this.links.find((one) => Number(one.node.id) === node);
+          if (link?.open !== true || link.stream === null) return;
           checkUnanswered(plan, this.name, requests);
-          this.send(session.stream, 0, {
+          this.send(link.stream, 0, {
             type: 'requests',
             requests: this.requestsOnWire(requests),
           });
@@ -127,20 +127,20 @@ export class SimulatedProxy extends Process {
     this.streams = this.createStreams();
     if (plan.etcdClients !== undefined || plan.hasUsers === true)
       this.api = this.makeApi(this.streams);
-    for (const session of this.sessions) this.dial(session);
+    for (const link of this.links) this.dial(link);
   }
 
   /** An operator keeps NODES up to date: it lists the nodes that are in service. */
   private createIdentity(): ClusterIdentity {
-    const listed = this.sessions.filter(({ node }) => node.inService).map(({ node }) => node.id);
+    const listed = this.links.filter(({ node }) => node.inService).map(({ node }) => node.id);
     const ports: ConstructorParameters<typeof ClusterIdentity>[2] = {
       toRouter: (event) => this.handle(event),
       reconnect: (id) => {
-        const session = this.sessions.find(({ node }) => Number(node.id) === id);
-        if (session === undefined || session.stream === null) return;
-        this.world.network.close(session.stream, 0, this.world.now);
-        session.open = false;
-        this.dial(session);
+        const link = this.links.find(({ node }) => Number(node.id) === id);
+        if (link === undefined || link.stream === null) return;
+        this.world.network.close(link.stream, 0, this.world.now);
+        link.open = false;
+        this.dial(link);
       },
       reportReplaced: () => {
         this.say('its cluster was replaced');
@@ -182,10 +182,10 @@ export class SimulatedProxy extends Process {
     this.api = null;
     this.streams = null;
     this.clients.clear();
-    for (const session of this.sessions) {
-      session.stream = null;
-      session.open = false;
-      session.backOffMs = REDIAL_MS_MIN;
+    for (const link of this.links) {
+      link.stream = null;
+      link.open = false;
+      link.backOffMs = REDIAL_MS_MIN;
     }
   }
 
@@ -221,8 +221,8 @@ export class SimulatedProxy extends Process {
         const { timer } = signal;
         if (timer.kind === 'callback') timer.run();
         if (timer.kind !== 'redial') return;
-        const session = this.sessions.find(({ node }) => node.number === timer.to);
-        if (session?.stream === null) this.dial(session);
+        const link = this.links.find(({ node }) => node.number === timer.to);
+        if (link?.stream === null) this.dial(link);
         return;
       }
       case 'disk':
@@ -241,10 +241,10 @@ export class SimulatedProxy extends Process {
     this.world.network.send(stream, side, message, this.world.now);
   }
 
-  private dial(session: NodeStream): void {
+  private dial(link: NodeLink): void {
     const greeting: WireMessage = { type: 'greeting', from: 'proxy', name: this.name };
     const { network, now } = this.world;
-    session.stream = network.dial('session', this.number, session.node.number, greeting, now);
+    link.stream = network.dial('envelope', this.number, link.node.number, greeting, now);
   }
 
   private opened(stream: Stream<WireMessage>, side: Side): void {
@@ -253,12 +253,12 @@ export class SimulatedProxy extends Process {
       this.handle({ type: 'client-opened', connection: stream.id });
       return;
     }
-    const session = this.sessionOf(stream);
-    if (session === undefined || stream.answer?.type !== 'welcome') return;
-    session.open = true;
-    session.backOffMs = REDIAL_MS_MIN;
+    const link = this.linkOf(stream);
+    if (link === undefined || stream.answer?.type !== 'welcome') return;
+    link.open = true;
+    link.backOffMs = REDIAL_MS_MIN;
     const { welcome } = stream.answer;
-    this.identity?.connect(session.node.id, welcome);
+    this.identity?.connect(link.node.id, welcome);
   }
 
   private ended(stream: Stream<WireMessage>, side: Side): void {
@@ -268,26 +268,26 @@ export class SimulatedProxy extends Process {
       this.handle({ type: 'client-closed', connection: stream.id });
       return;
     }
-    const session = this.sessionOf(stream);
-    if (session === undefined) return;
-    session.stream = null;
-    if (session.open) {
-      session.open = false;
-      this.identity?.disconnect(session.node.id, 'the connection is closed', this.clock);
-      if (this.sessions.every(({ open }) => !open)) this.api?.answered.reset();
-      this.dial(session);
+    const link = this.linkOf(stream);
+    if (link === undefined) return;
+    link.stream = null;
+    if (link.open) {
+      link.open = false;
+      this.identity?.disconnect(link.node.id, 'the connection is closed', this.clock);
+      if (this.links.every(({ open }) => !open)) this.api?.answered.reset();
+      this.dial(link);
       return;
     }
-    const wait = session.backOffMs;
-    session.backOffMs = Math.min(REDIAL_MS_MAX, wait * 2);
-    const timer = { kind: 'redial', to: session.node.number } as const;
+    const wait = link.backOffMs;
+    link.backOffMs = Math.min(REDIAL_MS_MAX, wait * 2);
+    const timer = { kind: 'redial', to: link.node.number } as const;
     this.world.schedule(this, wait, { type: 'timer', timer });
   }
 
   private fromNode(stream: Stream<WireMessage>, messages: readonly WireMessage[]): void {
-    const session = this.sessionOf(stream);
-    if (session === undefined) return;
-    const node = session.node.id;
+    const link = this.linkOf(stream);
+    if (link === undefined) return;
+    const node = link.node.id;
     for (const message of messages) {
       if (message.type === 'replies') {
         this.handle({ type: 'node-replies', node, replies: message.replies });
@@ -307,8 +307,8 @@ export class SimulatedProxy extends Process {
     }
   }
 
-  private sessionOf(stream: Stream<WireMessage>): NodeStream | undefined {
-    return this.sessions.find((session) => session.stream === stream.id);
+  private linkOf(stream: Stream<WireMessage>): NodeLink | undefined {
+    return this.links.find((link) => link.stream === stream.id);
   }
 
   private report(report: RouterReport): void {

@@ -171,7 +171,7 @@ export abstract class ClientProcess extends Process {
       throw new Error(`${this.name} dials endpoint ${String(endpoint)}, which is not there`);
     const { network, now } = this.world;
     const greeting: WireMessage = { type: 'greeting', from: 'client', name: this.name };
-    this.stream = network.dial('session', this.number, target.number, greeting, now);
+    this.stream = network.dial('envelope', this.number, target.number, greeting, now);
   }
 
   private hangUp(): void {

@@ -116,7 +116,7 @@ export abstract class ApiClient extends Process {
     const { network } = this.world;
     const { number: proxy } = this.random.pick(this.proxies);
     const greeting = { type: 'call', method, token } as const;
-    const stream = network.dial('session', this.number, proxy, greeting, this.world.now);
+    const stream = network.dial('envelope', this.number, proxy, greeting, this.world.now);
     const call: CallState = { listener, unsent: [] };
     this.calls.set(stream, call);
     this.detail(() => `calls ${method} on stream ${stream}`);

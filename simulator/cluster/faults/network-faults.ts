@@ -74,7 +74,7 @@ export class NetworkFaults {
     const senders = random.chance(0.7) ? clients : proxies;
     this.context.say('requests are late');
     for (const { id, kind, ends } of [...network.streams.values()]) {
-      if (kind !== 'session' || !senders.some(({ number }) => number === ends[0])) continue;
+      if (kind !== 'envelope' || !senders.some(({ number }) => number === ends[0])) continue;
       network.hold(id, random.between(500, 3_000), now, [1]);
       this.context.add(random.between(20, 400), { type: 'break', stream: id });
     }

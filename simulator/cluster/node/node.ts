@@ -58,7 +58,7 @@ export class SimulatedNode extends Process implements PeersOwner {
   /** If an older copy has replaced the disk: the last index before that; 0 when the node has those entries again. */
   lost = 0;
   readonly peers: NodePeers;
-  private readonly sessions: NodeStreams;
+  private readonly clientStreams: NodeStreams;
   private streams: AdmittedStreams | null = null;
   private starting: NodeStart | null = null;
   /** The release of the current run. */
@@ -91,7 +91,7 @@ export class SimulatedNode extends Process implements PeersOwner {
       },
       this.random.fork(),
     );
-    this.sessions = new NodeStreams((stream, message) => {
+    this.clientStreams = new NodeStreams((stream, message) => {
       this.world.network.send(stream, 1, message, this.world.now);
     });
     const mean = world.plan.diskMsMean;
@@ -192,7 +192,7 @@ export class SimulatedNode extends Process implements PeersOwner {
 
   accept(stream: Stream<WireMessage>): WireMessage | null {
     if (this.replica === null) return null;
-    if (stream.kind === 'session')
+    if (stream.kind === 'envelope')
       return {
         type: 'welcome',
         welcome: welcomeOf(this.world.plan, this.identity.clusterId, this),
@@ -236,7 +236,7 @@ export class SimulatedNode extends Process implements PeersOwner {
     this.replica = null;
     this.leaving = false;
     this.starting = null;
-    this.sessions.clear();
+    this.clientStreams.clear();
     this.streams = null;
     this.peers.drop();
     // Either the host loses its power, or only the process dies and all written data stays.
@@ -280,10 +280,10 @@ export class SimulatedNode extends Process implements PeersOwner {
         return;
       case 'opened':
         if (signal.stream.kind === 'peer') this.peers.opened(signal.stream, signal.side);
-        else this.sessions.opened(signal.stream, this.replica?.state() ?? null);
+        else this.clientStreams.opened(signal.stream, this.replica?.state() ?? null);
         return;
       case 'ended':
-        if (signal.stream.kind === 'session') this.sessionEnded(signal.stream);
+        if (signal.stream.kind === 'envelope') this.clientStreamEnded(signal.stream);
         else this.peers.ended(signal.stream, signal.side, signal.refused);
         return;
       case 'received':
@@ -340,7 +340,7 @@ export class SimulatedNode extends Process implements PeersOwner {
         },
         unread: () => 0,
         publish: (state) => {
-          this.sessions.publish(this.stateOnWire(state));
+          this.clientStreams.publish(this.stateOnWire(state));
         },
       },
       clientMemory: new ClientMemory(clientBytesOf(plan)),
@@ -370,7 +370,8 @@ export class SimulatedNode extends Process implements PeersOwner {
         soon: (done) => this.after(0, done),
         admit: (connection, requests, isProxy) =>
           this.step({ type: 'requests', connection, isProxy, requests }),
-        send: (connection, replies) => this.sessions.reply(connection, this.repliesOnWire(replies)),
+        send: (connection, replies) =>
+          this.clientStreams.reply(connection, this.repliesOnWire(replies)),
       },
       this.world.plan.hasUsers,
     );
@@ -418,15 +419,15 @@ export class SimulatedNode extends Process implements PeersOwner {
     return `${this.name}.${String(this.incarnation)}`;
   }
 
-  private sessionEnded(stream: Stream<WireMessage>): void {
-    const connection = this.sessions.ended(stream);
+  private clientStreamEnded(stream: Stream<WireMessage>): void {
+    const connection = this.clientStreams.ended(stream);
     if (connection === null) return;
     this.streams?.close(connection);
     this.step({ type: 'connection-closed', connection });
   }
 
   private requestsReceived(stream: Stream<WireMessage>, messages: readonly WireMessage[]): void {
-    const asked = this.sessions.received(stream, messages);
+    const asked = this.clientStreams.received(stream, messages);
     if (asked === null) return;
     const { connection, isProxy, requests } = asked;
     this.detail(() => `asked on ${String(connection)}: ${listed(requests, showRequest)}`);

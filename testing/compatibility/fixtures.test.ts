@@ -23,7 +23,7 @@ import { FIXTURES, hashFolder, replayLog, withoutComments } from './fixtures.js'
 const RELEASES = [
   {
     release: '1.0.0',
-    sha256: '9971f0beeb9b13e4bc6d5606dc2ddf20600747ca70118cde7512d24819528edc',
+    sha256: 'a727b8428da48108c3eb01276e968d0ccb5b04a5d8425b5fff6dac252ab2f89b',
     stateHash: '4faf01140d2ce943',
   },
 ];

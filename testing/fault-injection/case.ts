@@ -49,6 +49,8 @@ export interface Case<Fault extends string = string, Check extends string = stri
   /** These occur in turn after the random faults. */
   readonly lastFaults: readonly Fault[];
   readonly runs: number;
+  /** The load runs undisturbed for this many seconds before each fault that occurs in turn. */
+  readonly gap: number;
   readonly seconds: number;
   readonly seed: number;
   /** For `delete-many`, `busy` and `small-host`: how many small keys are written first. */

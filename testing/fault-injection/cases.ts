@@ -60,6 +60,7 @@ const DEFAULTS: Omit<Row, 'about' | 'faults'> = {
   firstFaults: [],
   lastFaults: [],
   runs: 1,
+  gap: 0,
   seconds: 60,
   seed: 1,
   keys: 1_000_000,
@@ -139,6 +140,17 @@ export const CASES = {
     faults: Object.keys(AIMED_FAULTS) as FaultName[],
     runs: 3,
     checks: [...UNNOTICED, 'short-pauses', 'rate'],
+  },
+  soak: {
+    ...DEFAULTS,
+    about:
+      'before a release: an hour of steady load with a fault every three minutes, and no call fails',
+    proxies: TWO_PROXIES,
+    clients: ['relevo', 'etcd-api'],
+    rate: 200,
+    faults: Object.keys(AIMED_FAULTS) as FaultName[],
+    runs: 2,
+    gap: 175,
   },
   vanish: {
     ...DEFAULTS,

@@ -26,6 +26,7 @@ for (const [name, row] of Object.entries<Row>(CASES)) {
     .option('--warm-up <seconds>', 'of load before the faults', whole, row.warmUp)
     .option('--faults <list>', 'which faults', listOf(Object.keys(FAULTS)), row.faults)
     .option('--runs <n>', 'how often, for faults that occur in turn', whole, row.runs)
+    .option('--gap <seconds>', 'of load before each fault that occurs in turn', whole, row.gap)
     .option('--seconds <n>', 'how long, for random or lasting faults', whole, row.seconds)
     .option('--keys <n>', 'how many small keys some faults write first', whole, row.keys)
     .option('--busy <n>', 'how many processes the fault busy starts', whole, row.busy)

@@ -53,6 +53,7 @@ async function inTurn(world: World, faults: readonly FaultName[]): Promise<Fault
   const events: FaultEvent[] = [];
   let term = await system.term();
   for (const kind of Array.from({ length: row.runs }, () => faults).flat()) {
+    await pause(row.gap * 1_000);
     await warmUp(world, kind);
     const event = await inject(world, kind, Infinity);
     if (event === null) throw new Error(`${kind} found no victim`);

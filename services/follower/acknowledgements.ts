@@ -1,7 +1,8 @@
 /**
  * Keeps a follower from accepting entries faster than it applies them, because unapplied entries are in memory. While
- * too many wait, Raft does not learn that further entries are durable. It then acknowledges nothing, as with a slow disk,
- * and the leader sends no more. Only committed entries count, so the wait ends without any help of the leader.
+ * too many entries wait, Raft does not learn that further entries are durable. Raft then acknowledges nothing, as with
+ * a slow disk, and the leader sends no more. Only committed entries count, so the wait ends without any help of the
+ * leader.
  */
 import type { Store } from '#core/kv/index.js';
 import type { LogPosition, Raft } from '#core/raft/index.js';

@@ -23,7 +23,7 @@ export class FirstLeadership {
 
   /**
    * Returns the identity to save, once, as soon as a request can succeed. Otherwise it returns null. Without a leader,
-   * the node must have a vote, and reach a majority. With one, it must have applied all committed entries.
+   * the node must have a vote, and reach a majority. With a leader, the node must have applied all committed entries.
    */
   poll(
     raft: Pick<Raft, 'role' | 'leader' | 'commitIndex' | 'membership' | 'isMuted'>,
@@ -52,7 +52,8 @@ export class FirstLeadership {
 
   /**
    * Returns whether to ask again now, and counts that retry. Call it after each event. A request can fail because the
-   * others have a leader that this node does not know yet, or because the connection to the leader is not open yet.
+   * other nodes have a leader that this node does not know yet, or because the connection to the leader is not open
+   * yet.
    */
   takeRetry({ role, leader }: Pick<Raft, 'role' | 'leader'>, now: number): boolean {
     if (role === 'leader') this.#retriesLeft = 0;

@@ -2,8 +2,8 @@
  * Forwards the requests that only the leader can answer, such as writes, and returns the leader's replies. So a client
  * may talk to any node (Raft dissertation, section 6.2). `RequestHandler` uses it while this node does not lead.
  *
- * A follower never retries. If a reply may be lost, the client gets the outcome `unknown`. It then retries with the same
- * session and sequence number, and the cluster deduplicates the write.
+ * A follower never retries. If a reply may be lost, the client gets the outcome `unknown`. The client then retries with
+ * the same session and sequence number, and the cluster deduplicates the write.
  */
 import type { NodeId } from '#core/raft/index.js';
 import { effectiveTimeoutMs, type Reply, type Request } from '#core/envelope/frames.js';
@@ -89,7 +89,7 @@ export class Forwarding {
     this.#abandon(({ to }) => to === peer, reason);
   }
 
-  /** Drops the requests of a closed connection. The leader may still execute them. */
+  /** Drops the requests of a closed connection. The leader may still execute those requests. */
   forget(connection: ConnectionId): void {
     for (const [id, { origin }] of this.#pending) {
       if (origin.connection === connection) this.#pending.delete(id);

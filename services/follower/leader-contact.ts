@@ -24,7 +24,10 @@ export const PROBE_ID = 0;
 const PROBE_RETRY_MS = 20;
 /** While clients read, the follower probes at this interval. */
 const PROBE_EVERY_MS = 50;
-/** Without reads, a probe only measures the lag. It is due when both this time and this log growth are reached. */
+/**
+ * Without reads, a probe only measures the lag. Such a probe is due when both this time and this log growth are
+ * reached.
+ */
 const LAG_PROBE_EVERY_MS = 1_000;
 const LAG_PROBE_ENTRIES_MIN = 16;
 /** A node counts as behind above this lag, until the lag falls to half this value. The gap prevents flapping. */
@@ -99,7 +102,7 @@ export class LeaderContact {
     return this.#problem !== null && this.#isConfirmed && this.#unansweredSince === null;
   }
 
-  /** Begins a probe if one is due, and then returns true: the caller must send it. */
+  /** Begins a probe if one is due, and then returns true: the caller must send the probe. */
   beginProbe(hasClientReads: boolean, lastIndex: number, now: number): boolean {
     const isFollower = this.#leader !== null && this.#leader !== this.#self;
     const isNeededForReads = hasClientReads || !this.#isConfirmed;

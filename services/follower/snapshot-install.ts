@@ -2,8 +2,8 @@
  * Installs the leader's snapshot on a follower that needs entries which the leader no longer has (Raft paper, section 7).
  *
  * The storage writes the chunks to a file, verifies it, and loads a new state from it. Then `Replica` calls `install`.
- * A host has no memory for two large states, so a large old one is dropped before the loading. The old files stay until
- * the new state is complete, so a crash loses nothing.
+ * A host has no memory for two large states, so a large old state is dropped before the loading. The old files stay
+ * until the new state is complete, so a crash loses nothing.
  */
 import { lacksRevisionOf, type SnapshotRestorer, type Store } from '#core/kv/index.js';
 import {
@@ -44,7 +44,8 @@ export class SnapshotInstall {
 
   /**
    * Throws `LeaderLacksEntries` if the snapshot that is being loaded lacks writes of this node. Raft cannot see that,
-   * because a snapshot has only its last term. Call it after each event: the storage may replace the files in the next one.
+   * because a snapshot has only its last term. Call it after each event: the storage may replace the files in the next
+   * event.
    */
   checkHistory(): void {
     const { head } = this.#incoming;

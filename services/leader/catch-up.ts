@@ -2,8 +2,9 @@
  * Helps a follower or learner that is far behind to catch up with one snapshot, while clients write. The leader keeps
  * what that follower needs on its disk, and limits new writes to half of the follower's speed, so that the gap closes.
  *
- * The help has limits. A follower gets none if it is silent, or if the kept log becomes too large. One that is less than
- * half as fast as the clients does not slow them. A limit that only grew with the lag would never close the gap.
+ * The help has limits. A follower gets no help if it is silent, or if the kept log becomes too large. A follower that
+ * is less than half as fast as the clients does not slow the clients down. A limit that only grew with the lag would
+ * never close the gap.
  */
 import type { NodeId, PeerProgress, Raft, SnapshotMeta } from '#core/raft/index.js';
 import type { Storage } from '#core/storage/index.js';
@@ -29,16 +30,20 @@ const INTERVAL_MS = 1_000;
 const SILENT_TIMEOUTS_MAX = 10;
 /**
  * The kept log may be this many times as large as the snapshot and SNAPSHOT_BYTES together. Beyond that, a newer snapshot
- * is faster. It must exceed the log between two snapshots, because a transfer may begin just before the next one.
+ * is faster. This limit must exceed the log between two snapshots, because a transfer may begin just before the next
+ * snapshot.
  */
 const KEPT_LOG_FACTOR = 2;
-/** After this many intervals with a limit, one interval without it shows how much the clients want to write now. */
+/** After this many intervals with a limit, one interval without a limit shows how much the clients want to write now. */
 const LIMITED_INTERVALS_MAX = 9;
 
 export class CatchUp {
   readonly #dependencies: CatchUpDependencies;
   readonly #samples = new Map<NodeId, Sample>();
-  /** The followers that catch up. One that has ever lacked more than can be in flight is `far`, and may limit writes. */
+  /**
+   * The followers that catch up. A follower that has ever lacked more than can be in flight is `far`, and may limit
+   * writes.
+   */
   readonly #catchingUp = new Map<NodeId, 'near' | 'far'>();
   #lastMeasurement = { at: -Infinity, commitIndex: 0 };
   /** How fast the log grew in the last interval without a limit, in bytes per ms. */
@@ -75,7 +80,10 @@ export class CatchUp {
     this.#writeRateMax = Infinity;
   }
 
-  /** The log must keep the entries after this index, although the newest `snapshot` covers them. It may be Infinity. */
+  /**
+   * The log must keep the entries after this index, although the newest `snapshot` covers them. The index may be
+   * Infinity.
+   */
   keepAfter(snapshot: SnapshotMeta, now: number): number {
     const indexes = this.#findHelpedPeers(snapshot, now).map(continuesAfter);
     return Math.min(...indexes.filter((index) => this.#canKeepLog(index, snapshot)));
@@ -129,8 +137,8 @@ export class CatchUp {
   }
 
   /**
-   * A follower begins to catch up if it advances, but lacks entries that are a whole interval old. It has caught up when it
-   * has those, and all the rest can be in flight.
+   * A follower begins to catch up if it advances, but lacks entries that are a whole interval old. It has caught up
+   * when it has those entries, and all newer entries can be in flight.
    */
   #classify(peer: PeerProgress): void {
     const { node, matchIndex, sending } = peer;

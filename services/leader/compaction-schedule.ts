@@ -1,7 +1,7 @@
 /**
- * Decides when the leader compacts the history of old versions by itself, so that it cannot fill the memory.
- * `LeaderDuties` proposes the compaction. The history is limited by its number of revisions, by its size, and by the
- * part of the memory quota that the current data leaves free. docs/decisions.md#history has the reasons.
+ * Decides when the leader compacts the history of old versions automatically, so that the history cannot fill the
+ * memory. `LeaderDuties` proposes the compaction. The history is limited by its number of revisions, by its size, and
+ * by the part of the memory quota that the current data leaves free. docs/decisions.md#history has the reasons.
  */
 import { RecentRevisions } from '#services/node/recent-revisions.js';
 
@@ -34,7 +34,7 @@ export interface HistoryView {
 
 /** The ratio of the history before a compaction to the history after it. It avoids many tiny compactions. */
 const SLACK = 1.25;
-/** A target is the revision up to which a limit needs a compaction. This one is below all revisions. */
+/** A target is the revision up to which a limit needs a compaction. This value is below all revisions. */
 const NO_TARGET = 0;
 
 export class CompactionSchedule {
@@ -43,7 +43,7 @@ export class CompactionSchedule {
   readonly #exemptFromSize: RecentRevisions;
   /** The revision of the last proposed compaction, so that it is not proposed twice. */
   #proposedRevision = NO_TARGET;
-  /** The value of `deletedBytes` when the history last fitted into its room, or was compacted for that. */
+  /** The value of `deletedBytes` when the history last fitted into its room, or was compacted to fit. */
   #deletedBytesBefore = 0;
   /** The free memory when the history outgrew its room, in bytes. It is null while the history fits. */
   #freeBytesAtExcess: number | null = null;
@@ -102,7 +102,7 @@ export class CompactionSchedule {
   }
 }
 
-/** Limits the history to half of `room`, whatever its age. So it shrinks before the quota refuses a write. */
+/** Limits the history to half of `room`, whatever its age. So the history shrinks before the quota refuses a write. */
 function targetForRoom(history: HistoryView): number {
   const { revision, compactedRevision, bytes, compactedBytes, room, revisionLeaving } = history;
   const bytesMax = room / 2;

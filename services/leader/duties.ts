@@ -142,7 +142,10 @@ export class LeaderDuties {
     return { commands, marker };
   }
 
-  /** Delays the next check until this heartbeat if that comes soon after it, so that an idle leader wakes once for both. */
+  /**
+   * Delays the next check until this heartbeat if the heartbeat is due soon, so that an idle leader wakes once for
+   * both.
+   */
   alignWithHeartbeat(heartbeatAt: number, now: number): void {
     if (heartbeatAt <= now + IDLE_CHECK_MS_MAX)
       this.#nextCheckAt = Math.max(this.#nextCheckAt, heartbeatAt);
@@ -165,7 +168,7 @@ export class LeaderDuties {
   }
 
   /**
-   * Returns the commands that end idle sessions, leases and logins. It returns none until the previous ones are
+   * Returns the commands that end idle sessions, leases and logins. Returns no commands until the previous expiries are
    * applied. Otherwise a slow cluster would get the same commands again and again, and become even slower.
    */
   #collectExpiries(view: LeaderView, now: number): Command[] {

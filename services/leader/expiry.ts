@@ -3,8 +3,8 @@
  * periodically (a "check"), and proposes the commands that end them. One class serves all three kinds.
  *
  * The deadlines are on the leader's monotonic clock, in ms, and are not replicated. So a new leader gives each item its
- * full lifetime again: after a failover it may expire late, but never early. A renewal only changes a number, and each
- * check does a limited amount of work, however many items there are.
+ * full lifetime again: after a failover an item may expire late, but never early. A renewal only changes a number, and
+ * each check does a limited amount of work, however many items there are.
  */
 import type {
   Command,
@@ -23,7 +23,7 @@ type Id = number | bigint;
 export interface ExpiryKind<State, Item> {
   idOf(item: Item): Id;
   lifetimeMs(item: Item): number;
-  /** Returns up to `max` items in the order of creation: those after `last`, or from the start if it is null. */
+  /** Returns up to `max` items in the order of creation: those after `last`, or from the start if `last` is null. */
   listAfter(state: State, last: Item | null, max: number): readonly Item[];
   /** Returns the command that ends the item, or null if the item no longer exists. */
   endCommand(state: State, item: Item): Command | null;
@@ -35,7 +35,7 @@ export interface SessionTable {
   sessionOf(session: number): SessionView | undefined;
 }
 
-/** The command carries the session's last activity, so it has no effect if the session has written since. */
+/** The command carries the session's last activity, so the command has no effect if the session has written since. */
 export const sessionExpiry = (timeoutMs: number): ExpiryKind<SessionTable, SessionView> => ({
   idOf: ({ session }) => session,
   lifetimeMs: () => timeoutMs,
@@ -97,7 +97,7 @@ export class Expiry<State, Item> {
   readonly #timers = new Map<Id, HeapEntry<Timer<Item>>>();
   /** A renewal does not reorder this heap. `poll` reschedules a renewed timer when its old time is reached. */
   readonly #timersByCheckTime = new Heap<Timer<Item>>();
-  /** The newest item that has a timer. It is null after an election, so all items get a new timer. */
+  /** The newest item that has a timer. It is null after an election, so that all items get a new timer. */
   #newestItem: Item | null = null;
   /** The items whose end the last check has proposed, until the proposals are accepted or refused. */
   #proposedTimers: Timer<Item>[] = [];
@@ -141,8 +141,8 @@ export class Expiry<State, Item> {
   }
 
   /**
-   * Starts timers for new items, and returns the commands that end expired ones. Raft may refuse a command, so it is
-   * repeated until the item is gone.
+   * Starts timers for new items, and returns the commands that end expired ones. Raft may refuse a command, so the
+   * command is repeated until the item is gone.
    */
   poll(state: State, now: number): Command[] {
     for (const item of this.#kind.listAfter(state, this.#newestItem, NEW_TIMERS_MAX)) {

@@ -2,8 +2,8 @@
  * Runs the background work of a leader. `RaftDriver` calls `begin` and `end` when the role changes. `LeaderDuties` and
  * `MemberRecords` decide which commands are due, and this class proposes them.
  *
- * The first command of each leader begins an epoch: a random id for the revisions of its term. With it, clients notice
- * that a cluster was restored or replaced (`core/kv/epoch.ts`).
+ * The first command of each leader begins an epoch: a random id for the revisions of its term. With the epoch, clients
+ * notice that a cluster was restored or replaced (`core/kv/epoch.ts`).
  */
 import {
   clampTime,
@@ -47,7 +47,10 @@ export class Leadership {
   #duties: LeaderDuties | null = null;
   /** Whether this node leads, and its epoch is not in the log yet. */
   #needsEpoch = false;
-  /** The entry whose commit latency is measured. There is at most one, so the cost does not grow with the load. */
+  /**
+   * The entry whose commit latency is measured. There is at most one such entry, so the cost does not grow with the
+   * load.
+   */
   #latencySample: { readonly index: number; readonly appendedAt: number } | null = null;
 
   constructor(dependencies: LeadershipDependencies) {
@@ -74,8 +77,8 @@ export class Leadership {
       leaseLifetimeMs(ttlMs, grantIndex <= lastIndex),
     );
     records.proposeAgain();
-    // A simulated node may have no random generator (`secret`). It then needs an epoch only if its data was restored or
-    // imported, in which case `source` is set.
+    // A simulated node may have no random generator (`secret`). Such a node then needs an epoch only if its data was
+    // restored or imported, in which case `source` is set.
     this.#needsEpoch = ports.secret !== undefined || applier.store.epochs.source !== undefined;
     this.proposeEpochFirst();
   }

@@ -1,5 +1,5 @@
 /**
- * `npm run leader` starts the same node as `npm run follower`, but this one asks for the leadership on its first
+ * `npm run leader` starts the same node as `npm run follower`, but the node asks for the leadership on its first
  * start. Later elections may give the role to any other node.
  */
 import process from 'node:process';

@@ -86,19 +86,19 @@ export class MemberChanges {
     }
   }
 
-  /** The last decision must be applied, because it may be about another copy of the same request. */
+  /** The last decision must be applied, because that decision may be about another copy of the same request. */
   #isBusy(): boolean {
     const { raft, config } = this.#dependencies;
     const { proposals } = this.#dependencies.writes;
     if (proposals.hasMemberChange || proposals.queued.length > 0) return true;
-    // A removal serves as the test for any request, because it is blocked only by what blocks every change.
+    // A removal serves as the test for any request, because a removal is blocked only by what blocks every change.
     return (
       raft.transferTarget === null &&
       raft.changeBlockedReason({ type: 'remove', node: config.nodeId }) !== null
     );
   }
 
-  /** Answers the request, or proposes its entry. Returns false if it must wait. */
+  /** Answers the request, or proposes its entry. Returns false if the request must wait. */
   #tryFinish(waiting: WaitingChange, now: number): boolean {
     const { config, ports, raft, applier, requests, transfers } = this.#dependencies;
     const { origin, write, address } = waiting;
@@ -180,7 +180,7 @@ export class MemberChanges {
     const isConnected = node === raft.leader || members.connected.has(node);
     const resolved = ports.resolveAddress?.(change, others, isConnected) ?? change;
     if (resolved.kind === 'refused') return resolved;
-    // Like etcd by default, its API allows only one learner.
+    // etcd's API allows only one learner here, as etcd does by default.
     const isEtcdLearner = action === 'add' && peerUrls !== undefined && becomesVoter !== true;
     return isEtcdLearner && others.some(({ isLearner }) => isLearner)
       ? refused('too-many-learners', 'there is a learner; `relevo member add` adds another')

@@ -1,5 +1,5 @@
 /**
- * Decides what the leader writes about the members into the replicated state. `Leadership` proposes it.
+ * Decides what the leader writes about the members into the replicated state. `Leadership` proposes these records.
  *
  * A member's record has the id of its data directory, its name, its address and its memory capacity. The member sends
  * these values in its greeting, the first message on a peer connection. With the records, every node notices a wiped
@@ -36,7 +36,7 @@ export class MemberRecords {
     this.#mayBeOutdated = true;
   }
 
-  /** Returns the commands for missing or outdated records. It returns each only once. */
+  /** Returns the commands for missing or outdated records. It returns each command only once. */
   takeCommands(membership: Membership, store: Store): Command[] {
     if (!this.#mayBeOutdated) return [];
     this.#mayBeOutdated = false;
@@ -48,7 +48,7 @@ export class MemberRecords {
   }
 }
 
-/** An empty `storeId` or address, or a capacity of 0, means "unknown". It never replaces a recorded value. */
+/** An empty `storeId` or address, or a capacity of 0, means "unknown". Such a value never replaces a recorded value. */
 function needsUpdate({ name, address, capacity }: Member, record: Member | undefined): boolean {
   if (record === undefined || record.storeId === '') return true;
   const hasMoved = address !== '' && address !== record.address;

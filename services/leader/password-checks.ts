@@ -85,12 +85,12 @@ export class PasswordChecks {
     else this.#enqueue(origin, request, { ...login, write: null }, auth, now);
   }
 
-  /** Starts to hash the password of a write. `finishJob` returns the write when that is done. */
+  /** Starts to hash the password of a write. `finishJob` returns the write when the hash is ready. */
   hash(origin: Origin, request: Request, password: string, auth: Auth, now: number): void {
     this.#enqueue(origin, request, { user: HASH_JOB_USER, password, write: request }, auth, now);
   }
 
-  /** Returns the hash of the password in this write, or undefined if it is not computed yet. */
+  /** Returns the hash of the password in this write, or undefined if the hash is not computed yet. */
   verifierOf(request: Request): string | undefined {
     return this.#verifiers.get(request);
   }
@@ -184,7 +184,7 @@ export class PasswordChecks {
       const message = 'too many passwords wait for their check; send it again in a moment.';
       replies.notDone(rejected.origin, 'overloaded', message);
     }
-    // A full queue rejects either this request or an older one. In the first case there is no new job to start.
+    // A full queue rejects either this request or an older request. In the first case there is no new job to start.
     if (rejected?.origin !== origin) this.#startJobs(auth, now);
   }
 

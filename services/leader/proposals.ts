@@ -69,7 +69,7 @@ export class Proposals {
     return this.#hasMemberChange;
   }
 
-  /** Queues the command of a client. If it cannot be encoded, the request is refused. */
+  /** Queues the command of a client. If the command cannot be encoded, the request is refused. */
   add(command: Command, origin: Origin, address?: string): void {
     const body = this.#encode(command);
     if (!('kind' in body)) {
@@ -86,13 +86,13 @@ export class Proposals {
     if (isMemberChange(command)) this.#hasMemberChange = true;
   }
 
-  /** Queues an entry of the leader itself, by default at the end. No client waits for it. */
+  /** Queues an entry of the leader itself, by default at the end. No client waits for this entry. */
   addOwn(body: EntryBody, position = this.#queuedEntries.length): void {
     this.#queuedEntries.splice(position, 0, body);
     this.#queuedProposals.splice(position, 0, null);
   }
 
-  /** Queues a command of the leader itself. If it cannot be encoded, it is dropped. */
+  /** Queues a command of the leader itself. If the command cannot be encoded, it is dropped. */
   addOwnCommand(command: Command): void {
     const body = this.#encode(command);
     if ('kind' in body) this.addOwn(body);

@@ -1,7 +1,7 @@
 /**
  * Decides who may open and use a session, for `Sessions` and `Writes`. A session belongs to the user who opened it, or
- * to a proxy, which writes in it for many users. Without this check, another caller could take its next sequence
- * numbers, read its stored results, or close it.
+ * to a proxy, which writes in the session for many users. Without this check, another caller could take the session's
+ * next sequence numbers, read its stored results, or close it.
  *
  * With authentication, session ids are random numbers from `SECRET_SESSIONS_FROM` up. Without TLS any client can claim
  * to be a proxy, so only the secret id protects a proxy's session. Without authentication, ids are predictable.
@@ -41,8 +41,8 @@ export function checkLogin(request: Request, user: RequestUser, { auth }: Store)
 }
 
 /**
- * Returns a refusal if the request may not use its session, and otherwise null. The session of another owner looks
- * like one that has ended. With authentication, `store` must have all entries from before this leader's term.
+ * Returns a refusal if the request may not use its session, and otherwise null. The session of another owner looks like
+ * a session that has ended. With authentication, `store` must have all entries from before this leader's term.
  */
 export function checkSessionAccess(
   request: Request,
@@ -74,9 +74,9 @@ export function createOpenCommand(
 }
 
 /**
- * Returns a checksum that distinguishes this write from another one with the same sequence number. It guards against a
- * client's mistake. The owner of the session can forge it, so it never replaces a permission check. It has 30 bits,
- * which V8 stores without allocating an object.
+ * Returns a checksum that distinguishes this write from another write with the same sequence number. The checksum
+ * guards against a client's mistake. The owner of the session can forge the checksum, so it never replaces a permission
+ * check. It has 30 bits, which V8 stores without allocating an object.
  */
 export function computeChecksum(operation: WriteOperation, { method, payload }: Request): number {
   // The method is mixed in, because requests of two methods can have the same payload.

@@ -101,7 +101,7 @@ export class Sessions {
       return `the cluster has ${sessionsMax} sessions open, which is its limit`;
     }
     if (owner === undefined) return null;
-    // A user may have only as many sessions as remain free, so that it cannot lock out the others.
+    // A user may have only as many sessions as remain free, so that one user cannot lock out the others.
     const ownerCount = store.countSessions(owner);
     if (ownerCount < sessionsMax - sessionCount) return null;
     return `this user has ${ownerCount} sessions open, which is its share of the cluster's ${sessionsMax}`;

@@ -9,9 +9,9 @@ import { WriteBudget } from '#core/storage/index.js';
 
 /** A snapshot is due when any one of these limits is reached. */
 export interface SnapshotLimits {
-  /** The number of commands since the last snapshot. Half the number of keys applies if that is more. */
+  /** The limit for the number of commands since the last snapshot. It rises to half the number of keys. */
   readonly entriesMax: number;
-  /** The bytes of these commands. Half the size of the last snapshot applies if that is more. */
+  /** The limit for the bytes of these commands. It rises to half the size of the last snapshot. */
   readonly bytesMax: number;
   /** The time without writes, if the state has changed since the last snapshot. `auto` also limits the bytes of such snapshots. */
   readonly quietMs: number | 'auto';
@@ -28,7 +28,7 @@ export interface LogGrowth {
   readonly keys: number;
   /** The size of the newest snapshot in bytes, or 0 if there is none. */
   readonly snapshotBytes: number;
-  /** The memory that the state takes, in bytes. Its text is rarely more than twice as large. */
+  /** The memory that the state takes, in bytes. The state's snapshot text is rarely more than twice as large. */
   readonly stateBytes: number;
   /** Whether this node is writing a snapshot. */
   readonly writing: boolean;
@@ -37,16 +37,22 @@ export interface LogGrowth {
 /** A snapshot contains the whole history. From this many revisions on, higher limits make snapshots rarer. */
 const LONG_HISTORY_REVISIONS = 50_000;
 
-/** The entry limit grows with the state only up to this, because a restart needs up to 300 bytes per entry. */
+/** The entry limit grows with the state only up to this number, because a restart needs up to 300 bytes per entry. */
 const SCALED_ENTRIES_MAX = 2_000_000;
 
 /** The quiet time grows by one second for each 5 MB of the last snapshot. */
 const SNAPSHOT_BYTES_PER_QUIET_MS = 5_000;
 
 const MIB = 1024 * 1024;
-/** A person who types writes pauses for less than this, so no markers appear between those writes in the log. */
+/**
+ * The quiet time for `auto`. It is longer than the pauses of a person who types commands, so no markers appear between
+ * that person's writes.
+ */
 const AUTO_QUIET_MS = 5 * 60_000;
-/** With `auto`, quiet snapshots write 0.35 GB a day at most. They only let nodes and people compare the states sooner. */
+/**
+ * With `auto`, quiet snapshots write 0.35 GB a day at most. These snapshots only let nodes and people compare the
+ * states sooner.
+ */
 const QUIET_BUDGET = { bytesPerSecond: 4 * 1024, initialBytes: 8 * MIB, savedBytesMax: 8 * MIB };
 
 export class SnapshotSchedule {

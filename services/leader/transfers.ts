@@ -1,16 +1,19 @@
 /**
  * Transfers the leadership for an operator (Raft dissertation, section 3.10). A request names the term that it ends, so
- * it moves the leadership at most once. When this node steps down, the request is retried like any other, and the next
- * leader answers it.
+ * the request moves the leadership at most once. When this node steps down, the request is retried like any other, and
+ * the next leader answers it.
  */
 import { refused, type ClusterContext, type Refused } from '#core/kv/index.js';
 import { nodeId, type NodeId, type Raft, type RaftEvent, type Term } from '#core/raft/index.js';
 import type { TransferLeadershipRequest } from '#proto/generated/messages.js';
 import type { ReplicaConfig } from '#services/node/replica-config.js';
 
-/** Raft aborts an attempt after an election timeout. If any voter may take over, the next attempt can choose another. */
+/**
+ * Raft aborts an attempt after an election timeout. If any voter may take over, the next attempt can choose another
+ * voter.
+ */
 const ANY_VOTER_ATTEMPTS_MAX = 3;
-/** Writes wait during an attempt. This pause before the next one lets them finish. */
+/** Writes wait during an attempt. This pause before the next attempt lets the writes finish. */
 const PAUSE_MS = 200;
 /** A transfer is forgotten when no request has asked for it for this time. */
 const IDLE_TIMEOUT_MS = 5_000;
@@ -67,8 +70,8 @@ export class Transfers {
   }
 
   /**
-   * Starts or continues a transfer. Returns null while it is in progress: call it again until it returns the failure, or
-   * this node steps down. `onAttempt` runs before each attempt.
+   * Starts or continues a transfer. Returns null while the transfer is in progress: call this method again until it
+   * returns the failure, or this node steps down. `onAttempt` runs before each attempt.
    */
   transferTo(to: Target, now: number, onAttempt?: () => void): Refused | null {
     const transfer = this.#findOrCreate(to, now);

@@ -1,6 +1,6 @@
 /**
- * Makes client writes wait while background work is behind, like the write stalls of RocksDB. It is the only place
- * where a write waits before the leader proposes it. docs/decisions.md#memory-budget has the reasons.
+ * Makes client writes wait while background work is behind, like the write stalls of RocksDB. The throttle is the only
+ * place where a write waits before the leader proposes it. docs/decisions.md#memory-budget has the reasons.
  *
  * Two things hold a write back. The *window* limits the bytes that are proposed and not applied yet. The *rate* limits
  * the bytes per second while a snapshot or a follower is behind. Writes leave first in, first out.
@@ -22,7 +22,10 @@ export interface WaitingWrite {
   readonly expiresAt: number;
 }
 
-/** A debt is the extra memory that an open snapshot holds. It limits the rate from this fraction of its maximum on. */
+/**
+ * A debt is the extra memory that an open snapshot holds. The debt limits the rate from this fraction of its maximum
+ * on.
+ */
 const FREE_DEBT_FRACTION = 1 / 2;
 /** The highest and the lowest limit, per second, as fractions of the maximum debt. */
 const RATE_FRACTION_MAX = 1 / 8;
@@ -31,7 +34,7 @@ const TIMEOUT_CHECK_INTERVAL_MS = 100;
 
 /**
  * Returns the bytes per second that clients may write, or Infinity. The rate falls with the square of the room that is
- * left, so the debt approaches its maximum ever more slowly. It never reaches 0, so writes always continue.
+ * left, so the debt approaches its maximum ever more slowly. The rate never reaches 0, so writes always continue.
  */
 export function rateForDebt(bytes: number, bytesMax: number): number {
   const room = Math.max(0, 1 - bytes / bytesMax) / (1 - FREE_DEBT_FRACTION);
@@ -119,7 +122,7 @@ export class WriteThrottle {
     return this.takeIf(({ expiresAt }) => expiresAt <= now);
   }
 
-  /** Removes and returns the chosen requests. It visits all that wait. */
+  /** Removes and returns the chosen requests. This visits every waiting request. */
   takeIf(isChosen: (write: WaitingWrite) => boolean): WaitingWrite[] {
     const chosen = [...this.#passing, ...this.#writes].filter(isChosen);
     for (const write of chosen) this.#remove(write);

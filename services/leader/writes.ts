@@ -7,8 +7,9 @@
  * 2. Raft replicates the entry, and commits it when a majority has it on disk (`core/raft/`).
  * 3. The node applies the entry, and only then `onApplied` answers the client (Raft paper, section 5.3).
  *
- * A new leader has caught up when it has applied the entries of earlier terms. These may begin or end a login or a
- * session. So the requests that depend on them wait in the same throttle until then.
+ * A new leader has caught up when it has applied the entries of earlier terms. Those entries may begin or end a login
+ * or a session. So the requests that depend on logins or sessions wait in the same throttle until the leader has caught
+ * up.
  */
 import {
   clampTime,
@@ -63,16 +64,19 @@ const WINDOW_FRACTION_OF_LOG = 1 / 8;
 const WINDOW_FRACTION_OF_FREE_QUOTA = 1 / 4;
 /** Even a full store has this window, so that deletes still go out in batches. */
 const FULL_STORE_WINDOW_BYTES = 256 * 1024;
-/** The work for a request besides decoding it. With it, one event resumes no more requests than it accepts. */
+/** The work for a request besides decoding it. With this charge, one event resumes no more requests than it accepts. */
 const UNITS_PER_RESUMED_REQUEST = 8;
-/** As in etcd, a lease lasts at least this many election timeouts. A shorter one would not survive a failover. */
+/** As in etcd, a lease lasts at least this many election timeouts. A shorter lease would not survive a failover. */
 const LEASE_ELECTION_TIMEOUTS_MIN = 1.5;
 
 export class Writes {
   readonly proposals: Proposals;
   readonly passwords: PasswordChecks;
   readonly throttle = new WriteThrottle();
-  /** These wait for `MemberChanges`, and not in the throttle: a slow follower must not delay its own removal. */
+  /**
+   * The changes of members. They wait for `MemberChanges`, and not in the throttle: a slow follower must not delay its
+   * own removal.
+   */
   readonly memberChanges = new Set<WaitingChange>();
   readonly #sessions: Sessions;
   readonly #config: ReplicaConfig;
@@ -274,7 +278,7 @@ export class Writes {
     }
   }
 
-  /** A request whose password needs a hash passes here twice: before and after that is computed. */
+  /** A request whose password needs a hash passes here twice: before and after the hash is computed. */
   #setPassword(
     origin: Origin,
     request: Request,
@@ -291,7 +295,8 @@ export class Writes {
     const operation = { ...change, verifier: hash ?? change.verifier };
     const write = this.#authorize(origin, request, operation, context, now);
     if (write === null) return;
-    // It is always checked early: it may wait minutes for its hash, and block the session of a proxy meanwhile.
+    // The permissions are always checked early: the write may wait minutes for its hash, and block the session of a
+    // proxy meanwhile.
     const refusal = store.authorizeWrite(write);
     if (refusal !== null) this.#deny(origin, request, write, refusal);
     else if (hash !== undefined) this.proposals.add(write, origin, request.caller?.address);
@@ -316,7 +321,10 @@ export class Writes {
     });
   }
 
-  /** Returns the command for the log. If the caller may not use its session or these keys, it answers, and returns null. */
+  /**
+   * Returns the command for the log. If the caller may not use its session or these keys, this method answers the
+   * request, and returns null.
+   */
   #authorize(
     origin: Origin,
     request: Request,
@@ -343,9 +351,9 @@ export class Writes {
   }
 
   /**
-   * The store checks permissions when it applies the write, so this check only saves a log entry. It is skipped while
-   * unapplied entries may change the permissions, or contain an earlier attempt of this write. But callers without a
-   * login must not fill the log.
+   * The store checks permissions when it applies the write, so this check only saves a log entry. The check is skipped
+   * while unapplied entries may change the permissions, or contain an earlier attempt of this write. But callers
+   * without a login must not fill the log.
    */
   #checkEarly(origin: Origin, write: Write, { store, unapplied }: RequestContext): Refused | null {
     // The permissions come first, because the other refusal reveals that a range has many keys.
@@ -366,7 +374,7 @@ export class Writes {
 
   /**
    * Whether the writes that are not applied yet fill their part of the memory. Near the quota the window shrinks.
-   * Otherwise a burst of overwrites would fill the quota with history, before the leader can compact it.
+   * Otherwise a burst of overwrites would fill the quota with history, before the leader can compact that history.
    */
   #isWindowFull({ store, isDiskBehind }: RequestContext): boolean {
     const { bytes } = this.proposals;

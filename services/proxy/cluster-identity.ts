@@ -2,12 +2,13 @@
  * Decides which cluster a proxy serves. The router learns only of the nodes of that cluster, so that clients never get
  * a mix of two clusters' data. The proxy never chooses between two clusters:
  *
- * - It keeps its cluster while a node of it answers.
- * - Otherwise it asks all nodes, and serves a cluster only if no other one can have a leader.
+ * - It keeps its cluster while a node of that cluster answers.
+ * - Otherwise it asks all nodes, and serves a cluster only if no other cluster can have a leader.
  * - It leaves its cluster only for a replacement, which has taken over one of its nodes. So a restart of its nodes
  *   does not hand the clients to another cluster.
  *
- * It needs no timer, because each node reports its state ten times a second. Times are ms of one monotonic clock.
+ * This class needs no timer, because each node reports its state ten times a second. Times are ms of one monotonic
+ * clock.
  */
 import type { NodeState, Welcome } from '#core/envelope/frames.js';
 import {
@@ -40,7 +41,7 @@ export type IdentityRules = typeof IDENTITY_RULES;
 
 export interface IdentityPorts {
   toRouter(event: RouterEvent): void;
-  /** Closes the connection to a node, which ends the requests that it has, and dials it again. */
+  /** Closes the connection to a node, which ends the requests in flight there, and dials the node again. */
   reconnect(node: number): void;
   /** Reports that the cluster was wiped or restored, and now has this origin. */
   reportReplaced(origin: number): void;
@@ -62,9 +63,9 @@ export class ClusterIdentity {
   readonly #rules: IdentityRules;
   readonly #connections = new Map<number, Connection>();
   #id: string;
-  /** The last cluster that the proxy has served with a leader, and the nodes that it had. */
+  /** The last cluster that the proxy has served with a leader, and the nodes that this cluster had. */
   #own: { id: string; origin: number; fullId: string; nodeIds: Set<number> } | null = null;
-  /** The only cluster that the proxy could serve next, and how long it waits for other nodes. */
+  /** The only cluster that the proxy could serve next, and how long the proxy waits for other nodes. */
   #candidate: { id: string | null; waitsUntil: number } = { id: null, waitsUntil: 0 };
   #conflictMessage: string | null = null;
   #leaderTerm = 0;
@@ -90,7 +91,7 @@ export class ClusterIdentity {
     return this.#id;
   }
 
-  /** The id together with the origin, once that is known. */
+  /** The id together with the origin, once the origin is known. */
   get fullId(): string {
     return this.#own?.fullId ?? this.#id;
   }
@@ -110,7 +111,10 @@ export class ClusterIdentity {
     return this.#listReports().filter(({ state }) => !this.states.includes(state));
   }
 
-  /** All clusters with data if there are several, or else none. The proxy's own counts until it is replaced. */
+  /**
+   * All clusters with data if there are several, or else an empty list. The proxy's own cluster counts until it is
+   * replaced.
+   */
   get conflict(): SeenCluster[] {
     const clusters = clustersWithData(this.#listReports());
     const own = this.#own;
@@ -129,7 +133,10 @@ export class ClusterIdentity {
     this.#update(now);
   }
 
-  /** Passes a state to the router if the node belongs to the served cluster. Returns true if it has new members. */
+  /**
+   * Passes a state to the router if the node belongs to the served cluster. Returns true if the state has a new list of
+   * members.
+   */
   receiveState(node: number, state: NodeState, now: number): boolean {
     const connection = this.#connections.get(node);
     if (connection === undefined) return false;
@@ -141,7 +148,10 @@ export class ClusterIdentity {
     return connection.isRouted && this.#recordMembers(state);
   }
 
-  /** Gives the router the nodes of the served cluster, and takes all others from it. `sender` has a new state. */
+  /**
+   * Gives the router the nodes of the served cluster, and takes all other nodes away. `sender` is the node that has
+   * just sent a state.
+   */
   #update(now: number, sender?: number): void {
     const clusters = groupByCluster(this.#listReports());
     const served = this.#chooseCluster(clusters, now);
@@ -157,7 +167,8 @@ export class ClusterIdentity {
     for (const [node, connection] of this.#connections) {
       const { welcome, state, isRouted } = connection;
       if (state === null || !isOurs(state) || (isRouted && node !== sender)) continue;
-      // A new cluster gets its origin just after its first election. Wait for it, or clients would see `fullId` change.
+      // A new cluster gets its origin just after its first election. Wait for the origin, or clients would see `fullId`
+      // change.
       if (state.leader !== 0 && !isLed) continue;
       if (!isRouted) this.#ports.toRouter({ type: 'node-connected', node, welcome });
       connection.isRouted = true;
@@ -166,7 +177,7 @@ export class ClusterIdentity {
     this.#reportConflict(served);
   }
 
-  /** Returns the cluster to serve now, if any. Without a leader, it can still answer stale reads. */
+  /** Returns the cluster to serve now, if any. Without a leader, a cluster can still answer stale reads. */
   #chooseCluster(clusters: readonly SeenCluster[], now: number): SeenCluster | undefined {
     const own = clusters.find((cluster) => this.#isOwn(cluster));
     if (own !== undefined) return own;
@@ -184,7 +195,7 @@ export class ClusterIdentity {
     return id === this.#own?.id && origin === this.#own.origin;
   }
 
-  /** Whether the cluster is the proxy's first one, its own, or a replacement of its own. */
+  /** Whether the cluster is the proxy's first cluster, its own cluster, or a replacement of its own cluster. */
   #mayServe(cluster: SeenCluster): boolean {
     const own = this.#own;
     if (own === null || cluster.id === own.id) return true;

@@ -15,12 +15,13 @@ import type { RouterConfig } from './types.js';
 
 /**
  * Each type of request has its own line, because stale reads can go on while writes wait for a leader. The requests
- * that need the leader but not its log, such as the renewal of a lease, have one too: they pass a full window of writes.
+ * that need the leader but not its log, such as the renewal of a lease, have a line too, so they overtake a full window
+ * of writes.
  */
 const LINES = ['leader', ...REQUEST_TYPES] as const;
 type Line = (typeof LINES)[number];
 
-/** Added to the order of a request, this sorts it behind all others. */
+/** An offset for the order of a request, which sorts that request behind all others. */
 const LAST = 2 ** 48;
 
 export class ElectionQueue {
@@ -68,10 +69,10 @@ export class ElectionQueue {
   }
 
   /**
-   * Offers the requests of each line to `trySend`, the oldest first, until it returns false.
+   * Offers the requests of each line to `trySend`, the oldest first, until `trySend` returns false.
    *
    * One call sends a limited number of requests and bytes, so that a long queue does not block the proxy. Returns true
-   * if it has stopped for that reason. The caller must then call again soon.
+   * if the call has stopped at that limit. The caller must then call again soon.
    */
   drain(trySend: (pending: PendingRequest) => boolean): boolean {
     const { queueRequestsAtOnce, queueBytesAtOnce } = this.#config;

@@ -5,7 +5,7 @@
  * - The connection has broken.
  * - The node has sent nothing within its timeout (node-timeout.ts), so it does not count as *alive*.
  * - The node reports a problem, such as a full disk.
- * - The node has rejected a request that its last state said it would take. It is then *suspected*.
+ * - The node has rejected a request that its last state said it would take. The node is then *suspected*.
  * - The node reports its state, but leaves requests unanswered. Its reads or writes are then *stalled*.
  *
  * The proxy also tracks its own health. It is *cut off* if it reaches no node, or sees no leader for longer than an
@@ -22,7 +22,7 @@ import type { CutOffReason, Report, RouterConfig, RouterNodeView } from './types
 
 /**
  * The proxy is cut off after this time without a live node. Clients renew a lease of 10 s while it has more than 6 s
- * left, so they have time to move to another proxy.
+ * left, so the clients have time to move to another proxy.
  */
 const NO_NODE_TIMEOUT_MS = 1_500;
 /**
@@ -60,7 +60,7 @@ export class TrackedNode implements RouterNodeView {
   /** How many reads and writes the node has answered, for the metrics. */
   reads = 0;
   writes = 0;
-  /** How many requests for the leader it has answered: writes, and also those for sessions, leases and logins. */
+  /** How many requests for the leader the node has answered: writes, and also those for sessions, leases and logins. */
   leaderReplies = 0;
   /** The broken connection, until the next state shows whether the node's process has survived it. */
   #lostConnection: LostConnection | null = null;
@@ -80,7 +80,7 @@ export class TrackedNode implements RouterNodeView {
     return this.requests.calls.unanswered;
   }
 
-  /** Whether the node's limits for open requests allow another one. */
+  /** Whether the node's limits for open requests allow another request. */
   get hasRoom(): boolean {
     return this.requests.calls.hasRoom(0);
   }
@@ -161,7 +161,10 @@ export class Health {
   #nodes: readonly TrackedNode[] = [];
   #checkAt = -Infinity;
   #cutOffReason: CutOffReason | null = null;
-  /** Each is null while a node, or a leader, is reachable. Pauses of this process do not count. */
+  /**
+   * The time without a reachable node, and the time without a leader. Each timer is null while there is no such outage.
+   * Pauses of this process do not count.
+   */
   #noNodeTimer: Stopwatch | null = null;
   #noLeaderTimer: Stopwatch | null = null;
 
@@ -267,7 +270,7 @@ export class Health {
   listObstacles(): string[] {
     return this.#nodes.flatMap(({ isAlive, state }) => {
       if (!isAlive || state === null || ['', 'stopping'].includes(state.problem)) return [];
-      // An empty node says for whom it waits.
+      // An empty node reports which nodes it waits for.
       const isObstacle = UNFIT_TO_LEAD.has(state.problem) || state.lastIndex === 0;
       return isObstacle ? `${state.name} cannot lead: ${state.problemText}` : [];
     });

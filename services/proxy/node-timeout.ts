@@ -13,13 +13,13 @@ type MessageKind = 'state' | 'replies';
 export interface NodeTimeout {
   /** How long the node may be silent. */
   readonly timeoutMs: number;
-  /** The extra time that its replies may take, compared with a quiet local network. */
+  /** The extra time that the node's replies may take, compared with a quiet local network. */
   readonly slackMs: number;
   /** When `isAlive` must be called again if no message arrives. */
   readonly checkAt: number;
   /** How long a silent node keeps its running watches, if that is longer than its timeout. */
   readonly watchTimeoutMs?: number;
-  /** When `tick` is due. Only a timeout that counts the router's ticks has these two. */
+  /** When `tick` is due. Only a timeout that counts the router's ticks has `tickAt` and `tick`. */
   readonly tickAt?: number;
   tick?(now: number): void;
   /** Starts the timeout for a new connection. */
@@ -76,7 +76,7 @@ export class FixedTimeout implements NodeTimeout {
 
 /**
  * For a node that only answers polls, such as a member of etcd. A busy proxy sends its polls late, and needs several
- * turns of its event loop to read an answer. So only ticks count the silence, and each counts at most one interval.
+ * turns of its event loop to read an answer. So only ticks count the silence, and each tick counts at most one interval.
  */
 export class PolledTimeout extends FixedTimeout {
   /** Moving a watch makes etcd replay its events, and may need a new login. Waiting for a short stall is cheaper. */

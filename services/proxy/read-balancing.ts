@@ -9,10 +9,10 @@ import { NodeRole } from '#core/envelope/frames.js';
 import type { TrackedNode } from './health.js';
 import type { Report, RouterConfig } from './types.js';
 
-/** `read` is a linearizable read, and `stale` one that may return old data. */
+/** `read` is a linearizable read, and `stale` is a read that may return old data. */
 type ReadType = 'read' | 'stale' | 'watch';
 
-/** A follower that lags by more log entries than this gets no linearizable reads, because they would wait there. */
+/** A follower that lags by more log entries than this gets no linearizable reads, because the reads would wait there. */
 export const LAG_ENTRIES_MAX = 20_000;
 
 /** Tests and lessons can replace these rules (rules.ts). */
@@ -24,8 +24,8 @@ export const READ_RULES = {
     lagEntries <= LAG_ENTRIES_MAX,
   /**
    * This rule is the whole balancing policy. Round-robin takes the candidate with the next higher id, and starts
-   * again after the last one. It ignores the load of a node: `node.inFlight`, its number of unanswered requests. That
-   * number does not count running watches.
+   * again after the last candidate. It ignores the load of a node: `node.inFlight`, its number of unanswered requests.
+   * That number does not count running watches.
    */
   nextReader: (candidates: readonly TrackedNode[], lastId: number): TrackedNode | undefined =>
     candidates.find((node) => node.id > lastId && node.hasRoom) ??

@@ -6,7 +6,7 @@
  * It is a deterministic state machine without I/O: it gets events and the time, and calls its ports (output callbacks).
  * The proxy's process and the simulator both run it.
  *
- * If a node is lost, its requests move to another one. Writes keep their order and their request ids, so each is
+ * If a node is lost, its requests move to another node. Writes keep their order and their request ids, so each is
  * applied once. "Not the leader" never reaches a client: the request waits until a node reports a new state.
  */
 import { Outcome, type NodeState, type Reply } from '#core/envelope/frames.js';
@@ -47,7 +47,7 @@ export class Router {
   readonly #failovers: FailoverMeter;
   readonly #holds: HoldMeter;
   readonly #requestEvents: RequestEvents;
-  /** The last event left work in the queue, so the next tick is due at once. */
+  /** True if the last event left work in the queue. The next tick is then due at once. */
   #isDraining = false;
 
   constructor(config: RouterConfig, ports: RouterPorts, rules: RouterRules = ROUTER_RULES) {
@@ -168,7 +168,8 @@ export class Router {
         this.#receiveState(node, event.state, now);
         return;
       case 'node-receiving':
-        // A large message is still arriving. Replies queue behind it, so they are not late, and the node is alive.
+        // A large message is still arriving. Replies queue behind that message, so they are not late, and the node is
+        // alive.
         node.requests.restartWait('read', now);
         node.requests.restartWait('write', now);
         this.#receiveReplies(node, [], now);
@@ -180,7 +181,7 @@ export class Router {
 
   #tick(now: number): void {
     this.#duties.health.tick(now);
-    // While the queue drains, ticks follow each other at once. A check at each of them would take back
+    // While the queue drains, ticks follow each other at once. A check at each tick would take back
     // requests that the nodes have only just received.
     if (!this.#isDraining || now >= this.#rerouteAt()) this.#reroute(now);
   }
@@ -205,7 +206,8 @@ export class Router {
   /** This is the hot path, so it updates the routes only if the replies have changed the node's health. */
   #receiveReplies(node: TrackedNode, replies: readonly Reply[], now: number): void {
     if (!node.connected) return;
-    // The proxy itself fails the calls to a polled node when they time out. So failures do not show that it is alive.
+    // The proxy itself fails the calls to a polled node when they time out. So failures do not show that the node is
+    // alive.
     if (!this.#config.pollsNodes || !hasOnlyFailures(replies)) node.recordMessage(now);
     // These are the values before the replies, for the comparisons below.
     const { isAlive, isSuspected, hasStalledReads, hasStalledWrites, leaderReplies } = node;

@@ -23,7 +23,7 @@ export const ROUTER_RULES = Object.freeze({
 
   /**
    * Whether a request may be retried although an earlier attempt may have been applied. A write needs a session for
-   * that, because the nodes deduplicate writes by session and sequence number.
+   * such a retry, because the nodes deduplicate writes by session and sequence number.
    */
   mayRetry: (kind: number, session: number): boolean => kind !== RequestKind.write || session > 0,
 

@@ -15,24 +15,33 @@ export interface RouterConfig {
   readonly nodes: readonly number[];
   /**
    * A node that has sent nothing for this time gets no new requests. Nodes report their state every 100 ms. With
-   * `auto`, the time follows the measured delays, and the other timeouts for nodes grow with them (node-timeout.ts).
+   * `auto`, the time follows the measured delays, and the other timeouts for nodes grow with those delays
+   * (node-timeout.ts).
    */
   readonly nodeSilenceMs: number | 'auto';
-  /** Whether the nodes report their state only when the proxy asks. Delays of the proxy are then not their silence. */
+  /**
+   * Whether the nodes report their state only when the proxy asks. Delays of the proxy then do not count as a node's
+   * silence.
+   */
   readonly pollsNodes: boolean;
   /** Writes go through a follower when the leader has been silent for this multiple of a fixed `nodeSilenceMs`. */
   readonly unreachableFactor: number;
-  /** The time that a follower has for its first reply when it begins to forward writes. Then the next one is tried. */
+  /**
+   * The time that a follower has for its first reply when it begins to forward writes. Then the next follower is tried.
+   */
   readonly forwarderStallMs: number;
   /** If a node has answered no read for this time, its reads are retried at other nodes. */
   readonly readStallMs: number;
-  /** If no follower can serve linearizable reads, they go to the leader. */
+  /** True if linearizable reads go to the leader when no follower can serve them. */
   readonly readFromLeader: boolean;
   /** Whether learners get reads and watches. */
   readonly readFromLearners: boolean;
   /** Whether the router stops retrying a request whose nodes keep failing (requests/lost-attempts.ts). */
   readonly limitsLostAttempts: boolean;
-  /** How long a request may wait while there is no node for it. For a busy node, it waits until its own timeout. */
+  /**
+   * How long a request may wait while there is no node for it. For a busy node, the request waits until its own
+   * timeout.
+   */
   readonly queueTimeoutMs: number;
   /** One event sends waiting requests until it reaches one of these limits. The next event continues immediately. */
   readonly queueRequestsAtOnce: number;
@@ -41,7 +50,7 @@ export interface RouterConfig {
   readonly sessionsPerConnection: number;
   /** The estimated memory of one watch in this process, without its keys. */
   readonly watchBytes: number;
-  /** The timeout for requests that set none. */
+  /** The timeout for requests that set no timeout. */
   readonly requestTimeoutMs: number;
   readonly requestBytesMax: number;
 }
@@ -80,7 +89,7 @@ export type RouterEvent =
   | {
       readonly type: 'client-opened';
       readonly connection: ClientId;
-      /** The IP address of the client. Without it, the client shares no limit with others. */
+      /** The IP address of the client. Without an address, the client shares no limit with others. */
       readonly address?: string;
     }
   | { readonly type: 'client-closed'; readonly connection: ClientId }
@@ -97,7 +106,10 @@ export type RouterEvent =
   | { readonly type: 'node-replies'; readonly node: number; readonly replies: readonly Reply[] }
   /** A long message of the node is arriving slowly. Its other answers wait behind that message. */
   | { readonly type: 'node-receiving'; readonly node: number }
-  /** The proxy serves neither of two clusters, and requests fail with this text. It is null when that has ended. */
+  /**
+   * The proxy serves neither of two clusters, and requests fail with this text. `refusal` is null when the proxy stops
+   * refusing.
+   */
   | { readonly type: 'two-clusters'; readonly refusal: string | null }
   /** The cluster was wiped or restored, so its revisions may be lower now. */
   | { readonly type: 'cluster-replaced' }
@@ -105,7 +117,7 @@ export type RouterEvent =
   | { readonly type: 'stop' };
 
 export interface RouterPorts {
-  /** The pool that limits watches. Without it, they have no limit. */
+  /** The pool that limits watches. Without a pool, watches have no limit. */
   readonly memory?: ClientMemory;
   /** Sends a batch. The router calls this at most once per node and event. */
   toNode(node: number, requests: Request[]): void;
@@ -172,14 +184,14 @@ export interface RouterNodeView {
   readonly connected: boolean;
   /** `healthy`, `disconnected`, `silent`, `suspected`, `stalled`, or the code of the problem that the node reports. */
   readonly health: string;
-  /** When its last message arrived, on the router's clock. It is null if none has. */
+  /** When the node's last message arrived, on the router's clock. It is null if none has. */
   readonly lastMessageAt: number | null;
-  /** How long it may be silent before it counts as failed. */
+  /** How long the node may be silent before it counts as failed. */
   readonly timeoutMs: number;
-  /** How many reads and writes it has answered. */
+  /** How many reads and writes the node has answered. */
   readonly reads: number;
   readonly writes: number;
-  /** How many requests wait for its answer. Running watches do not count. */
+  /** How many requests wait for the node's answer. Running watches do not count. */
   readonly inFlight: number;
 }
 

@@ -13,8 +13,8 @@ import type { Health, TrackedNode } from './health.js';
 import type { Report, RouterConfig } from './types.js';
 
 /**
- * If the writer has answered no write for this time, it probably does not receive them. The time is long, because a
- * write waits for the disks of a majority, and disks may pause.
+ * If the writer has answered no write for this time, it probably does not receive the writes. The time is long, because
+ * a write waits for the disks of a majority, and disks may pause.
  */
 const WRITE_STALL_MS = 1_500;
 
@@ -55,7 +55,7 @@ export class WriteRouting {
   #writerSince = 0;
   #reportedTerm = 0;
   #checkAt = Infinity;
-  /** The former writers whose replies the proxy no longer waits for. It is cleared when the writer changes. */
+  /** The former writers whose replies the proxy no longer waits for. The set is cleared when the writer changes. */
   readonly #abandonedWriters = new Set<TrackedNode>();
   readonly #backoffs = new WeakMap<TrackedNode, Backoff>();
 
@@ -80,7 +80,7 @@ export class WriteRouting {
     return this.#checkAt;
   }
 
-  /** Returns the node for the next write, or null if there is no writer or it has no room. */
+  /** Returns the node for the next write, or null if there is no writer or the writer has no room. */
   pickNode(): TrackedNode | null {
     return this.#writer?.hasRoom ? this.#writer : null;
   }
@@ -184,7 +184,10 @@ export class WriteRouting {
     return (node.lastMessageAt ?? -Infinity) + silenceMs;
   }
 
-  /** Returns when the writer counts as stalled. A newly chosen follower has less time, so that all are tried soon. */
+  /**
+   * Returns when the writer counts as stalled. A newly chosen follower has less time, so that all followers are tried
+   * soon.
+   */
   #stallsAt(writer: TrackedNode): number {
     const { writesWaitingSince } = writer.requests;
     const isNewForwarder = writer !== this.#leader && writesWaitingSince === this.#writerSince;
@@ -215,7 +218,10 @@ export class WriteRouting {
   }
 }
 
-/** Prefers a candidate without stalled writes, and then one without stalled reads, which hint at a bad connection. */
+/**
+ * Prefers a candidate without stalled writes, and then a candidate without stalled reads, which hint at a bad
+ * connection.
+ */
 function chooseWriter(candidates: readonly TrackedNode[]): TrackedNode | null {
   const answering = candidates.filter((node) => !node.hasStalledWrites);
   return answering.find((node) => !node.hasStalledReads) ?? answering[0] ?? candidates[0] ?? null;

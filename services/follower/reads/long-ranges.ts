@@ -4,7 +4,7 @@
  * delays neither other clients nor heartbeats.
  *
  * An open range takes memory from the pool for clients, and keeps the old versions of its keys. Therefore a caller has
- * only a few ranges open at a time, and one that it stops reading is ended. Its other ranges wait.
+ * only a few ranges open at a time, and a range is ended if the caller stops reading it. The caller's other ranges wait.
  */
 import {
   bytesToSelect,
@@ -30,7 +30,10 @@ import { type WaitingRead, hasCredit } from './pending-reads.js';
 
 /** If no range could continue, the next attempt comes after this time. */
 const BLOCKED_RETRY_MS = 1;
-/** A connection with more unsent bytes gets no further part, because its short replies would have to wait behind them. */
+/**
+ * A connection with more unsent bytes gets no further part, because its short replies would have to wait behind those
+ * bytes.
+ */
 const UNSENT_BYTES_MAX = 512 * 1024;
 /** These three limits keep one slice at about 2 ms. */
 const SLICE_ANSWERS_MAX = 1_000;
@@ -76,7 +79,7 @@ class RangeQueue {
   constructor(
     readonly connection: ConnectionId,
     readonly address: string,
-    /** Its key in `#queues`. */
+    /** The key of this queue in `#queues`. */
     readonly key: string,
   ) {}
 
@@ -97,7 +100,7 @@ export interface Part {
   /** The number of parts before this one. */
   readonly number: number;
   readonly more: boolean;
-  /** The position from which another node can resume. Only a range has one, until its last part. */
+  /** The position from which another node can resume. Only a range has a position, until its last part. */
   readonly position: RangeProgress | null;
 }
 
@@ -111,7 +114,7 @@ export class LongRanges {
   #openCount = 0;
   /** When the next slice is due. -Infinity means at once, and Infinity only after the next `add` or `grant`. */
   #nextSliceAt = 0;
-  /** The pause after each slice. Only the simulator needs one, because work takes no time there. */
+  /** The pause after each slice. Only the simulator needs a pause, because work takes no time there. */
   readonly #pauseMs: number;
   #pausedUntil = -Infinity;
 
@@ -220,7 +223,7 @@ export class LongRanges {
     return [...this.#queues.values()].some(mayContinue) ? now + BLOCKED_RETRY_MS : Infinity;
   }
 
-  /** Returns the next part for this caller, or null if none can be sent now. */
+  /** Returns the next part for this caller, or null if no part can be sent now. */
   #nextPart(queue: RangeQueue, store: Store, now: number): Part | null {
     if (this.#unsentBytes(queue.connection) > UNSENT_BYTES_MAX) return null;
     const openIndex = queue.open.findIndex(hasCredit);
@@ -239,7 +242,10 @@ export class LongRanges {
     return part;
   }
 
-  /** Reserves the memory for the oldest waiting range. Returns null if there is none, or if it must wait. */
+  /**
+   * Reserves the memory for the oldest waiting range. Returns null if there is no such range, or if the range must
+   * wait.
+   */
   #reserveNextRange({ waiting, open, address }: RangeQueue): ReservedRange | null {
     const [read] = waiting.values();
     if (read === undefined || open.length >= OPEN_PER_CALLER_MAX) return null;
@@ -308,7 +314,7 @@ export class LongRanges {
 
 const readKey = (connection: ConnectionId, id: number): string => `${connection} ${id}`;
 
-/** The error of one range must not end those that share its slice. */
+/** The error of one range must not end the other ranges that share its slice. */
 function catchError<Result>(read: () => Result): Result | Crash {
   try {
     return read();

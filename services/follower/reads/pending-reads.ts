@@ -1,7 +1,7 @@
 /**
  * Keeps the reads that cannot be answered yet, for `ReadHandler`. All reads that arrive together form a batch,
- * which shares one ReadIndex request to the leader (Raft dissertation, section 6.4). They are ready when this node
- * has applied the returned index. Reads that wait for a revision are in two heaps, by revision and by timeout, so
+ * which shares one ReadIndex request to the leader (Raft dissertation, section 6.4). These reads are ready when this
+ * node has applied the returned index. Reads that wait for a revision are in two heaps, by revision and by timeout, so
  * that no event has to check all of them.
  */
 import type { Operation, Query, SaveSnapshot, Watch } from '#core/kv/index.js';
@@ -74,7 +74,7 @@ export class PendingReads {
     this.#openBatch.dueAt = Math.min(this.#openBatch.dueAt, read.dueAt);
   }
 
-  /** Closes the batch of collected reads. Returns the id for its ReadIndex request, or null if it is empty. */
+  /** Closes the batch of collected reads. Returns the id for its ReadIndex request, or null if the batch is empty. */
   closeBatch(): number | null {
     if (this.#openBatch.reads.length === 0) return null;
     const id = this.#nextReadIndexId++;
@@ -129,7 +129,10 @@ export class PendingReads {
     return null;
   }
 
-  /** Moves the confirmed reads of this address behind all others, so that its costly reads do not delay them. */
+  /**
+   * Moves the confirmed reads of this address behind all other reads, so that one client's costly reads do not delay
+   * other clients.
+   */
   endTurn(address: string | undefined): void {
     const isOther = ({ caller }: WaitingRead): boolean => caller.address !== address;
     if (!this.#confirmed.some(({ reads }) => reads.some(isOther))) return;

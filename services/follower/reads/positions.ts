@@ -1,11 +1,11 @@
 /**
  * Encodes and validates positions, for `ReadHandler`. A position says how far a long range or a watch was sent, so that
- * another node can resume it after a failover. It also has the newest revision that the client has seen, and its epoch:
- * a random id of the leadership that wrote it, or 0 if unknown. If the epochs differ, the cluster was restored or
- * replaced.
+ * another node can resume it after a failover. A position also has the newest revision that the client has seen, and
+ * that revision's epoch: a random id of the leadership that wrote the revision, or 0 if unknown. If a node has another
+ * epoch for that revision, the cluster was restored or replaced.
  *
- * Positions come back from the client, which may have changed them. So they are validated like any other input, and can
- * only move a request within the keys that it asks for.
+ * Positions come back from the client, which may have changed them. So positions are validated like any other input,
+ * and can only move a request within the keys that the request asks for.
  */
 import {
   epochOf,
@@ -42,8 +42,8 @@ export function seenAt({ epochs }: History, seenRevision: number): SeenRevision 
 
 /**
  * Whether the request began in a history that this store does not have. Call it only when the store has reached
- * the seen revision, or has applied all that was committed when the request arrived. Otherwise it would mistake
- * lag for another history.
+ * the seen revision, or has applied all that was committed when the request arrived. Otherwise this function would
+ * mistake lag for another history.
  */
 export function isFromOtherHistory(store: History, operation: AnyOperation): boolean {
   const seen = 'seen' in operation ? operation.seen : undefined;

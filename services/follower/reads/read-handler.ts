@@ -59,7 +59,10 @@ export class ReadHandler {
   readonly #pending: PendingReads;
   readonly #longRanges: LongRanges;
   readonly watches: Watches;
-  /** Reads that need a new ReadIndex request at `#retryAt`: theirs failed, or the leader could not answer yet. */
+  /**
+   * Reads that need a new ReadIndex request at `#retryAt`: their last ReadIndex request failed, or the leader could not
+   * answer yet.
+   */
   #postponed: WaitingRead[] = [];
   #retryAt = Infinity;
   /** In units of work: one unit is a visited key or 256 bytes. */
@@ -124,7 +127,8 @@ export class ReadHandler {
     const minRevision = Math.max(request.minRevision, progress?.revision ?? 0);
     const read = this.#createRead(connection, request, operation, now, linearizable, minRevision);
     const hasRevision = this.#rules.hasRevision(read.minRevision, store.revision);
-    // A login that this node does not know may be newer than its state, so even a stale read then asks the leader.
+    // A login that this node does not know may be newer than the node's state, so even a stale read then asks the
+    // leader.
     const isUserUnknown = this.#isUserUnknown(read, store);
     const denial = linearizable || isUserUnknown ? null : this.#checkPermissions(read, store);
     if (denial !== null) this.#refuse(read, denial, store);
@@ -150,9 +154,9 @@ export class ReadHandler {
   }
 
   /**
-   * Begins a watch, or resumes one that another node began. It waits like a linearizable read, so that it misses
-   * nothing that was acknowledged before, and does not begin on a node that has lost the leader. With `minRevision` it
-   * begins at once.
+   * Begins a watch, or resumes a watch that another node began. The watch waits like a linearizable read, so that it
+   * misses nothing that was acknowledged before, and does not begin on a node that has lost the leader. With
+   * `minRevision` it begins at once.
    */
   watch(connection: ConnectionId, request: Request, context: RequestContext, now: number): void {
     const { store, completeness } = context;
@@ -207,7 +211,10 @@ export class ReadHandler {
     this.watches.grant(connection, id, credit);
   }
 
-  /** Ends a read that waits for a revision or is being sent. In a ReadIndex batch, it ends after the leader's answer. */
+  /**
+   * Ends a read that waits for a revision or is being sent. In a ReadIndex batch, a read ends after the leader's
+   * answer.
+   */
   cancel(connection: ConnectionId, id: number): void {
     const isEnded =
       this.#longRanges.cancel(connection, id) !== null ||
@@ -216,7 +223,10 @@ export class ReadHandler {
     if (isEnded) this.#replies.cancelled({ connection, id });
   }
 
-  /** Returns the id for one ReadIndex request for all reads since the last one, or null if there are none. */
+  /**
+   * Returns the id for one ReadIndex request for all reads since the last such request, or null if there are no new
+   * reads.
+   */
   closeBatch(): number | null {
     return this.#pending.closeBatch();
   }
@@ -248,7 +258,7 @@ export class ReadHandler {
       try {
         const denial = this.#checkPermissions(read, store);
         if (denial !== null) this.#refuse(read, denial, store);
-        // Some queries need no login. Their callers must not choose how long they stay.
+        // Some queries need no login. Their callers must not choose how long such a query waits.
         else if (read.minRevision > store.revision && !this.#isUserUnknown(read, store))
           this.#awaitRevision(read);
         else this.#dispatch(read, context, now);
@@ -323,7 +333,7 @@ export class ReadHandler {
 
   #answerQuery(read: WaitingRead, query: Query, context: AnswerContext, now: number): void {
     const { store, caughtUp, cluster } = context;
-    // undefined: the query needs no leader. null: it needs one, and this node no longer leads.
+    // undefined: the query needs no leader. null: the query needs the leader, and this node no longer leads.
     const duties = needsLeader(query) ? context.duties : undefined;
     if (duties === null) {
       const message = `${this.#config.name} is no longer the leader; send it again.`;
@@ -458,8 +468,8 @@ export class ReadHandler {
   #sendDueParts(store: Store, now: number): void {
     for (const { read, result, ...part } of this.#longRanges.next(store, now)) {
       try {
-        // Permissions may change between parts. A snapshot is checked only once, because it may outlast a login. So is
-        // a transaction, whose parts have no pairs.
+        // Permissions may change between parts. A snapshot is checked only once, because it may outlast a login. A
+        // transaction is also checked only once; its parts have no pairs.
         const { operation } = read;
         const needsPermissionCheck = operation.kind === 'range' || part.number === 0;
         const denial = needsPermissionCheck ? this.#checkPermissions(read, store) : null;

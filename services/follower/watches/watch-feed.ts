@@ -3,9 +3,9 @@
  * of a write does not depend on the number of unrelated watches. A position is a revision, an index within it (`sub`),
  * and a key.
  *
- * A topic is a group of watches with the same keys, filters and user. They share each message. A feed alternates
- * between two steps: `read` distributes the next changes to the topics, and `takeMessages` returns their messages until
- * all are sent.
+ * A topic is a group of watches with the same keys, filters and user. These watches share each message. A feed
+ * alternates between two steps: `read` distributes the next changes to the topics, and `takeMessages` returns their
+ * messages until all are sent.
  */
 import {
   bytesOfPair,
@@ -42,7 +42,10 @@ export interface OpenWatch {
   readonly read: WatchRead;
   /** The topic name. It is equal for watches that can share their messages (`topicName`). */
   readonly name: string;
-  /** The start revision if it is the compacted one, or else null. As in etcd, its changes lack the previous values. */
+  /**
+   * The start revision if it is the compacted revision, or else null. As in etcd, the changes of that revision lack the
+   * previous values.
+   */
   readonly compactedStart: number | null;
   /** Flow control: how many more messages the client accepts. It is ignored if `read.credit` is 0. */
   credit: number;
@@ -60,7 +63,7 @@ export interface OpenWatch {
  */
 export interface Waiting {
   readonly kind: 'behind' | 'noCredit' | 'blocked' | 'compacted';
-  /** The position from which it will continue. */
+  /** The position from which the watch will continue. */
   readonly next: HistoryPosition;
 }
 
@@ -75,7 +78,7 @@ interface Topic {
   readonly watches: Set<OpenWatch>;
   /** The changes of the message that is being sent. */
   changes: Change[];
-  /** The watches that have not received this message yet, or null if none is being sent. */
+  /** The watches that have not received this message yet, or null if no message is being sent. */
   remainingRecipients: Iterator<OpenWatch> | null;
   /** The revision up to which the watches have received everything. */
   sentRevision: number;
@@ -92,13 +95,18 @@ export class WatchFeed {
   /** The topics whose `from` the feed has reached, by name. The others are in `#futureTopics`. */
   readonly #activeTopics = new Map<string, Topic>();
   readonly #futureTopics = new Set<Topic>();
-  /** The topic that was added last. Watches often rejoin in a row with the same position, and can then share it. */
+  /**
+   * The topic that was added last. Watches often rejoin in a row with the same position, and can then share this topic.
+   */
   #newestTopic: Topic | null = null;
   /** Changes from `at` on that are held back, to be sent together with later ones. */
   #gathered: ChangesRead | null = null;
   /** The topics that have a message to send. The last one is next. */
   #sendQueue: Topic[] = [];
-  /** Topics that have received only a part of a revision, with that revision. Their clients wait for its end. */
+  /**
+   * Topics that have received only a part of a revision, with that revision. Their clients wait for the rest of that
+   * revision.
+   */
   readonly #partialRevisions = new Map<Topic, number>();
   /** The compacted revision, for the watches that end. */
   #compactedRevision = 0;
@@ -131,7 +139,8 @@ export class WatchFeed {
   add(watch: OpenWatch, next: HistoryPosition): void {
     const filter = watch.read.operation;
     const existing = this.#findTopic(watch.name, next);
-    // The watch must not join a topic that is sending, because that message has changes from before its position.
+    // The watch must not join a topic that is sending, because that message has changes from before the watch's
+    // position.
     if (existing?.remainingRecipients === null) {
       existing.watches.add(watch);
       watch.state = existing;
@@ -162,7 +171,7 @@ export class WatchFeed {
       this.#partialRevisions.set(topic, position.revision);
   }
 
-  /** Returns a progress notification for one watch: a message without changes that has its position. */
+  /** Returns a progress notification for one watch: a message without changes that has the watch's position. */
   createProgress(watch: OpenWatch, topic: Topic): WatchMessage {
     // The watch may begin at a revision that does not exist yet.
     const at = laterOf(this.#position, topic.from);
@@ -261,8 +270,8 @@ export class WatchFeed {
   }
 
   /**
-   * Returns the next messages, for at most `max` watches, and for fewer if they are large. If `trySend` returns
-   * false for a watch, it must `delete` the watch, which later continues from `next`.
+   * Returns the next messages, for at most `max` watches, and for fewer watches if the messages are large. If `trySend`
+   * returns false for a watch, `trySend` must `delete` the watch, which later continues from `next`.
    */
   takeMessages(
     max: number,

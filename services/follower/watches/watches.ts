@@ -1,7 +1,7 @@
 /**
  * The open watches of a node, for `ReadHandler`. A watch sends the changes of some keys until its client ends it. The
- * node keeps only its position in the history. So a slow client costs no memory, and any other node can resume the
- * watch.
+ * node keeps only each watch's position in the history. So a slow client costs no memory, and any other node can resume
+ * the watch.
  *
  * A feed is a cursor in the history that many watches share. `#liveFeed` serves the watches that are up to date. `#catchUpFeed`
  * serves those that begin in the past, or whose client was slow, until they have caught up.
@@ -24,7 +24,7 @@ import {
 } from './watch-feed.js';
 import { hasCredit } from '../reads/pending-reads.js';
 
-/** An idle watch gets its new position at this interval, so that another node can still resume from it. */
+/** An idle watch gets its new position at this interval, so that another node can still resume the watch. */
 export const PROGRESS_EVERY_MS = 5_000;
 const BLOCKED_RETRY_MS = 20;
 /** The work of one event, in units: about half a millisecond. A message has at most about 128 KiB, or one change. */
@@ -32,7 +32,7 @@ const READ_UNITS = 500;
 const MESSAGES_PER_EVENT = 500;
 /**
  * After messages to this many watches, further changes wait for about the time that a proxy needs to pass them on.
- * They are then sent together, in one message for each watch.
+ * The changes are then sent together, in one message for each watch.
  */
 const GATHER_RECIPIENTS_MIN = 100;
 const GATHER_MS_PER_MESSAGE = 0.06;
@@ -61,9 +61,9 @@ export class Watches {
   #work: Work = 'none';
   /** `#liveFeed` gathers changes until this time, in ms. It is null before the first message to many watches. */
   #gatherUntil: number | null = null;
-  /** When the blocked watches are tried again, or null if none is blocked. */
+  /** When the blocked watches are tried again, or null if no watch is blocked. */
   #retryAt: number | null = null;
-  /** When idle watches get their position. The first watch sets it. */
+  /** When idle watches get their position. The first watch sets this time. */
   #progressAt = 0;
 
   /** `bufferUsage` returns how full the send buffer of a connection is, where 1 is full. `hold` explains `heldMs`. */
@@ -118,7 +118,8 @@ export class Watches {
       compactedStart,
       // The credit is the number of messages that the client allows. The first message takes one.
       credit: credit - 1,
-      // A resumed watch gets a new position soon. Otherwise repeated failovers would leave it with its old one.
+      // A resumed watch gets a new position soon. Otherwise repeated failovers would leave the watch with its old
+      // position.
       owesProgress: isResumed,
       state: { kind: 'behind', next },
     };
@@ -223,7 +224,8 @@ export class Watches {
 
   /** Skips a watch that is behind or has no credit. `#assignToFeed` or `grant` queues its request again. */
   #answerProgressRequests(): WatchMessage[] {
-    // Each notification would repeat the long key of the feed's position, so they wait until the feed has moved on.
+    // Each notification would repeat the long key of the feed's position, so the notifications wait until the feed has
+    // moved on.
     if (this.#liveFeed.isSending || this.#liveFeed.at.key.length > MESSAGE_BYTES) return [];
     const messages: WatchMessage[] = [];
     let budget = MESSAGES_PER_EVENT;
@@ -240,7 +242,7 @@ export class Watches {
   }
 
   #advanceLiveFeed(store: Store, now: number): void {
-    // This comes before the next changes are read. A busy node would otherwise always have some to send first.
+    // This comes before the next changes are read. A busy node would otherwise always have changes to send first.
     if (now >= this.#progressAt && this.#liveFeed.queueProgress()) {
       this.#progressAt = now + PROGRESS_EVERY_MS;
     }
@@ -268,7 +270,7 @@ export class Watches {
     if (catchUpFeed === null) return;
     if (isBefore(catchUpFeed.at, this.#liveFeed.at)) catchUpFeed.read(store, this.#readUnits);
     if (catchUpFeed.isSending || isBefore(catchUpFeed.at, this.#liveFeed.at)) return;
-    // The catch-up feed has reached the live one, which takes over its watches.
+    // The catch-up feed has reached the live feed, which takes over its watches.
     this.#catchUpFeed = null;
     for (const { watch, next } of catchUpFeed.listWatches()) this.#assignToFeed(watch, next);
   }
@@ -281,7 +283,10 @@ export class Watches {
     this.#work = 'due';
   }
 
-  /** Takes one credit if the watch can get a message now. Otherwise `grant` or `#retryBlocked` serves it from `next`. */
+  /**
+   * Takes one credit if the watch can get a message now. Otherwise `grant` or `#retryBlocked` serves the watch from
+   * `next`.
+   */
   #tryTakeCredit(watch: OpenWatch, next: HistoryPosition, now: number): boolean {
     if (!hasCredit(watch)) this.#wait(watch, 'noCredit', next);
     else if (this.#bufferUsage(watch.read.connection) > 1) {

@@ -1,4 +1,7 @@
-/** Checks the name and the address that an operator gives for a member. It is a port, because it needs Node's parsers. */
+/**
+ * Checks the name and the address that an operator gives for a member. This function is a port (injected I/O), because
+ * it needs Node's parsers.
+ */
 import { refused } from '#core/kv/index.js';
 import { formatNodeAddress, parseNodeAddress, nodeName } from '#runtime/config/index.js';
 import { addressFromUrls, hasAnyUrl } from '#runtime/config/peer-urls.js';
@@ -15,7 +18,7 @@ export const resolveAddress: NonNullable<Ports['resolveAddress']> = (
   if (peerUrls !== undefined) {
     if (others.some((other) => hasAnyUrl(other, peerUrls)))
       return refused('peer-url-exists', 'another member has one of these URLs');
-    // An empty address keeps the recorded one. A connected node has reported its address itself.
+    // An empty address keeps the recorded address. A connected node has reported its address itself.
     return { ...change, address: isConnected ? '' : addressFromUrls(peerUrls, others) };
   }
   if (address === '')

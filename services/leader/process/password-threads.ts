@@ -1,6 +1,6 @@
 /**
  * Implements `Passwords` for the leader's `PasswordChecks`. It runs bcrypt in worker threads, because one check would
- * block the event loop for 0.1 s. A thread starts at its first use, so a node that never leads has none.
+ * block the event loop for 0.1 s. A thread starts at its first use, so a node that never leads has no threads.
  */
 import { createHmac, randomBytes } from 'node:crypto';
 import { once } from 'node:events';

@@ -1,7 +1,7 @@
 /**
  * Builds the responses of etcd's health checks /health, /livez and /readyz, which load balancers and Kubernetes call.
- * The texts are exactly etcd's. gateway/monitoring.ts makes the reads and serves the responses. Source: "Monitoring
- * etcd" in etcd's documentation.
+ * The texts are exactly etcd's. ../process/api/gateway/monitoring.ts makes the reads and serves the responses. Source:
+ * "Monitoring etcd" in etcd's documentation.
  */
 
 /** The result of one test read from the cluster. */
@@ -60,7 +60,7 @@ export function renderChecks(
   probes: ReadonlyMap<Consistency, Probe>,
   isVerbose: boolean,
 ): HealthPage {
-  // The alarms of all probes count, because a serializable read may not show the newest one.
+  // The alarms of all probes count, because a serializable read may not show the newest alarm.
   const alarms = [...probes.values()].flatMap((probe) =>
     probe.type === 'answered' ? probe.alarms : [],
   );

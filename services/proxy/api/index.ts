@@ -1,6 +1,6 @@
 /**
  * Creates the state machine for a call of etcd's API in which the proxy has logic of its own: watches, keep-alives,
- * locks and elections. The proxy's process (../machines.ts) and the simulator both use it.
+ * locks and elections. The proxy's process (../process/api/machines.ts) and the simulator both use it.
  */
 import { KeepAliveStream } from './keep-alive-stream.js';
 import type { CallMachine, CallPorts } from './machine.js';

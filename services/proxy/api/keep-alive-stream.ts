@@ -2,8 +2,8 @@
  * The state machine for one stream of LeaseKeepAlive, on which a client renews its leases. It sends each renewal as an
  * ordinary request through the router, so the stream survives a failover.
  *
- * Renewals that arrive while one is on its way to Relevo's leader follow in one batch. etcd has no batches, so it gets
- * several requests at the same time instead.
+ * Renewals that arrive while a request is on its way to Relevo's leader follow in one batch. etcd has no batches, so it
+ * gets several requests at the same time instead.
  */
 import { METHODS } from '#core/api/methods.js';
 import { RENEWED_LEASES_MAX } from '#core/api/sizes.js';
@@ -39,7 +39,7 @@ export class KeepAliveStream implements CallMachine {
   /** The ids of the leases that wait to be renewed. */
   readonly #queue: Int64[] = [];
   #lastRequestId = 0;
-  /** The client must read its responses before it may send more. */
+  /** True while the output buffer is full. The client must then read its responses before it may send more requests. */
   #isOutputFull = false;
   #hasAllRequests = false;
   #hasEnded = false;
@@ -112,7 +112,7 @@ export class KeepAliveStream implements CallMachine {
       const encodedHeader = encode(LeaseKeepAliveResponse, { header });
       for (const lease of leases) this.#write(encodedHeader, encode(LeaseKeepAliveResponse, lease));
     } else if (result.outcome === 'refused' && leaseIds.length > 1) {
-      // Retry one by one, so that the leases before the refused one are renewed, as in etcd.
+      // Retry one by one, so that the leases before the refused lease are renewed, as in etcd.
       this.#unbatchedLeft = leaseIds.length;
       this.#queue.unshift(...leaseIds);
     } else {

@@ -38,7 +38,7 @@ import {
 import { createFailure } from './machine.js';
 import { send, StepFailed, type Procedure } from './procedure.js';
 
-/** The lifetime of the lease that a candidate gets if it names none, as in etcd. */
+/** The lifetime of the lease that a candidate gets if it names no lease, as in etcd. */
 const LEASE_TTL_SECONDS = 60;
 
 type Header = ResponseHeader | undefined;
@@ -105,7 +105,9 @@ export const LOCKS_AND_ELECTIONS = {
   },
 };
 
-/** Becomes a candidate, and responds when all older ones are gone. A `requestedLease` of 0 asks for a new lease. */
+/**
+ * Becomes a candidate, and responds when all older candidates are gone. A `requestedLease` of 0 asks for a new lease.
+ */
 function* acquire(
   name: string,
   requestedLease: Int64,
@@ -123,7 +125,7 @@ function* acquire(
     const header = yield* waitUntilOldest(name, key, rev);
     response = encodeResponse({ name, key, rev, lease }, header);
   } catch (error) {
-    // Remove the failed candidate. Otherwise it would win later, and block all others.
+    // Remove the failed candidate. Otherwise this candidate would win later, and block all other candidates.
     if (isNew) yield* withdraw(key, rev);
     throw error;
   }
@@ -170,7 +172,7 @@ function* waitUntilOldest(name: string, key: string, rev: number): Procedure<Hea
 
 /**
  * Sends each value that the leader proclaims after the header's revision, until its key is deleted or its events are
- * compacted. Without a leader, it follows the next candidate. Returns the newest value that it knows.
+ * compacted. Without a leader, this procedure follows the next candidate. Returns the newest value that it knows.
  */
 function* followLeader(
   name: string,

@@ -1,7 +1,7 @@
 /**
  * The interface of the state machines that serve one call of etcd's API, such as a watch stream or a lock. A machine
  * stands between one client and the back end. It gets events and calls *ports* (output callbacks), so that the proxy's
- * process (../machines.ts) and the simulator can both run it. All messages are encoded.
+ * process (../process/api/machines.ts) and the simulator can both run it. All messages are encoded.
  */
 import { ERRORS, type ErrorCode } from '#core/api/errors.js';
 import type { Method } from '#core/api/methods.js';
@@ -18,7 +18,7 @@ export interface Failure {
 export type Result = { readonly outcome: 'ok'; readonly payload: Uint8Array } | Failure;
 
 export type CallEvent =
-  /** A request of the client. A call without a stream of requests has exactly one. */
+  /** A request of the client. A call without a stream of requests has exactly one request. */
   | { readonly type: 'request'; readonly message: Uint8Array }
   /** The client sends no further request. It still reads. */
   | { readonly type: 'requests-ended' }
@@ -26,11 +26,11 @@ export type CallEvent =
   | { readonly type: 'drained' }
   /** The machine's `deadline` may have come. */
   | { readonly type: 'tick' }
-  /** The proxy stops soon. Only watch streams get this, and end within a second. */
+  /** The proxy stops soon. Only watch streams get this event, and end within a second. */
   | { readonly type: 'stopping' }
   /** The client is gone, or its deadline has passed. The results of detached requests (see `send`) still follow. */
   | { readonly type: 'cancelled' }
-  /** A message of a watch at the back end. Only a few more follow until `acknowledge`. */
+  /** A message of a watch at the back end. Only a few more messages follow until `acknowledge`. */
   | {
       readonly type: 'message';
       readonly id: number;
@@ -57,7 +57,7 @@ export interface CallPorts {
    * Messages and result are those of REQUEST_KIND_WATCH (envelope.proto).
    */
   watch(id: number, request: Uint8Array, position?: Uint8Array): void;
-  /** Acknowledges one message of a watch, so that it may send another one. */
+  /** Acknowledges one message of a watch, so that the watch may send another message. */
   acknowledge(id: number): void;
   /** Asks the watch for a message, even if nothing has changed. */
   askProgress(id: number): void;
@@ -73,7 +73,7 @@ export interface CallMachine {
   handle(event: CallEvent, now: number): void;
   /** While this is false, further requests must wait. */
   readonly acceptsRequests: boolean;
-  /** When the event `tick` is due, in the time of `now`. If it is absent or Infinity, none is needed. */
+  /** When the event `tick` is due, in the time of `now`. If it is absent or Infinity, no tick is needed. */
   readonly deadline?: number;
 }
 
@@ -94,7 +94,10 @@ export function createFailure(code: ErrorCode, message: string): Failure {
 
 /** How the back end for etcd reads one page of a long range. */
 export interface PageOptions {
-  /** Its likely size, or 0 for the first page. The read waits for this memory first, so that it is not fetched in vain. */
+  /**
+   * The likely size of the page, or 0 for the first page. The read waits for this memory first, so that the page is not
+   * fetched in vain.
+   */
   readonly expectedBytes: number;
   /** Whether a retry could ask for fewer pairs. The read then fails if the page is far too large. */
   readonly canShrink: boolean;

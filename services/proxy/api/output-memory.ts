@@ -1,7 +1,7 @@
 /** The memory for what one call will send to its client: a response, or the events of a watch stream. */
 import type { ClientMemory, MemoryOwner, Reservation } from '#core/memory/client-memory.js';
 
-/** Output up to this size never waits. The port counts it while it is unsent. */
+/** Output up to this size never waits. The proxy's port counts such output while it is unsent. */
 export const SMALL_BYTES_MAX = 32 * 1024;
 const UNREAD_FRACTION = 1 / 32;
 /** Output may always wait for this fraction of the pool, however much watches and connections hold. */
@@ -17,7 +17,7 @@ export class OutputMemory {
     this.#reservation = pool.open(owner, 'responses');
   }
 
-  /** The most that a stream keeps for a client that does not read. */
+  /** The maximum number of bytes that a stream keeps for a client that does not read. */
   get unreadBytesMax(): number {
     return this.#pool.bytesMax * UNREAD_FRACTION;
   }

@@ -2,8 +2,8 @@
  * Turns a *procedure* into a `CallMachine`. A procedure is a generator that yields one step at a time, and gets the
  * result of that step. So locks and elections read like async code, although pure code has no promises.
  *
- * A step that fails throws `StepFailed` into the generator. After the call is cancelled, so does every step except a
- * detached request.
+ * A step that fails throws `StepFailed` into the generator. After the call is cancelled, every step fails in this way,
+ * except a detached request.
  */
 import { METHODS, type MethodName, type NewRequest } from '#core/api/methods.js';
 import { NO_BYTES } from '#core/envelope/frames.js';
@@ -28,7 +28,7 @@ type Step =
     }
   /** Waits until this watch has an event, or ends because of a compaction. The result is that WatchResponse. */
   | { readonly type: 'wait'; readonly request: Uint8Array }
-  /** Writes a response, and waits until the client can take another. */
+  /** Writes a response, and waits until the client can take another response. */
   | { readonly type: 'respond'; readonly response: Uint8Array };
 
 export type Procedure<Value = void> = Generator<Step, Value, Uint8Array>;
@@ -82,7 +82,7 @@ export class ProcedureCall implements CallMachine {
     }
   }
 
-  /** Returns the result of the step, or null if this event does not end it. */
+  /** Returns the result of the step, or null if this event does not end the step. */
   #handleStepEvent(step: Step, event: CallEvent): Result | null {
     if (event.type === 'cancelled') return isDetached(step) ? null : CANCELLED;
     if (event.type === 'drained') return step.type === 'respond' ? EMPTY_SUCCESS : null;
@@ -117,7 +117,7 @@ export class ProcedureCall implements CallMachine {
     }
   }
 
-  /** Starts the step. Returns its result, or null if a later event will bring it. */
+  /** Starts the step. Returns its result, or null if a later event will bring the result. */
   #startStep(step: Step): Result | null {
     if (this.#isCancelled && !isDetached(step)) return CANCELLED;
     this.#stepId += 1;

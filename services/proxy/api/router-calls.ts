@@ -1,7 +1,7 @@
 /**
  * The calls that the API has open at the router. It gives each request an id, collects the requests into a batch, and
  * passes each reply to the listener of its call. The router does all the rest: sessions, retries and timeouts.
- * The proxy's process (../upstream.ts) and the simulator both use it.
+ * The proxy's process (../process/api/upstream.ts) and the simulator both use it.
  */
 import { IdMap } from '#core/collections/id-map.js';
 import {
@@ -48,16 +48,19 @@ export class RouterCalls {
     return request.id;
   }
 
-  /** Call it for each message that was dealt with. Without it, a call stops after a few messages. */
+  /** Call this for each message that was dealt with. Without acknowledgements, a call stops after a few messages. */
   acknowledge(id: number): void {
     const call = this.#open.get(id);
-    // To save requests, it grants no credit until half of the window is free.
+    // To save requests, no credit is granted until half of the window is free.
     if (call === undefined || ++call.acknowledged < WINDOW_MESSAGES / 2) return;
     this.#add({ ...emptyRequest(id, RequestKind.grant), credit: call.acknowledged });
     call.acknowledged = 0;
   }
 
-  /** Asks a watch for a message even if nothing has changed. A credit of 0 means that. */
+  /**
+   * Asks a watch for a message even if nothing has changed. A grant with a credit of 0 is the request for such a
+   * message.
+   */
   askProgress(id: number): void {
     if (this.#open.has(id)) this.#add(emptyRequest(id, RequestKind.grant));
   }

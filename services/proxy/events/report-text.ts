@@ -8,7 +8,7 @@ import {
 } from '#core/events/phrase.js';
 import type { RouterReport } from '../types.js';
 
-/** The states of health that have a sentence of their own. For any other, the node explains its problem. */
+/** The states of health that have a sentence of their own. For any other state, the node explains its problem. */
 const HEALTH_CODES = [
   ['healthy', 'node-healthy'],
   ['disconnected', 'node-lost'],

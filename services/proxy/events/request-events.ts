@@ -71,11 +71,12 @@ export class RequestEvents {
     const hasWaited = !isWatch && sentAt > arrivedAt;
     if (!isSlow && !hasWaited && !isForData(request)) return;
     const topic = type === 'write' ? type : topicOfRead(request);
-    // Under load, many requests are slow at once. Lines for them would bury the cause.
+    // Under load, many requests are slow at once. A log line for each of them would bury the cause.
     if (isSlow && this.#limiter.isCounting(topic)) this.#limiter.count('slow', now, node);
     if (!this.#limiter.admit(topic, now, node)) return;
-    // The log shows keys only while users are off. A node reports that they are on before its next reply, so its state
-    // is current, unless a follower has forwarded the reply, or the read is stale.
+    // The log shows keys only while authentication is disabled. A node reports that authentication is enabled before
+    // its next reply, so the node's known state is current, unless a follower has forwarded the reply, or the read is
+    // stale.
     const showsKey = type !== 'stale' && from?.id === node && from.state?.authEnabled === false;
     const values = {
       ...describeRequest(request, showsKey),
@@ -90,7 +91,9 @@ export class RequestEvents {
     else this.#report(topic, phrase(isSlow ? 'request-slow' : 'request-served', values));
   }
 
-  /** Call it for any other result. The event has no key, because no node has confirmed that users are off. */
+  /**
+   * Call it for any other result. The event has no key, because no node has confirmed that authentication is disabled.
+   */
   onFailed(request: Request, reply: Reply, ms: number, now: number): void {
     // A session that cannot be closed expires by itself.
     if (request.kind === RequestKind.closeSession) return;

@@ -1,6 +1,6 @@
 /**
  * Measures each failover as this proxy sees it, for the metrics, `relevo cluster` and the dashboard. The router feeds
- * it with the states that the nodes report. It has no effect on routing.
+ * the meter with the states that the nodes report. The meter has no effect on routing.
  *
  * A failover has three phases: *detection* until the first node drops the old leader, *election* until a node names a
  * leader in a newer term, and *resumption* until the first write is answered. Times are milliseconds on the router's
@@ -39,7 +39,10 @@ interface Leadership {
 /** The first report in which a node names no leader (the id 0). */
 interface Departure {
   readonly at: number;
-  /** The node kept the old term, so it suspected a failure. A planned transfer would have raised the term. */
+  /**
+   * True if the node kept the old term, which means that it suspected a failure. A planned transfer would have raised
+   * the term.
+   */
   readonly isPreVote: boolean;
 }
 
@@ -55,7 +58,7 @@ export class FailoverMeter {
   #leadership: Leadership | null = null;
   #last: MeasuredFailover | null = null;
   #count = 0;
-  /** Writes have waited for the new leader, and none is answered yet. */
+  /** True if writes have waited for the new leader, and none of them is answered yet. */
   #isResuming = false;
 
   /** `hasOpenWrites` tells whether any write is in the queue or in flight. */

@@ -1,6 +1,6 @@
 /**
  * Measures each *hold*: a period in which the proxy knows no leader, and has requests in its queue. A whole election may
- * fit between two updates of the dashboard, which would then never see the queue. It has no effect on routing.
+ * fit between two updates of the dashboard, which would then never see the queue. The meter has no effect on routing.
  */
 
 /** Times are milliseconds on the router's clock. */
@@ -43,7 +43,8 @@ export class HoldMeter {
     } else if (waiting === 0 && this.#waiting > 0) {
       const startedAt = this.#startedAt;
       this.#last = { requests: this.#waitingPeak, startedAt, endedAt: now };
-      // Without a leader, the requests have timed out, or followers have taken them. Their own events say so.
+      // Without a leader, the requests have timed out, or followers have taken them. The events of those requests
+      // report that.
       if (hasLeader)
         this.#report({ type: 'released', requests: this.#waiting, ms: now - startedAt });
     }

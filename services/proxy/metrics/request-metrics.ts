@@ -1,6 +1,6 @@
 /**
  * Counts the router's requests by type and outcome, and keeps a histogram of their latency. These are plain numbers,
- * because the router is pure code. The process exports them to Prometheus (process/proxy-metrics.ts).
+ * because the router is pure code. The process exports them to Prometheus (../process/proxy-metrics.ts).
  */
 import { addDuration, newDurations, type Durations } from '#core/diagnostics/durations.js';
 import { Outcome } from '#core/envelope/frames.js';

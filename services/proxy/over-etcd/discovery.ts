@@ -9,7 +9,7 @@ export interface Connection {
   readonly node: number;
   /** The dialled address, as `host:port`. */
   readonly address: string;
-  /** The member that has answered at this address, if one has. */
+  /** The member that has answered at this address, or undefined before the first answer. */
   readonly memberId: Int64 | undefined;
   /** A connection is `new` until its first attempt has succeeded or failed. */
   readonly state: 'new' | 'up' | 'down';
@@ -17,7 +17,7 @@ export interface Connection {
 
 export interface ListedMember {
   readonly id: Int64;
-  /** Its client addresses, as `host:port`. A member that has never started has none. */
+  /** Its client addresses, as `host:port`. A member that has never started has no addresses. */
   readonly addresses: readonly string[];
 }
 
@@ -28,8 +28,9 @@ export interface Changes {
 }
 
 /**
- * An address in BACKEND may be another name for a member, and only its answer shows which. So a listed address is
- * dialled only for a member that no connection reaches, and the connections that turn out to be needless are closed.
+ * An address in BACKEND may be another name for a member, and only the answer from that address shows which member it
+ * is. So a listed address is dialled only for a member that no connection reaches, and the connections that turn out to
+ * be needless are closed.
  */
 export function planConnections(
   connections: readonly Connection[],

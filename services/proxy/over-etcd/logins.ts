@@ -18,7 +18,7 @@ import { NO_BYTES } from '#core/envelope/frames.js';
 
 /** How many logins are in flight at a time. etcd checks passwords on all its processors. */
 const IN_FLIGHT_MAX = 16;
-/** Limits the queue's memory: it stores a longer user name truncated, and a longer password not at all. */
+/** Limits the queue's memory: the queue truncates a longer user name, and does not store a longer password. */
 const CREDENTIAL_LENGTH_MAX = 256;
 /** A part of etcd's text for a wrong name or password. */
 const WRONG_PASSWORD_TEXT = 'authentication failed';
@@ -31,7 +31,7 @@ interface Login extends Attempt {
 }
 
 export interface LoginPorts {
-  /** Asks for a `tick` at this time, instead of any earlier request. Infinity means that none is needed. */
+  /** Asks for a `tick` at this time, instead of any earlier request. Infinity means that no tick is needed. */
   wakeAt(time: number): void;
   wrongPassword(attempt: Attempt): void;
 }
@@ -79,7 +79,7 @@ export class LoginCall implements CallMachine {
   readonly #throttle: LoginThrottle;
   readonly #client: Omit<Attempt, 'user'>;
   #sentLogin: Login | null = null;
-  /** It is dropped when the client leaves, because the login stays in the queue until its turn. */
+  /** The encoded request. It is dropped when the client leaves, because the login stays in the queue until its turn. */
   #request: Uint8Array = NO_BYTES;
   #isCancelled = false;
 
@@ -112,7 +112,7 @@ export class LoginCall implements CallMachine {
       if (this.#isCancelled) return false;
       this.#sentLogin = dequeued;
       // This is request 1 of the call, and `true` makes it outlive a cancellation. Otherwise an attacker could cancel
-      // each guess before it counts as wrong, and detect the right one because it raises etcd's commit index.
+      // each guess before it counts as wrong, and detect the right password because it raises etcd's commit index.
       this.#ports.send(1, METHODS.Authenticate, this.#request, true);
       return true;
     };

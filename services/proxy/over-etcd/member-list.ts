@@ -1,10 +1,11 @@
 /**
- * The client URLs that the proxy shows in etcd's list of members. Programs take their endpoints from this list, so it
- * must never lead them past the proxies. `etcdctl endpoint health --cluster` checks the same URLs, so it must not hide a
- * member that is down (docs/decisions.md#operators-calls).
+ * The client URLs that the proxy shows in etcd's list of members. Programs take their endpoints from this list, so the
+ * list must never lead programs past the proxies. `etcdctl endpoint health --cluster` checks the same URLs, so the list
+ * must not hide a member that is down (docs/decisions.md#operators-calls).
  *
  * A *member URL* is the URL of a proxy with zeros before its port: `:02379` for the first member of the list, `:002379`
- * for the second. It reaches the same port, and the `:authority` of a call then shows which member the call means.
+ * for the second. Such a URL reaches the same port, and the `:authority` of a call then shows which member the call
+ * means.
  */
 import type { Int64 } from '#core/protobuf/index.js';
 import type { Member } from '#proto/generated/messages.js';
@@ -37,7 +38,9 @@ export function replaceClientUrls(
   });
 }
 
-/** Returns the position in the list, from 0, that the `host:port` of a member URL names. Returns null for any other. */
+/**
+ * Returns the position in the list, from 0, that the `host:port` of a member URL names. Returns null for any other URL.
+ */
 export function findMemberPosition(authority = ''): number | null {
   const [, zeros = ''] = PORT_ZEROS.exec(authority) ?? [];
   return zeros === '' ? null : zeros.length - 1;

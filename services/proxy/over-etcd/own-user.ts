@@ -1,6 +1,6 @@
 /**
  * Keeps the proxy logged in to etcd as BACKEND_USER, for its own calls, such as status polls. It holds the token, and
- * decides when to get a new one. It is pure code: ../login.ts and the simulator make the calls.
+ * decides when to get a new one. It is pure code: ../process/over-etcd/login.ts and the simulator make the calls.
  */
 import { decode, encode } from '#core/protobuf/index.js';
 import { AuthenticateRequest, AuthenticateResponse } from '#proto/generated/messages.js';
@@ -33,14 +33,15 @@ export class OwnUser {
 
   /**
    * Yields the steps of one request. The caller passes in the response to each step, or throws its error into the
-   * generator. It logs in whenever etcd demands it, because a token expires after some minutes, and a restarted member
-   * has forgotten it.
+   * generator. The generator logs in whenever etcd demands it, because a token expires after some minutes, and a
+   * restarted member has forgotten the token.
    */
   *steps(): Generator<LoginStep, Uint8Array, Uint8Array> {
     if (this.#user === null) return yield { type: 'request', token: '' };
     const token = this.#token;
     let response = yield* tryToken(token);
-    // Another request may have logged in meanwhile, but perhaps at another member, and this one may lag behind it.
+    // Another request may have logged in meanwhile, but perhaps at another member, and this member may lag behind that
+    // member.
     if (response === null && this.#token !== token) response = yield* tryToken(this.#token);
     if (response !== null) return response;
     const request = encode(AuthenticateRequest, this.#user);

@@ -1,6 +1,6 @@
 /**
  * Plans the *pages* in which the proxy reads a long range from etcd: ordinary ranges with a limit, all at the revision
- * of the first. Any member of any release can answer a page, so a failover repeats only that page.
+ * of the first page. Any member of any release can answer a page, so a failover repeats only that page.
  * docs/decisions.md#large-responses says why the proxy does not call etcd's RangeStream.
  */
 import type { PageOptions } from '../api/machine.js';
@@ -18,12 +18,15 @@ import {
 export const PART_BYTES = 256 * 1024;
 /** etcd limits only the number of pairs. So each limit follows from the size of the page before. */
 export const PAGE_BYTES = 2 * 1024 * 1024;
-/** After small values, large ones can make a page of any size. The proxy cancels one above this, and asks for less. */
+/**
+ * After small values, large ones can make a page of any size. The proxy cancels a page above this size, and asks for
+ * fewer pairs.
+ */
 export const PAGE_BYTES_MAX = 8 * PAGE_BYTES;
 const PAGE_PAIRS_MAX = 10_000;
 /** The memory that is reserved for a page allows for pairs that are this much larger than those before. */
 const SIZE_MARGIN = 1.125;
-/** The limit grows by at most this factor, and shrinks by it if a page is too large. */
+/** The limit grows by at most this factor, and shrinks by this factor if a page is too large. */
 const LIMIT_FACTOR = 16;
 /** If etcd has counted the keys of more pages than this, the next page gets a nearer end. */
 const COUNTED_PAGES_MAX = 8;
@@ -36,9 +39,9 @@ const PAIRS_FIELD = 2;
 /** As a range end, this means that there is no upper bound. */
 const UNBOUNDED = '\0';
 
-/** `pairs` and `summary` are encoded RangeResponses. Together they are one too. */
+/** `pairs` and `summary` are encoded RangeResponses. Together they are a RangeResponse too. */
 export interface Page {
-  /** Only the key-value pairs. The last page has some, unless the whole result has none. */
+  /** Only the key-value pairs. The last page has at least one pair, unless the whole result has none. */
   readonly pairs: Uint8Array;
   /** The header, `more` and `count` of the whole result. */
   readonly summary: Uint8Array;
@@ -76,7 +79,10 @@ export class RangePages {
   #tokenRetries = 0;
   /** The mean size of a pair in the last full page. */
   #pairBytes = 0;
-  /** A page was too large. The limit stays this low for its pairs, or etcd would load the large ones again and again. */
+  /**
+   * The lowered limit after a page was too large, or null. The limit stays this low for the pairs of that page, or etcd
+   * would load the large values again and again.
+   */
   #ceiling: { readonly limit: number; pairsLeft: number } | null = null;
 
   /** The first page has up to `firstLimit` pairs. A request that is not pageable has one page. */
@@ -84,14 +90,17 @@ export class RangePages {
     const { key, rangeEnd, limit } = range;
     this.#range = range;
     this.#next = { ...range };
-    // The order is the same, but older releases load all values of the range if a request names an order.
+    // etcd sorts by key anyway, but its older releases load all values of the range if a request names an order.
     if (isPageable(range) && range.sortOrder === SortOrder.ASCEND)
       this.#next.sortOrder = SortOrder.NONE;
     if (isPageable(range) && (limit <= 0 || limit > firstLimit)) this.#next.limit = firstLimit;
     this.#prefixLength = commonPrefixLength(key, rangeEnd);
   }
 
-  /** The encoded RangeRequest for the next page. The first covers the whole range, so etcd checks all rights at once. */
+  /**
+   * The encoded RangeRequest for the next page. The first page covers the whole range, so etcd checks all rights at
+   * once.
+   */
   get request(): Uint8Array {
     // The router repeats a serializable read at a member that is behind, but not a request for the leader.
     const serializable = this.#next.serializable && !this.options.isForLeader;
@@ -149,7 +158,7 @@ export class RangePages {
       return true;
     }
     if (this.#result === null) return false;
-    // A member that has restarted has forgotten etcd's simple tokens, but the others still know them.
+    // A member that has restarted has forgotten etcd's simple tokens, but the other members still know the tokens.
     return code === 'login-expired' && this.#tokenRetries++ < TOKEN_RETRIES_MAX;
   }
 
@@ -181,7 +190,7 @@ export class RangePages {
   }
 }
 
-/** Separates the pairs of a RangeResponse from its other fields. It neither decodes nor copies them. */
+/** Separates the pairs of a RangeResponse from its other fields. It neither decodes nor copies the pairs. */
 function separatePairs(response: Uint8Array) {
   const otherBytes: number[] = [];
   let lastPair: Uint8Array | null = null;

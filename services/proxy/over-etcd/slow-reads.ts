@@ -1,7 +1,7 @@
 /**
- * Tells a slow read of one member from a stuck one. The router moves reads away from a member that answers none. But
- * etcd builds a whole response before its first byte, and a slow link needs long for the rest. Another member would
- * only do that work again. Times are milliseconds.
+ * Distinguishes a slow read from a stuck read at one member. The router moves reads away from a member that answers no
+ * read. But etcd builds a whole response before its first byte, and a slow link needs long for the rest. Another member
+ * would only do that work again. Times are milliseconds.
  */
 
 /** When the router takes requests away from a member of etcd (`RouterConfig`). */
@@ -18,7 +18,7 @@ export const FAILURE_DETECTION = {
   limitsLostAttempts: false,
 } as const;
 
-/** Both are well below the router's timeouts, for a silent member, for its reads, and for a page at the leader. */
+/** Both times are well below the router's timeouts: for a silent member, for its reads, and for a page at the leader. */
 const REPORT_INTERVAL_MS = 50;
 const PROBE_AFTER_MS = 500;
 
@@ -44,7 +44,10 @@ export class SlowReads {
     return true;
   }
 
-  /** Whether to send a *probe* now: a small linearizable read. A member that is frozen or cut off cannot answer it. */
+  /**
+   * Whether to send a *probe* now: a small linearizable read. A member that is frozen or cut off cannot answer the
+   * probe.
+   */
   startProbe(now: number): boolean {
     if (this.#openCount === 0 || now < this.#probeAt) return false;
     this.#probeAt = now + PROBE_AFTER_MS;

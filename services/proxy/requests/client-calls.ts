@@ -27,7 +27,7 @@ export class ClientCalls {
   overloaded = 0;
   /** How many watches all clients have open. */
   watches = 0;
-  /** The proxy is stopping and refuses new requests. */
+  /** True while the proxy is stopping and refuses new requests. */
   isStopping = false;
   readonly #memory: ClientMemory;
   readonly #sessions = new OpenSessions();
@@ -52,7 +52,7 @@ export class ClientCalls {
     this.links.set(connection, new ClientLink(connection, address));
   }
 
-  /** Removes a connection, ends its calls without replies, and returns them. */
+  /** Removes a connection, ends its calls without replies, and returns those calls. */
   close(connection: ClientId): PendingRequest[] {
     const calls = this.links.get(connection)?.calls.values() ?? [];
     this.links.delete(connection);
@@ -64,7 +64,7 @@ export class ClientCalls {
   checkLimits({ request, sessions }: PendingRequest, now: number): Reply | null {
     const config = this.#config;
     const { id, kind, payload } = request;
-    // As in etcd, the limit for writes is lower than that of the admission. The node applies it exactly.
+    // As in etcd, the limit for writes is lower than the limit of the admission check. The node applies the exact limit.
     if (kind === RequestKind.write && payload.length > config.requestBytesMax)
       return replies.tooLarge(request, config);
     if (this.isStopping) return replies.stopping(id);
@@ -122,7 +122,9 @@ export class ClientCalls {
     this.reply(client.connection, reply);
   }
 
-  /** Forwards one message of a watch or a long range, and lowers its credit: how many more the client accepts. */
+  /**
+   * Forwards one message of a watch or a long range, and lowers its credit: how many more messages the client accepts.
+   */
   forwardMessage(pending: PendingRequest, message: Reply, now: number): void {
     if (pending.isWatch && message.number === 0) this.#events.onServed(pending, message, now);
     pending.credit -= 1;
@@ -130,7 +132,10 @@ export class ClientCalls {
     this.reply(client.connection, copyWithId(message, request.id));
   }
 
-  /** Gives a call its result, unless it already has one. `reply` must have the id that the client chose. `from` is the node that sent it. */
+  /**
+   * Gives a call its result, unless it already has one. `reply` must have the id that the client chose. `from` is the
+   * node that sent the reply.
+   */
   settle(pending: PendingRequest, reply: Reply, now: number, from?: RouterNodeView): void {
     const { client, request, type } = pending;
     if (pending.isSettled) return;
@@ -171,7 +176,7 @@ export class ClientCalls {
   flush(): void {
     if (this.#batchByConnection.size === 0) return;
     const batches = this.#batchByConnection;
-    // With `clear()`, V8's old table would refer to the new one and delay garbage collection (see id-map.ts).
+    // With `clear()`, V8's old table would refer to the new table and delay garbage collection (see id-map.ts).
     this.#batchByConnection = new Map();
     this.#lastConnection = null;
     this.#lastBatch = [];

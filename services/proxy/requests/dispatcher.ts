@@ -1,9 +1,9 @@
 /**
  * Carries each request through the router, from its arrival to its one result.
  *
- * A request goes to the node that write routing or read balancing picks. If they pick none, it waits in the election
- * queue. It returns to the queue if its node fails, or rejects it as "not the leader". It ends with the reply of a
- * node, or with a timeout. Times are milliseconds on the router's clock.
+ * A request goes to the node that write routing or read balancing picks. If they pick no node, the request waits in the
+ * election queue. It returns to the queue if its node fails, or rejects it as "not the leader". It ends with the reply
+ * of a node, or with a timeout. Times are milliseconds on the router's clock.
  */
 import {
   hidesEarlierAttempt,
@@ -26,7 +26,7 @@ import { MonotonicReads } from './monotonic-reads.js';
 import { ClientLink, PendingRequest, copyWithId } from './pending-request.js';
 import { classifyRequest, isIdempotent, type RequestType } from './request-type.js';
 
-/** A timeout may be late by this time, so that one sweep over all requests finds many of them. */
+/** A timeout may be late by this time, so that one sweep over all requests finds many expired requests. */
 const SWEEP_INTERVAL_MS_MIN = 10;
 /** With very many requests, sweeps are rarer, so that they leave time for other work. */
 const SWEPT_REQUESTS_PER_MS_MAX = 200;
@@ -250,7 +250,8 @@ export class Dispatcher {
   #abandon(pending: PendingRequest): void {
     if (pending.node === null) this.#duties.queue.remove(pending);
     else if (pending.isServed || mayWaitLong(pending.request)) pending.node.withdraw(pending);
-    // It has left the fair queue. So its client could fill the node's window with long ranges that wait there.
+    // The read has left the fair queue. Without a cancellation, its client could fill the node's window with long
+    // ranges that wait at the node.
     else if (pending.type === 'read') pending.node.calls.cancel(pending.id);
   }
 
@@ -390,10 +391,10 @@ export class Dispatcher {
 
 /**
  * A payload is a view into the buffer that it arrived in, and keeps all of that buffer in memory. This matters for a
- * request that may stay long: one in the queue, a watch, a login, or a read of a slow client.
+ * request that may stay long: a request in the queue, a watch, a login, or a read of a slow client.
  */
 function wouldPinBuffer({ request, client, isWatch }: PendingRequest, mustWait: boolean): boolean {
-  // The call of the API keeps the original anyway.
+  // The call of the API keeps the original buffer anyway.
   if (client.connection === 'api') return false;
   if (mustWait || isWatch) return true;
   return isIdempotent(request) && request.payload.buffer.byteLength > PINNED_BYTES_MAX;

@@ -29,7 +29,7 @@ export function isRetriable(
   reply: Reply,
   hasSuccessor: boolean,
 ): boolean {
-  // A watch outlives any temporary failure. Only its client can make room for it.
+  // A watch outlives any temporary failure except `overloaded`: only the client can make room for the watch.
   if (isWatch && reply.outcome === Outcome.notDone) return reply.code !== 'overloaded';
   if (reply.outcome !== Outcome.notDone && reply.outcome !== Outcome.unknown) return false;
   // Other nodes may have free disk space, and a leader with a full disk gives up the leadership.

@@ -9,7 +9,7 @@ import { createFrame, type AssignedNode, type PendingRequest } from './pending-r
 
 /** No attempt has this id. */
 const PING_ID = 0;
-/** This is well below the time after which writes count as stalled. */
+/** How long writes wait before a ping. It is well below the time after which writes count as stalled. */
 const PING_AFTER_MS = 300;
 
 export class InFlightRequests implements AssignedNode {
@@ -49,7 +49,10 @@ export class InFlightRequests implements AssignedNode {
     this.#bytesMax = welcome.bytesMax;
   }
 
-  /** Whether the node's window has room. Only writes may stay in it for long, so only they wait for its bytes. */
+  /**
+   * Whether the node's window has room. Only writes may stay in the window for long, so only writes wait for its byte
+   * limit.
+   */
   hasRoomFor({ request }: PendingRequest): boolean {
     const isFull = this.#bytesMax > 0 && this.calls.unansweredBytes >= this.#bytesMax;
     return this.calls.hasRoom(0) && !(isFull && request.kind === RequestKind.write);

@@ -8,7 +8,10 @@ import { NodeRole } from '#core/envelope/frames.js';
 import type { TrackedNode } from '../health.js';
 import type { LostConnection, PendingRequest } from './pending-request.js';
 
-/** After this many crashes of its nodes, a request waits for a majority. One more fails it, unless it is a watch. */
+/**
+ * After this many crashes of its nodes, a request waits for a majority. One more crash fails the request, unless it is
+ * a watch.
+ */
 const CRASHES_MAX = 2;
 /** Any request fails after this many broken connections, even if their nodes have survived. */
 const LOSSES_MAX = 8;
@@ -22,7 +25,7 @@ export function recordLostAttempts(node: TrackedNode, connection: LostConnection
 
 /**
  * Whether a request must fail instead of being retried. Call this only when `mustWaitForMajority` is false, because a
- * node that was only cut off counts as crashed until it is back. A watch has no deadline, so a harmless one may see
+ * node that was only cut off counts as crashed until it is back. A watch has no deadline, so a harmless watch may see
  * more crashes than other requests.
  */
 export function exceedsLossLimit({ losses, isWatch }: PendingRequest): boolean {

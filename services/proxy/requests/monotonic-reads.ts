@@ -50,7 +50,10 @@ export class MonotonicReads {
     this.#newestRevision = 0;
   }
 
-  /** The proxy's own responses have the revisions of states. A node without a leader may be of another cluster. */
+  /**
+   * Records the revision of a node's state, because the proxy's own responses show such revisions. A node without a
+   * leader is ignored: it may belong to another cluster.
+   */
   recordState({ leader, revision }: NodeState): void {
     if (leader !== 0) this.#newestRevision = Math.max(this.#newestRevision, revision);
   }

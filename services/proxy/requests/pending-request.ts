@@ -42,13 +42,19 @@ export class ClientLink {
 
   constructor(
     readonly connection: ClientId,
-    /** Connections from one IP address share a limit for sessions. By default, a connection shares it with none. */
+    /**
+     * Connections from one IP address share a limit for sessions. By default, a connection shares the limit with no
+     * other connection.
+     */
     readonly address = `connection ${connection}`,
   ) {
     this.#sessions = new ConnectionSessions(address);
   }
 
-  /** The sessions toward whose limit this request counts. The API has many callers, so only their addresses have one. */
+  /**
+   * The sessions toward whose limit this request counts. The API has many callers, so only their addresses have a
+   * limit.
+   */
   sessionsOf({ kind, caller }: Request): ConnectionSessions {
     const isOwn = this.connection !== 'api' || kind !== RequestKind.openSession;
     return isOwn ? this.#sessions : new ConnectionSessions(caller?.address ?? this.address);
@@ -77,22 +83,25 @@ export class PendingRequest implements OutgoingCall {
   sentAt = 0;
   /** The node of the current attempt. It is null while the request waits in the queue. */
   node: AssignedNode | null = null;
-  /** The id of the current attempt. Each attempt has its own, so that replies to earlier ones are ignored. */
+  /** The id of the current attempt. Each attempt has its own id, so that replies to earlier attempts are ignored. */
   id = 0;
   attempts = 0;
-  /** The connections that broke during its attempts since its last message (lost-attempts.ts), or null if none did. */
+  /**
+   * The connections that broke during the request's attempts since its last message (lost-attempts.ts), or null if none
+   * did.
+   */
   losses: LostConnection[] | null = null;
-  /** An earlier attempt may have been applied: its reply was lost or was "unknown". */
+  /** True if an earlier attempt may have been applied: its reply was lost or was "unknown". */
   mayHaveHappened = false;
   /** How many more messages the client takes. It is ignored if `request.credit` is 0 (unlimited). */
   credit: number;
-  /** The client has got a message, in this attempt or an earlier one. */
+  /** True if the client has got a message, in this attempt or an earlier one. */
   begun = false;
-  /** The node has sent a message in this attempt. Before that, it would ignore credit and cancellation. */
+  /** True if the node has sent a message in this attempt. Before that, the node would ignore credit and cancellation. */
   isServed = false;
   /** Credit that `OutgoingCalls` holds back until `isServed`. */
   heldCredit = 0;
-  /** The client has its result, or does not want it any more. */
+  /** True if the client has its result, or does not want it any more. */
   isSettled = false;
   /** Whether `OutgoingCalls` counts the request toward the limits of its node. */
   isUnanswered = false;
@@ -102,15 +111,15 @@ export class PendingRequest implements OutgoingCall {
   staleRequest: Request | null = null;
   /** The place after the last message of a stream, from which any node can resume it. */
   position: StoredPosition;
-  /** The memory of a watch in the pool of the clients. The ports count that of all other requests. */
+  /** The memory of a watch in the pool of the clients. The ports count the memory of all other requests. */
   memory: Reservation | null = null;
   /** Its place in the election queue, or null if it does not wait there. */
   queueEntry: HeapEntry<PendingRequest> | null = null;
 
   /**
    * `request` is what the client has sent, with the client's own id. `order` numbers the requests by their arrival, and
-   * stays the same in a retry. `deadline` is the end of the client's timeout. `knownRevision` is the newest that the
-   * proxy had seen when the request arrived.
+   * stays the same in a retry. `deadline` is the end of the client's timeout. `knownRevision` is the newest revision
+   * that the proxy had seen when the request arrived.
    */
   constructor(
     readonly client: ClientLink,

@@ -1,7 +1,7 @@
 /**
- * The session in which the proxy writes for etcd's clients, which have none (Raft dissertation, section 6.3). Each of
- * their writes gets a sequence number when it is first sent, and keeps it in every retry. The nodes deduplicate by that
- * number, so a write that is in flight when the leader dies is applied once.
+ * The session in which the proxy writes for etcd's clients, which have no session of their own (Raft dissertation,
+ * section 6.3). Each of their writes gets a sequence number when it is first sent, and keeps it in every retry. The
+ * nodes deduplicate by that number, so a write that is in flight when the leader dies is applied once.
  *
  * The session is opened for the first write, kept alive, and closed when the proxy stops. The dispatcher sends these
  * requests like any other. Times are milliseconds on the router's clock.
@@ -80,8 +80,8 @@ export class ProxySession {
   }
 
   /**
-   * Takes the number from a write that a node has refused because the session has expired. Returns true if the write may
-   * be sent again in a new session, which is safe only if no attempt can have been applied.
+   * Removes the sequence number from a write that a node has refused because the session has expired. Returns true if
+   * the write may be sent again in a new session, which is safe only if no attempt can have been applied.
    */
   tryRenumber(pending: PendingRequest, { outcome, code }: Reply): boolean {
     const { request, mayHaveHappened } = pending;
@@ -119,7 +119,7 @@ export class ProxySession {
     return this.#createRequest(RequestKind.keepAlive);
   }
 
-  /** The next write opens a new session. The old one expires, if it still exists. */
+  /** The next write opens a new session. The old session expires, if it still exists. */
   forget(): void {
     this.#id = NO_SESSION;
   }

@@ -41,7 +41,8 @@ export class Retries {
   }
 
   /**
-   * Takes the writes back from a former leader. Those that are unsafe to retry stay, since it may still answer them.
+   * Takes the writes back from a former leader. Writes that are unsafe to retry stay, since the former leader may still
+   * answer them.
    */
   #checkWrites(node: TrackedNode, now: number): void {
     const isAbandoned = this.#duties.writes.abandonFormerWriter(node, now);

@@ -1,10 +1,10 @@
 /**
  * Finds one revision that all watches of a stream have reached, and that none has passed. `WatchProgress` starts such a
  * *round* when a client asks for the progress of its stream. The client will resume every watch after that revision, so
- * a lower one would repeat events, and a higher one would lose some.
+ * a lower revision would repeat events, and a higher revision would lose events.
  *
- * The watches may be at different nodes. First each must catch up with the cluster. Then the stream holds newer events
- * back until the slowest watch is as far as the fastest. Times are in milliseconds.
+ * The watches may be at different nodes. First each watch must catch up with the cluster. Then the stream holds newer
+ * events back until the slowest watch is as far as the fastest. Times are in milliseconds.
  */
 import type { ServedWatch } from './served-watch.js';
 

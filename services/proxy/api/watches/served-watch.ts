@@ -31,9 +31,9 @@ export class ServedWatch {
   revision: number;
   /** The client knows that it has all events up to this revision. */
   reportedRevision: number;
-  /** The watch has sent no events in this interval of the progress notifications. */
+  /** True if the watch has sent no events in this interval of the progress notifications. */
   isIdle = true;
-  /** Its next message without events becomes a progress notification. */
+  /** True if the watch's next message without events becomes a progress notification. */
   isProgressDue = false;
   /** How many of its messages are not acknowledged to the back end yet, because their events must wait. */
   unacknowledged = 0;
@@ -78,7 +78,7 @@ export class ServedWatch {
     return this.#bufferedUpdates.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
   }
 
-  /** Whether it waits for further past events, to send them together. */
+  /** Whether the watch waits for further past events, to send them together. */
   get isGathering(): boolean {
     return this.#gatheredBytes > 0;
   }
@@ -120,7 +120,7 @@ export class ServedWatch {
     return [...responses, { revision: lastRevision, events: last.events }];
   }
 
-  /** Forgets the events of a revision that is not complete, because a new call sends all of it. */
+  /** Forgets the events of a revision that is not complete, because a new call sends that whole revision again. */
   dropIncomplete(): void {
     this.#buffered = this.#buffered.filter(({ revision }) => revision <= this.revision);
     this.#releaseUpdates();
@@ -132,7 +132,7 @@ export class ServedWatch {
     this.#releaseUpdates();
   }
 
-  /** Counts the update if it has past events. Returns true if the watch should wait for more of them. */
+  /** Counts the update if it has past events. Returns true if the watch should wait for more past events. */
   #gather({ payload, events }: WatchUpdate): boolean {
     if (this.revision >= this.createdRevision || this.#buffered.length === 0) return false;
     if (events.length > 0) this.#gatheredBytes += payload.length;

@@ -1,7 +1,7 @@
 /**
  * Holds the updates (messages from the back end) of one `WatchStream`, and counts their memory until the client has
- * read them. An update waits here while the client reads too slowly. It then stays in its `ServedWatch` until its
- * revision is complete, and at last in the output buffer.
+ * read them. An update waits here while the client reads too slowly. The update then stays in its `ServedWatch` until
+ * its revision is complete, and at last in the output buffer.
  */
 import { SMALL_BYTES_MAX, type OutputMemory } from '../output-memory.js';
 import type { WatchUpdate } from './watch-updates.js';
@@ -29,7 +29,7 @@ export class WatchBacklog<Item extends { readonly update: WatchUpdate }> {
     return this.#memory.bytesMax;
   }
 
-  /** Whether it holds at least half of what a client may leave unread. */
+  /** Whether the backlog holds at least half of what a client may leave unread. */
   get isLong(): boolean {
     return this.#bytes >= this.#memory.unreadBytesMax / 2;
   }

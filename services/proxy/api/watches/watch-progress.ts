@@ -35,10 +35,10 @@ export class WatchProgress {
   readonly #dependencies: ProgressDependencies;
   #nextPollAt = Infinity;
   #round: ProgressRound | null = null;
-  /** The number of requests that the round answers, and of those that came after its start. */
+  /** The number of requests that the round answers, and of the requests that came after its start. */
   #requestsInRound = 0;
   #requestsWaiting = 0;
-  /** The stream ends after the round. */
+  /** True if the stream ends after this round. */
   #isStopping = false;
   #hasStopped = false;
 
@@ -46,7 +46,7 @@ export class WatchProgress {
     this.#dependencies = dependencies;
   }
 
-  /** Events after this revision must wait for the end of the round. With Infinity, none must wait. */
+  /** Events after this revision must wait for the end of the round. With Infinity, no event must wait. */
   get limit(): number {
     return this.#round?.limit ?? Infinity;
   }
@@ -80,10 +80,11 @@ export class WatchProgress {
       this.#requestsWaiting = Math.min(WAITING_REQUESTS_MAX, this.#requestsWaiting + 1);
   }
 
-  /** Call this after the watch has handled a message of the back end. It sends a notification if one is due. */
+  /** Call this after the watch has handled a message of the back end. Sends a progress notification if one is due. */
   recordUpdate(watch: ServedWatch, { events, isResponse }: WatchUpdate, now: number): void {
     this.#round?.recordUpdate(watch, now);
-    // `isResponse` marks a message from etcd. etcd sends its own notifications, and each replaces our next one.
+    // `isResponse` marks a message from etcd. etcd sends its own notifications, and each of them replaces the proxy's
+    // next notification.
     const isDue = watch.isProgressDue || (isResponse && watch.request.progressNotify);
     watch.isProgressDue = false;
     if (events.length > 0 || isResponse) watch.isIdle = false;
@@ -144,7 +145,7 @@ export class WatchProgress {
     if (round.limit < Infinity) sendHeldEvents();
   }
 
-  /** Answers with the revision of the slowest watch, unless the client has already seen a later one. */
+  /** Answers with the revision of the slowest watch, unless the client has already seen a later revision. */
   #answerRequests(limit: number): void {
     const { watches, responses } = this.#dependencies;
     let revision = limit;

@@ -54,7 +54,7 @@ export class WatchResponses {
     this.#fragmentBytesMax = fragmentBytesMax;
   }
 
-  /** Confirms a new watch. A client that has named no start revision resumes after the one in this header. */
+  /** Confirms a new watch. A client that has named no start revision resumes after the revision in this header. */
   writeCreated({ id, createdRevision }: Pick<ServedWatch, 'id' | 'createdRevision'>): void {
     this.reportedRevision = Math.max(this.reportedRevision, createdRevision);
     this.#write({ watchId: id, created: true }, createdRevision);

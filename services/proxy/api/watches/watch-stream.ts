@@ -50,7 +50,7 @@ export interface WatchDependencies {
 
 /** Each request causes a response, so the stream accepts only this many requests while its output buffer is full. */
 const REQUESTS_WHILE_FULL_MAX = 32;
-/** Further requests wait in the connection while this many are not answered. */
+/** Further requests wait in the connection while this many requests are not answered. */
 const UNANSWERED_MAX = 256;
 /** Limits `#compactedIds`, because a client may never cancel its compacted watches. */
 const COMPACTED_IDS_MAX = 1_024;
@@ -185,8 +185,8 @@ export class WatchStream implements CallMachine {
   #beginCreation(request: WatchCreateRequest): UnansweredRequest {
     if (request.startRevision < 0) return { kind: 'refuse', reason: REFUSALS.negativeRevision };
     const creation: Creation = { kind: 'create', request, events: [] };
-    // A client that reconnects resumes after a revision that it has seen. If this proxy has seen it too, the back end
-    // must have it, or else the cluster was replaced. Any other revision may simply be in the future.
+    // A client that reconnects resumes after a revision that it has seen. If this proxy has seen that revision too, the
+    // back end must have it, or else the cluster was replaced. Any other revision may simply be in the future.
     const seenRevision = request.startRevision - 1;
     const wasSeen = seenRevision > 0 && seenRevision <= this.#headers.highestRevisionEver;
     const position = wasSeen ? encode(Position, { seenRevision }) : undefined;
@@ -276,7 +276,8 @@ export class WatchStream implements CallMachine {
     else if (event.type === 'result') this.#receiveResult(watch, event.result, now);
     else {
       const update = this.#updates.read(event.payload, this.#backlog.updates);
-      // A revision that has begun may continue. Otherwise a busy watch of this stream could interrupt it again and again.
+      // A revision that has begun may continue. Otherwise a busy watch of this stream could interrupt the revision
+      // again and again.
       const countsAsFull = this.#responses.isFull && watch.bufferedBytes === 0;
       if (this.#backlog.tryHold(update, countsAsFull))
         this.#deliverOrBuffer({ watch, update, isResult: false }, now);
@@ -318,7 +319,7 @@ export class WatchStream implements CallMachine {
     watch.unacknowledged += 1;
     this.#send(watch, watch.receive(update, this.#progress.limit));
     this.#progress.recordUpdate(watch, update, now);
-    // The watch is batching past events. Only a progress message tells it that no more of them will come.
+    // The watch is batching past events. Only a progress message tells the watch that no more past events will come.
     if (watch.isGathering && watch.callId !== null) this.#ports.askProgress(watch.callId);
   }
 
@@ -342,7 +343,8 @@ export class WatchStream implements CallMachine {
    */
   #pause(watch: ServedWatch, refused: WatchUpdate, position: Uint8Array, now: number): void {
     this.#endCall(watch);
-    // Two watches that each keep half a revision could block each other. With a full output, the rest may be queued.
+    // Two watches that each keep half a revision could block each other. With a full output, the rest of the revision
+    // may be queued.
     if (!this.#responses.isFull) {
       this.#send(watch, watch.release(this.#progress.limit));
       if (watch.bufferedBytes + refused.memoryBytes > this.#backlog.bytesMax) {
@@ -353,7 +355,8 @@ export class WatchStream implements CallMachine {
     }
     const { seenRevision, seenEpoch } = decode(Position, position);
     watch.seen = { seenRevision, seenEpoch };
-    // The watch already waits until a long backlog is read. PAUSE_MS would limit a fast client to four of them a second.
+    // The watch already waits until a long backlog is read. PAUSE_MS would limit a fast client to four backlogs a
+    // second.
     const waitsForClient = this.#responses.isFull && this.#backlog.isLong;
     this.#resumeLater(watch, waitsForClient ? now : now + PAUSE_MS);
   }
@@ -369,7 +372,8 @@ export class WatchStream implements CallMachine {
     for (const watch of this.#paused) {
       watch.dropIncomplete();
       watch.unacknowledged = 0;
-      // It resumes as after a failover. A new watch would not get the changes that were compacted during the pause.
+      // The watch resumes as after a failover. A new watch would not get the changes that were compacted during the
+      // pause.
       const revision = watch.revision + 1;
       watch.callId = this.#startCall(
         { ...watch.request, startRevision: revision },
@@ -414,8 +418,8 @@ export class WatchStream implements CallMachine {
   }
 
   /**
-   * Fails the whole stream. etcd's clients then reconnect, log in, and resume their watches. They would not resume a
-   * cancelled one.
+   * Fails the whole stream. etcd's clients then reconnect, log in, and resume their watches. Clients would not resume a
+   * watch that was cancelled.
    */
   #interrupt(message: string): void {
     if (this.#isClosed) return;

@@ -5,7 +5,7 @@
 import { decode, decodeViews, MessageReader } from '#core/protobuf/index.js';
 import { WatchDetails, WatchResponse } from '#proto/generated/messages.js';
 
-/** A field `events` of a WatchResponse, with its tag. So it is a WatchResponse with one event. */
+/** A field `events` of a WatchResponse, with its tag. So the field by itself is a WatchResponse with one event. */
 export type EncodedEvent = Uint8Array;
 
 /** Events of one revision, in order. */
@@ -105,7 +105,7 @@ export class WatchUpdates {
   }
 
   /**
-   * Parses a message, or returns an equal update from the cache. A large one may also come from `buffered`, the
+   * Parses a message, or returns an equal update from the cache. A large update may also come from `buffered`, the
    * caller's own backlog.
    */
   read(payload: Uint8Array, buffered: ReadonlyMap<WatchUpdate, unknown>): WatchUpdate {

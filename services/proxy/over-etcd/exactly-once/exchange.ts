@@ -1,6 +1,6 @@
 /**
  * Runs the protocol of one write: a generator that yields calls to etcd, and gets their results (protocols.ts). The
- * session has one exchange for each write, and calls `send` whenever the router sends or retries it.
+ * session has one exchange for each write, and calls `send` whenever the router sends or retries that write.
  *
  * Only one call is active at a time. If the router retries at another member, the old call is treated as *lost*: its
  * result is ignored, and etcd may or may not apply it. So the protocols need not handle concurrency.
@@ -17,7 +17,7 @@ import {
 
 const LOST_BY_FAILOVER = { type: 'lost', error: null } as const;
 
-/** The member that has the write, and the callbacks of the router's attempts that wait for it. */
+/** The member that has the write, and the callbacks of the router's attempts that wait for the write's result. */
 interface Assignment {
   readonly member: Member;
   readonly replies: Reply<WriteResult>[];
@@ -27,7 +27,7 @@ export class Exchange {
   readonly #protocol: Protocol<WriteResult>;
   /** The next call, or the result. */
   #next: IteratorResult<Step, WriteResult>;
-  /** This is null while no active call is in flight. */
+  /** The assignment of the active call, or null while no active call is in flight. */
   #assignment: Assignment | null = null;
 
   constructor(protocol: Protocol<WriteResult>) {

@@ -1,6 +1,6 @@
 /**
  * Chooses how each kind of write is sent to etcd, so that it takes effect at most once. Each protocol is a generator
- * that yields calls and gets their results. `Exchange` runs it.
+ * that yields calls and gets their results. `Exchange` runs the generator.
  *
  * Writes to keys are deduplicated with *records*: keys that show whether a write was applied (records.ts). Compactions
  * and most lease operations can be retried without records. Everything else is sent once, and has an unknown outcome if
@@ -22,7 +22,7 @@ import {
 const RANDOM_LEASE_ID_MIN = 2 ** 52;
 const RANDOM_LEASE_ID_COUNT = 2 ** 48 - 1;
 
-/** `records` is null if etcd does not let this proxy create any. */
+/** `records` is null if etcd does not let this proxy create any records. */
 export function chooseProtocol(
   call: EtcdCall,
   records: Records | null,

@@ -6,11 +6,11 @@
  * 1. Each attempt has a *guard*: the condition that its record still has a known revision. etcd never reuses a revision,
  *    so the guard never holds again after the record has changed or was deleted.
  * 2. An attempt that changes anything also puts a *tag* into the record, which identifies the write. So at most one
- *    attempt with the same guard changes anything. After a lost attempt, the next one puts the tag in any case.
- * 3. If the guard fails after a lost attempt, the first change of the record decides. If it has the tag of this write,
- *    the write was applied. If it has another value, the write was not applied, and gets a new guard. If the record
- *    has changed again since then, the outcome is unknown.
- * 4. If etcd refuses an attempt after a lost one, the proxy changes the record itself, under the same guard. This
+ *    attempt with the same guard changes anything. After a lost attempt, the next attempt puts the tag in any case.
+ * 3. If the guard fails after a lost attempt, the first change of the record decides. If that change has put the tag of
+ *    this write, the write was applied. If the change has put another value, the write was not applied, and gets a new
+ *    guard. If the record has changed again since then, the outcome is unknown.
+ * 4. If etcd refuses an attempt after a lost attempt, the proxy changes the record itself, under the same guard. This
  *    *fence* shuts out the lost attempt, or shows that it was applied.
  * 5. Only the proxy can compute a tag, and nobody sees it before its write is applied.
  */
@@ -59,7 +59,7 @@ interface GuardedWrite {
   readonly computeTag: (branch: Branch) => string;
 }
 
-/** The records of one session. There are as many as writes were in flight at the same time. */
+/** The records of one session. There are as many records as writes were in flight at the same time. */
 export class Records {
   readonly #ports: WritePorts;
   readonly #freeRecords: WriteRecord[];
@@ -138,9 +138,9 @@ export class Records {
   }
 
   /**
-   * Finds out whether an attempt was applied, which etcd's refusal does not tell. If one was lost, this also changes
-   * the record, so that the lost attempt fails if it arrives late. It uses the proxy's rights (`token: null`), because
-   * etcd may have refused the client's token.
+   * Finds out whether an attempt was applied, which etcd's refusal does not tell. If an attempt was lost, this also
+   * changes the record, so that the lost attempt fails if it arrives late. The fence uses the proxy's rights
+   * (`token: null`), because etcd may have refused the client's token.
    */
   *#fence(write: GuardedWrite, state: RecordState, wasLost: boolean): Protocol<Verdict> {
     const { codec } = this.#ports;
@@ -158,8 +158,8 @@ export class Records {
   }
 
   /**
-   * Finds out who has changed the record since `state`. If this write did, it rebuilds the lost response. Returns null
-   * if it is certain that this write did not.
+   * Finds out who has changed the record since `state`. If this write did, this method rebuilds the lost response.
+   * Returns null if it is certain that this write did not.
    */
   *#resolveOutcome(
     { transaction, token, computeTag }: GuardedWrite,
@@ -167,7 +167,7 @@ export class Records {
     { record: found }: Extract<GuardResult, { held: false }>,
     response: Uint8Array,
   ): Protocol<Verdict | null> {
-    // Only the first change after the guard can be ours. A later change or a deletion hides what the first one was.
+    // Only the first change after the guard can be ours. A later change or a deletion hides what the first change was.
     if (found === null || !isNextChange(state, found)) return UNKNOWN;
     const branch = BRANCHES.find((candidate) => computeTag(candidate) === found.value);
     if (branch === undefined) return null;

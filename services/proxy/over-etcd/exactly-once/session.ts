@@ -1,7 +1,7 @@
 /**
  * Deduplicates the writes of one session in front of etcd. When the router retries a write under the same sequence
  * number, the write's `Exchange` continues where it was, or returns its stored result. This is pure code, which
- * write-sessions.ts and the simulator run. records.ts explains why it is safe.
+ * ../../process/over-etcd/write-sessions.ts and the simulator run. records.ts explains why it is safe.
  */
 import { Exchange } from './exchange.js';
 import { chooseProtocol } from './protocols.js';
@@ -36,7 +36,7 @@ export class ExactlyOnceSession {
 
   /**
    * A *record* is a key in etcd that shows whether a write was applied. `firstRecordRevision` is the revision that
-   * created the first one. It is 0 if etcd refused to create it, and writes to keys are then never retried.
+   * created the first record. It is 0 if etcd refused to create that record, and writes to keys are then never retried.
    */
   constructor(firstRecordRevision: number, ports: WritePorts) {
     this.#ports = ports;

@@ -19,7 +19,9 @@ export interface EtcdCall {
 export interface Step extends Omit<EtcdCall, 'token'> {
   /** With null, the proxy calls with its own rights. */
   readonly token: string | null;
-  /** A retry could apply this call twice, so the protocol waits for its result, even after a failover. */
+  /**
+   * True if a retry could apply this call twice. The protocol then waits for the call's result, even after a failover.
+   */
   readonly isUnguarded?: true;
 }
 
@@ -78,7 +80,7 @@ export type Branch = 'success' | 'failure';
 /** etcd's response to a guarded transaction. `held` tells whether the guard's condition was true. */
 export type GuardResult =
   | { readonly held: true; readonly revision: number }
-  /** `record` is null if it does not exist. */
+  /** `record` is null if the record does not exist. */
   | { readonly held: false; readonly record: (RecordState & { readonly value: string }) | null };
 
 /** One write of a client, in the form of a transaction. */
@@ -106,7 +108,7 @@ export type AttemptResult =
     });
 
 export interface RebuildPlan {
-  /** A transaction that reads the history. It is null if nothing has to be read, or nothing can be. */
+  /** A transaction that reads the history. It is null if nothing has to be read, or nothing can be read. */
   readonly reads: Uint8Array | null;
   /** Builds the client's response from the response to `reads`, if any. Returns null if that is impossible. */
   response(read: Uint8Array | null): Uint8Array | null;
@@ -114,7 +116,7 @@ export interface RebuildPlan {
 
 /** Builds and reads etcd's messages for one session. Its methods throw if a message is malformed. */
 export interface WriteCodec {
-  /** Turns a request into a transaction. Returns null if it has too many operations to add a guard. */
+  /** Turns a request into a transaction. Returns null if the request has too many operations to add a guard. */
   transaction(method: MethodName, message: Uint8Array): Transaction | null;
   /** Builds a transaction that creates the record, unless it exists. */
   create(record: number): Uint8Array;

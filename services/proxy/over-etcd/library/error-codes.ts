@@ -1,6 +1,6 @@
 /**
- * Gives the errors of etcd the codes that Relevo's nodes use, so that a program sees the same error with both. etcd
- * identifies an error only by its text.
+ * Gives the errors of etcd the codes that Relevo's nodes use, so that a program sees the same error with both back
+ * ends. etcd identifies an error only by its text.
  */
 import { errorRule, ERRORS, Status, type ErrorCode } from '#core/api/errors.js';
 import { failure, Outcome, type Reply } from '#core/envelope/frames.js';
@@ -28,7 +28,7 @@ const FAILOVER_CODES: Partial<Record<ErrorCode, ErrorCode>> = {
   closed: 'stopping',
 };
 
-/** Returns the code for an error of the API, which is one of etcd (`status-N`) or one of the proxy. */
+/** Returns the code for an error of the API, which comes either from etcd (`status-N`) or from the proxy. */
 export function findCode({ code, outcome, message }: Failure): ErrorCode {
   if (errorRule(code) !== undefined) return code as ErrorCode;
   if (code === `status-${Status.unimplemented}`) return 'unimplemented';
@@ -39,9 +39,10 @@ export function findCode({ code, outcome, message }: Failure): ErrorCode {
 /** Converts an error of the API to a reply, whose `id` is not set. */
 export function toFailureReply(error: Failure, isWrite: boolean): Reply {
   const code = findCode(error);
-  // etcd checks its quota again when it applies a write. It then applies the write, and still answers with the error.
+  // etcd checks its quota again when it applies a write. etcd then applies the write, and still answers with the error.
   if (isWrite && (error.outcome === 'unknown' || code === 'no-space')) {
-    // The proxy's own advice to repeat the write does not hold here. Nor may the code be one that the library retries.
+    // The proxy's own advice to repeat the write does not hold here. The error code must also be a code that the
+    // library does not retry.
     const cause = errorRule(error.code) === undefined ? error.message : 'etcd did not answer';
     const text = `${cause}; the write may have happened: read the keys before you write again`;
     return failure(0, Outcome.unknown, code === 'no-space' ? code : 'timeout', text);

@@ -2,8 +2,9 @@
  * The sessions of Relevo's library at a proxy in front of etcd. They deduplicate a write that a client sends again after
  * a broken connection. ../exactly-once does the same between the proxy and etcd.
  *
- * Sessions exist only in the memory of this process. Forgetting one is always safe: its client gets `session-expired`,
- * reports the writes that it had sent before as unknown, and opens a new session for the others.
+ * Sessions exist only in the memory of this process. Forgetting a session is always safe: its client gets
+ * `session-expired`, reports the writes that it had sent before as unknown, and opens a new session for its other
+ * writes.
  */
 import { ClientMemory, type MemoryOwner, type Reservation } from '#core/memory/client-memory.js';
 import {
@@ -15,7 +16,10 @@ import {
   type Request,
 } from '#core/envelope/frames.js';
 
-/** All sessions together take at most this part of the clients' memory. Beyond it, the largest client loses a session. */
+/**
+ * All sessions together take at most this part of the clients' memory. Beyond this limit, the client with the most
+ * memory loses a session.
+ */
 const POOL_FRACTION = 1 / 8;
 /** The estimated memory of a session, and of a write without its response. */
 const SESSION_BYTES = 2048;
@@ -53,7 +57,7 @@ export interface NumberedWrite extends Pick<Request, 'session' | 'sequence' | 'l
 
 interface Write {
   readonly digest: string;
-  /** The attempts that wait for the reply, which is null while the write is in flight. */
+  /** The attempts that wait for `reply`. `reply` is null while the write is in flight. */
   readonly waiting: Respond[];
   reply: Reply | null;
 }
@@ -137,7 +141,7 @@ export class SessionTable {
   #store(session: Session, sequence: number, write: Write, reply: Reply): void {
     const { outcome, payload } = reply;
     if (outcome === Outcome.notDone || (outcome === Outcome.refused && needsLogin(reply))) {
-      // The client retries these under the same number.
+      // The client retries such a write under the same number.
       this.#forget(session, sequence, write);
     } else if (outcome === Outcome.unknown || payload.length > STORED_RESPONSE_BYTES_MAX) {
       write.reply = FORGOTTEN;

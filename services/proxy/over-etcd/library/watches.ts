@@ -10,7 +10,10 @@ export function withoutEpoch(position: Uint8Array): Uint8Array {
   return encode(Position, { revision, seenRevision });
 }
 
-/** The library takes a successful result as a compaction. etcd's refusals look successful too, so they become errors here. */
+/**
+ * The library takes a successful result as a compaction. etcd's refusals look successful too, so the refusals become
+ * errors here.
+ */
 export function toWatchResult(reply: Reply): Reply {
   const { outcome, message, payload } = reply;
   // The library can log in again without a new stream (../watches/refusals.ts).

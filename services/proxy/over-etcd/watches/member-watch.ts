@@ -27,7 +27,7 @@ export class MemberWatch {
   readonly #outbox: Outbox;
   /** The newest revision that the client could know when it sent the request. */
   readonly #knownRevision: number;
-  /** `resumed`: it has begun in an earlier request. `confirmed`: this request has got its first message. */
+  /** `resumed`: the watch began in an earlier request. `confirmed`: this request has got its first message. */
   #state: 'new' | 'resumed' | 'confirmed';
   /** How many more messages the router accepts. */
   #credit: number;
@@ -38,7 +38,7 @@ export class MemberWatch {
   #queuedBytes = 0;
   #stalledSince: number | null = null;
 
-  /** Throws a `MalformedMessage` if its payload or its position can't be decoded. */
+  /** Throws a `MalformedMessage` if the request's payload or position can't be decoded. */
   constructor(
     { id, payload, position, credit, caller }: Request,
     ports: WatchPorts,
@@ -89,7 +89,10 @@ export class MemberWatch {
     return this.#wantsProgress && this.hasCredit && this.#state === 'confirmed';
   }
 
-  /** Sets the start of a watch that names none. It gets no event that its client may know, even if the member lags. */
+  /**
+   * Sets the start of a watch that names no start revision. The watch gets no event that its client may know, even if
+   * the member lags.
+   */
   startAfter(revision: number): void {
     this.#nextRevision ||= Math.max(revision, this.#knownRevision) + 1;
   }
@@ -137,8 +140,8 @@ export class MemberWatch {
   }
 
   /**
-   * Drops the queue if the client has stopped reading, or if others need the memory. It then returns true, and etcd must
-   * send those events again.
+   * Drops the queue if the client has stopped reading, or if other watches need the memory. Returns true in that case,
+   * and etcd must send the dropped events again.
    */
   dropIfSlow(nowMs: number, isMemoryNeeded: boolean): boolean {
     const [oldest] = this.#queue;

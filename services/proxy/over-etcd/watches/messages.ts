@@ -16,7 +16,7 @@ const OVERHEAD_BYTES = 1024;
 export class WatchMessage {
   readonly payload: Uint8Array;
   readonly position: Uint8Array;
-  /** The watch has all events before this revision when it has this message. */
+  /** After this message, the watch has all events before this revision. */
   readonly nextRevision: number;
 
   constructor(

@@ -1,6 +1,7 @@
 /**
  * Spreads the replies of one group over turns of the event loop. One response of etcd may become thousands of replies.
- * In a single turn they would delay all other clients, and the router would conclude that the members are silent.
+ * In a single turn these replies would delay all other clients, and the router would conclude that the members are
+ * silent.
  */
 import type { Reservation } from '#core/memory/client-memory.js';
 import type { Reply } from '#core/envelope/frames.js';
@@ -9,7 +10,7 @@ import type { WatchPorts } from './ports.js';
 /** A reply counts with its payload, and at least with the minimum. So a turn has at most 512 replies. */
 const TURN_BYTES = 4 * 1024 * 1024;
 const REPLY_BYTES_MIN = 8 * 1024;
-/** With a small pool, a turn is limited to this fraction of it. */
+/** With a small pool, a turn is limited to this fraction of the pool. */
 const TURN_POOL_FRACTION = 1 / 4;
 /** A connection sends this fraction of a turn in a row, so that its replies become one write to the socket. */
 const BURST_FRACTION = 1 / 4;
@@ -42,7 +43,9 @@ export class Outbox {
     this.#turnBytes = Math.min(TURN_BYTES, ports.pool.bytesMax * TURN_POOL_FRACTION);
   }
 
-  /** While it is full, the group must not read its streams. It empties without the help of any client. */
+  /**
+   * While the outbox is full, the group must not read its streams. The outbox empties without the help of any client.
+   */
   get isFull(): boolean {
     return this.#isFull;
   }

@@ -4,7 +4,7 @@ import type { ClientMemory } from '#core/memory/client-memory.js';
 import type { Reply } from '#core/envelope/frames.js';
 import type { ResponseHeader } from '#proto/generated/messages.js';
 
-/** None of these comes before `openCall` has returned. */
+/** None of these events comes before `openCall` has returned. */
 export interface WatchCallEvents {
   /** Gets an encoded WatchResponse. */
   readonly received: (response: Uint8Array) => void;
@@ -18,7 +18,7 @@ export interface WatchCallEvents {
 export interface WatchCall {
   /** Sends an encoded WatchRequest. */
   send(request: Uint8Array): void;
-  /** Resumes or pauses the delivery of responses. It delivers none before it returns. */
+  /** Resumes or pauses the delivery of responses. No response is delivered before this method returns. */
   read(isReading: boolean): void;
   cancel(): void;
 }

@@ -1,7 +1,7 @@
 /** Decides what a client learns when a member refuses its watch. */
 import { failure, Outcome, type Reply } from '#core/envelope/frames.js';
 
-/** What a member says about a token. `unknown` means that it has not answered. */
+/** What a member says about a token. `unknown` means that the member has not answered. */
 export type LoginState = 'valid' | 'invalid' | 'unknown';
 
 const INVALID_TOKEN = 'etcdserver: invalid auth token';
@@ -16,8 +16,8 @@ export function explainRefusedResume(login: LoginState): Reply | null {
 
 /**
  * Returns the result for a new watch, or null for etcd's refusal. `others` has the answers of the other members.
- * A member forgets its tokens when it restarts. Its direct clients lose their streams then, and log in again. So the proxy
- * ends the stream too, unless all members refuse the token.
+ * A member forgets its tokens when it restarts. Clients that connect to that member directly lose their streams then,
+ * and log in again. So the proxy ends the stream too, unless all members refuse the token.
  */
 export function explainRefusedStart(
   login: LoginState,

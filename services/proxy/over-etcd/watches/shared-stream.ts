@@ -25,15 +25,22 @@ const JOINED_BYTES_MAX = 2 * 1024 * 1024;
 const JOINED_POOL_FRACTION = 1 / 16;
 /**
  * A watcher that is behind gets 1,000 revisions in one response. Above this size, or this fraction of the pool, the stream
- * asks for fragments. It does not always ask, because etcd needs quadratic time for them: minutes for 100,000 small events.
+ * asks for fragments. It does not always ask, because etcd needs quadratic time for fragments: minutes for 100,000
+ * small events.
  */
 const WHOLE_BYTES_MAX = 16 * 1024 * 1024;
 const WHOLE_POOL_FRACTION = 1 / 8;
 /** etcd does not split a response that is ready before it has confirmed the watcher. So a retry may get fragments. */
 const UNSPLIT_RESPONSES_MAX = 4;
-/** A stream waits this long for memory that other uses hold. Some of them, such as idle watches, never free it. */
+/**
+ * A stream waits this long for memory that other uses hold. Some of those uses, such as idle watches, never free their
+ * memory.
+ */
 const WAIT_MS_MAX = 3_000;
-/** It waits without a limit for this fraction of the pool, so that a full pool ends no watch with ordinary events. */
+/**
+ * A stream waits without a timeout for this fraction of the pool, so that a full pool ends no watch with ordinary
+ * events.
+ */
 const ORDINARY_FRACTION = 1 / 4;
 /** How long a stream keeps memory for a response that does not come, if etcd cannot say that it has sent everything. */
 const UNUSED_MS_MAX = 10_000;
@@ -77,7 +84,7 @@ interface Fragments<Watcher> {
 
 /** A response for which the stream awaits memory. */
 interface Shortage<Watcher> {
-  /** It is known only if the response has fragments. */
+  /** The watcher of the response. It is known only if the response has fragments. */
   readonly watcher: Watcher | undefined;
   /** The size that the response has at least. `wantedBytes` adds room for further fragments. */
   readonly knownBytes: number;
@@ -90,7 +97,7 @@ export class SharedStream<Watcher> {
   readonly #owner: StreamOwner<Watcher>;
   #memory: Reservation;
   #shortage: Shortage<Watcher> | null = null;
-  /** It is null while the stream waits for memory, and after its end. */
+  /** The call at etcd. It is null while the stream waits for memory, and after the stream's end. */
   #call: WatchCall | null = null;
   /** All watchers. The id is null until etcd has confirmed the watcher. */
   readonly #ids = new Map<Watcher, Int64 | null>();
@@ -101,7 +108,9 @@ export class SharedStream<Watcher> {
   #fragments: Fragments<Watcher> | null = null;
   #wantsFragments = false;
   #unsplitResponses = 0;
-  /** A response that etcd has not split follows the confirmation of its watcher. */
+  /**
+   * The watcher that etcd confirmed last. A response that etcd has not split follows the confirmation of its watcher.
+   */
   #lastConfirmed: Watcher | undefined;
   #bufferedBytes = 0;
   /** Memory for which the stream has waited stays reserved until it forwards events or progress. */
@@ -144,12 +153,13 @@ export class SharedStream<Watcher> {
       this.#memory.release();
     } else if (watchId !== null) {
       this.#byId.delete(watchId);
-      // Even a compacted watcher needs this: etcd answers no progress request while the stream has it.
+      // Even a compacted watcher needs this cancellation: etcd answers no progress request while the stream has such a
+      // watcher.
       this.#send({ cancelRequest: { watchId } });
     }
   }
 
-  /** Cancels the call, and opens no further one. The memory stays reserved until the last watcher is removed. */
+  /** Cancels the call, and opens no further call. The memory stays reserved until the last watcher is removed. */
   stop(): void {
     this.#isStopped = true;
     this.#closeCall();
@@ -178,7 +188,10 @@ export class SharedStream<Watcher> {
     this.#call?.read(this.#isReading && !this.#owner.outbox.isFull);
   }
 
-  /** Call it at each tick. If the awaited memory is out of reach, it asks for less, or ends the watcher that needs it. */
+  /**
+   * Call it at each tick. If the awaited memory is out of reach, the stream asks for less, or ends the watcher that
+   * needs the memory.
+   */
   limitWait(nowMs: number): void {
     const shortage = this.#shortage;
     if (shortage === null) return;
@@ -202,7 +215,10 @@ export class SharedStream<Watcher> {
     this.#reopen(bytes);
   }
 
-  /** Call it at each tick. The response for which it has awaited memory never comes if its watcher has ended meanwhile. */
+  /**
+   * Call it at each tick. The response for which the stream has awaited memory never comes if that response's watcher
+   * has ended meanwhile.
+   */
   releaseUnusedMemory(nowMs: number): void {
     const isSilent = this.#call !== null && this.#bufferedBytes === 0 && this.#fragments === null;
     this.#unusedSinceMs =
@@ -283,7 +299,7 @@ export class SharedStream<Watcher> {
     this.#sendCreations();
   }
 
-  /** Forwards only complete revisions, because a watch can resume only between two. */
+  /** Forwards only complete revisions, because a watch can resume only between two revisions. */
   #receiveEvents(watcher: Watcher, { events, fragment, revision }: WatchUpdate): void {
     if (!fragment) {
       const all = this.#fragments?.events.concat(events) ?? events;
@@ -329,7 +345,10 @@ export class SharedStream<Watcher> {
     } else this.#memory.resize(bytes);
   }
 
-  /** Retries a response that can never fit. After several, it ends only the watcher of that response. */
+  /**
+   * Retries a response that can never fit. After several such responses, the stream ends only the watcher of the last
+   * response.
+   */
   #dropUnsplit(): void {
     const watcher = this.#lastConfirmed;
     this.#unsplitResponses = (this.#unsplitResponses + 1) % UNSPLIT_RESPONSES_MAX;
@@ -338,7 +357,7 @@ export class SharedStream<Watcher> {
     if (this.size > 0) this.#reopen(0);
   }
 
-  /** Cancels the call, and opens another one when this much memory is free. */
+  /** Cancels the call, and opens another call when this much memory is free. */
   #reopen(bytes: number): void {
     this.#closeCall();
     this.#owner.overflowed(this);

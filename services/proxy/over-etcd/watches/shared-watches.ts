@@ -8,9 +8,15 @@ import { WatchGroup } from './watch-group.js';
 const GROUPS_PER_LOGIN = 8;
 /** etcd ends the whole stream if a request is too large. So a watch with a larger request has a group of its own. */
 const SHARED_REQUEST_BYTES_MAX = 8 * 1024;
-/** A *round* tells the router the position of each idle watch. Otherwise it might resume one at a compacted revision. */
+/**
+ * A *round* tells the router the position of each idle watch. Otherwise the router might resume a watch at a compacted
+ * revision.
+ */
 const ROUND_MS_MIN = 2_000;
-/** This limits the load on the proxy. With many watches, a round takes longer. */
+/**
+ * The number of watches that one tick handles, which limits the load on the proxy. With many watches, a round takes
+ * longer.
+ */
 const ROUND_WATCHES_PER_TICK = 80;
 /** When streams have waited this long for memory, slow clients lose their queues and their paused replays. */
 const MEMORY_WAIT_MS_MAX = 3_000;

@@ -2,14 +2,14 @@
  * Serves watches that have one login with a few streams (docs/decisions.md#shared-watches). A *watch* is a request of the
  * router, and a *watcher* is its counterpart at etcd.
  *
- * 1. Each watch creates a *live* watcher, which starts "from now on". So etcd checks its rights.
- * 2. If the group has an equal watcher, the watch joins that one, and cancels its own.
+ * 1. Each watch creates a *live* watcher, which starts "from now on". So etcd checks the rights of each watch.
+ * 2. If the group has an equal watcher, the watch joins that watcher, and cancels its own watcher.
  * 3. A watch that needs earlier events reads a *replay* watcher on another stream, until it has caught up. On the live
  *    stream, a watcher that is behind would make etcd drop all progress requests.
  * 4. If its client reads too slowly, the watch leaves its watchers. It starts again when the client has read.
  *
- * A replay stream takes no new watcher after its first progress request. etcd's answer names no watcher, so a later one
- * would take it as its own, and skip events.
+ * A replay stream takes no new watcher after its first progress request. etcd's answer names no watcher, so a later
+ * watcher would take that answer as its own, and skip events.
  */
 import { emptyReply, Outcome, type Reply } from '#core/envelope/frames.js';
 import type { WatchCreateRequest } from '#proto/generated/messages.js';
@@ -26,7 +26,10 @@ import { SharedStream, type StreamOwner } from './shared-stream.js';
 
 /** With this many replay streams, the newest is not sealed, and takes all further replays. */
 const REPLAY_STREAMS_MAX = 6;
-/** A slow replay keeps its stream for itself only below this number of streams, so that some remain for the others. */
+/**
+ * A slow replay keeps its stream for itself only below this number of streams, so that some streams remain for other
+ * replays.
+ */
 const SLOW_REPLAY_STREAMS_MAX = 4;
 
 type Stream = SharedStream<Watcher>;
@@ -39,7 +42,10 @@ interface Watcher {
   readonly selection: Selection;
   readonly stream: Stream;
   readonly watches: Set<MemberWatch>;
-  /** It has sent no event from this revision on, and will send all. 0 means "from now on", until etcd confirms it. */
+  /**
+   * The revision from which the watcher will send events. It has sent none of those yet. 0 means "from now on", until
+   * etcd confirms the watcher.
+   */
   nextRevision: number;
   isConfirmed: boolean;
 }
@@ -184,7 +190,8 @@ export class WatchGroup implements StreamOwner<Watcher> {
   }
 
   failed(watcher: Watcher, result: Reply): void {
-    // Some watches of a live watcher may start after the revision that is too large. Their replays tell which need it.
+    // Some watches of a live watcher may start after the revision that is too large. Their replays show which watches
+    // need that revision.
     if (watcher.kind === 'live' && result.code === 'response-too-large')
       this.#attachAgain([...watcher.watches]);
     else for (const watch of watcher.watches) this.end(watch, result);
@@ -202,7 +209,10 @@ export class WatchGroup implements StreamOwner<Watcher> {
     this.#attachAgain([...this.#liveWatchers.keys()]);
   }
 
-  /** A live watcher cannot resume. So these watches get new ones, and replays fetch what they have missed. */
+  /**
+   * A live watcher cannot resume. So these watches get new watchers, and replays fetch the events that the watches have
+   * missed.
+   */
   #attachAgain(watches: readonly MemberWatch[]): void {
     for (const watch of watches) this.#leave(watch, this.#liveWatchers);
     for (const watch of watches) this.serve(watch);

@@ -173,7 +173,8 @@ export class PasswordChecks {
   ): void {
     const { ports, replies, config } = this.#dependencies;
     if (ports.passwords === undefined) {
-      const message = 'this node is simulated, and has no passwords; continue without them.';
+      const message =
+        'this node is simulated, and has no passwords; continue without authentication.';
       replies.refused(origin, { code: 'invalid', message });
       return;
     }

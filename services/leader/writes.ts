@@ -219,7 +219,7 @@ export class Writes {
   resume(context: RequestContext, now: number, handle: (write: WaitingWrite) => void): void {
     const { throttle } = this;
     for (const { origin } of throttle.takeExpired(now)) {
-      const message = `${this.#config.name} slows writes down until its background work has caught up, and this one has timed out; write less, or use larger hosts.`;
+      const message = `${this.#config.name} slows writes down until its background work has caught up, and this request has timed out; write less, or use larger hosts.`;
       this.#replies.notDone(origin, 'overloaded', message);
     }
     this.#isBlocked = !context.caughtUp;

@@ -241,7 +241,7 @@ export class ClusterIdentity {
     const isRefusing = served === undefined && conflict.filter(canLead).length > 1;
     const action = served?.id ?? (isRefusing ? 'none of them' : 'none of them yet');
     const names = conflict.map(nameCluster).join(' and ');
-    const text = `the nodes belong to different clusters, ${names}, and the proxy serves ${action}; to end one, run: relevo doctor`;
+    const text = `the nodes belong to different clusters, ${names}, and the proxy serves ${action}; to end one of the clusters, run: relevo doctor`;
     const message = conflict.length === 0 ? null : text;
     if (message === this.#conflictMessage) return;
     this.#conflictMessage = message;

@@ -297,7 +297,7 @@ export class ReadHandler {
       const message =
         read.dueAt > now
           ? `the client has not read the answer for ${stallTimeoutMs(read) / 1_000} s; read it as it arrives, or ask for less.`
-          : 'it could not be answered in time; nothing was changed, ask again.';
+          : 'the read could not be answered in time; nothing was changed, ask again.';
       this.#replies.notDone(read, 'timeout', message);
     }
   }

@@ -17,7 +17,7 @@ import {
   identifyOwner,
 } from './session-access.js';
 
-interface StreamDependencies {
+interface SessionDependencies {
   readonly config: ReplicaConfig;
   readonly ports: Pick<Ports, 'secret' | 'audit'>;
   readonly replies: Replies;
@@ -25,9 +25,9 @@ interface StreamDependencies {
 }
 
 export class Sessions {
-  readonly #dependencies: StreamDependencies;
+  readonly #dependencies: SessionDependencies;
 
-  constructor(dependencies: StreamDependencies) {
+  constructor(dependencies: SessionDependencies) {
     this.#dependencies = dependencies;
   }
 

@@ -20,7 +20,7 @@ export interface Command<Args = unknown[], Options = object> {
   readonly summary: string;
   /** What completion offers for the first argument: keys, nodes, or the nodes and proxies in these states. */
   readonly completes?: 'key' | 'node' | readonly ServiceState[];
-  /** Makes the command fail before its timeout if the cluster has no majority. It suits short commands. */
+  /** If true, the command fails before its timeout when the cluster has no majority. This suits short commands. */
   readonly failsFast?: true;
   /** Adds the options and the help text of this command to its parser. */
   options?(parser: Parser): void;
@@ -36,7 +36,7 @@ In a shell, put the value in single quotes: relevo set k '{"a": 1}'.`;
 /** Whether a node may read, overwrite or remove a file with this path. */
 function mayBelongToNode(file: string): boolean {
   const name = basename(file);
-  // For these, the name alone decides, because links can put the folders of a node anywhere.
+  // For these files, the name alone decides, because links can put the folders of a node anywhere.
   if (isEssentialName(name) || LOCK_FILES.test(name)) return true;
   const hasIdentity = (folder: string) => existsSync(join(dirname(file), folder, IDENTITY));
   return CHANGED_FILES.test(name) && ['.', '..'].some(hasIdentity);
@@ -51,7 +51,10 @@ export function refuseExisting(file: string, force: boolean): void {
     throw new UsageError(`${file} already exists; choose another name, or replace it with --force`);
 }
 
-/** Node replaces each byte that is not UTF-8, so different keys, names or passwords would be equal. Throws a UsageError. */
+/**
+ * Throws a UsageError for an argument that was not UTF-8. Node.js replaces each invalid byte, so different keys, names
+ * or passwords would become equal.
+ */
 export function requireUtf8(text: string): void {
   if (!text.includes('\ufffd')) return;
   throw new UsageError(

@@ -66,7 +66,10 @@ export class Connections {
     client.then(stop, stop);
   }
 
-  /** Closes the sessions. Do not call it if a write's outcome is unknown: only its session can deduplicate a retry. */
+  /**
+   * Closes the sessions. Do not call this if a write's outcome is unknown: only that write's session can deduplicate a
+   * retry.
+   */
   async close(): Promise<void> {
     for (const status of this.#statusClients.values()) status.close();
     const clients = [...this.#clients.values()];

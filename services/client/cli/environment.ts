@@ -1,6 +1,6 @@
 /**
  * The interface between the command line and the outside world: streams, variables, connections and the clock.
- * `terminal.ts` implements it for a real process, and tests run the commands in memory with their own.
+ * `terminal.ts` implements it for a real process, and tests run the commands in memory with their own implementation.
  */
 import type { Profile } from '#runtime/tls/index.js';
 import type { ConnectOptions, RelevoClient } from '../index.js';
@@ -9,17 +9,23 @@ import type { StatusClient } from './cluster/status-client.js';
 /** Standard output or standard error. */
 export interface Output {
   write(data: string | Uint8Array): void;
-  /** A person reads the output, so it may have colours, tables and escapes. */
+  /** True if a person reads the output, so it may have colours, tables and escapes. */
   readonly isTerminal: boolean;
-  /** The reader may garble all but ASCII. PowerShell decodes a pipe with the console's code page, also for `> FILE`. */
+  /**
+   * True if the reader may garble any text that is not ASCII. PowerShell decodes a pipe with the console's code page,
+   * also for `> FILE`.
+   */
   readonly needsAscii?: boolean;
-  /** The width of the terminal; 80 if there is none. */
+  /** The width of the terminal; 80 without a terminal. */
   readonly columns: number;
   /** Resolves when the reader has taken all bytes, or has left. */
   flush?(): Promise<void>;
   /** Waits until the output is on the disk, if it is a file. */
   sync?(): void;
-  /** Sets what happens when a write fails. It replaces the default, which for standard output ends the program. */
+  /**
+   * Sets what happens when a write fails. The listener replaces the default, which for standard output ends the
+   * program.
+   */
   whenClosed?(listener: () => void): void;
 }
 
@@ -41,7 +47,10 @@ export interface CliEnvironment {
   readonly stderr: Output;
   /** Returns the bytes of standard input, in chunks. */
   openInput(): AsyncIterable<Uint8Array>;
-  /** Reads one line from the person at the terminal, if there is one. It is empty after Ctrl+D or the signal. */
+  /**
+   * Reads one line from the person at the terminal, if there is a terminal. The line is empty after Ctrl+D or the
+   * signal.
+   */
   readonly ask?: ((question: string, signal: AbortSignal) => Promise<string>) | undefined;
   readonly connect: (
     endpoints: readonly string[],

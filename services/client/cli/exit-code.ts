@@ -1,4 +1,4 @@
-/** Defines the exit codes of `relevo` and maps errors to them. They tell a script whether a retry is safe. */
+/** Defines the exit codes of `relevo` and maps errors to them. The codes tell a script whether a retry is safe. */
 import { ConfigError } from '#runtime/config/index.js';
 import { WriteFailed } from '#runtime/lifecycle/atomic-file.js';
 import { InvalidLocation } from '#services/archiver/process/store/target.js';
@@ -60,7 +60,9 @@ export function nullIf(code: RelevoError['code']): (error: unknown) => null {
   };
 }
 
-/** Returns the exit code for an expected error. Returns null for any other, which is a bug and must not be hidden. */
+/**
+ * Returns the exit code for an expected error. Returns null for any other error, which is a bug and must not be hidden.
+ */
 export function exitCodeForError(error: unknown): ExitCode | null {
   if (error instanceof UsageError || error instanceof ConfigError) return ExitCode.usage;
   if (error instanceof TlsProblem || error instanceof WrongCluster) return ExitCode.usage;

@@ -1,6 +1,6 @@
 /**
  * An invocation is one run of a command. It gives the command its settings, connections and output, and applies the
- * global options (timeout, user, base64) to its requests, so that no command handles them itself.
+ * global options (timeout, user, base64) to the requests, so that no command handles these options itself.
  */
 import { arrayBuffer } from 'node:stream/consumers';
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
@@ -45,8 +45,8 @@ export interface ActionOptions {
 }
 
 /**
- * What `npm start` adds to the command line: it owns the processes of its cluster. It adds no commands. Without a
- * launcher, the commands in `commands/processes.ts` say what to do instead.
+ * What `npm start` adds to the command line: a launcher owns the processes of its cluster. A launcher adds no commands.
+ * Without a launcher, the commands in `commands/processes.ts` say what to do instead.
  */
 export interface Launcher {
   /** Returns the processes as they are now. This works without a proxy. */
@@ -88,7 +88,7 @@ export class Invocation {
     this.#onConnecting = onConnecting;
   }
 
-  /** Returns the same invocation, which `signal` also interrupts. */
+  /** Returns a copy of this invocation that `signal` also interrupts. */
   until(signal: AbortSignal): Invocation {
     const either = AbortSignal.any([this.signal, signal]);
     return new Invocation(
@@ -116,7 +116,10 @@ export class Invocation {
     return this.launcher?.services() ?? reportedServices(await this.status(timeoutMs));
   }
 
-  /** Transfers the leadership to the node with this id, or to `ANY_NODE`. With `from`, it does so only if that node leads. */
+  /**
+   * Transfers the leadership to the node with this id, or to `ANY_NODE`. With `from`, nothing happens unless the node
+   * `from` leads.
+   */
   async transfer(to: number, from?: number): Promise<Transfer> {
     const { cluster } = await this.client();
     return cluster.transfer(to, this.callOptions(), from).catch((error: unknown) => {
@@ -128,7 +131,7 @@ export class Invocation {
   members(): Promise<MemberList> {
     const list = this.#callAdmin((admin, timeoutMs) =>
       admin.members(timeoutMs).catch(async (error: unknown) => {
-        // Only etcd asks for a login here. The first attempt has none, because a login needs a leader.
+        // Only etcd asks for a login here. The first attempt has no token, because a login needs a leader.
         if (!(error instanceof AdminRefused) || this.settings.user === null) throw error;
         return admin.members(timeoutMs, await this.token());
       }),

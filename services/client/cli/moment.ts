@@ -8,7 +8,7 @@ export type Moment = number | Date;
 
 /** As in etcd's API, a request with this revision gets the newest data. */
 export const NEWEST_REVISION = 0;
-/** The empty store has this revision, so the first write has the next one. */
+/** The empty store has this revision, so the first write has the next revision. */
 export const FIRST_REVISION = 1;
 
 /** The groups are the day, the time and the zone, as in `2026-11-26`, `19:30:00.5` and `+01:00`. Only the day is required. */
@@ -40,7 +40,7 @@ function parseIso(text: string): number {
   return Date.parse(`${day}T${time.replace(',', '.')}${zoneWithMinutes}`);
 }
 
-/** Returns the revision that was the newest at this moment, and tells the user which one a time means. */
+/** Returns the revision that was the newest at this moment, and tells the user which revision a time means. */
 export async function resolveMoment(invocation: Invocation, moment: Moment): Promise<number> {
   if (typeof moment === 'number') return moment;
   const client = await invocation.client();
@@ -53,7 +53,7 @@ export async function resolveMoment(invocation: Invocation, moment: Moment): Pro
   return revision;
 }
 
-/** Returns the first revision for `--from`: the given one, or the first one after a time. */
+/** Returns the first revision for `--from`: the given revision, or the first revision after a time. */
 export async function resolveStart(invocation: Invocation, moment: Moment): Promise<number> {
   return typeof moment === 'number' ? moment : (await resolveMoment(invocation, moment)) + 1;
 }

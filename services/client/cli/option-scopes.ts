@@ -1,12 +1,15 @@
 /**
  * Refuses an option that the command would ignore. The parser accepts a global option for every command, and the option
- * of a command for all its actions. A user who adds `--request-id` to the wrong command must not believe that it had an
- * effect.
+ * of a command for all its actions. A user who adds `--request-id` to the wrong command must not believe that the
+ * option had an effect.
  */
 import { UsageError } from './exit-code.js';
 import type { Options } from './settings.js';
 
-/** `usedBy` lists the commands in which the option has an effect. `owner` declares it; a global option has no owner. */
+/**
+ * `usedBy` lists the commands in which the option has an effect. `owner` is the command that declares the option; a
+ * global option has no owner.
+ */
 export const OPTION_SCOPES: readonly { flag: string; owner?: string; usedBy: string }[] = [
   {
     flag: '--request-id',
@@ -31,8 +34,8 @@ export const OPTION_SCOPES: readonly { flag: string; owner?: string; usedBy: str
 ];
 
 /**
- * Throws a UsageError for an unused option. `command` is empty for a prompt or a script, and `action` is its first
- * argument.
+ * Throws a UsageError for an unused option. `command` is empty for a prompt or a script, and `action` is the command's
+ * first argument.
  */
 export function refuseUnusedOptions(options: Options, command = '', action = ''): void {
   for (const { flag, owner = command, usedBy } of OPTION_SCOPES) {

@@ -18,7 +18,7 @@ type Page = Pick<RangeResult, 'pairs' | 'more' | 'count' | 'revision'> & {
   readonly servedBy?: number;
 };
 
-/** Yields pages until it has `limit` pairs. There is at least one page, which may be empty. */
+/** Yields pages until `limit` pairs are read. There is at least one page, which may be empty. */
 export async function* readPages(
   client: RelevoClient,
   keys: KeyRange,

@@ -1,6 +1,6 @@
 /**
  * Connects the command line to the real process: its arguments, signals, streams and exit code. Both entry points
- * (`main.ts` and `tools/command/main.ts`) call it.
+ * (`main.ts` and `tools/command/main.ts`) call `runProgram`.
  */
 import process from 'node:process';
 import { printable } from '#core/text/safe-text.js';
@@ -11,7 +11,7 @@ import { COMMANDS } from './commands/index.js';
 import { invocationDirectory, misspeltVariables } from '#runtime/config/index.js';
 import { handleHangup, onSignals } from '#runtime/lifecycle/signals.js';
 
-/** Runs `relevo` and exits. The first Ctrl+C cancels the command, and the second one ends the process at once. */
+/** Runs `relevo` and exits. The first Ctrl+C cancels the command, and a second Ctrl+C ends the process at once. */
 export async function runProgram(): Promise<void> {
   const interrupt = new AbortController();
   onSignals(['SIGINT'], () => {
@@ -21,7 +21,7 @@ export async function runProgram(): Promise<void> {
   const cli = terminalEnvironment();
   handleHangup(cli.stdout.isTerminal || cli.stderr.isTerminal);
   for (const remark of misspeltVariables(process.env)) cli.stderr.write(`relevo: ${remark}\n`);
-  // Relative paths begin in the user's directory, but npm runs this program in another one.
+  // Relative paths begin in the user's directory, but npm runs this program in another directory.
   process.chdir(invocationDirectory(process.env, process.cwd()));
   const terminal = {
     input: process.stdin,

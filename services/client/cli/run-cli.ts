@@ -1,6 +1,6 @@
 /**
- * Chooses the mode of `relevo`. With a command it runs that command. Without one it opens the prompt on a terminal, and
- * otherwise runs standard input as a script.
+ * Chooses the mode of `relevo`. With a command it runs that command. Without a command it opens the prompt on a
+ * terminal, and otherwise runs standard input as a script.
  */
 import { buffer } from 'node:stream/consumers';
 import { Command as Parser, CommanderError } from 'commander';
@@ -81,8 +81,8 @@ async function runScript(
 }
 
 /**
- * Closes the sessions, so that they do not have to expire, and returns `exit`. They stay open if the outcome of a write
- * may be unknown, because a write can be retried safely only while its session lives.
+ * Closes the sessions, so that they do not have to expire, and returns `exit`. The sessions stay open if the outcome of
+ * a write may be unknown, because a write can be retried safely only while its session lives.
  */
 async function closeIfSafe(exit: ExitCode, connections: Connections): Promise<ExitCode> {
   if (exit !== ExitCode.unknown && exit !== ExitCode.interrupted) await connections.close();

@@ -35,7 +35,7 @@ export interface CommandContext {
   readonly cli: CliEnvironment;
   readonly connections: Connections;
   readonly commands: readonly Command[];
-  /** Only the prompt of `npm start` has one. */
+  /** The owner of the cluster's processes. Only the prompt of `npm start` has a launcher. */
   readonly launcher?: Launcher | undefined;
   /** This signal is aborted at Ctrl+C. */
   readonly signal: AbortSignal;
@@ -123,7 +123,9 @@ function buildProgram(words: readonly string[], context: CommandContext): Parser
   return addGlobalOptions(program, context.format);
 }
 
-/** Redacts the unknown word that commander quotes in an error. It may be a password, as in `--user root secret`. */
+/**
+ * Redacts the unknown word that commander quotes in an error. That word may be a password, as in `--user root secret`.
+ */
 function redactPasswords(error: string, words: readonly string[]): string {
   return error.replace(/(?<=unknown (?:option|command) ').*(?=')/s, (word) => {
     const before = words.slice(0, words.indexOf(word)).join(' ');
@@ -231,7 +233,7 @@ function formatHelpHint(words: readonly string[], commands: readonly Command[]):
 
 /**
  * Says whether the user can retry. For an unknown outcome, it returns a command that repeats the write under its
- * request id, so that it happens at most once.
+ * request id, so that the write happens at most once.
  */
 function formatRetryAdvice(
   { code, outcome, requestId }: RelevoError,

@@ -24,7 +24,7 @@ export interface Settings extends ClientConfig {
   readonly connectionFlags: readonly string[];
 }
 
-/** The options that `loadClientConfig` checks, and its names for them. */
+/** The options that `loadClientConfig` checks, and the flag of each option there. */
 const CONFIG_FLAGS = {
   endpoints: '--endpoints',
   timeout: '--timeout',

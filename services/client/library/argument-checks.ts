@@ -8,7 +8,7 @@ import { nearest } from '#runtime/text/nearest.js';
 
 /**
  * Returns null for a valid value. Otherwise it returns the text that follows the name of the value, such as
- * `.ttl has to be ...`. It names only the type of a wrong value, because the value itself may be a secret.
+ * `.ttl has to be ...`. That text names only the type of a wrong value, because the value itself may be a secret.
  */
 export type Check = (value: unknown) => string | null;
 

@@ -69,7 +69,8 @@ export class AuthCalls {
         // This refuses an invalid password before root is removed.
         await this.setPassword(ROOT, rootPassword, options);
         if (enabled) return;
-        // It has no effect on a user who was added without a password, and etcd does not tell who was.
+        // `setPassword` has no effect on a user who was added without a password, and etcd does not say which users
+        // were added that way. So root is removed and added again.
         await this.removeUser(ROOT, options);
       }
       await this.addUser(ROOT, rootPassword, options);

@@ -22,7 +22,7 @@ import type { TxnOptions } from './types.js';
 
 /**
  * Calls the method with the user's `options`, which `overrides` can override. Rejects with a `RelevoError`. A wrong
- * argument throws synchronously, so call it in an `async` function.
+ * argument throws synchronously, so call this function in an `async` function.
  */
 export function callMethod<Name extends NodeMethodName>(
   calls: Calls,
@@ -50,8 +50,8 @@ export function callAndConvert<Name extends NodeMethodName, Result>(
 }
 
 /**
- * Like `callMethod`, for a response with key-value pairs. A node leaves them out if they are too large or the write was
- * a retry. This function then reads them separately, unless they are compacted.
+ * Like `callMethod`, for a response with key-value pairs. A node leaves the pairs out if they are too large or the
+ * write was a retry. This function then reads the pairs separately, unless they are compacted.
  */
 export async function callWithPairs<Name extends PairsMethod>(
   calls: Calls,

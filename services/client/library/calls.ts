@@ -1,6 +1,6 @@
 /**
- * The I/O around the pure state machine `ClientSession`. `Calls` gives it a clock, a timer and a connection (`Link`),
- * and turns its results into promises.
+ * The I/O around the pure state machine `ClientSession`. `Calls` gives the state machine a clock, a timer and a
+ * connection (`Link`), and turns the results into promises.
  */
 // The global `performance` is a getter, which costs time at each call.
 import { performance } from 'node:perf_hooks';
@@ -59,7 +59,7 @@ class StreamInbox extends Inbox<Parameters<MessageReader>> {
 
 /**
  * Receives one message of a long answer. If `isFirst` is true, all earlier messages must be discarded.
- * A returned promise applies backpressure: the next message waits for it.
+ * A returned promise applies backpressure: the next message waits until the promise resolves.
  */
 export type MessageReader = (payload: Uint8Array, isFirst: boolean) => unknown;
 
@@ -88,7 +88,7 @@ export type WatchListener = (event: WatchEvent) => void;
 export interface OpenWatch {
   /** Requests a message even if nothing has changed. A watch that is behind gets its next changes instead. */
   askProgress(): void;
-  /** Lets one more message come. Without it, flow control stops the watch after a few messages. */
+  /** Lets one more message come. Without acknowledgements, flow control stops the watch after a few messages. */
   acknowledge(): void;
   /** Ends the watch. Its listener gets no further event. */
   cancel(): void;
@@ -141,7 +141,7 @@ export class Calls {
   /** How far the wall clock is ahead of the monotonic clock. */
   #clockOffsetMs = Date.now() - performance.now();
   #lastCallId = 0;
-  /** The calls of this turn of the event loop. The session gets them as one event, before any other. */
+  /** The calls of this turn of the event loop. The session gets these calls as one event, before any other event. */
   #newCalls: NewCall[] = [];
   #link: Link | null = null;
   #peer: Peer | null = null;
@@ -336,7 +336,8 @@ export class Calls {
 
   /**
    * Waits for the pending calls, then for `releaseLocks`, and ends the session and the connection. Aborts after `timeoutMs`.
-   * `releaseLocks` may only revoke leases, and must not reject. With it, keep-alives pass until it has ended.
+   * `releaseLocks` may only revoke leases, and must not reject. If it is given, leases can be kept alive until it has
+   * ended.
    */
   close(timeoutMs: number, releaseLocks: (() => Promise<unknown>) | null = null): Promise<void> {
     if (this.#isClosed) return Promise.resolve();
@@ -423,7 +424,7 @@ export class Calls {
     });
   }
 
-  /** Gives the caller its messages, one after the other. An error that it throws ends the call. */
+  /** Gives the caller its messages, one after the other. An error that the caller throws ends the call. */
   async #deliverMessages(callId: number, waiter: Waiter, inbox: StreamInbox): Promise<void> {
     // This waits until the session has finished the event that brought the message.
     await Promise.resolve();
@@ -478,7 +479,7 @@ export class Calls {
     this.#armTimer();
   }
 
-  /** A timer that fires early does no harm, so it is replaced only if it would fire too late. */
+  /** An early tick does no harm, so the current timer is replaced only if it would fire too late. */
   #armTimer(): void {
     const deadline = this.#session.deadline();
     if (deadline >= this.#timerAt) return;
@@ -538,7 +539,7 @@ export class Calls {
   #handleClosed(): void {
     this.#isClosed = true;
     clearTimeout(this.#timer);
-    // `#armTimer` sets a timer only for a time before this, so from now on it sets none.
+    // `#armTimer` sets a timer only for a time before `#timerAt`, so from now on it sets no timer.
     this.#timerAt = -Infinity;
     this.#transport.close?.();
     for (const resolve of this.#closeListeners) resolve();

@@ -21,7 +21,7 @@ export interface MemberChange {
 
 export interface Transfer {
   readonly leader: number;
-  /** It equals `leader` if no transfer was necessary. */
+  /** The id of the leader before the transfer. It equals `leader` if no transfer was necessary. */
   readonly previous: number;
   readonly term: number;
   readonly tookMs: number;
@@ -41,7 +41,7 @@ export class ClusterCalls {
 
   /** Resolves with the id of the member when the change is applied. */
   async changeMember(change: MemberChange, options: CallOptions = {}): Promise<number> {
-    // An id has 32 bits. The encoder would cut a larger one to the id of another member.
+    // An id has 32 bits. The encoder would truncate a larger number to the id of another member.
     if (change.id >>> 0 !== change.id)
       throw new RelevoError('invalid', 'refused', `${change.id} is too large for the id of a node`);
     const send = async ({ once }: { once: boolean }) =>

@@ -64,7 +64,9 @@ export class Election {
     return Object.assign(ownership, { proclaim });
   }
 
-  /** Reads the leader's pair, or null if there is none. Its `createRevision` is the leader's fencing token. */
+  /**
+   * Reads the leader's pair, or null if there is no leader. The pair's `createRevision` is the leader's fencing token.
+   */
   async leader(options: CallOptions = {}): Promise<Pair | null> {
     const { pairs } = await this.#keys.range(selectCandidates(this.name), {
       ...options,
@@ -74,8 +76,8 @@ export class Election {
   }
 
   /**
-   * Yields the current leader and then each new one, or null while there is none. A leader or a value that is soon
-   * replaced may be skipped. It ends with `break`, with the signal, or when the client closes.
+   * Yields the current leader and then each new leader, or null while there is no leader. A leader or a value that is
+   * soon replaced may be skipped. The iteration ends with `break`, with the signal, or when the client closes.
    */
   async *observe(options: Pick<CallOptions, 'signal'> = {}): AsyncGenerator<Pair | null, void> {
     const { signal = new AbortController().signal } = options;

@@ -10,8 +10,8 @@ export interface Endpoints {
 }
 
 /**
- * Accepts `host`, `host:port`, only a port for this machine, or a URL with `http` or `https`. Several are separated by commas, or given as a
- * list. Throws a TypeError that names the wrong one.
+ * Accepts `host`, `host:port`, only a port for this machine, or a URL with `http` or `https`. Several endpoints are
+ * separated by commas, or given as a list. Throws a TypeError that names the invalid endpoint.
  */
 export function parseEndpoints(endpoints: string | readonly string[]): Endpoints {
   const list: unknown = typeof endpoints === 'string' ? endpoints.split(',') : endpoints;

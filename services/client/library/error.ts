@@ -32,8 +32,9 @@ export const hasCode = (error: unknown, code: string): error is RelevoError =>
   error instanceof RelevoError && error.code === code;
 
 /**
- * Converts the unknown outcome of a preparing write, such as the grant of a lease, which the caller cannot repeat.
- * `consequence` says what did not happen. Other errors stay as they are.
+ * Turns the outcome `unknown` into `not-done`, for a write that only prepares the caller's operation, such as the grant
+ * of a lease. The caller cannot retry such a write. `consequence` says what did not happen. Other errors stay as they
+ * are.
  *
  * @internal
  */

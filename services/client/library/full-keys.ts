@@ -1,6 +1,6 @@
 /**
- * Lets `isOwner` guard a transaction in any namespace. Its key is relative to the namespace of its lock, so elsewhere
- * it would name another key, and never hold.
+ * Lets `isOwner` guard a transaction in any namespace. The key of that compare is relative to the lock's namespace. In
+ * another namespace, the compare would name another key, and never hold.
  */
 import type { Compare } from './types.js';
 

@@ -7,12 +7,15 @@ import { Watch } from './watch.js';
 
 const DEFAULT_TIMEOUT_MS = 30_000;
 const DEFAULT_LIMIT = 1_000;
-/** A progress reply shows that the replay is complete. A watch that is behind sends none, so the request is repeated. */
+/**
+ * A progress reply shows that the replay is complete. A watch that is behind sends no such reply, so the request is
+ * repeated.
+ */
 const PROGRESS_INTERVAL_MS = 20;
 
 /**
- * Reads the changes of `key`. If the first revision is compacted, it starts again at the oldest one that exists.
- * `readCurrent` gets the key with the revision at which the replay ends.
+ * Reads the changes of `key`. If the first revision is compacted, the replay starts again at the oldest revision that
+ * exists. `readCurrent` gets the key with the revision at which the replay ends.
  */
 export async function readHistory(
   calls: Calls,

@@ -1,6 +1,6 @@
 /**
- * The base class of `Relevo` and `Namespace`. It builds atomic updates, JSON values, locks and elections on their
- * basic methods (`Keys`), so that these work in the same way inside a namespace.
+ * The base class of `Relevo` and `Namespace`. It builds atomic updates, JSON values, locks and elections on their basic
+ * methods (`Keys`), so that these features work in the same way inside a namespace.
  */
 import { isUtf8 } from 'node:buffer';
 import { checkArguments } from './argument-checks.js';
@@ -41,7 +41,8 @@ export abstract class Keyspace {
 
   /**
    * Compare-and-set: writes `value` only if the key is as expected, and resolves with whether it did. `expected` is a
-   * value; or a pair from `get`, if the key must not have changed since; or null or undefined, if it must not exist.
+   * value; or a pair from `get`, if the key must not have changed since; or null or undefined, if the key must not
+   * exist.
    */
   async cas(
     this: Keys,
@@ -56,8 +57,8 @@ export abstract class Keyspace {
 
   /**
    * Replaces a text atomically, and resolves with the result of `change`. `change` gets undefined if the key does not
-   * exist, and returns undefined to write nothing. It runs again if another client has changed the key meanwhile, so it
-   * should have no side effects. An error, also one with the outcome `unknown`, ends the call without a retry.
+   * exist, and returns undefined to write nothing. `change` runs again if another client has changed the key meanwhile,
+   * so it should have no side effects. An error, also one with the outcome `unknown`, ends the call without a retry.
    * Rejects with the code `wrong-value` if the value is not UTF-8, or if `change` returns NaN.
    *
    * The updates of one client take turns for each key. So `change` should be quick, and must not update the same key.
@@ -125,8 +126,8 @@ export abstract class Keyspace {
   }
 
   /**
-   * Resolves when this program holds the lock. Waiters, including etcd's clients, get it in order of arrival. It is not
-   * reentrant: a second call waits for the first one to release.
+   * Resolves when this program holds the lock. Waiters, including etcd's clients, get the lock in order of arrival. The
+   * lock is not reentrant: a second call waits until the first caller releases the lock.
    */
   lock(this: Keys & Keyspace, name: string, options?: LockOptions): Promise<Ownership>;
   /**

@@ -1,6 +1,6 @@
 /**
  * Fetches the parts of a response that a node does not send in one message: the key-value pairs of a large response,
- * and the keys of a lease. The library and the proxy use it to give their callers a complete response.
+ * and the keys of a lease. The library and the proxy use this file to give their callers a complete response.
  */
 import { METHODS } from '#core/api/methods.js';
 import { withPairs, type PairsMethod } from '#core/api/omitted-pairs.js';

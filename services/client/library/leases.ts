@@ -28,7 +28,7 @@ const RETRY_MS = 200;
 const FIRST_KEEP_ALIVE_TIMEOUT_MS = 30_000;
 
 /**
- * Manages leases. The keys of a lease are deleted when it is revoked, or when its time to live passes without a
+ * Manages leases. The keys of a lease are deleted when the lease is revoked, or when its time to live passes without a
  * keep-alive.
  */
 export type Leases = Pick<LeaseCalls, keyof LeaseCalls>;
@@ -69,7 +69,7 @@ export class LeaseCalls {
   }
 
   /**
-   * Renews the lease until `stop` is called or the lease is lost. It counts as lost if the first keep-alive takes
+   * Renews the lease until `stop` is called or the lease is lost. The lease counts as lost if the first keep-alive takes
    * longer than `leftMs`, the time that the lease has left now.
    */
   keepAlive(lease: LeaseId, leftMs = FIRST_KEEP_ALIVE_TIMEOUT_MS): KeptAlive {
@@ -95,7 +95,7 @@ export class LeaseCalls {
         const ttlMs = (await this.keepAliveOnce(lease, { timeoutMs, signal })) * 1_000;
         // The server renewed the lease after `sentAt`, so this is a safe lower bound.
         aliveUntil = sentAt + ttlMs;
-        // The pause also counts from `sentAt`. Otherwise, after a slow answer, the lease could expire during it.
+        // The pause also counts from `sentAt`. Otherwise, after a slow answer, the lease could expire during the pause.
         pauseMs = Math.max(0, sentAt + ttlMs / KEEP_ALIVES_PER_TTL - performance.now());
       } catch (error) {
         if (isStopped()) break;

@@ -1,4 +1,7 @@
-/** Holds the auth token of a client. When the token expires, it logs in again and retries the call transparently. */
+/**
+ * Holds the auth token of a client. When the token expires, the client logs in again and retries the call
+ * transparently.
+ */
 import { ANONYMOUS } from '#core/envelope/frames.js';
 import { callMethod } from './call-method.js';
 import { DEFAULT_CALL, type Calls, type CallSettings, type UserLogin } from './calls.js';
@@ -52,7 +55,7 @@ export class Login implements UserLogin {
         return await send(token, requestId);
       } catch (error) {
         if (!(error instanceof RelevoError) || !LOGIN_REQUIRED_CODES.has(error.code)) throw error;
-        // An earlier attempt may have been carried out. Then only its id keeps the write from happening twice.
+        // An earlier attempt may have been carried out. Then only the request id keeps the write from happening twice.
         const mayBeApplied = error.outcome === 'unknown';
         if (logins >= loginsMax || (mayBeApplied && !error.requestId)) throw error;
         if (mayBeApplied) requestId = parseRequestId(error.requestId ?? '');

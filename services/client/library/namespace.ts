@@ -1,6 +1,6 @@
 /**
  * Implements `client.namespace`, a view of the keys with one prefix, so that applications can share a cluster without
- * name clashes. It adds the prefix to requests, and removes it from results.
+ * name clashes. A namespace adds the prefix to requests, and removes it from results.
  */
 import { checkArguments } from './argument-checks.js';
 import { fullKeys, fullPrefixes, toFullKey } from './full-keys.js';
@@ -140,7 +140,7 @@ export class Namespace extends Keyspace implements Keys {
     return { key, end: isUnbounded ? endOfPrefix(this.#prefix) : this.#prefixKey(end) };
   }
 
-  /** Replaces all fields that select keys, because a leftover one could override the prefixed ones. */
+  /** Replaces all fields that select keys, because a leftover field could override the prefixed fields. */
   #replaceSelector<Selection extends KeySelector>(original: Selection): Selection {
     const rest = Object.entries(original).filter(([name]) => !SELECTOR_FIELDS.has(name));
     return { ...Object.fromEntries(rest), ...this.#prefixSelector(original) } as Selection;

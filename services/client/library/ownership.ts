@@ -13,7 +13,7 @@ import type { CallOptions, Compare, Data, KeptAlive, Keys, KeySelector, LeaseId 
 export interface LockOptions {
   /** If this program dies, the next candidate wins after this many seconds. The default is 10. */
   readonly ttl?: number | undefined;
-  /** The longest wait, in milliseconds. Default: no limit. */
+  /** The timeout for the wait, in milliseconds. Default: no limit. */
   readonly timeoutMs?: number | undefined;
   /** Ends the wait. It has no effect once the call has returned. */
   readonly signal?: AbortSignal | undefined;
@@ -23,13 +23,15 @@ export interface LockOptions {
 export interface Ownership extends AsyncDisposable {
   /** The owner's key, which exists as long as the ownership lasts. */
   readonly key: string;
-  /** The fencing token. Each later owner has a higher one, so another system can reject an earlier owner's requests. */
+  /**
+   * The fencing token. Each later owner has a higher token, so another system can reject an earlier owner's requests.
+   */
   readonly revision: number;
   /** Keys with this lease are deleted when the owner releases, or dies. */
   readonly lease: LeaseId;
   /**
-   * A compare that lets a transaction succeed only while the ownership lasts. It works in any namespace;
-   * a copy of it works only in that of the lock.
+   * A compare that lets a transaction succeed only while the ownership lasts. This object works in any namespace; a
+   * copy of it works only in the lock's namespace.
    */
   readonly isOwner: Compare;
   /**
@@ -44,7 +46,7 @@ export interface Ownership extends AsyncDisposable {
   release(options?: CallOptions): Promise<void>;
 }
 
-/** The lock as its function gets it. `lock` releases it when the function has ended. */
+/** The argument of the function `work` in `lock(name, work)`. The lock is released when `work` has ended. */
 export type HeldLock = Omit<Ownership, 'release' | keyof AsyncDisposable>;
 
 /** The client to use, the name of the lock or election, and the value of the candidate's key. */
@@ -65,7 +67,8 @@ const closedClients = new WeakSet<Leases>();
 
 /**
  * Ends all candidacies of a client that closes. Returns a function that revokes their leases.
- * Call it after the writes in flight, so that these still happen under their locks. Until then, the leases are renewed.
+ * Call that function after the writes in flight have ended, so that they still happen under their locks. Until then,
+ * the leases are renewed.
  */
 export function endCandidacies(leases: Leases): () => Promise<unknown> {
   closedClients.add(leases);
@@ -107,7 +110,7 @@ export async function runAsOwner(
   const lock = await acquire(candidacy, options);
   try {
     const result = await work(lock);
-    // The signal is not enough: if `work` has blocked the event loop, it is not aborted yet.
+    // The signal is not enough: if `work` has blocked the event loop, the signal is not aborted yet.
     const check = await candidacy.keys
       .txn({ compares: [lock.isOwner] }, { signal: lock.signal })
       .catch(() => null);
@@ -256,8 +259,8 @@ class Candidate implements Ownership {
   }
 
   /**
-   * Returns whether this candidate is the oldest. With `shouldWait`, it first waits until all older ones are gone. It
-   * watches only its direct predecessor, so that a release does not wake thousands of candidates.
+   * Returns whether this candidate is the oldest. With `shouldWait`, it first waits until all older candidates are
+   * gone. It watches only its direct predecessor, so that a release does not wake thousands of candidates.
    */
   async #becomeOldest(shouldWait: boolean): Promise<boolean> {
     const { keys, name } = this.#candidacy;
@@ -284,7 +287,7 @@ class Candidate implements Ownership {
     }
   }
 
-  /** Ends the ownership when its key disappears, because an operator may delete the key to pass the lock on. */
+  /** Ends the ownership when the owner's key disappears, because an operator may delete the key to pass the lock on. */
   async #watchOwnKey(): Promise<void> {
     const { keys } = this.#candidacy;
     const { key, signal } = this;

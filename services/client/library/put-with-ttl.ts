@@ -1,6 +1,6 @@
 /**
  * Implements `put` with the option `ttl`, which takes two writes: a grant and a put. A retry must repeat the put with the
- * same lease, so the request id of an unknown outcome includes it, as `session:sequence/lease`.
+ * same lease, so the request id of an unknown outcome includes the lease, as `session:sequence/lease`.
  */
 import { asNotDone, RelevoError } from './error.js';
 import type { Leases } from './leases.js';

@@ -1,6 +1,6 @@
 /**
  * `Relevo` is the class with which programs use a cluster. Each method builds a request of etcd's API, sends it with
- * `callMethod`, and converts the response. Retries and failover happen below it, in `session/session.ts`.
+ * `callMethod`, and converts the response. Retries and failover happen in a lower layer, in `session/session.ts`.
  */
 import { RangeResponse } from '#proto/generated/messages.js';
 import { AuthCalls, type Auth } from './auth.js';
@@ -105,9 +105,9 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
 
   /**
    * Connects to one of the endpoints, which are proxies or nodes: `host[:port]`, a URL, or only a port for this machine.
-   * Several are given as a list, or separated by commas. The first one is tried first. When a connection breaks, the
-   * next one is tried. Rejects with a `RelevoError`, with a `TypeError` for an invalid endpoint, or with a `TlsProblem`
-   * for an invalid TLS file.
+   * Several endpoints are given as a list, or separated by commas. The first endpoint is tried first. When a connection
+   * breaks, the next endpoint is tried. Rejects with a `RelevoError`, with a `TypeError` for an invalid endpoint, or
+   * with a `TlsProblem` for an invalid TLS file.
    */
   static async connect(
     endpoints: string | readonly string[],
@@ -242,10 +242,10 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   }
 
   /**
-   * Streams the changes of the selected keys: `for await (const { changes } of client.watch({ prefix: 'a/' }))`. It
-   * resumes after a failover, so each change comes once and in order. It ends with `break`, with its signal, or when
-   * the client closes. Throws a `RelevoError` with the code `revision-compacted` if you read more slowly than old
-   * revisions are removed (docs/decisions.md#history).
+   * Streams the changes of the selected keys: `for await (const { changes } of client.watch({ prefix: 'a/' }))`. The
+   * watch resumes after a failover, so each change comes once and in order. The watch ends with `break`, with its
+   * signal, or when the client closes. Throws a `RelevoError` with the code `revision-compacted` if you read more
+   * slowly than old revisions are removed (docs/decisions.md#history).
    */
   watch(selector: Data | KeySelector, options: WatchOptions = {}): Watcher {
     return new Watch(this.#calls, toSelector(selector), options);
@@ -281,9 +281,10 @@ export class Relevo extends Keyspace implements Keys, AsyncDisposable {
   }
 
   /**
-   * Waits for calls in flight, then releases this client's locks and leaderships, and closes the connection. It takes
-   * at most `timeoutMs` (default 5,000); a lock that is not released by then expires. Leases from `lease.grant` stay.
-   * Keep-alives continue while it waits. A put with a `ttl` that is still waiting for its lease fails with `closed`.
+   * Waits for calls in flight, then releases this client's locks and leaderships, and closes the connection. Closing
+   * takes at most `timeoutMs` (default 5,000); a lock that is not released by then expires. Leases from `lease.grant`
+   * stay. Keep-alives continue while `close` waits. A put with a `ttl` that is still waiting for its lease fails with
+   * `closed`.
    */
   close(timeoutMs: number = CLOSE_TIMEOUT_MS): Promise<void> {
     return this.#calls.close(timeoutMs, endCandidacies(this.lease));

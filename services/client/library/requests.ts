@@ -27,7 +27,7 @@ import type {
   Value,
 } from './types.js';
 
-/** As the end of a range, this means no upper bound. As a key, it is the smallest possible one. */
+/** As the end of a range, this means no upper bound. As a key, it is the smallest possible key. */
 const ZERO_BYTE = new Uint8Array(1);
 
 /** Returns `data` for a bytes field. The encoder writes one byte per character, so ASCII text needs no conversion. */
@@ -37,7 +37,7 @@ export function toWireBytes(data: Data): Uint8Array | string {
     : Buffer.from(data);
 }
 
-/** For a call that sends its argument later. The caller may change its buffer as soon as the call has returned. */
+/** Copies an argument that a call sends later. The caller may change its buffer as soon as the call has returned. */
 export const copyData = (data: Value): Data =>
   typeof data === 'object' ? Buffer.from(data) : String(data);
 

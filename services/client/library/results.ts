@@ -26,7 +26,7 @@ import type {
 export type Done = Extract<Settlement, { outcome: 'ok' }>;
 
 export interface MethodResult<Response> {
-  /** Its byte arrays share the buffer of the received message. Copy them before you pass them to the user. */
+  /** The decoded response. Its byte arrays share the buffer of the received message, so copy them for the user. */
   readonly response: Response;
   /** The revision, the node that answered, and the request id, which is empty for a read. */
   readonly metadata: Written;
@@ -74,7 +74,10 @@ export const describeKey = (key: Buffer): string =>
 
 const INSPECT = Symbol.for('nodejs.util.inspect.custom');
 
-/** `JSON.stringify` throws for a bigint. This makes it write such a lease id of the result as text. */
+/**
+ * `JSON.stringify` throws for a bigint. So if the result's lease id is a bigint, this adds a `toJSON` that writes the
+ * id as text.
+ */
 export function withJsonLease<Result extends { readonly lease?: LeaseId }>(result: Result): Result {
   if (typeof result.lease !== 'bigint') return result;
   const value = (): object => ({ ...result, lease: String(result.lease) });

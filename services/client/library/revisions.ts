@@ -13,7 +13,7 @@ interface WireRevision {
   readonly key: ReturnType<typeof toWireBytes>;
 }
 
-/** Returns the revisions from `start` on that fit into one request. The first one always fits. */
+/** Returns the revisions from `start` on that fit into one request. The first revision is always included. */
 function sliceBatch(wanted: readonly RevisionKey[], start: number): WireRevision[] {
   const batch: WireRevision[] = [];
   let bytes = 0;

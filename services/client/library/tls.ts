@@ -17,7 +17,7 @@ type TlsOptions = Pick<ConnectOptions, 'tls' | 'plaintext'>;
 
 /**
  * Returns the TLS identity (certificate, key and trusted authorities) for these endpoints, or null for plaintext.
- * Throws a RelevoError if plaintext is not allowed, or a TlsProblem that names a wrong file.
+ * Throws a RelevoError if plaintext is not allowed, or a TlsProblem that names an invalid file.
  */
 export function chooseIdentity(
   endpoints: readonly string[],

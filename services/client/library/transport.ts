@@ -10,7 +10,9 @@ import { GREETING_TIMEOUT_MS } from '#runtime/rpc/transport/channel-options.js';
 import type { Reply, Request, Welcome } from '#core/envelope/frames.js';
 import { PROGRAM } from '#core/identity/versions.js';
 
-/** The events of a link: replies come between `connected` and `lost`. None is called before `dial` has returned. */
+/**
+ * The events of a link: replies come between `connected` and `lost`. No handler is called before `dial` has returned.
+ */
 export interface LinkEvents {
   connected(welcome: Welcome): void;
   /** `rejected` means that the other side refused us, and would do so again. This is not called after `close()`. */
@@ -27,7 +29,7 @@ export interface Link {
 }
 
 export interface Transport {
-  /** Makes one attempt to connect. If it fails, it calls `lost`; it never throws. */
+  /** Makes one attempt to connect. A failure is reported through `lost`; `dial` never throws. */
   dial(endpoint: string, events: LinkEvents): Link;
   /** Called when nothing will be dialled any more. */
   close?(): void;

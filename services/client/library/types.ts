@@ -18,8 +18,8 @@ export type Value = Data | number;
 export type LeaseId = number | bigint;
 
 /**
- * The PEM files of this client: a directory (made by `relevo certs`, or a Kubernetes secret), or single files. Changed files are
- * loaded while it runs.
+ * The PEM files of this client: a directory (made by `relevo certs`, or a Kubernetes secret), or single files. Changed
+ * files are reloaded while the client runs.
  */
 export type TlsFiles =
   | { readonly directory: string }
@@ -51,7 +51,8 @@ export interface ConnectOptions {
 
 /**
  * A `linearizable` read (the default) sees every write that was acknowledged before it. A `stale` read gets the state
- * of the node that answers. It may be old, even older than in the read before, but it is available without a leader.
+ * of the node that answers. That state may be old, even older than in the previous read, but it is available without a
+ * leader.
  */
 export type Consistency = 'linearizable' | 'stale';
 
@@ -61,9 +62,11 @@ export interface User {
 }
 
 export interface CallOptions {
-  /** The call fails after this many milliseconds. The outcome of the error says whether it may have happened. */
+  /**
+   * The call fails after this many milliseconds. The outcome of the error says whether the call may have taken effect.
+   */
   readonly timeoutMs?: number | undefined;
-  /** Ends the call like a timeout. If it is aborted before the call, nothing is sent. */
+  /** Ends the call like a timeout. If the signal is aborted before the call, nothing is sent. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -86,7 +89,7 @@ export interface WriteOptions extends CallOptions {
 }
 
 export interface PutOptions extends WriteOptions {
-  /** Attaches the key to this lease: it is deleted when the lease ends. Without a lease, the key is detached. */
+  /** Attaches the key to this lease: the key is deleted when the lease ends. Without a lease, the key is detached. */
   readonly lease?: LeaseId | undefined;
   /** Deletes the key after this many seconds (at least 1), unless it is written again: grants a lease for this key alone. */
   readonly ttl?: number | undefined;
@@ -97,7 +100,7 @@ export interface PutOptions extends WriteOptions {
 }
 
 export interface CasOptions extends WriteOptions {
-  /** Attaches the key to this lease, or with 0 to none. By default, the key keeps the lease that it has. */
+  /** Attaches the key to this lease, or with 0 to no lease. By default, the key keeps the lease that it has. */
   readonly lease?: LeaseId | undefined;
 }
 
@@ -131,15 +134,15 @@ export interface RangeView {
 export interface RangeOptions extends ReadOptions, RangeView {
   /**
    * Gets the pairs in parts as they arrive, so that a range of any size needs little memory. The result then has no
-   * pairs. If the function returns a promise, the next part waits for it, and the node reads no further. An error ends
-   * the call.
+   * pairs. If the function returns a promise, the next part waits for that promise, and the node reads no further. An
+   * error ends the call.
    */
   readonly onPart?: ((part: RangePart) => void | Promise<void>) | undefined;
 }
 
 export interface WatchOptions {
   /**
-   * The first revision whose changes you want; the default is the next one. With the revision of a read plus one, you
+   * The first revision whose changes you want; the default is the next revision. With the revision of a read plus 1, you
    * miss no change after that read.
    */
   readonly from?: number | undefined;
@@ -157,7 +160,7 @@ export interface Changes {
   readonly revision: number;
   /** The list is empty in the first message, and in the progress messages of an idle watch (every few seconds). */
   readonly changes: readonly Change[];
-  /** More changes of the same revision follow. That happens only after a large deletion. */
+  /** True if more changes of the same revision follow. That happens only after a large deletion. */
   readonly isPartial: boolean;
 }
 
@@ -185,14 +188,14 @@ export interface HistoryOptions extends CallOptions {
 
 /** What happened to one key. */
 export interface KeyHistory {
-  /** The history is complete up to this revision. For later changes, read it `from` the next one. */
+  /** The history is complete up to this revision. For later changes, read the history `from` the next revision. */
   readonly revision: number;
   /**
-   * The history is complete from this revision on. If it is later than you wanted, older changes are compacted. `changes`
-   * then begins with the last put before this revision, if the key existed.
+   * The history is complete from this revision on. If this revision is later than you wanted, older changes are
+   * compacted. `changes` then begins with the last put before this revision, if the key existed.
    */
   readonly from: number;
-  /** In order, the newest last. `previous` is always null. */
+  /** The changes in order, the newest last. `previous` is always null. */
   readonly changes: readonly Change[];
   /** The number of older changes that `limit` left out. */
   readonly omitted: number;
@@ -203,16 +206,18 @@ export interface RevisionKey {
   readonly revision: number;
   /**
    * A key that the revision has changed, with the prefix of its namespace.
-   * You learn the user only with such a key, and must have the right to read it.
+   * You learn the user only with such a key, and only if you may read that key.
    */
   readonly key?: Data;
 }
 
 export interface RevisionStamp {
   readonly revision: number;
-  /** The time by the leader's clock. It is null if it is unknown, as for a compacted revision. */
+  /** The time by the leader's clock. Null if the time is unknown, as for a compacted revision. */
   readonly time: Date | null;
-  /** It is null if authentication was off, or a lease has expired. */
+  /**
+   * The user who wrote the revision. Null if authentication was disabled, or if a lease's expiry caused the revision.
+   */
   readonly user: string | null;
 }
 
@@ -221,7 +226,7 @@ export interface RevisionStamps {
   readonly revision: number;
   /** The oldest revision that can be read. */
   readonly oldest: number;
-  /** In the order of the request. */
+  /** One stamp for each requested revision, in the order of the request. */
   readonly stamps: readonly RevisionStamp[];
 }
 
@@ -229,9 +234,9 @@ export interface RevisionStamps {
 export interface RangePart {
   readonly pairs: readonly Pair[];
   readonly revision: number;
-  /** The number of keys in the whole range. It is exact in the last part, and may be lower in earlier ones. */
+  /** The number of keys in the whole range. It is exact in the last part, and may be too low in earlier parts. */
   readonly count: number;
-  /** The answer starts, or starts again because its node was lost. All earlier parts must be discarded. */
+  /** True if the answer starts, or starts again because its node was lost. All earlier parts must be discarded. */
   readonly isFirst: boolean;
 }
 
@@ -274,9 +279,9 @@ export interface Written extends Served {
   /** The request id (`session:sequence`); empty for a read-only transaction. */
   readonly requestId: string;
   /**
-   * The write was done, but the pairs that it read (previous pairs, ranges of a transaction) are missing. After a
-   * retry, or for a large response, the library reads them separately. That read has failed, for example by a timeout,
-   * or the pairs were compacted. An empty range in such a result does not mean that its keys do not exist.
+   * True if the write was done, but the pairs that it read (previous pairs, ranges of a transaction) are missing. After
+   * a retry, or for a large response, the library reads these pairs separately. That read has failed, for example by a
+   * timeout, or the pairs were compacted. An empty range in such a result does not mean that its keys do not exist.
    */
   readonly pairsOmitted?: true;
 }
@@ -295,7 +300,7 @@ export interface Lease {
 }
 
 export interface GrantOptions extends WriteOptions {
-  /** The id of the new lease. With the default, 0, the cluster chooses it. */
+  /** The id of the new lease. With the default, 0, the cluster chooses the id. */
   readonly lease?: LeaseId | undefined;
 }
 
@@ -306,7 +311,7 @@ export interface LeaseStatus {
   readonly lease: LeaseId;
   /** The seconds that are left. */
   readonly ttl: number;
-  /** The seconds that it was granted for. */
+  /** The time to live with which the lease was granted, in seconds. */
   readonly grantedTtl: number;
   /** The keys of the lease. The list is empty without the option `keys`. */
   readonly keys: readonly Buffer[];
@@ -317,8 +322,8 @@ export interface KeptAlive extends Disposable {
   /** Stops the keep-alives. The lease then lives for the rest of its time. */
   stop(): void;
   /**
-   * Resolves with null after `stop`, and with an error if the lease is lost: it has ended, or its time passed without
-   * an answer. It never rejects.
+   * Resolves with null after `stop`, and with an error if the lease is lost: the lease has ended, or its time to live
+   * passed without an answer to a keep-alive. The promise never rejects.
    */
   readonly ended: Promise<RelevoError | null>;
 }
@@ -344,7 +349,7 @@ export interface TxnResult extends Written {
   readonly results: readonly TxnOperationResult[];
 }
 
-/** The changes of a watch. `return`, `break` and `await using` end it. */
+/** The changes of a watch. `return`, `break` and `await using` end the watch. */
 export interface Watcher extends AsyncIterableIterator<Changes, undefined>, AsyncDisposable {
   return(): Promise<IteratorResult<Changes, undefined>>;
 }
@@ -423,7 +428,7 @@ export interface Peer {
 
 export type Access = 'read' | 'write' | 'read-write';
 
-/** Access to the keys from `key` up to, but not including, `end`. If `end` is null, it covers only `key`. */
+/** Access to the keys from `key` up to, but not including, `end`. If `end` is null, the permission covers only `key`. */
 export interface Permission {
   readonly key: Buffer;
   readonly end: Buffer | null;
@@ -445,7 +450,7 @@ export interface AuthStatus {
   readonly users: readonly {
     readonly name: string;
     readonly roles: readonly string[];
-    /** It is always true in front of etcd, which does not tell. */
+    /** True if the user has a password. Always true in front of etcd, which does not report this. */
     readonly hasPassword: boolean;
     /** The bcrypt hash of the password, for a backup; empty unless you ask for `secrets`. */
     readonly verifier: string;

@@ -25,7 +25,7 @@ import type {
 /** Computes the new value of a key, or undefined to write nothing. */
 type Compute<Result> = (current: Pair | null) => Result | Promise<Result>;
 
-/** Builds the transaction of a compare-and-set. Without `lease`, a key that exists keeps its own. */
+/** Builds the transaction of a compare-and-set. Without `lease`, a key that exists keeps its current lease. */
 export function casTxn(
   key: Data,
   expected: Value | Pair | null,
@@ -50,7 +50,7 @@ function toCompare(key: Data, expected: Value | Pair | null): Compare {
 /** The updates of one client and its namespaces. */
 export class Updates {
   readonly #defaultTimeoutMs: number;
-  /** For each key with updates, a promise that resolves when all of them have ended. */
+  /** For each key with updates, a promise that resolves when all these updates have ended. */
   readonly #queues = new Map<string, Promise<void>>();
 
   constructor(defaultTimeoutMs: number) {

@@ -1,6 +1,6 @@
 /**
  * Implements `client.watch` as an async iterator. For backpressure, it acknowledges a message only when the program
- * asks for the next one. The session resumes the watch after a failover.
+ * asks for the next message. The session resumes the watch after a failover.
  */
 import { encode } from '#core/protobuf/index.js';
 import {
@@ -31,17 +31,17 @@ interface ReceivedMessage {
 }
 
 export class Watch implements Watcher {
-  /** If a compaction has ended the watch: the oldest revision at which a new one can begin. Otherwise null. */
+  /** If a compaction has ended the watch: the oldest revision at which a new watch can begin. Otherwise null. */
   oldestRevision: number | null = null;
   readonly #signal: AbortSignal | undefined;
-  /** Each login has its own call. It is null before the first one. */
+  /** The current call, or null before the first call. Each new login starts a new call. */
   #call: OpenWatch | null = null;
-  /** The call after a new login resumes from here. */
+  /** The position of the last received message. The call after a new login resumes from here. */
   #position: Uint8Array | undefined;
   readonly #received: ReceivedMessage[] = [];
   /** The message that `next` returned last. */
   #unacknowledged: ReceivedMessage | null = null;
-  /** This is null while the watch runs. Afterwards, `error` is null if the caller has stopped it. */
+  /** How the watch ended, or null while it runs. `error` is null if the caller has stopped the watch. */
   #outcome: { readonly error: Error | null } | null = null;
   #previousNext = Promise.resolve();
   /** Resumes a call of `next` that waits for a message. */
@@ -50,7 +50,7 @@ export class Watch implements Watcher {
   /** Begins at once. Throws a `TypeError` for a wrong selector. */
   constructor(calls: Calls, selector: KeySelector, options: WatchOptions) {
     const request = encodeWatch(selector, options);
-    // Many watches may share a signal, and Node warns of more than ten listeners on one.
+    // Many watches may share a signal, and Node warns of more than ten listeners on one signal.
     this.#signal = options.signal && AbortSignal.any([options.signal]);
     if (this.#signal?.aborted === true) this.#stop();
     else this.#signal?.addEventListener('abort', this.#stop);
@@ -114,7 +114,7 @@ export class Watch implements Watcher {
     return { done: true, value: undefined };
   }
 
-  /** Asks for a message, even if nothing has changed. It comes when the watch has caught up. */
+  /** Asks for a message, even if nothing has changed. The message comes when the watch has caught up. */
   askProgress(): void {
     this.#call?.askProgress();
   }

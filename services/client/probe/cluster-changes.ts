@@ -15,9 +15,9 @@ export interface NodeStatus extends NodeName {
 }
 
 export class ClusterChanges {
-  /** The previous status by node id, or null before the first one. */
+  /** The previous status by node id, or null before the first status. */
   #lastNodes: ReadonlyMap<number, NodeStatus> | null = null;
-  /** The newest known leader. It is null before the first one. */
+  /** The newest known leader, or null until a leader is seen. */
   #leader: { readonly id: number; readonly term: number } | null = null;
   #formerLeaderId: number | null = null;
   #hasMajority = true;

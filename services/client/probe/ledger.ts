@@ -1,8 +1,9 @@
 /**
  * The ledger of `relevo probe` records the outcome of each write, and finds writes that were lost or applied twice.
  *
- * The version of a key counts the writes that were applied to it. So between two linearizable reads it must grow by the
- * number of acknowledged writes. A write with an unknown outcome may add one more, at any later time.
+ * The version of a key counts the writes that were applied to it. So between two linearizable reads the version must
+ * grow by the number of acknowledged writes. A write with an unknown outcome may add 1 to the version, at any later
+ * time.
  */
 import type { FailedOutcome, KeyState, ProbeEvent, Violation } from './events.js';
 
@@ -56,7 +57,7 @@ export class Ledger {
   };
   #writeCount = 0;
 
-  /** No key may begin with `prefix` yet, and nobody else may write one. */
+  /** No key may begin with `prefix` yet, and nobody else may write such a key. */
   constructor(prefix: string) {
     this.#records = Array.from({ length: KEYS_MAX }, (_, at) => ({
       key: `${prefix}${at + 1}`,

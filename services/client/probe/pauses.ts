@@ -37,7 +37,7 @@ export class Pauses {
     this.#hasNewLeader = true;
   }
 
-  /** Ends the wait. Returns an event if it was long, or if the leader has changed. */
+  /** Ends the wait. Returns an event if the wait was long, or if the leader has changed. */
   onSuccess(now: number): ProbeEvent[] {
     const waitedMs = this.waitingMs(now);
     const ms = this.#isFirstWrite && waitedMs <= FIRST_WRITE_MS_MAX ? 0 : waitedMs;

@@ -14,7 +14,10 @@ export type Phase = 'idle' | 'dialing' | 'up' | 'pausing' | 'closed';
 /** This is longer than an election, so that a failover of the leader does not make clients change their proxy. */
 const REPLY_TIMEOUT_MS_MIN = 2_500;
 const REPLY_TIMEOUT_MS_MAX = 40_000;
-/** How long each step of a dial may take if there is another endpoint. It doubles when all endpoints were too slow. */
+/**
+ * The timeout for each step of a dial, if there is another endpoint. The timeout doubles when all endpoints were too
+ * slow.
+ */
 const DIAL_TIMEOUT_MS_MIN = 700;
 /** The backoff varies by this fraction in both directions, so that clients do not all dial at the same time. */
 const JITTER = 0.25;
@@ -33,15 +36,15 @@ export class Dialer {
   #lastFailureReason = '';
   #replyTimeoutMs = REPLY_TIMEOUT_MS_MIN;
   #endpointIndex = 0;
-  /** Measures the current step of the dial. It is null if there is no other endpoint to fail over to. */
+  /** The stopwatch for the current step of the dial, or null if there is no other endpoint to fail over to. */
   #dialStopwatch: Stopwatch | null = null;
   #previousStepMs = 0;
   /** How long the last successful dial has waited for its greeting. */
   #lastGreetingMs = 0;
-  /** Dials that were too slow since the last connection. */
+  /** The number of dials that timed out since the last connection. */
   #slowDials = 0;
   #leftIsolatedPeerAt = -Infinity;
-  /** Attempts that failed since the last connection. */
+  /** The number of dials that failed since the last connection. */
   #failedDials = 0;
   /** The state of a random number generator (xorshift32); never 0. */
   #randomState: number;
@@ -56,7 +59,10 @@ export class Dialer {
     return this.#phase;
   }
 
-  /** How long a peer may leave all calls unanswered. It doubles after each timeout: the call itself may be slow. */
+  /**
+   * How long a peer may leave all calls unanswered. This time doubles whenever it is exceeded: the call itself may be
+   * slow.
+   */
   get replyTimeoutMs(): number {
     return this.#replyTimeoutMs;
   }
@@ -147,7 +153,10 @@ export class Dialer {
     this.#lastGreetingMs = this.#dialStopwatch?.elapsedMs ?? 0;
   }
 
-  /** Schedules a dial after at least `pauseMsMin`: of the next endpoint, or with `prefersSamePeer` of the lost one. */
+  /**
+   * Schedules a dial after at least `pauseMsMin`. It goes to the next endpoint, or with `prefersSamePeer` to the
+   * endpoint that was lost.
+   */
   onLost(reason: string, now: number, pauseMsMin: number, prefersSamePeer: boolean): void {
     const keepsEndpoint = prefersSamePeer && this.#redials < REDIALS_MAX;
     this.#redials = keepsEndpoint ? this.#redials + 1 : 0;

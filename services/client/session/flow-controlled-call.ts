@@ -25,9 +25,12 @@ export abstract class FlowControlledCall implements OutgoingCall {
   readonly bytes: number;
   readonly isWatch: boolean;
 
-  /** Whether the caller gets each message as it arrives. `#messages` then has empty entries, which only count them. */
+  /**
+   * Whether the caller gets each message as it arrives. `#messages` then has empty entries, which only count the
+   * messages.
+   */
   readonly streams: boolean;
-  /** It is null before the first message, and for a watch. */
+  /** The messages received so far. Null before the first message, and for a watch. */
   #messages: Uint8Array[] | null = null;
   #credit = 0;
   #unreadCount = 0;
@@ -39,7 +42,10 @@ export abstract class FlowControlledCall implements OutgoingCall {
     this.streams = request.streams ?? false;
   }
 
-  /** Records a message and uses one credit. Message 0 discards the earlier ones. Returns false if one was skipped. */
+  /**
+   * Records a message and uses one credit. Message 0 discards the earlier messages. Returns false if a message was
+   * skipped.
+   */
   recordMessage({ number, payload }: Reply): boolean {
     if (!this.isWatch) {
       if (number === 0 || this.#messages === null) this.#messages = [];
@@ -55,14 +61,14 @@ export abstract class FlowControlledCall implements OutgoingCall {
     this.#unreadCount -= 1;
   }
 
-  /** Returns the messages that belong to this result, or null if one is missing. */
+  /** Returns the messages that belong to this result, or null if a message is missing. */
   messagesBefore({ number: count }: Reply): readonly Uint8Array[] | null {
     // With a count of 0, any stored messages are from an earlier attempt.
     if (count === 0 || this.isWatch) return NO_MESSAGES;
     return this.#messages?.length === count ? this.#messages : null;
   }
 
-  /** Adds credit and returns the amount. To save requests, it adds none until half of the window is free. */
+  /** Adds credit and returns the amount. To save requests, it adds no credit until half of the window is free. */
   replenishCredit(): number {
     const free = WINDOW_MESSAGES - this.#unreadCount - this.#credit;
     if (free < WINDOW_MESSAGES / 2) return 0;

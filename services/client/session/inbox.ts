@@ -1,6 +1,6 @@
 /**
- * Buffers the messages of a streaming call until its reader is ready, and keeps the result from overtaking them. It is
- * pure, so the library and the simulator share it.
+ * Buffers the messages of a streaming call until its reader is ready, and keeps the result from overtaking the
+ * messages. This file is pure, so the library and the simulator share it.
  */
 import type { Settlement } from './session-types.js';
 
@@ -30,7 +30,9 @@ export class Inbox<Message> {
     return message;
   }
 
-  /** Holds a successful result back while the reader is busy. Returns false if the caller must deliver it now. */
+  /**
+   * Holds a successful result back while the reader is busy. Returns false if the caller must deliver the result now.
+   */
   deferResult(settlement: Settlement): boolean {
     if (!this.#isReading || settlement.outcome !== 'ok') return false;
     this.#success = settlement;

@@ -1,7 +1,7 @@
 /**
  * One call inside `ClientSession`, across all its attempts. It waits in the `SendQueue` until `startAttempt`, and is in
- * flight until `endAttempt`. A retry returns it to the queue. It is settled when its caller has the final result. After a
- * timeout or a cancellation, a settled call may still be in flight.
+ * flight until `endAttempt`. A retry returns the call to the queue. The call is settled when its caller has the final
+ * result. After a timeout or a cancellation, a settled call may still be in flight.
  */
 import { Outcome, RequestKind, serverTimeoutMs, type Caller } from '#core/envelope/frames.js';
 import { loadPosition, type OutgoingCalls } from '#core/envelope/outgoing-calls.js';
@@ -18,7 +18,7 @@ import {
 export type SessionPurpose = 'open' | 'keep-alive' | 'close';
 
 export class PendingCall extends FlowControlledCall {
-  /** Names the call between the program and the session. It is never sent. */
+  /** The id of the call between the program and `ClientSession`. This id is never sent to the server. */
   readonly callId: number;
   readonly kind: RequestKind;
   readonly caller: Caller | undefined;
@@ -104,7 +104,7 @@ export class PendingCall extends FlowControlledCall {
     return this.isWrite && (this.#attemptId !== null || this.#hadUnknownOutcome);
   }
 
-  /** The server cannot deduplicate a write without a session, so it must not be sent twice. */
+  /** The server cannot deduplicate a write without a session, so such a write must not be sent twice. */
   get isUnsafeToRetry(): boolean {
     return this.isWrite && this.hasFixedRequestId && this.#session === NO_SESSION;
   }
@@ -137,7 +137,7 @@ export class PendingCall extends FlowControlledCall {
     this.#attemptId = outgoing.start(this, request, now);
   }
 
-  /** Call it with the outcome in the server's result, or with `unknown` if the connection was lost. */
+  /** Ends the attempt with the outcome in the server's result, or with `unknown` if the connection was lost. */
   endAttempt(outcome: Outcome): void {
     this.#attemptId = null;
     if (outcome === Outcome.unknown) this.#hadUnknownOutcome = true;

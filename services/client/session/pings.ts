@@ -26,7 +26,10 @@ export class Pings {
   /** The longest time from a ping to the next answer, and when it was measured. */
   #peakRttMs = 0;
   #peakRttAt = 0;
-  /** Multiplies the timeout. It doubles after each timeout, so that a slow network causes no endless failovers. */
+  /**
+   * The factor for the timeout. It doubles whenever a ping times out, so that a slow network causes no endless
+   * failovers.
+   */
   #backoffFactor = 1;
 
   /** `rttMs` is the round trip that the handshake has measured. */
@@ -36,7 +39,7 @@ export class Pings {
     this.restart(now);
   }
 
-  /** Forgets the pending ping, and restarts the time until the next one. */
+  /** Forgets the pending ping, and restarts the time until the next ping. */
   restart(now: number): void {
     this.#idleSince = now;
     this.#pendingPing = null;
@@ -63,7 +66,7 @@ export class Pings {
     return this.#pendingPing?.stopwatch.nextStepAt ?? this.#idleSince + idleMs;
   }
 
-  /** Starts the timeout of a ping. `bytes` is the size of the requests in flight, which may delay it. */
+  /** Starts the timeout of a ping. `bytes` is the size of the requests in flight, which may delay the ping. */
   onPingSent(bytes: number, now: number): void {
     const expectedMs = (TIMEOUT_MS_MIN + Math.floor(bytes / BYTES_PER_MS)) * this.#backoffFactor;
     const timeoutMs = Math.max(expectedMs, RTT_FACTOR * this.#decayedPeakRttMs(now));

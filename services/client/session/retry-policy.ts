@@ -46,7 +46,7 @@ export function shouldRetryWatch(
   return isWatch && outcome === Outcome.notDone && (begun || code !== 'overloaded');
 }
 
-/** Whether another endpoint may succeed where this one has answered with `code`. */
+/** Whether another endpoint may succeed where the current endpoint has answered with `code`. */
 export function shouldFailOver(code: string): boolean {
   return code === 'stopping' || code === 'no-leader' || code === 'not-leader';
 }
@@ -74,7 +74,7 @@ export function describeGivingUp(
     : `${reason}; nothing happened: try again. ${connectionStatus}`;
 }
 
-/** The error message for writes whose session could not be opened. They were never sent, so nothing happened. */
+/** The error message for writes whose session could not be opened. These writes were never sent, so nothing happened. */
 export function describeOpenFailure({ outcome, message }: Reply): string {
   return outcome === Outcome.unknown
     ? 'no session could be opened in time; nothing happened: try again'

@@ -27,7 +27,7 @@ export class SendQueue {
   readonly #session: WriteSession;
   #lastOrder = 0;
   #cancelledBytes = 0;
-  /** New writes wait until this time, because the server had no room for an earlier one. */
+  /** New writes wait until this time, because the server had no room for an earlier write. */
   #writesResumeAt = -Infinity;
   /** Calls that were sent before, or whose request id the caller supplied; in order of arrival. */
   #retries: PendingCall[] = [];
@@ -161,7 +161,7 @@ export class SendQueue {
     this.#postponed = this.#postponed.filter(isPending);
   }
 
-  /** Gives a new write its number in the open session. Without a session, requests one and returns false. */
+  /** Gives a new write its number in the open session. If no session is open, asks for a session and returns false. */
   #tryAssignSequence(call: PendingCall, now: number): boolean {
     const session = this.#session;
     session.caller = call.caller;
@@ -170,7 +170,7 @@ export class SendQueue {
         this.#outgoing.hasRoom(call.bytes, WRITE_BYTES_FRACTION) && session.assignSequence(call)
       );
     if (session.needsOpening(now) && this.#outgoing.hasRoom(0)) {
-      // The waiting writes fail with this request, so it needs as much time as any of them.
+      // The waiting writes fail if the open request fails, so that request gets the latest of their deadlines.
       const deadline = this.#writes.reduce(
         (latest, write) => Math.max(latest, write.deadline),
         now + this.#timeoutMs,

@@ -1,6 +1,6 @@
 /**
  * The safety rules that make a client's writes happen at most once. Each is a named function, so that the simulator can
- * replace it by a wrong one and prove that its checkers notice. Production always uses `SESSION_RULES`.
+ * replace a rule by a wrong rule, and prove that the checkers notice. Production always uses `SESSION_RULES`.
  */
 
 export interface SessionRules {
@@ -16,8 +16,8 @@ export interface SessionRules {
   /** If one attempt to write got no answer, the outcome stays unknown, even if the next attempt was "not done". */
   readonly staysUnknownOnceSent: (mayBeApplied: boolean) => boolean;
   /**
-   * Whether the session can still be used, `silentMs` after it was last known to be alive. Otherwise it may have
-   * expired. A write that is sent in an expired session, and loses its connection, would have an unknown outcome.
+   * Whether the session can still be used, `silentMs` after it was last known to be alive. Otherwise the session may
+   * have expired. A write that is sent in an expired session, and loses its connection, would have an unknown outcome.
    */
   readonly outlivesSilence: (silentMs: number, timeoutMs: number) => boolean;
 }

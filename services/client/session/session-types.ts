@@ -14,9 +14,9 @@ import {
 export interface SessionConfig {
   /** The number of endpoints. They are dialled by index, from 0 to `endpoints - 1`. */
   readonly endpoints: number;
-  /** The timeout of calls that have none of their own. */
+  /** The default timeout of a call. */
   readonly timeoutMs: number;
-  /** The most sequence numbers between the oldest unanswered write and the newest one, as on the server. */
+  /** The maximum distance in sequence numbers from the oldest unanswered write to the newest write, as on the server. */
   readonly windowMax: number;
   /** How many calls may be pending at once. */
   readonly callsMax: number;
@@ -43,7 +43,7 @@ export const SESSION_DEFAULTS: Omit<SessionConfig, 'endpoints'> = Object.freeze(
 export interface RequestId {
   readonly session: number;
   readonly sequence: number;
-  /** Answers to lower sequence numbers are not needed any more. By default, all are needed. */
+  /** Answers to lower sequence numbers are not needed any more. By default, all answers are needed. */
   readonly lowestAwaited?: number;
 }
 
@@ -71,14 +71,14 @@ export interface NewCall extends EncodedRequest {
   readonly position?: Uint8Array | undefined;
   /** With 0, the call gets the configured timeout. */
   readonly timeoutMs: number;
-  /** A read must see at least this revision. 0 accepts any. */
+  /** A read must see at least this revision. 0 accepts any revision. */
   readonly minRevision: number;
   /**
    * The id under which a write of this or another session is retried, or null for a new call. With `ONCE`, the write
    * has no id and no session, so it is never retried.
    */
   readonly requestId: RequestId | null;
-  /** The messages of a long answer are passed to `message` as they arrive, and are not kept. */
+  /** If true, the messages of a long answer are passed to `message` as they arrive, and are not kept. */
   readonly streams?: boolean;
 }
 
@@ -91,7 +91,7 @@ export type SessionEvent =
   | { readonly type: 'connect' }
   /** All calls that the program made in one turn of its event loop, in order. */
   | { readonly type: 'calls'; readonly calls: readonly NewCall[] }
-  /** The caller has finished with one message for each entry, so those calls may get further ones. */
+  /** The caller has processed one message for each entry of `callIds`, so those calls may get further messages. */
   | { readonly type: 'taken'; readonly callIds: readonly number[] }
   /** Asks for a message of a watch, even if nothing has changed. */
   | { readonly type: 'ask-progress'; readonly callId: number }
@@ -111,13 +111,13 @@ export type SessionEvent =
 export interface SessionPorts {
   /** Connects. The event `connected` or `lost` follows. Never called while there is a connection. */
   dial(endpoint: number): void;
-  /** Closes the connection, or ends the attempt. No event follows for it, not even `lost`. */
+  /** Closes the connection, or ends the attempt. No event follows for that connection, not even `lost`. */
   hangUp(): void;
   send(requests: Request[]): void;
   /**
    * A message of a long answer, but not the last one. Number 0 starts the answer, or starts it again: all earlier
-   * messages must be discarded. The event `taken` must follow for each message. Without it, flow control stops the
-   * answer after a few messages.
+   * messages must be discarded. The event `taken` must follow for each message. Without that event, flow control stops
+   * the answer after a few messages.
    */
   message?(callId: number, number: number, payload: Uint8Array, position: Uint8Array): void;
   /** Delivers the result of a call, exactly once. */
@@ -126,7 +126,7 @@ export interface SessionPorts {
   closed(): void;
 }
 
-/** The final result of a call. As with a promise, a call is "settled" when it has one. */
+/** The final result of a call. As with a promise, a call is "settled" when it has this result. */
 export type Settlement =
   | {
       readonly outcome: 'ok';
@@ -134,13 +134,16 @@ export type Settlement =
       readonly payload: Uint8Array;
       /**
        * For a long range: the messages before the result, in order, and all of one revision.
-       * They are empty if they were passed to `message`.
+       * Each message is empty if it was passed to `message`.
        */
       readonly messages: readonly Uint8Array[];
       /** The id of the node that answered. */
       readonly servedBy: number;
       readonly linearizable: boolean;
-      /** The request succeeded, but `payload` lacks the pairs that it read: they are too large, or it was a retry. */
+      /**
+       * True if the request succeeded, but `payload` lacks the pairs that the request read. The pairs are too large, or
+       * the request was a retry.
+       */
       readonly pairsOmitted: boolean;
       /** The id of a write, or null for a read. */
       readonly requestId: RequestId | null;

@@ -3,7 +3,7 @@
  * several proxies (or nodes). `library/calls.ts` and the simulator drive it.
  *
  * At the first write it opens a session in the replicated state (Raft dissertation, section 6.3). It numbers the
- * writes, and after a failover it retries unanswered ones under the same number, by which the nodes deduplicate them.
+ * writes, and after a failover it retries unanswered writes under the same number, by which the nodes deduplicate them.
  * So an acknowledged write happens exactly once, and any other write at most once. Long answers resume after their last
  * message.
  */
@@ -79,11 +79,12 @@ export class ClientSession {
   /** The state is `draining` until all calls are settled, and then `closing` until the server has closed the session. */
   #state: 'open' | 'draining' | 'closing' | 'closed' = 'open';
   #closeDeadline = Infinity;
-  /** Since when the peer says that it has lost contact with the cluster, or null. */
+  /** The time since which the peer has been reporting that it has lost contact with the cluster, or null. */
   #isolatedSince: number | null = null;
   /**
-   * A reply sets this to request a failover, which happens after the rest of its batch. If it is bound to the peer, the client
-   * sends no more calls, and waits for the answers to its writes until `dueAt`.
+   * The failover that a reply has requested, or null. It happens after the rest of the reply's batch. If only this peer
+   * can deduplicate the writes in flight (`#isBoundToPeer`), the client sends no more calls, and waits for the answers
+   * to these writes until `dueAt`.
    */
   #pendingFailover: { readonly reason: string; readonly pauseMs: number; dueAt: number } | null =
     null;
@@ -122,7 +123,7 @@ export class ClientSession {
         break;
       case 'ask-progress': {
         const attemptId = this.#calls.get(event.callId)?.attemptId ?? null;
-        // Granting 0 messages requests a progress message. A watch that is not in flight gets one when it starts.
+        // Granting 0 messages requests a progress message. A watch that is not in flight gets a message when it starts.
         if (attemptId !== null) this.#outgoing.grant(attemptId, 0);
         break;
       }
@@ -300,7 +301,8 @@ export class ClientSession {
     if (call === undefined) return;
     if (reply.more) {
       if (call.isSettled) {
-        // The caller has given up. The peer may ignore a cancellation before its first message, so it is sent now.
+        // The caller has given up. The peer may ignore a cancellation before the call's first message, so the
+        // cancellation is sent now.
         if (call.isWatch || !call.isServed) this.#outgoing.cancel(reply.id);
         call.isServed = true;
       } else if (call.purpose === 'call') {
@@ -343,7 +345,8 @@ export class ClientSession {
     const expired = reply.code === 'session-expired';
     if (expired) this.#writeSession.forget(call.session);
     if (call.isSettled) {
-      // This is a late answer to a call that was given up. If it is definite, the server need not keep it.
+      // This is a late answer to a call that was given up. If the outcome is definite, the server need not keep the
+      // answer.
       const isOutcomeKnown = reply.outcome === Outcome.ok || reply.outcome === Outcome.refused;
       if (isOutcomeKnown) this.#writeSession.release(call, /* succeeded */ false);
     } else if (reply.outcome === Outcome.ok) {
@@ -392,7 +395,7 @@ export class ClientSession {
   /** Settles a call without an answer: "unknown" for a write that was sent, else "not done". */
   #giveUp(call: PendingCall, code: string, reason: string): void {
     const outcome = outcomeWithoutReply(call);
-    // The server knows the timeout, so it ends a waiting request at that time by itself.
+    // The server knows the timeout, so the server itself ends a waiting request at that time.
     const isStillOpen = call.begun || code === 'cancelled';
     if (isStillOpen && call.attemptId !== null) this.#outgoing.cancel(call.attemptId);
     const status = code === 'closed' ? 'That needs a new client.' : this.#dialer.status;
@@ -443,7 +446,10 @@ export class ClientSession {
       for (const call of this.#calls.values()) this.#limitFailoverDelay(call, now);
   }
 
-  /** A call keeps half of its time for the next peer. It may be the keep-alive of a lease that would expire. */
+  /**
+   * Leaves half of a call's remaining time for the next peer. The call may be the keep-alive of a lease that would
+   * expire.
+   */
   #limitFailoverDelay(call: PendingCall, now: number): void {
     const failover = this.#pendingFailover;
     if (failover === null || call.mayBeApplied) return;
@@ -522,7 +528,10 @@ export class ClientSession {
     }
   }
 
-  /** Drops the session, which may have expired, and the connection, which may be dead, unless calls wait on it. */
+  /**
+   * Drops the session, which may have expired, and the connection, which may be dead, unless calls wait on the
+   * connection.
+   */
   #resetAfterIdle(now: number): void {
     this.#writeSession.forget(this.#writeSession.id);
     if (this.#dialer.phase !== 'up' || this.#outgoing.unanswered > 0) return;

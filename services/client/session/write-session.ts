@@ -14,16 +14,16 @@ const KEEP_ALIVES_PER_TIMEOUT = 3;
 export class WriteSession {
   readonly #windowMax: number;
   readonly #rules: SessionRules;
-  /** It is `NO_SESSION` before the first write, and after the session has expired. */
+  /** The id of the session. It is `NO_SESSION` before the first write, and after the session has expired. */
   id = NO_SESSION;
   #nextSequence = FIRST_SEQUENCE;
-  /** No answer below this sequence number is needed any more. It never exceeds `#nextSequence`. */
+  /** No answer below this sequence number is needed any more. This number never exceeds `#nextSequence`. */
   #lowestAwaited = FIRST_SEQUENCE;
   /** The sequence numbers of the writes that have no answer yet. */
   #awaited = new Set<number>();
   /**
-   * Writes that were given up with an unknown outcome. The server keeps their answers, so that the caller can repeat
-   * them, until half of the window is in use.
+   * Writes that were given up with an unknown outcome. The server keeps their answers, so that the caller can retry the
+   * writes, until half of the window is in use.
    */
   #abandoned = new Set<number>();
   /** The user of the last write. The requests that open, keep alive and close the session are sent as this user. */
@@ -103,7 +103,10 @@ export class WriteSession {
     );
   }
 
-  /** Forgets an open or keep-alive request whose connection was lost. A session that it has opened just expires. */
+  /**
+   * Forgets an open or keep-alive request whose connection was lost. A session that the request has opened just
+   * expires.
+   */
   drop(call: PendingCall): void {
     if (this.#openRequest === call) this.#openRequest = null;
     if (this.#keepAliveRequest === call) this.#keepAliveRequest = null;
@@ -117,7 +120,7 @@ export class WriteSession {
     else this.#lastSentAt = now - this.#idleTimeoutMs / 4;
   }
 
-  /** Returns when the next keep-alive is due, or Infinity if there is no session or one is in flight. */
+  /** Returns when the next keep-alive is due, or Infinity if there is no session or a keep-alive is in flight. */
   keepAliveAt(): number {
     const isNeeded = this.id !== NO_SESSION && this.#keepAliveRequest === null;
     return isNeeded ? this.#lastSentAt + this.#idleTimeoutMs / KEEP_ALIVES_PER_TIMEOUT : Infinity;
@@ -138,7 +141,7 @@ export class WriteSession {
     return true;
   }
 
-  /** The lower end of the window to send with a write; 0 for a read. A write of another session brings its own. */
+  /** The lower end of the window to send with a write; 0 for a read. A write of another session brings its own value. */
   lowestAwaited(call: PendingCall): number {
     if (!call.isWrite) return 0;
     const lowest = call.session === this.id ? this.#lowestAwaited : call.lowestAwaited;
@@ -155,7 +158,9 @@ export class WriteSession {
     this.#advanceWindow();
   }
 
-  /** Stops waiting for a write with an unknown outcome. It stays in the window, so that the caller can retry it. */
+  /**
+   * Stops waiting for a write with an unknown outcome. The write stays in the window, so that the caller can retry it.
+   */
   abandon(call: PendingCall): void {
     if (call.session !== this.id || !this.#awaited.delete(call.sequence)) return;
     this.#abandoned.add(call.sequence);

@@ -21,7 +21,7 @@ import type { Entry } from '../undo/plan.js';
 import { isInScope, type Scope } from '../undo/scope.js';
 import { readArchive } from './archive.js';
 
-/** Calls `use` with the path of a temporary backup of this moment. Null means the newest one. */
+/** Calls `use` with the path of a temporary backup of this moment. A `moment` of null means the newest state. */
 export function withArchivedBackup<Result>(
   invocation: Invocation,
   location: string,
@@ -71,7 +71,10 @@ export async function readArchivedKeys(
   return { revision, entries };
 }
 
-/** Gives `onDeleted` what each deletion after the moment has removed. Returns the revision up to which the archive has them. */
+/**
+ * Gives `onDeleted` what each deletion after the moment has removed. Returns the revision up to which the archive has
+ * the deletions.
+ */
 export async function readArchivedDeletions(
   invocation: Invocation,
   location: string,
@@ -92,7 +95,7 @@ export async function readArchivedDeletions(
   );
 }
 
-/** If the archive has several folders, an undo reads that of this cluster. */
+/** If the archive has several folders, an undo reads the folder of this cluster. */
 const readClusterFolder = (invocation: Invocation): Promise<string | null> =>
   readIdentity(invocation).then(lifeName, () => null);
 

@@ -57,7 +57,7 @@ export class BackupStream implements BackupOutput {
 export class BackupWriter {
   readonly #output: BackupOutput;
   readonly #clusterId: string;
-  /** Encodes the lines and collects them into chunks. It is null before `begin`. */
+  /** The encoder, which collects the lines into chunks. Null before `begin`. */
   #encoder: LineFileWriter | null = null;
   #hash = createHash('sha256');
   keys = 0;

@@ -1,6 +1,6 @@
 /**
- * `relevo backup` in front of etcd. It saves etcd's own snapshot, because only that has the passwords of the users.
- * Both `relevo restore` and `etcdutl snapshot restore` read it.
+ * `relevo backup` in front of etcd. It saves etcd's own snapshot, because only that snapshot has the passwords of the
+ * users. Both `relevo restore` and `etcdutl snapshot restore` can read the file.
  */
 import { createHash } from 'node:crypto';
 import type { ServiceError } from '@grpc/grpc-js';
@@ -28,7 +28,7 @@ export async function saveEtcdSnapshot(
   let bytes = 0;
   let isComplete = false;
   for await (const blob of download(invocation)) {
-    // The last message is the checksum of those before it.
+    // The last message is the checksum of all earlier messages.
     isComplete = blob.length === CHECKSUM_BYTES && hash.copy().digest().equals(blob);
     hash.update(blob);
     output.write(blob);

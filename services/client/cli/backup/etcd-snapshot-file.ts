@@ -1,4 +1,7 @@
-/** Reads a file of `etcdctl snapshot save` for `relevo restore`, and verifies its checksum. `EtcdImport` decodes it. */
+/**
+ * Reads a file of `etcdctl snapshot save` for `relevo restore`, and verifies its checksum. `EtcdImport` decodes the
+ * file.
+ */
 import { createHash } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readSync, type Stats } from 'node:fs';
 import { DatabaseDamaged, isDatabase, type FileBytes } from '#core/bbolt/index.js';

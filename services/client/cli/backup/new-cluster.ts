@@ -1,6 +1,6 @@
 /**
  * Creates the first node of a new cluster from saved data, for `relevo restore` and `relevo recover`. The other nodes
- * start empty, and get the data from this one (docs/decisions.md#restore-once).
+ * start empty, and get the data from the first node (docs/decisions.md#restore-once).
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, rmSync } from 'node:fs';
@@ -12,7 +12,10 @@ import { UsageError } from '../exit-code.js';
 import { makeDirectory } from '../files/disk-operations.js';
 import { whileLocked } from '../files/locked-directory.js';
 
-/** Only these are removed, because the operator may have put other files there, such as the backup. */
+/**
+ * Only these files are removed, because the operator may have put other files into the data directory, such as the
+ * backup.
+ */
 const RESTORED_FILES = /^(?:log|snapshots|README\.txt|(?:vote|identity)\.json(?:\.tmp)?)$/;
 
 /** The settings of the first node. `nodes` are all voters of the new cluster, including this one. */
@@ -29,7 +32,7 @@ export type WriteState = (lines: Iterable<string>) => string;
 
 /**
  * Runs `work`, which reads the saved data and calls `write` once. No node starts with the directory until `write` has
- * ended, also after a failure or a kill; only another restore may use it then. Throws a UsageError if the
+ * ended, also after a failure or a kill; only another restore may use the directory then. Throws a UsageError if the
  * directory is not empty, and otherwise as `whileLocked` does.
  */
 export async function createCluster<Result>(
@@ -38,7 +41,7 @@ export async function createCluster<Result>(
 ): Promise<Result> {
   const { dataDirectory } = node;
   requireEmpty(dataDirectory);
-  // This leaves a lock file that says "released". Without it, the node would wait ten seconds for its directory.
+  // This leaves a lock file that says "released". Without that file, the node would wait ten seconds for its directory.
   return whileLocked(dataDirectory, async () => {
     requireEmpty(dataDirectory);
     makeDirectory(dataDirectory, beginRestore());
@@ -71,7 +74,7 @@ function requireEmpty(directory: string): void {
   );
 }
 
-/** Removes what a restore has written, but not its mark. */
+/** Removes what a restore has written, but not the marker file `RESTORING`. */
 function removeFiles(directory: string): void {
   for (const name of listFiles(directory).filter((each) => RESTORED_FILES.test(each)))
     rmSync(join(directory, name), { recursive: true, force: true });

@@ -14,7 +14,7 @@ import type { Invocation } from '../invocation.js';
 const HEAD_BYTES = 300;
 /** The first bytes of a gzip file (RFC 1952, section 2.3.1), in hexadecimal. */
 const GZIP_MAGIC = /^1f8b/;
-/** The same for the formats that the user must unpack. */
+/** The first bytes of the formats that the user must unpack. */
 const PACKED_MAGICS = {
   zip: /^504b0304/,
   tar: /^.{514}7573746172(00|202000)/,
@@ -75,7 +75,10 @@ export async function withPlainFile<Result>(
   }
 }
 
-/** Calls `use` with a new file in TMPDIR, which has `path` after its commit. Then it removes the file. */
+/**
+ * Calls `use` with a new file in TMPDIR, which appears at `path` after its commit. The file is removed when `use` has
+ * ended.
+ */
 export async function withScratchFile<Result>(
   use: (file: AtomicFile, path: string) => Promise<Result>,
 ): Promise<Result> {

@@ -71,7 +71,10 @@ export function listOmissions(
   return [...notes.filter((note) => note !== false), ...passwordWarnings(state)];
 }
 
-/** Returns a warning if the history exceeds its limits or half of the free quota, as `CompactionSchedule` checks, and otherwise false. */
+/**
+ * Returns a warning if the history exceeds its limits or half of the free quota, and otherwise false.
+ * `CompactionSchedule` uses the same rule.
+ */
 function historyWarning(
   { revision, compacted, counts }: EtcdImport,
   limits: Limits,

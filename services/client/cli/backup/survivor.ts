@@ -1,6 +1,6 @@
 /**
  * Reads the state of a survivor for `relevo recover`. A survivor is a node whose data directory still exists after the
- * cluster has lost its majority permanently. Its state is its newest snapshot plus its log.
+ * cluster has lost its majority permanently. The survivor's state is its newest snapshot plus its log.
  */
 import { join } from 'node:path';
 import {
@@ -40,7 +40,7 @@ interface RecoveredState extends BackupTables {
 export interface Survivor extends RecoveredState {
   readonly identity: Identity;
   readonly inspection: Inspection;
-  /** The index and the term at which its log ends. */
+  /** The index and the term at which the survivor's log ends. */
   readonly lastIndex: number;
   readonly lastTerm: number;
 }
@@ -100,7 +100,7 @@ function listMemberIds({ kind, text }: InspectedEntry): readonly number[] {
     : [];
 }
 
-/** These commands change no key. A compaction changes none either, but it is a command of the kind `write`. */
+/** These commands change no key. A compaction changes no key either, but it is a command of the kind `write`. */
 const KEYLESS_COMMANDS: ReadonlySet<Command['kind']> = new Set<Command['kind']>([
   'open-session',
   'close-session',
@@ -147,7 +147,10 @@ const ALL_KEYS: Range = {
   countOnly: false,
 };
 
-/** Applies the log, as the node would. A transaction can depend on any key, so the data must fit into memory. The log need not. */
+/**
+ * Applies the log, as the node would. A transaction can depend on any key, so the data must fit into memory. The log
+ * need not fit.
+ */
 function replayLog(
   directory: string,
   snapshot: SnapshotFile | undefined,

@@ -1,7 +1,7 @@
 /**
- * Interprets the connection problems in the status of a cluster. The commands use it to explain why the cluster is
- * unavailable, and to decide whether waiting can help. The flag `isMisconfigured` of a problem means a misconfiguration, as
- * opposed to a node that may only be down.
+ * Interprets the connection problems in the status of a cluster. The commands use this file to explain why the cluster
+ * is unavailable, and to decide whether waiting can help. The flag `isMisconfigured` of a problem means a
+ * misconfiguration, as opposed to a node that may only be down.
  */
 import type { NodeView } from '#proto/generated/relevo/v1/admin.js';
 import type { ClusterView } from '#runtime/rpc/admin/cluster-health.js';
@@ -19,7 +19,8 @@ export function connectionCauses(view: ClusterView): readonly string[] {
   for (const { node, text } of proxyProblems) add('the proxy', node, text);
   for (const from of view.nodes) {
     for (const { node, text, isMisconfigured } of reportedProblems(from)) {
-      // If the target only seems to be down and the proxy already reports it, do not repeat that for every other node.
+      // If the target only seems to be down and the proxy already reports that, do not repeat the problem for every
+      // other node.
       if (!isMisconfigured && proxyProblems.some((each) => each.node === node)) continue;
       add(nodeName(idOf(from)), node, text);
     }

@@ -9,7 +9,7 @@ import { PreconditionFailed, UsageError } from '../exit-code.js';
 
 export interface NewMember {
   readonly id: number;
-  /** The name and the address may be empty. The node then reports them when it connects. */
+  /** The name and the address may be empty. The node then reports both when it connects. */
   readonly name: string;
   /** `HOST:PORT`, written as in the setting NODES. */
   readonly address: string;
@@ -74,7 +74,7 @@ function normalizeAddress(text: string): string {
   throw new UsageError(`"${text}" is not an address; expected HOST, or HOST:PORT`);
 }
 
-/** Returns the steps that start the new node and make it a voter. They use TLS if this client does. */
+/** Returns the steps that start the new node and make it a voter. The steps use TLS if this client does. */
 export function joinInstructions(
   invocation: Invocation,
   list: MemberList,

@@ -8,7 +8,10 @@ import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 
 const RUNBOOK = 'docs/runbooks.md#quorum-lost';
 
-/** Returns the lines that compare the clusters, and say how to end each. It recommends none: only the operator knows. */
+/**
+ * Returns the lines that compare the clusters, and say how to end each cluster. The text recommends no cluster: only
+ * the operator knows which should stay.
+ */
 export function describeConflict({ clusters, servedId }: ClusterConflict): string[] {
   const served = servedId === undefined ? '' : `, and the proxy serves ${servedId || 'none'}`;
   return [

@@ -1,7 +1,7 @@
 /**
  * Diagnoses why a command gets no answer. The library retries until its timeout, so a user with a wrong address or a
  * cluster without a majority would wait long and learn nothing. After a few seconds, this monitor checks the endpoints,
- * and ends the command with the cause if waiting is useless. `run-command.ts` runs every command under it.
+ * and ends the command with the cause if waiting is useless. `run-command.ts` runs every command under this monitor.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { status, type ServiceError } from '@grpc/grpc-js';
@@ -77,7 +77,7 @@ export class OutageMonitor {
   async #monitor(): Promise<void> {
     const { signal } = this.#monitorAbort;
     const { timeoutMs, isTimeoutGiven } = this.#settings;
-    // The first check must end before the command times out. A very short timeout leaves no time for it.
+    // The first check must end before the command times out. A very short timeout leaves no time for a check.
     const firstCheckMs = Math.min(FIRST_CHECK_MS, timeoutMs - CHECK_TIMEOUT_MS - CHECK_INTERVAL_MS);
     if (firstCheckMs < CHECK_INTERVAL_MS) return;
     await pause(firstCheckMs, undefined, { signal });
@@ -86,7 +86,7 @@ export class OutageMonitor {
       signal.throwIfAborted();
       if (outage === null) await pause(CHECK_INTERVAL_MS, undefined, { signal });
       else if (isTimeoutGiven || outage.mayBeTransient) {
-        // The user chose the timeout, or the outage may end soon. So report it once, and let the command wait.
+        // The user chose the timeout, or the outage may end soon. So report the outage once, and let the command wait.
         this.#cli.stderr.write(`relevo: still waiting: ${printable(outage.text)}\n`);
         return;
       } else {
@@ -99,7 +99,7 @@ export class OutageMonitor {
 
   /**
    * Returns the outage if it affects all endpoints, and otherwise null. An unreachable endpoint counts only while the
-   * command is connecting, because later it may be a proxy that restarts.
+   * command is connecting, because later the endpoint may be a proxy that restarts.
    */
   async #findOutage(isConnecting: () => boolean): Promise<Outage | null> {
     const diagnoses = await Promise.all(
@@ -115,7 +115,7 @@ export class OutageMonitor {
     return { text, mayBeTransient: outages.some(({ mayBeTransient }) => mayBeTransient) };
   }
 
-  /** Replaces the generic error of the command by one that names the cause, if the cause is known. */
+  /** Replaces the generic error of the command by an error that names the cause, if the cause is known. */
   async #explainError(error: unknown): Promise<unknown> {
     if (this.#abortReason === null) {
       if (findGrpcError(error)?.code !== status.UNAVAILABLE || !this.#hasStarted) return error;
@@ -163,7 +163,7 @@ async function diagnoseEndpoint(
     if (failure === null) return null;
     const end = streamEnd(endpoint, failure);
     // The TCP probe returns null for an open port. A timeout then means that the proxy is busy, and a refused
-    // connection means that it has just started. Neither is an outage.
+    // connection means that the proxy has just started. Neither is an outage.
     const isTransient = failure.code === status.DEADLINE_EXCEEDED || end.refused;
     const text = (await portProbe)?.text ?? (isTransient ? null : end.message);
     if (text === null) return null;

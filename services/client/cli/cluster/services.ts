@@ -11,11 +11,11 @@ export interface Service {
   /** Other words that mean this service, such as its port. */
   readonly aliases: readonly string[];
   readonly address: string;
-  /** Without a launcher, `stopped` only means that the proxy has no connection to it. */
+  /** Without a launcher, `stopped` only means that the proxy has no connection to this service. */
   readonly state: ServiceState;
   readonly pid: number | null;
   readonly isEtcd?: boolean;
-  /** It is null for a proxy. */
+  /** The id and the data directory of a node, or null for a proxy. */
   readonly node: { readonly id: number; readonly dataDirectory: string | null } | null;
 }
 
@@ -52,7 +52,7 @@ export function reportedServices(response: ClusterResponse): Services {
 
 /**
  * Returns at least one service, and each only once. `all` and `followers` mean the nodes in one of `states`, and
- * `follower` one of them. Throws a PreconditionFailed if a word means nothing.
+ * `follower` means one such follower. Throws a PreconditionFailed if a word means nothing.
  */
 export async function findServices(
   services: Services,

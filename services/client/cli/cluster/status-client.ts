@@ -1,6 +1,6 @@
 /**
  * The client of the gRPC service `Admin`: cluster status, members and key checksums. These unary
- * calls do not use the library's session, so this class does its own failover between the endpoints.
+ * calls do not use the library's envelope stream, so this class does its own failover between the endpoints.
  */
 import { promisify } from 'node:util';
 import {
@@ -27,12 +27,12 @@ import { matchesCluster } from '#core/identity/cluster-id.js';
 import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import { printable } from '#core/text/safe-text.js';
 
-/** The endpoint belongs to a different cluster than expected. No other request was sent to it. */
+/** The endpoint belongs to a different cluster than expected. No other request was sent to that endpoint. */
 export class WrongCluster extends Error {
   override readonly name = 'WrongCluster';
 }
 
-/** No endpoint answered; `cause` is the error of the last one. */
+/** No endpoint answered; `cause` is the error of the last endpoint. */
 export class StatusUnavailable extends Error {
   override readonly name = 'StatusUnavailable';
 }
@@ -179,7 +179,7 @@ export function isEtcdMember(state: NodeState | undefined): boolean {
   return state?.release.startsWith('etcd-') === true;
 }
 
-/** Returns the name of a node, or `node ID` if it has not reported one. */
+/** Returns the name of a node, or `node ID` if the node has not reported a name. */
 export function findNodeName({ nodes }: ClusterResponse, id: number): string {
   return nodes.find(({ state }) => state?.nodeId === id)?.state?.name || `node ${id}`;
 }

@@ -17,7 +17,7 @@ interface ActionContext {
 
 type Action = (context: ActionContext, ...args: string[]) => Promise<unknown>;
 
-/** These actions print their own output. After any other, `runAction` prints OK. */
+/** These actions print their own output. After any other action, `runAction` prints OK. */
 const QUERIES: readonly Action[] = [showStatus, showUsers, showRoles];
 
 const ACCESS_LEVELS: readonly Access[] = ['read', 'write', 'read-write'];

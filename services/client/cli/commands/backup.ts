@@ -97,7 +97,7 @@ async function saveSnapshot(invocation: Invocation, output: BackupOutput): Promi
 
 /**
  * Call this after `copyKeys`. A lease that ended in between is then missing, and `restore` omits its keys. Only the
- * leader can list leases, so a stale backup skips them if no key has a lease, and then works without a leader.
+ * leader can list leases, so a stale backup skips the leases if no key has a lease, and then works without a leader.
  */
 async function addLeasesAndAuth(invocation: Invocation, writer: BackupWriter): Promise<void> {
   const { consistency } = invocation.settings;

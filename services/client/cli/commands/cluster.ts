@@ -88,8 +88,8 @@ function withProcessState(launched: readonly Service[], view: NodeView): NodeVie
 }
 
 /**
- * A proxy knows the name of a node only after it has reached the node. The leader knows all names, so it is asked if one
- * is missing. If it does not answer, the names stay empty.
+ * A proxy knows the name of a node only after it has reached the node. The leader knows all names, so it is asked if a
+ * name is missing. If the leader does not answer, the names stay empty.
  */
 async function fillInNames(invocation: Invocation, view: ClusterView): Promise<ClusterView> {
   if (!view.health.serves || view.nodes.every(({ state }) => state?.name !== '')) return view;

@@ -70,7 +70,7 @@ async function warnIfIrreversible(invocation: Invocation, count: number): Promis
   );
 }
 
-/** Lists the keys, grouped up to their next `/`, so that `config` reveals `config-old/`. Returns their number. */
+/** Lists the keys, grouped up to their next `/`, so that `config` reveals `config-old/`. Returns the number of keys. */
 async function previewPrefix(invocation: Invocation, prefix: Uint8Array): Promise<number> {
   const client = await invocation.client();
   const options = { ...invocation.callOptions(), keysOnly: true, limit: 1 };

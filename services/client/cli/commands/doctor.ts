@@ -90,7 +90,7 @@ interface CheckPlan {
   readonly targets: readonly Target[];
   /** The `host:port` of each target, in the same order. */
   readonly addresses: readonly string[];
-  /** The cluster that the settings describe. It is null for a client, which knows only endpoints. */
+  /** The cluster that the settings describe. Null for a client, which knows only endpoints. */
   readonly expected: ExpectedCluster | null;
   /** The nodes that are the targets, after the cluster was asked for its members. */
   readonly nodes?: readonly NodeAddress[];

@@ -216,7 +216,7 @@ function printEntries(print: Printer, directory: Directory, options: InspectOpti
     );
 }
 
-/** Reads the files of the log from the newest to the oldest, until it has `count` writes. */
+/** Reads the files of the log from the newest to the oldest, until `count` writes are found. */
 function readNewestWrites(
   { name, inspection }: Directory,
   count: number,

@@ -89,7 +89,10 @@ function lockOptions({ signal, settings }: Invocation, ttl: number | undefined):
   return { signal, ...(ttl !== undefined && { ttl }), ...(isTimeoutGiven && { timeoutMs }) };
 }
 
-/** Holds the lock or leadership while the program runs, or until Ctrl+C if there is no program. Then releases it. */
+/**
+ * Holds the lock or leadership while the program runs, or until Ctrl+C if there is no program. Then releases the lock
+ * or leadership.
+ */
 async function hold(
   invocation: Invocation,
   ownership: Ownership,

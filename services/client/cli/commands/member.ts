@@ -181,7 +181,10 @@ async function replace(
   return promoteMember(invocation, id, waitMs);
 }
 
-/** Returns `before` with the change. It does not read the members again, because that could fail after a success. */
+/**
+ * Returns `before` with the change. The members are not read again, because that read could fail after the change has
+ * succeeded.
+ */
 async function changeMember(
   invocation: Invocation,
   before: MemberList,
@@ -199,7 +202,7 @@ async function changeMember(
   return { ...before, members: members.sort((a, b) => a.id - b.id) };
 }
 
-/** Retries the promotion until the leader accepts it, which it does when the learner has almost the whole log. */
+/** Retries the promotion until the leader accepts it. The leader does so when the learner has almost the whole log. */
 async function promoteMember(
   invocation: Invocation,
   id: number,
@@ -230,7 +233,9 @@ async function promoteMember(
   }
 }
 
-/** A learner without entries may be receiving a snapshot. More often it does not run, or has another address. */
+/**
+ * A learner without entries may be receiving a snapshot. More often the learner does not run, or has another address.
+ */
 function startHint({ matchIndex, address }: Member): string {
   if (matchIndex > 0) return '';
   return `; if this lasts, check that it runs at ${address || 'its address'}, and read its log`;

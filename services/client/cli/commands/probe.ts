@@ -72,7 +72,7 @@ export const probe: Command<[string[]], ProbeOptions> = {
   },
 };
 
-/** A probe occupies the prompt, so it takes the command that causes the failure: `probe kill leader`. */
+/** A probe occupies the prompt, so the command that causes the failure is an argument: `probe kill leader`. */
 async function probeDuring(
   injectFault: (during: Invocation) => Promise<ExitCode>,
   invocation: Invocation,
@@ -88,7 +88,7 @@ async function probeDuring(
   };
   const exit = probeOwnKeys(probing, options).finally(() => stop.abort());
   const faulted = injectAndWait().finally(() => stop.abort());
-  // Both must have ended before the next prompt, even if one fails.
+  // The probe and the fault must both have ended before the next prompt, even if one of them fails.
   await Promise.allSettled([exit, faulted]);
   return faulted.then(() => exit);
 }
@@ -113,7 +113,7 @@ async function runProbe(
   durationSeconds: number | undefined,
 ): Promise<ExitCode> {
   const client = await invocation.client();
-  // This read checks the user's rights before the first output. It is stale, so that it needs no leader.
+  // This read checks the user's rights before the first output. The read is stale, so that it needs no leader.
   await client.range({ prefix }, { ...invocation.callOptions(), consistency: 'stale' });
   const display = new Display(invocation);
   const stop = new AbortController();

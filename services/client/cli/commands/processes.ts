@@ -1,6 +1,6 @@
 /**
  * The commands that need control of the processes, such as `kill`, `isolate` and `logs`. The launcher of `npm start`
- * carries them out. Everywhere else they say what to do instead.
+ * carries them out. Without a launcher, the commands say what to do instead.
  */
 import { COMMAND_NAMES } from '#runtime/text/command-names.js';
 import { ANY_STATE, findServices } from '../cluster/services.js';
@@ -17,7 +17,7 @@ const PROXY = /^prox(?:y-?\d*|ies)$/i;
 interface Subject {
   readonly name: string;
   readonly pid: string;
-  /** Its systemd unit. */
+  /** The systemd unit of the process. */
   readonly unit: string;
 }
 

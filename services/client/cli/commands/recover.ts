@@ -1,6 +1,6 @@
 /**
  * `relevo recover` is the last resort after a permanent loss of quorum. It reads the data directory of one surviving
- * node (the survivor), and describes the data, writes a backup, or makes it the first node of a new cluster.
+ * node (the survivor), and describes the data, writes a backup, or makes the survivor the first node of a new cluster.
  */
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -95,8 +95,8 @@ function toFirstNode(
 }
 
 /**
- * Replaces the directory by that of a new cluster, and keeps the old one beside it. The old one is read under its lock,
- * because a node that is still shutting down may add entries.
+ * Replaces the data directory by that of a new cluster, and keeps the old directory under another name. The old
+ * directory is read under its lock, because a node that is still shutting down may add entries.
  */
 async function replaceWithNewCluster(
   invocation: Invocation,

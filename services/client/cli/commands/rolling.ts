@@ -20,7 +20,7 @@ const OLD_PROCESS_MS_MAX = 10_000;
 
 /**
  * A name, a host, or an IPv6 address in brackets, which can neither start a shell command nor be taken for an option.
- * Quoting would not be enough: the placeholder may stand inside quotes, and ssh passes it to a second shell.
+ * Quoting would not be enough: the placeholder may stand inside quotes, and ssh passes the command to a second shell.
  */
 const SAFE_WORD = /^(?:(?!-)[\p{L}\p{N}._:-]+|\[[\da-f:.]+\])$/iu;
 
@@ -136,7 +136,7 @@ async function transferLeadership(
   invocation.print.line(`${name}: transferred the leadership to ${next?.name ?? `node ${leader}`}`);
 }
 
-/** Fills in the placeholders. Their values come from the cluster, so an unsafe one causes a PreconditionFailed. */
+/** Fills in the placeholders. Their values come from the cluster, so an unsafe value causes a PreconditionFailed. */
 function expandTemplate(template: string, { name, nodeId, address }: NodeState): string {
   const values = { name, id: String(nodeId), host: address.replace(/:\d+$/, '') };
   return template.replace(/\{(name|id|host)\}/g, (placeholder, field: keyof typeof values) => {
@@ -148,7 +148,10 @@ function expandTemplate(template: string, { name, nodeId, address }: NodeState):
   });
 }
 
-/** Returns the exit status. The output goes to standard error, so that it is not mistaken for that of this command. */
+/**
+ * Returns the exit status. The shell's output goes to standard error, so that it is not mistaken for the output of
+ * `rolling`.
+ */
 function runShell(invocation: Invocation, shellCommand: string): Promise<number> {
   return new Promise((resolve, reject) => {
     const child = spawn(shellCommand, {

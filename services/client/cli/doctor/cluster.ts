@@ -39,7 +39,7 @@ export interface Answer {
   readonly view: ClusterView | null;
   /** The error message, or an empty string if the process answered. */
   readonly failure: string;
-  /** How far its clock is ahead of this host's clock, in ms. */
+  /** How far the clock of the process is ahead of this host's clock, in ms. */
   readonly aheadMs: number;
 }
 
@@ -102,7 +102,8 @@ export function combineNodeViews(
 
 /**
  * Returns the nodes of the settings, without those that were removed and do not answer, and with the members that were
- * added. `answers` has the order of `nodes`. If this cluster does not answer, it returns the nodes of the settings.
+ * added. `answers` has the order of `nodes`. If this cluster does not answer, the function returns the nodes of the
+ * settings.
  */
 export function currentNodes(
   { nodes, clusterName }: ExpectedCluster,

@@ -51,7 +51,7 @@ function checkOwners(directory: string): Finding[] {
   ];
 }
 
-/** Lists the JSON files of a directory with their owners. The list is empty if this user may not read it. */
+/** Lists the JSON files of a directory with their owners. The list is empty if this user may not read the directory. */
 function listOwners(subdirectory: string): { readonly path: string; readonly owner: number }[] {
   try {
     const paths = readdirSync(subdirectory).map((name) => join(subdirectory, name));

@@ -1,8 +1,8 @@
-/** Reports how far back `relevo undo` can go, and warns if heavy writers have made that short. */
+/** Reports how far back `relevo undo` can go, and warns if heavy writers have shortened the history. */
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import { okFinding, warnFinding, type Finding } from './finding.js';
 
-/** A history that its size has limited should cover this time, because people often notice a mistake only on the next day. */
+/** A full history should still cover this many minutes, because people often notice a mistake only on the next day. */
 const FULL_HISTORY_MINUTES_MIN = 24 * 60;
 /** A history counts as full at half of a limit: of the default HISTORY_BYTES, or of half the room that the data leaves. */
 const FULL_BYTES = 128 * 1024 * 1024;
@@ -23,7 +23,7 @@ export function checkHistory({ nodes, clockMs }: ClusterView): Finding[] {
   // `dataBytes` includes the history. A limit of 0 means no quota.
   const roomBytes = (dataLimitBytes || Infinity) - dataBytes + historyBytes;
   const isFull = historyBytes >= Math.min(roomBytes * FULL_SHARE_OF_ROOM, FULL_BYTES);
-  // A restore, HISTORY_REVISIONS and a compaction by a client shorten it too, but on purpose.
+  // A restore, HISTORY_REVISIONS and a compaction by a client shorten the history too, but on purpose.
   if (!isFull || minutes >= FULL_HISTORY_MINUTES_MIN) return [okFinding('history', seen)];
   return [warnFinding('history', `${seen}; it was shortened by heavy writers`, REMEDY)];
 }

@@ -26,7 +26,7 @@ export interface Target extends Pick<Destination, 'kind' | 'host'> {
   readonly setting: string;
 }
 
-/** Returns one finding for the name of the target and, if it resolves, one for each port. */
+/** Returns one finding for the name of the target and, if the name resolves, one finding for each port. */
 export async function checkReachability(target: Target): Promise<Finding[]> {
   const { name, host, setting, ports } = target;
   const subject = `name of ${name}`;

@@ -5,7 +5,7 @@ import { isPortOpen } from '#runtime/rpc/transport/port-probe.js';
 
 const FIRST_TIMEOUT_MS = 3_000;
 
-/** Makes a call to `address`, and repeats it once if it times out although the port is open. */
+/** Makes a call to `address`, and retries once if the call times out although the port is open. */
 export async function retryIfSlow<Result>(
   address: string,
   call: (timeoutMs: number) => Promise<Result>,

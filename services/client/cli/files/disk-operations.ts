@@ -40,7 +40,10 @@ export function readDirectory<Result>(directory: string, steps: Steps<Result>): 
   return runSteps(steps, (operation) => performRead(directory, operation));
 }
 
-/** Like `readDirectory`, for steps that print. It reads more only when the reader of `output` has taken the earlier lines. */
+/**
+ * Like `readDirectory`, for steps that print. Reading continues only when the reader of `output` has taken the earlier
+ * lines.
+ */
 export async function streamDirectory(
   directory: string,
   steps: Steps<void>,

@@ -1,5 +1,5 @@
 /**
- * Locks a directory while a command changes it. It is the lock that a node holds on its data, so `restore`, `recover`
+ * Locks a directory while a command changes it. A node holds the same lock on its data, so `restore`, `recover`
  * and `certs` exclude running nodes and each other.
  */
 import { mkdirSync } from 'node:fs';
@@ -11,8 +11,8 @@ import { DirectoryHeld, lockDirectory } from '#runtime/lifecycle/index.js';
 import { PreconditionFailed } from '../exit-code.js';
 
 /**
- * Creates `directory` if it is missing, and runs `work` while no node and no other command can use it. Throws `PreconditionFailed` if one
- * does, and `WriteFailed` for errors of the disk.
+ * Creates `directory` if it is missing, and runs `work` while no node and no other command can use it. Throws
+ * `PreconditionFailed` if the directory is in use, and `WriteFailed` for errors of the disk.
  */
 export async function whileLocked<Result>(
   directory: string,
@@ -40,7 +40,7 @@ export async function whileLocked<Result>(
   }
 }
 
-/** Creates the directory with its parents, and syncs each new entry, so that they survive a power loss. */
+/** Creates the directory with its parents, and syncs each new entry, so that the directories survive a power loss. */
 function createDurably(directory: string): void {
   const firstCreated = mkdirSync(directory, { recursive: true, mode: DIRECTORY_MODE });
   if (firstCreated === undefined) return;

@@ -1,4 +1,6 @@
-/** Finds the data directories that the words of `files`, `cat` and `inspect` mean. It also finds that of a stopped node. */
+/**
+ * Finds the data directories that the words of `files`, `cat` and `inspect` mean. This also works for a stopped node.
+ */
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import process from 'node:process';
@@ -9,7 +11,7 @@ import { PreconditionFailed, UsageError } from '../exit-code.js';
 import type { Invocation } from '../invocation.js';
 import { checkReadable, findLocalDirectories } from './data-directory.js';
 
-/** After this time without an answer, only the directories on this host count. */
+/** The timeout for the cluster's status. Without a status, only the directories on this host count. */
 const STATUS_TIMEOUT_MS = 3_000;
 
 /** Each word is a path, or means nodes. Without words, it returns the directories of all nodes on this host. */
@@ -27,7 +29,7 @@ export async function findDirectories(
   return [...nodes.map((node) => shortPath(requireLocal(node))), ...paths];
 }
 
-/** A folder in the working directory hides a node of the same name only if it has files of a node. */
+/** A folder in the working directory hides a node of the same name only if the folder has files of a node. */
 function isPath(word: string): boolean {
   if (word === '.' || word === '..' || /[/\\]/.test(word)) return true;
   return [IDENTITY, LOG].some((name) => existsSync(join(word, name)));
@@ -94,7 +96,7 @@ function findIdentity(directory: string): Identity | null {
   }
 }
 
-/** Returns a path below the working directory as a relative one, and any other unchanged. */
+/** Returns a path below the working directory as a relative path, and any other path unchanged. */
 export function shortPath(path: string): string {
   const short = relative(process.cwd(), path) || '.';
   return short.startsWith('..') ? path : short;

@@ -1,6 +1,7 @@
 /**
  * `relevo inspect --cluster` verifies that all nodes have the same keys. While clients write, the nodes are at
- * different revisions. So it first asks for their revisions, and then for their checksums at the highest one.
+ * different revisions. So the command first asks for their revisions, and then for their checksums at the highest
+ * revision.
  */
 import type { NodeView } from '#proto/generated/relevo/v1/admin.js';
 import type { Invocation } from '../invocation.js';
@@ -18,9 +19,9 @@ interface NodeReport {
   readonly node: number;
   readonly name: string;
   readonly address: string;
-  /** The revision is null if the node has not answered. */
+  /** The node's revision, or null if the node has not answered. */
   readonly revision: number | null;
-  /** The number of keys. It and `sha256` are null if the node was not compared; `problem` then says why. */
+  /** The number of keys. `keys` and `sha256` are null if the node was not compared; `problem` then says why. */
   readonly keys: number | null;
   readonly sha256: string | null;
   readonly problem: string | null;
@@ -39,7 +40,7 @@ export async function compareNodes(invocation: Invocation, isJson: boolean): Pro
   );
   const revision = Math.max(0, ...firstRound.map((node) => node.revision ?? 0));
   const refusal = firstRound.find(({ isRefusal }) => isRefusal)?.problem ?? null;
-  // The revision is 0 if no node has reported one.
+  // The revision is 0 if no node has reported a revision.
   if (revision === 0 && refusal !== null) throw new PreconditionFailed(refusal);
   const nodes = await Promise.all(
     firstRound.map((node) => queryNode(invocation, node, revision, timeoutMs)),

@@ -6,7 +6,7 @@ import { printableLine } from '#core/text/safe-text.js';
 
 const UNREADABLE = 'an entry that this release cannot read';
 
-/** Whether a user has asked for this entry. An unreadable entry may be a write, so it counts as one. */
+/** Whether a user has asked for this entry. An unreadable entry may be a write, so it counts as a write. */
 export function isClientWrite(content: string): boolean {
   const body = parseBody(content);
   if (body?.kind !== 'command') return body === null;

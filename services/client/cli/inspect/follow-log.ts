@@ -15,7 +15,10 @@ import { sleepUnlessAborted } from '../signals.js';
 
 const POLL_MS = 100;
 
-/** Prints the `count` newest writes, and then each new one until Ctrl+C. `all` and JSON have the other entries too. */
+/**
+ * Prints the `count` newest writes, and then each new write until Ctrl+C. With `all` or JSON, the other entries are
+ * printed too.
+ */
 export async function followLog(
   { print, signal, cli }: Invocation,
   directory: string,

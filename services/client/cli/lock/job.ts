@@ -1,6 +1,7 @@
 /**
  * Runs the job of `relevo lock`: a program, and all processes that it starts. No process of the job may outlive the
- * lock. So this class tracks them in the process table, waits for the last one, and terminates all if the lock is lost.
+ * lock. So this class tracks the job's processes in the process table, waits until all have ended, and terminates them
+ * if the lock is lost.
  */
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -14,7 +15,7 @@ import { sleepUnlessAborted } from '../signals.js';
 
 /** The fatal signals that Node can catch safely. SIGINT arrives through `JobOptions.interrupted`, and SIGHUP through `handleHangup`. */
 const FATAL_SIGNALS = 'QUIT TERM USR1 USR2 ALRM VTALRM PROF XCPU IO PWR STKFLT SYS TRAP ABRT';
-/** These signals are caught: a suspended process would lose the lock, and its job would later run without it. */
+/** These signals are caught: a suspended process would lose the lock, and its job would later run without the lock. */
 const SUSPENDING_SIGNALS = 'TSTP TTIN TTOU';
 /** A shell script that reads lists of pids from this process. If this process dies, the script kills the last list. */
 const WATCHDOG = 'while read -r line; do last=$line; done; kill -s KILL -- $last';
@@ -38,22 +39,28 @@ export interface JobOptions {
 
 export class Job {
   readonly #options: JobOptions;
-  /** A separate POSIX session identifies the job's processes. A job on a terminal has none, because it would lose that terminal. */
+  /**
+   * True if the job runs in a separate POSIX session, which identifies its processes. A job on a terminal gets no such
+   * session, because the job would lose that terminal.
+   */
   readonly #hasOwnSession = !isatty(0) && process.platform !== 'win32';
   /** The name of a variable that the job's processes inherit, also those that leave their parent and their session. */
   readonly #markerVariable = `RELEVO_JOB_${randomBytes(8).toString('hex')}`;
   /** The processes that existed before the job. An id is a pid with a start time, so it is never reused. */
   readonly #earlierProcesses = new Set(listProcesses().map(({ id }) => id));
-  /** The ids of the processes that got SIGTERM. A second one could interrupt their cleanup. */
+  /** The ids of the processes that got SIGTERM. A second SIGTERM could interrupt their cleanup. */
   readonly #sentSigterm = new Set<string>();
   #processes: readonly ProcessRow[] = [];
-  /** The pid of the program, which also names its session. It is cleared when both have ended: pids are reused. */
+  /**
+   * The pid of the program, which is also the id of its POSIX session. The pid is cleared when the program and that
+   * session have ended, because pids are reused.
+   */
   #programPid: number | undefined;
-  /** The exit code of the program is null while it runs. */
+  /** The exit code of the program, or null while it runs. */
   #exitCode: number | null = null;
   #isTerminating = false;
   #wasSuspended = false;
-  /** When the job gets SIGKILL. It is Infinity while the lock is held. */
+  /** The time at which the job gets SIGKILL, or Infinity while the lock is held. */
   #killAt = Infinity;
   #sleepAbort = new AbortController();
 
@@ -146,7 +153,7 @@ export class Job {
   async #waitForExit(updateWatchdog: (pids: readonly number[]) => void): Promise<number> {
     let hasPrintedNote = false;
     for (;;) {
-      // One scan can miss a process that starts another one and then ends.
+      // One scan can miss a process that starts another process and then ends.
       if (this.#refreshProcesses().length === 0) this.#refreshProcesses();
       const pids = this.#processes.map(({ pid }) => pid);
       if (this.#exitCode !== null && pids.length === 0) return this.#exitCode;

@@ -1,6 +1,6 @@
 /**
  * Lists the running processes of this host, so that `Job` can find all descendants of its program. Node has no API for
- * this, so it reads /proc on Linux and runs `ps` elsewhere.
+ * this, so this file reads /proc on Linux and runs `ps` elsewhere.
  */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ export interface ProcessRow {
   /** The pid together with the start time. Unlike a pid, it is never reused. */
   readonly id: string;
   readonly parent: number;
-  /** Its session on Linux, and its process group elsewhere. */
+  /** The id of the process's POSIX session on Linux, and of its process group elsewhere. */
   readonly group: number;
 }
 

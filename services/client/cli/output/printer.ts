@@ -17,7 +17,10 @@ type Colors = Record<
   (text: string) => string
 >;
 
-/** Stands for ESC in our colour codes, so that they survive escaping. It is random, so that no input can forge it. */
+/**
+ * The placeholder for ESC in our colour codes, so that they survive escaping. It is random, so that input cannot forge
+ * it.
+ */
 const ESCAPE_PLACEHOLDER = randomUUID();
 
 function createColors(isOn: boolean): Colors {

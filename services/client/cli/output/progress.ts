@@ -14,7 +14,9 @@ export class Progress {
     this.#reportedAt = invocation.cli.now();
   }
 
-  /** Prints a line such as "checked 120 of 500 MiB" if one is due. `total` is in bytes, or null if it is unknown. */
+  /**
+   * Prints a line such as "checked 120 of 500 MiB" if a report is due. `total` is in bytes, or null if it is unknown.
+   */
   update(label: string, bytes: number, total: number | null): void {
     const now = this.#invocation.cli.now();
     if (now - this.#reportedAt < REPORT_INTERVAL_MS) return;

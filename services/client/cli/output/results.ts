@@ -4,12 +4,14 @@ import type { Invocation } from '../invocation.js';
 import { ExitCode } from '../exit-code.js';
 import { bytesJson } from '../../library/results.js';
 
-/** The time for looking up the name of the answering node. It is short, because it delays a finished answer. */
+/**
+ * The timeout for looking up the name of the answering node. It is short, because the lookup delays a finished answer.
+ */
 const NAME_TIMEOUT_MS = 1_000;
 
 /**
  * Returns a suffix such as ` (from bob)` on a terminal, and otherwise nothing. It never fails, because the request has
- * succeeded: without a name, it shows the id.
+ * succeeded: without a name, the suffix shows the node's id.
  */
 export async function formatSource(
   invocation: Invocation,
@@ -25,8 +27,8 @@ export async function formatSource(
 }
 
 /**
- * Reports a key that does not exist. Scripts must be able to tell it from an empty value, so it has its own exit code,
- * and only the JSON formats write to standard output.
+ * Reports a key that does not exist. Scripts must be able to tell a missing key from an empty value, so a missing key
+ * has its own exit code, and only the JSON formats write to standard output.
  */
 export async function reportMissing(
   invocation: Invocation,

@@ -40,7 +40,7 @@ export class StandardStream implements Output {
     return columns > 0 ? columns : DEFAULT_COLUMNS;
   }
 
-  /** The error of the write that failed, or null. It is final after `flush`. */
+  /** The error of the write that failed, or null. The value is final after `flush`. */
   get failure(): NodeJS.ErrnoException | null {
     return this.#failure;
   }

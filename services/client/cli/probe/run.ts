@@ -18,7 +18,7 @@ const STATUS_INTERVAL_MS = 100;
 const STATUS_TIMEOUT_MS = 2_000;
 /** With this delay, a cluster that refuses every write causes only one line per second. */
 const RETRY_DELAY_MS = 1_000;
-/** The time for the last requests after the stop signal. Removing the keys then gets the same time again. */
+/** The timeout for the last requests after the stop signal. Removing the keys then gets the same timeout again. */
 const FINISH_TIMEOUT_MS = 3_000;
 
 /** These problems occur in every failover, and other events cover them. The empty text means no problem. */

@@ -107,7 +107,7 @@ export class Completer {
     return [...(wanted.includes('running') ? roles : []), ...names, 'all'];
   }
 
-  /** Lists the keys with this prefix. They are quoted if they need it, or if the user has typed an opening quote. */
+  /** Lists the keys with this prefix. A key is quoted if it needs quotes, or if the user has typed an opening quote. */
   async #listKeys(typed: string): Promise<string[]> {
     const signal = AbortSignal.timeout(TIMEOUT_MS);
     const client = await this.#connections.client(this.#settings, signal);

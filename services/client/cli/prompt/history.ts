@@ -1,6 +1,6 @@
 /**
- * Saves the lines of the prompt in a file, newest last, so that the next prompt can recall them. Only its owner can
- * read the file, because it contains keys and values. Lines with a password are left out.
+ * Saves the lines of the prompt in a file, newest last, so that the next prompt can recall them. Only the file's owner
+ * can read it, because it contains keys and values. Lines with a password are left out.
  */
 import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';

@@ -12,7 +12,10 @@ import type { Settings } from '../settings.js';
 import type { Command } from '../command.js';
 import type { CliEnvironment } from '../environment.js';
 
-/** Each prompt waits for the status, to show the leader. After this time, it appears without one. */
+/**
+ * The timeout for reading the status before each prompt. After this timeout, the prompt appears without the leader's
+ * name.
+ */
 const STATUS_TIMEOUT_MS = 300;
 const HISTORY_LINES = 1_000;
 
@@ -35,7 +38,7 @@ export class Prompt {
   readonly #print: Printer;
   readonly #pendingLines: string[] = [];
   #readline: Interface | null = null;
-  /** Aborts the line that is running. It is null between lines. */
+  /** The controller that aborts the running line, or null between lines. */
   #commandAbort: AbortController | null = null;
   #isClosed = false;
   #isAsking = false;
@@ -107,7 +110,7 @@ export class Prompt {
     return readline;
   }
 
-  /** Ctrl+C ends the running command. Otherwise it clears the typed text. If there is none, it ends the prompt. */
+  /** Ctrl+C ends the running command. If no command runs, it clears the typed text. Without text, it ends the prompt. */
   #onInterrupt(readline: Interface): void {
     if (this.#commandAbort !== null) {
       this.#options.output.write('^C\n');

@@ -16,7 +16,10 @@ import type { CliEnvironment } from '../environment.js';
 export interface LineContext extends Omit<CommandContext, 'summary' | 'format'> {
   /** The defaults for the options of the line. */
   readonly settings: Settings;
-  /** The prompt owns the terminal, so it asks the questions of its commands. A script asks none. */
+  /**
+   * The function with which a command asks the user. The prompt supplies it, because the prompt owns the terminal. A
+   * script asks no questions.
+   */
   readonly ask?: CliEnvironment['ask'];
 }
 
@@ -54,7 +57,10 @@ export async function runLine(line: string, context: LineContext): Promise<ExitC
   }
 }
 
-/** Passes the settings of the prompt to a line as environment variables, so that the line's flags override them. */
+/**
+ * Passes the settings of the prompt to a line as environment variables, so that the line's flags override these
+ * settings.
+ */
 function createLineEnvironment(cli: CliEnvironment, settings: Settings): CliEnvironment {
   const { endpoints, timeoutMs, consistency, tlsDirectory, plaintext, user } = settings;
   // If the TLS files follow from TLS_DIR, their variables stay empty, so that a line can name another directory.

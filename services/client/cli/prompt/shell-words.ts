@@ -37,7 +37,7 @@ function readWord(line: string, start: number): ParsedWord {
   return { word: option + word, end };
 }
 
-/** A backslash escapes whitespace, or a quote at the start of the word. Everywhere else it is literal. */
+/** A backslash escapes whitespace, or a quote at the start of the word. Any other backslash is literal. */
 function readBareWord(line: string, start: number): ParsedWord {
   const closingAt = isOpeningBracket(line.charAt(start)) ? findClosingBracket(line, start) : null;
   let at = closingAt === null ? start : closingAt + 1;
@@ -56,7 +56,7 @@ function readBareWord(line: string, start: number): ParsedWord {
   return { word, end: at };
 }
 
-/** `'...'` is literal. A backslash escapes any character outside of quotes, but only a special one in `"..."`. */
+/** `'...'` is literal. A backslash escapes any character outside of quotes, but only a special character in `"..."`. */
 function readQuotedWord(line: string, start: number): ParsedWord {
   let word = '';
   // The quote character that is currently open, or '' outside of quotes.

@@ -117,7 +117,7 @@ function findChoices(
   }
 
   const largest = deletions.toSorted((a, b) => a.counts.deleted - b.counts.deleted).at(-1);
-  // The choices above already cover the only deletion, and one that is the last change.
+  // The choices above already cover the only deletion, and a deletion that is the last change.
   if (largest && deletions.length > 1 && largest.revision !== last.revision) {
     const { deleted } = largest.counts;
     if (deleted > 1)

@@ -4,7 +4,7 @@ import { PreconditionFailed } from '../exit-code.js';
 import { formatBytes } from '../output/bytes.js';
 import type { Entry } from './plan.js';
 
-/** It names no revision and no time, so the file changes only with its keys. */
+/** The first line of an export. It names no revision and no time, so the file changes only with its keys. */
 export const EXPORT_HEADER = String.raw`# Keys and values for "relevo import". Escapes: \\ \n \r \t \xNN`;
 /** The last line of an export. It has no count or checksum, because people edit the file. */
 export const EXPORT_END = '# end';
@@ -19,7 +19,7 @@ const invalid = (location: string, problem: string): Error =>
 
 /**
  * Returns sorted entries. It ignores what editors add: CRLF, and blanks around keys and values.
- * An export must end with `EXPORT_END`, and with `needsEnd` any text must.
+ * An export must end with `EXPORT_END`, and with `needsEnd` so must any other text.
  */
 export function parseKeyText(bytes: Buffer, name: string, needsEnd = false): Entry[] {
   const entries: LocatedEntry[] = [];
@@ -93,7 +93,7 @@ export function parseEtcdJson(bytes: Buffer, name: string): Entry[] {
       };
     }),
   );
-  // etcdctl omits an empty value, so a list of only empty values looks the same as one of --keys-only.
+  // etcdctl omits an empty value, so a list of only empty values looks the same as the output of --keys-only.
   if (kvs.length > 0 && !kvs.some((pair: object) => 'value' in pair)) {
     throw invalid(
       name,

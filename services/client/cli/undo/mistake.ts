@@ -27,7 +27,7 @@ export type Mistake =
 export interface MistakeOptions {
   /** The location of an archive. */
   readonly archive?: string;
-  /** Undo the mistake also in the keys that have changed since. */
+  /** If true, undo the mistake also in the keys that have changed since. */
   readonly overwrite?: true;
 }
 
@@ -99,7 +99,8 @@ async function* refuseEmpty(
 
 /**
  * Returns the sorted keys that were deleted after the moment, each with the value of its last deletion. An archive lacks the
- * newest revisions, so the history always has the last word. `isPartial` means that there is a gap between the two.
+ * newest revisions, so the deletions in the cluster's history override those in the archive. `isPartial` means that
+ * there is a gap between the archive and the history.
  */
 async function readDeleted(
   invocation: Invocation,
@@ -110,7 +111,7 @@ async function readDeleted(
   const deleted = new Map<string, Entry>();
   const record = (entry: Entry): void => {
     const name = entry.key.toString('latin1');
-    // No plan writes a value with a lease, so such a value must not replace an earlier one.
+    // No plan writes a value with a lease, so such a value must not replace an earlier value.
     if (!hasLease(entry) || !deleted.has(name)) deleted.set(name, entry);
   };
   const revision = await (archive === undefined

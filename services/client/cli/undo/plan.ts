@@ -1,6 +1,6 @@
 /**
  * Computes the writes of `undo` and `import` by comparing sorted states. Only the differences stay in memory. A key with
- * a lease belongs to a running program, so no plan creates, changes or deletes one.
+ * a lease belongs to a running program, so no plan creates, changes or deletes such a key.
  */
 import { hasCode, type LeaseId, type Pair } from '../../index.js';
 import type { Invocation } from '../invocation.js';
@@ -11,7 +11,7 @@ import { readScope, type Scope } from './scope.js';
 export interface Entry {
   readonly key: Buffer;
   readonly value: Buffer;
-  /** 0 means no lease. It is missing if the source has no leases. */
+  /** The key's lease, or 0 for no lease. The field is missing if the source has no leases. */
   readonly lease?: LeaseId;
 }
 
@@ -35,13 +35,13 @@ export interface Step {
 }
 
 export interface Plan {
-  /** In the order of their keys. */
+  /** The writes, in the order of their keys. */
   readonly edits: readonly Edit[];
   /** The keys that stay as they are, because they have a lease now or in the source. */
   readonly leased: readonly Edit[];
   /** The keys that stay as they are, because they do not have the expected value. */
   readonly conflicts: readonly Buffer[];
-  /** The source may lack a part of the mistake. */
+  /** True if the source may lack a part of the mistake. */
   readonly isPartial?: boolean;
 }
 

@@ -78,7 +78,7 @@ function excerpt(value: Buffer, start: number): string {
   return `${from > 0 ? '...' : ''}${text}${to < value.length ? '...' : ''}`;
 }
 
-/** Returns the bytes with which both begin, without a part of a UTF-8 character. */
+/** Returns the bytes with which both values begin, without a part of a UTF-8 character. */
 function commonPrefix(a: Buffer, b: Buffer): Buffer {
   const at = a.findIndex((byte, index) => byte !== b[index]);
   return at === -1 ? a : a.subarray(0, startOfCharacter(a, at));

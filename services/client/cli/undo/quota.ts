@@ -9,7 +9,7 @@ const BYTES_PER_KEY = 200;
 
 /**
  * Returns groups of edits, to be written one after the other. Deletions come last, so that a renamed key is never missing
- * under both names. They come first only if the puts need the space that they free. Throws PreconditionFailed if the result
+ * under both names. Deletions come first only if the puts need the freed space. Throws PreconditionFailed if the result
  * would not fit into the quota of this node.
  */
 export function orderForQuota(edits: readonly Edit[], node: NodeState | undefined): Edit[][] {
@@ -17,7 +17,7 @@ export function orderForQuota(edits: readonly Edit[], node: NodeState | undefine
   const deletions = edits.filter(({ target }) => target === null);
   // A limit of 0 means that the node reports no quota.
   if (node === undefined || node.dataLimitBytes === 0) return [[...puts, ...deletions]];
-  // The history counts as free, because the leader compacts it to make room.
+  // The history counts as free, because the leader compacts the history to make room.
   const freeBytes = node.dataLimitBytes - node.dataBytes + (node.historyBytes ?? 0);
   // etcd does not compact by itself, so a replaced value frees nothing there.
   const growthOf = ({ current, target }: Edit): number =>

@@ -21,7 +21,7 @@ interface ReplayOptions extends ReplayEnd, Pick<WatchOptions, 'previous'> {
 
 /**
  * Yields the changes of the revisions `from` to `to`, as far as they are not compacted. Throws a `RelevoError` with the
- * code `unimplemented` if it needs a report of progress from an etcd that is too old for that.
+ * code `unimplemented` if the replay needs a report of progress from an etcd that is too old for that.
  */
 export async function* replay(
   invocation: Invocation,

@@ -8,7 +8,7 @@ import { replay, type ReplayEnd } from './replay.js';
 
 /** Without `diff`, a revision keeps only this many of its changes. */
 const SAMPLE_CHANGES = 3;
-/** Each window of `readNewest` has this many times the revisions of the one before. */
+/** Each window of `readNewest` has this many times the revisions of the previous window. */
 const WINDOW_GROWTH = 4;
 /** A step of `searchLateChange` grows by this share of the distance. Larger steps would miss keys that existed only briefly. */
 const STEP_GROWTH = 1 / 8;
@@ -29,7 +29,7 @@ export interface RevisionList {
   readonly oldest: Pick<RevisionStamp, 'revision' | 'time'>;
   /** Whether `limit` has left out older revisions. */
   readonly more: boolean;
-  /** The newest comes last. */
+  /** The revisions in order, the newest last. */
   readonly revisions: readonly StampedRevision[];
 }
 
@@ -73,7 +73,9 @@ export async function listRevisions(
   };
 }
 
-/** Runs `read`, which replays changes up to `newest`. If etcd is too old for that, it runs it again with another end. */
+/**
+ * Runs `read`, which replays changes up to `newest`. If etcd is too old for that, `read` runs again with another end.
+ */
 export async function replayUpTo<Result>(
   invocation: Invocation,
   keys: KeySelector,
@@ -90,7 +92,10 @@ export async function replayUpTo<Result>(
   return read({ to, endsWithChange: true });
 }
 
-/** A watch reads only forwards. So this replays ever longer windows, the newest first, until it has more than `limit`. */
+/**
+ * A watch reads only forwards. So this replays ever longer windows, the newest first, until it has more than `limit`
+ * revisions.
+ */
 async function readNewest(
   invocation: Invocation,
   keys: KeySelector,

@@ -30,7 +30,7 @@ export interface PlanOptions {
 interface EarlierPlans {
   /** The file that already has this plan. */
   readonly resumes?: SavedPlan;
-  /** The plan that this one takes back. */
+  /** The earlier plan that this plan takes back. */
   readonly rollsBack?: SavedPlan;
 }
 
@@ -44,7 +44,8 @@ export function addPlanOptions(parser: Parser): Parser {
 
 /**
  * Returns the cluster's id and the state of its newest node, if the status can be read. Nodes report periodically, and a
- * report from before a deletion would show too little room. So this waits a little for one with `minRevision`.
+ * report from before a deletion would show too little room. So this waits a little for a report that has reached
+ * `minRevision`.
  */
 export async function readCluster(invocation: Invocation, minRevision = 0) {
   for (let polls = 1; ; polls++) {
@@ -98,13 +99,16 @@ export async function runPlan(
   return exitCodeForPlan(plan);
 }
 
-/** It is 1 if a key does not get its value. A value with a lease does not count, because it belongs to its program. */
+/**
+ * Returns the exit code 1 if a key does not get its value. A value with a lease does not count, because it belongs to a
+ * running program.
+ */
 function exitCodeForPlan({ conflicts, leased, isPartial }: Plan): ExitCode {
   const isBlocked = leased.some(({ target }) => target !== null && !hasLease(target));
   return conflicts.length > 0 || isBlocked || isPartial ? ExitCode.negative : ExitCode.ok;
 }
 
-/** Prints a line for people. It stays out of standard output if that has a format for programs. */
+/** Prints a line for people. The line goes to standard error if standard output has a format for programs. */
 const show = ({ print }: Invocation, line: string): void =>
   print.format === 'table' ? print.line(line) : print.note(line);
 

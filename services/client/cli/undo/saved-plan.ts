@@ -1,6 +1,6 @@
 /**
- * A plan on the operator's disk. Its writes can make the cluster compact both the values that they bring back and those
- * that they replace. So both are saved before the first write.
+ * A plan on the operator's disk. The plan's writes can make the cluster compact both the values that the plan brings
+ * back and the values that it replaces. So both sets of values are saved before the first write.
  *
  * `NAME.jsonl` has a header, and a line for each key: `[key, value before, value after, revision before]`. Bytes are
  * base64, and null is a missing key. `NAME.jsonl.progress` has a line `EVENT "key"` for each `WriteEvent`, and
@@ -32,14 +32,14 @@ const FORMAT = 1;
 const RETENTION_MS = 7 * 24 * 60 * 60_000;
 /** The first line of a progress file that has all events of its plan. */
 const PROGRESS_START = 'start';
-/** A plan, or the temporary file of one whose writer was killed. */
+/** A plan, or the temporary file of a plan whose writer was killed. */
 const FILE_NAME = /^plan-[\dT-]+Z-[\da-f]{8}\.jsonl(\..+\.tmp)?$/;
 
 type Line = [key: string, before: string | null, after: string | null, modRevision: number];
 
 interface Header {
   readonly plan: number;
-  /** Null if the cluster did not report its status. */
+  /** The id of the cluster, or null if the cluster did not report its status. */
   readonly clusterId: string | null;
   /** The checksum of the other lines, without their line breaks. */
   readonly sha256: string;
@@ -56,7 +56,7 @@ export class SavedPlan {
     this.#donePath = `${this.path}.done`;
   }
 
-  /** Returns the plans in the directory, the oldest first. A directory that cannot be read has none. */
+  /** Returns the plans in the directory, the oldest first. A directory that cannot be read has no plans. */
   static list(directory: string): SavedPlan[] {
     try {
       const names = readdirSync(directory).filter((name) => FILE_NAME.test(name));
@@ -66,7 +66,7 @@ export class SavedPlan {
     }
   }
 
-  /** Writes and syncs a plan, and removes those that were finished `RETENTION_MS` ago. Throws `WriteFailed`. */
+  /** Writes and syncs a plan, and removes the plans that were finished `RETENTION_MS` ago. Throws `WriteFailed`. */
   static save(directory: string, clusterId: string | null, edits: readonly Edit[]): SavedPlan {
     // An example is `plan-2026-11-26T193000Z-0a1b2c3d.jsonl`.
     const time = new Date().toISOString().replace(/:|\.\d+/g, '');
@@ -135,7 +135,10 @@ export class SavedPlan {
     return steps.filter(({ key }) => !counts.has(progressLine('written', key)));
   }
 
-  /** Returns the steps that take the plan back. They skip a key that the plan never wrote, even if it has the planned value. */
+  /**
+   * Returns the steps that take the plan back. They skip a key that the plan never wrote, even if the key has the
+   * planned value.
+   */
   reversed(steps: readonly Step[]): Step[] {
     const counts = this.#countProgressLines();
     return steps.map((step) => {
@@ -180,7 +183,7 @@ export class SavedPlan {
   }
 }
 
-/** Returns whether it worked. A full or read-only disk must not stop the writes to the cluster halfway. */
+/** Returns whether `write` succeeded. A full or read-only disk must not stop the writes to the cluster halfway. */
 function tryWrite(write: () => void): boolean {
   try {
     write();

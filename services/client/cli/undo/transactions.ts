@@ -4,7 +4,10 @@ import { hasCode, RelevoError, type Txn, type TxnResult } from '../../index.js';
 import type { Invocation } from '../invocation.js';
 import type { Edit } from './plan.js';
 
-/** Servers accept 128 operations by default. In front of etcd, the proxy needs three of them to retry safely. */
+/**
+ * Servers accept 128 operations by default. In front of etcd, the proxy needs three of these operations to retry
+ * safely.
+ */
 export const BATCH_KEYS = 125;
 /** Servers accept requests of 1,536 KiB by default. The rest is for the envelope. */
 const BATCH_BYTES = 1_500 * 1024;
@@ -54,8 +57,8 @@ export function splitIntoBatches(edits: readonly Edit[], keysMax: number): Batch
 }
 
 /**
- * A single batch is written completely or not at all. Several are not atomic anyway, so one that fails is halved until
- * only the keys at fault are skipped. Otherwise one busy key would hold back its neighbours for ever.
+ * A single batch is written completely or not at all. Several batches are not atomic anyway, so a batch that fails is
+ * halved until only the keys at fault are skipped. Otherwise one busy key would hold back its neighbours for ever.
  */
 export async function writeBatches(
   invocation: Invocation,

@@ -59,7 +59,7 @@ Give - as the password to read it from standard input.`,
 );
 
 export const user = withSubcommands('user', 'show or change the users', USER_ACTIONS, runAction, {
-  help: '\nA user without a password cannot log in with one, and cannot get one later. Give - as the password to read it from standard input.',
+  help: '\nA user who is added without a password cannot log in by password, and cannot get a password later. Give - as the password to read it from standard input.',
 });
 
 export const role = withSubcommands(
@@ -139,7 +139,7 @@ async function showUsers({ invocation, auth }: ActionContext): Promise<void> {
       return [name, roles.join(', '), hasPassword ? 'yes' : 'no'];
     });
     print.table(['USER', 'ROLES', 'PASSWORD'], rows);
-    if (!isComplete) print.note('only users with the role root see the others');
+    if (!isComplete) print.note('only users with the role root see all users');
   }
 }
 
@@ -159,7 +159,7 @@ async function showRoles({ invocation, auth }: ActionContext): Promise<void> {
       : permissions.map((each) => [name, each.access, formatRange(each)]),
   );
   print.table(['ROLE', 'ACCESS', 'KEYS'], rows);
-  if (!isComplete) print.note('only users with the role root see the others');
+  if (!isComplete) print.note('only users with the role root see all roles');
 }
 
 function formatRange({ key, end }: Permission): string {

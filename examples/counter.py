@@ -1,0 +1,34 @@
+# This program increases a counter, while proxies and leaders may fail. Usage: counter.py PROXY...
+# Before: pip install grpcio-tools, or on Debian: apt install python3-grpc-tools
+#   python3 -m grpc_tools.protoc -I proto --python_out=. --grpc_python_out=. etcd/auth.proto etcd/kv.proto etcd/rpc.proto relevo/v1/extensions.proto
+import collections
+import sys
+import time
+
+import grpc
+from etcd.rpc_pb2 import PutRequest, RangeRequest
+from etcd.rpc_pb2_grpc import KVStub
+from relevo.v1.extensions_pb2 import OpenSessionRequest
+from relevo.v1.extensions_pb2_grpc import ExtensionsStub
+
+proxies = collections.deque(grpc.insecure_channel(proxy) for proxy in sys.argv[1:])
+
+
+def call(stub, method, request, metadata=()):
+    """Sends the request until it has a response. After an error it uses the next proxy."""
+    while True:
+        try:
+            return getattr(stub(proxies[0]), method)(request, timeout=10, metadata=metadata)
+        except grpc.RpcError as error:
+            trailers = dict(error.trailing_metadata() or ())
+            if trailers.get("relevo-outcome") == "refused" or trailers.get("relevo-code", "").startswith("answer-"):
+                raise
+            proxies.rotate(-1)
+            time.sleep(0.05)
+
+
+session = call(ExtensionsStub, "OpenSession", OpenSessionRequest()).session
+for number in range(1, 501):
+    put = PutRequest(key=b"counter", value=str(number).encode())
+    call(KVStub, "Put", put, [("relevo-request-id", f"{session}:{number}")])
+print(call(KVStub, "Range", RangeRequest(key=b"counter")).kvs[0].version)

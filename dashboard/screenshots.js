@@ -1,4 +1,4 @@
-// `node dashboard/screenshots.js` makes the pictures of the README in docs/pictures, in light and dark:
+// `node dashboard/screenshots.js` makes the pictures of the dashboard in docs/pictures, in light and dark:
 // a failover of a running cluster, and the data browser. It needs ffmpeg, and Debian's Chromium or CHROMIUM_PATH.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';

@@ -42,7 +42,7 @@ export function exerciseWarning(exercises: readonly string[]): readonly string[]
     rule,
     `EXERCISE: this cluster runs YOUR CODE for: ${exercises.join(', ')}`,
     'It may lose or damage data. Its files are deleted when you leave.',
-    'exercises/real-cluster.md says what to try.',
+    'exercises/README.md says what to try.',
     rule,
   ];
 }

@@ -1,5 +1,5 @@
 /**
- * The module `relevo/testing`: a real cluster for the tests of other programs (docs/test-cluster.md). The launcher runs
+ * The module `relevo/testing`: a real cluster for the tests of other programs (docs/clients.md). The launcher runs
  * in a supervisor process (`test-supervisor/main.ts`). This side uses no timer, because a test may fake them.
  */
 import { spawn, type ChildProcess } from 'node:child_process';

@@ -1,5 +1,5 @@
 /**
- * The program of `npm run scenario`: it runs scenarios and explains them step by step (docs/scenarios.md). The exit
+ * The program of `npm run scenario`: it runs scenarios and explains them step by step (docs/teaching.md). The exit
  * status is 0 if all have passed, 1 if one has failed, and 2 for a wrong command or an invalid scenario.
  */
 import { CommanderError } from 'commander';

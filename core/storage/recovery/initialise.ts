@@ -54,7 +54,7 @@ lock.json       {"lock": the process that uses this directory, or used it last; 
 addresses.json  the last IP addresses of other nodes, if they have host names
 quarantine/     only if needed: files that recovery removed or another program changed, each with the reason
 
-docs/files.md in Relevo's source explains each line.
+docs/files.md in Relevo's source has examples, and core/storage/FORMAT.md the exact format.
 
 Change nothing here by hand: log, snapshot, identity and vote have checksums, and the node refuses to start
 if one is wrong. Do not copy this directory to make a second node.

@@ -1,5 +1,5 @@
 /**
- * Parses the conditions of the statements `until` and `expect`, and the expected outcomes of calls. ../README.md has
+ * Parses the conditions of the statements `until` and `expect`, and the expected outcomes of calls. parser.ts has
  * the grammar. Each function reads from a `Line`, and throws a `ScenarioError` at the first wrong word.
  */
 import { INTEGER_MAX, type Line, type Names } from './line.js';

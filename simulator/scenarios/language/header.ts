@@ -1,6 +1,6 @@
 /**
  * Parses the header of a scenario: the lines before its first step, which describe the cluster and its settings.
- * parser.ts passes them in one at a time. ../README.md has the grammar.
+ * parser.ts passes them in one at a time, and has the grammar.
  */
 import { INTEGER_MAX, type Line } from './line.js';
 import type { ClusterSpec, RuleSpec, Settings } from './syntax.js';

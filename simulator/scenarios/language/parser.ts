@@ -1,6 +1,50 @@
 /**
  * Parses the text of a `.scenario` file, for the tests, `npm run scenario` and the dashboard. It divides the lines into
- * the header (header.ts) and steps with statements (statements.ts). ../README.md has the grammar.
+ * the header (header.ts) and steps with statements (statements.ts).
+ *
+ * Each line is one statement, and `#` begins a comment. A word with spaces, commas or colons needs quotation marks.
+ * A DURATION is written as `300 ms`, `10s` or `2 min`.
+ *
+ * ```
+ * scenario   = setting+ step+
+ * setting    = "cluster" node [DURATION] { "," node [DURATION] }     ada, bob, cy, dan, eve, fay, gus, in this order;
+ *                                                                    with a duration: a fixed election timeout
+ *            | "rule" NAME "off" [ "then" "on" ]
+ *            | "seed" N | "fast" N                                   what --fast divides durations by
+ *            | "snapshot" "every" N "entries" | "heartbeat" DURATION
+ *            | "timeout" "auto"                                      timeouts adapt to the network; default: 1 to 2 s
+ *            | "links" DURATION | "disks" DURATION                   how long they take: simulator only
+ *            | "batches" "off"                                       one entry per message: simulator only
+ * step       = "step" ID { [ "off:" | "on:" ] statement }
+ * statement  = call | fault | link | time
+ * call       = ( "set" KEY VALUE | "get" KEY | "delete" KEY )
+ *              { "via" ("proxy" | NODE) | "stale" | "once" | "as" NAME | "within" DURATION | "expect" outcome }
+ *            | "fill" N "keys"                                       N writes, fill-1, fill-2, ...
+ * outcome    = "done" | "value" TEXT | "missing" | "pending" | "not-done" | "unknown" | "refused" [CODE]
+ *            | "unavailable"                                         not-done or unknown
+ * fault      = ( "kill" | "stop" | "start" | "pause" | "resume" | "wipe" | "lose-power" | "transfer" ) NODE
+ *            | "expire" "timer" NODE | "disk" NODE ( "stalls" | "full" | "fails" | "works" )
+ * link       = ( "cut" | "mend" ) NODE ( "->" | "<->" ) NODE | "isolate" NODE | "heal"
+ * time       = "wait" DURATION
+ *            | "until" condition [ "within" DURATION ] [ "as" NAME ]    NAME: the leader that was found
+ *            | "expect" condition [ "for" DURATION ]                    now, or during all that time
+ * condition  = "leader" [ "is" [ "not" ] NODE ] | "new" "leader" | "no" "leader" | "converged" | "quorum" "lost"
+ *            | "role" NODE [ "not" ] ROLE | "term" NODE N | "same" "term" NODE NODE | "state" NODE ("up"|"down"|"paused")
+ *            | "log" NODE "terms" N+ | "log" NODE "longer" "than" NODE | "log" NODE "begins" "behind" INDEX
+ *            | "logs" NODE NODE ( "equal" | "differ" ) | "uncommitted" NODE | "snapshot" NODE | "files" "equal"
+ *            | "version" NODE KEY N | "reported" NODE TEXT | "call" NAME outcome | "broken" [TEXT] | "sound"
+ *            | "timeout" NODE ( "below" | "above" ) DURATION            how long it waits for a silent leader
+ * NODE       = a node's name | a NAME | "leader"                     the current leader
+ * ```
+ *
+ * - A `set` or `delete` without `expect` must succeed. With only `as`, it is sent, and `until call NAME done` checks it later.
+ * - `rule NAME off` names a mutant (simulator/mutants). `off then on` runs the steps twice.
+ * - `once` sends a write without a session. `broken` and `sound` check the simulator's invariants.
+ * - `rule`, `once`, `broken`, `sound` and `lose-power` work only in the simulator.
+ * - `new leader` is a leader in a higher term than all leaders of earlier statements.
+ * - `reported` searches the messages of a node.
+ * - `logs` compares entries, and `files equal` the newest snapshots. Both read disks, which are slightly behind the
+ *   applied data, so use them with `until` instead of `expect`.
  */
 import { Header } from './header.js';
 import { Line, type Names } from './line.js';

@@ -1,5 +1,5 @@
 /**
- * Parses one statement of a scenario's step, such as `kill ada` or `set x 1 via bob`, for parser.ts. ../README.md has
+ * Parses one statement of a scenario's step, such as `kill ada` or `set x 1 via bob`. parser.ts has
  * the grammar. A wrong word throws a `ScenarioError`.
  */
 import { parseCondition, parseOutcome } from './conditions.js';

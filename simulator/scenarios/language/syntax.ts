@@ -1,5 +1,5 @@
 /**
- * The syntax tree of a scenario, which the parser builds and the runner executes. ../README.md has the grammar.
+ * The syntax tree of a scenario, which the parser builds and the runner executes. parser.ts has the grammar.
  * Durations are in milliseconds, and lines count from 1. A setting that is null has its default.
  */
 

@@ -1,4 +1,4 @@
-/** docs/test-cluster.md and examples/, as a developer uses them: in a project that has installed the package. */
+/** The test in docs/clients.md and the programs in examples/, as a developer uses them: in a project that has installed the package. */
 import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
@@ -18,13 +18,36 @@ import { INSTALL_MS_MAX, sharedProject } from './project.js';
 /** These versions run on Node.js 20.12. Vitest takes long to install, so only the proof tries it. */
 const PACKAGES = ['etcd3@1.1.2', ...(IS_FULL_SIZE ? ['vitest@3.2.4', 'vite@6.4.1'] : [])];
 
-const page = textOf('docs/test-cluster.md');
-const [failover = '', etcd3 = ''] = [...page.matchAll(/^```js\n(.*?)^```/gms)].map(
-  ([, code]) => code,
-);
+const page = textOf('docs/clients.md');
+const failover = /^```js\n(.*?)^```/ms.exec(page)?.[1] ?? '';
 const runners = [...page.matchAll(/^\| `(import .*)` \| `(.*)` \|$/gm)].map(
   ([, firstLine = '', command = '']) => ({ firstLine, command }),
 );
+
+/** A test for Jest with a client of etcd, and one cluster for the whole file. */
+const ETCD3_TEST = `
+const { Etcd3 } = require('etcd3');
+const { startCluster } = require('relevo/testing');
+
+let cluster, etcd;
+
+beforeAll(async () => {
+  cluster = await startCluster({ nodes: 3 });
+  etcd = new Etcd3({ hosts: cluster.endpoint });
+});
+
+afterAll(async () => {
+  etcd.close();
+  await cluster.stop();
+});
+
+test('the client does not notice that the leader dies', async () => {
+  await etcd.put('order').value('placed');
+  await cluster.kill();
+  await etcd.put('order').value('paid');
+  expect(await etcd.get('order').string()).toBe('paid');
+});
+`;
 
 /** A folder of the project. */
 let folder: string;
@@ -92,9 +115,9 @@ describe('the examples', () => {
       .replace(/.*/, '')
       .replaceAll(/import (.*) from (.*);/g, 'const $1 = require($2);');
     writeFileSync(join(folder, 'required.test.cjs'), required);
-    writeFileSync(join(folder, 'etcd3.test.cjs'), etcd3);
-    const command = /`(npx .* etcd3\.test\.cjs)`/.exec(page)?.[1] ?? 'false';
-    await expectPasses(`${command} required.test.cjs --maxWorkers=2`, 2);
+    writeFileSync(join(folder, 'etcd3.test.cjs'), ETCD3_TEST);
+    const files = 'etcd3.test.cjs required.test.cjs';
+    await expectPasses(`npx jest --testTimeout=60000 --maxWorkers=2 ${files}`, 2);
   });
 
   test('live-config.mjs shows the changes across a failover', async () => {

@@ -5,12 +5,8 @@ import { REPOSITORY } from '../../fault-injection/repository.js';
 import { SOURCES } from './clients.js';
 
 const PROGRAMS = {
-  sh: 'go/etcdctl/client.sh',
   go: 'go/client/main.go',
-  python: 'python/grpc_client.py',
-  java: 'java/Main.java',
   js: 'javascript/client.js',
-  rust: 'rust/src/main.rs',
 };
 
 const withoutIndent = (text: string): string => text.replaceAll(/^[ \t]+/gm, '');

@@ -1,5 +1,5 @@
 /** The test runs what the page says. */
-import { configurationOf, connectionOf, exampleOf, type Places } from './page.js';
+import { CONFIGURATION, configurationOf, userCommands, type Places } from './page.js';
 
 const databases = [1, 2, 3].map((at) => ({
   name: `db-${at}`,
@@ -8,8 +8,8 @@ const databases = [1, 2, 3].map((at) => ({
 }));
 const places: Places = { databases, endpoints: ['127.0.0.1:1', '127.0.0.1:2'], binaries: '/bin' };
 
-test('the configuration differs from that of the page only in names, addresses and folders', () => {
-  const page = exampleOf('Configure Patroni', 'yaml').split('\n');
+test('the configuration differs from the example only in names, addresses and folders', () => {
+  const page = CONFIGURATION.split('\n');
   const own = configurationOf({ name: 'db-2', address: '127.0.0.2', folder: '/tmp' }, places);
   const changed = own.split('\n').filter((line, at) => line !== page[at]);
   expect(own.split('\n')).toHaveLength(page.length);
@@ -32,10 +32,7 @@ test('the configuration differs from that of the page only in names, addresses a
   ]);
 });
 
-test('programs connect as on the page', () => {
-  expect(connectionOf(places)).toMatch(/^host=127.0.0.1,127.0.0.2,127.0.0.3 dbname=app /);
-});
-
-test('an example that is not on the page is an error', () => {
-  expect(() => exampleOf('Connect', 'yaml')).toThrow('no example in yaml below "Connect"');
+test('the page has the commands for the user of the configuration', () => {
+  expect(CONFIGURATION).toContain('username: patroni\n  password: SECRET-RELEVO\n');
+  expect(userCommands()).toMatch(/^relevo user add patroni SECRET-RELEVO\n/);
 });

@@ -1,4 +1,4 @@
-/** Relevo, PostgreSQL and a writer, set up with the commands and the configuration of docs/patroni.md. */
+/** Relevo, PostgreSQL and a writer, set up with the commands and the configuration that users get (page.ts). */
 import { execFile } from 'node:child_process';
 import { chmodSync, cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { Cluster } from '#tools/cluster/index.js';
 import { REPOSITORY } from '../../fault-injection/repository.js';
 import { DatabaseHost } from './database-host.js';
 import { Databases } from './databases.js';
-import { connectionOf, exampleOf, type Places } from './page.js';
+import { connectionOf, userCommands, type Places } from './page.js';
 import type { Programs } from './programs.js';
 import { Writer } from './writer.js';
 import { poll } from '#tools/cluster/until.js';
@@ -20,6 +20,11 @@ const RELEVO = join(REPOSITORY, 'services', 'client', 'bin', 'relevo.js');
 /** How many values a part of an address has. */
 const OCTET = 250;
 const REPLAY_MS_MAX = 30_000;
+const CREATE_DATABASE = `CREATE ROLE app LOGIN PASSWORD 'SECRET-APP';
+CREATE DATABASE app OWNER app;`;
+const LOOK_AT_LOCK = `export RELEVO_USER=patroni:SECRET-RELEVO
+relevo get /service/main/leader
+relevo ls /service/main/`;
 
 export class World {
   readonly relevo: Cluster;
@@ -51,9 +56,9 @@ export class World {
     const dataDirectory = join(folder, 'relevo');
     mkdirSync(dataDirectory);
     const relevo = await Cluster.start({ dataDirectory, ports: 'random', proxies: 2, tls: true });
-    await runExample('Give Patroni a user', relevo);
+    await runCommands(userCommands(), relevo);
     const client = await relevo.connect({ user: { name: 'patroni', password: 'SECRET-RELEVO' } });
-    // Each host has its own loopback address, so the ports can be those of the page.
+    // Each host has its own loopback address, so the ports can be those of the example.
     const network = `127.${process.pid % OCTET}.${Math.floor(process.pid / OCTET) % OCTET}`;
     const databases = NAMES.map((name, at) => ({
       name,
@@ -72,7 +77,7 @@ export class World {
   /** Creates the table, and begins to write. */
   async startWriter(primary: DatabaseHost): Promise<void> {
     const superuser = `host=${primary.place.address} user=postgres password=SECRET-POSTGRES`;
-    await this.#sql(superuser, exampleOf('Connect', 'sql'));
+    await this.#sql(superuser, CREATE_DATABASE);
     const connection = connectionOf(this.#places);
     // A client gives up if the first host does not know the database yet, also if that is a standby.
     for (const { address } of this.#places.databases) {
@@ -101,9 +106,9 @@ export class World {
     return { holder: leader?.text ?? '', renewedAt: status?.modRevision ?? 0 };
   }
 
-  /** What the commands of the page print about the lock. The first line is the name of the primary. */
+  /** What the command `relevo` prints about the lock. The first line is the name of the primary. */
   lookAtLock(): Promise<string> {
-    return runExample('Look at the lock', this.relevo);
+    return runCommands(LOOK_AT_LOCK, this.relevo);
   }
 
   async close(): Promise<void> {
@@ -127,13 +132,13 @@ export class World {
   }
 }
 
-/** Runs the commands below this heading of the page, and returns what they print. */
-async function runExample(
-  heading: string,
+/** Runs commands in a shell that knows `relevo`, and returns what they print. */
+async function runCommands(
+  commands: string,
   { endpoints, tlsDirectory = '' }: Cluster,
 ): Promise<string> {
   const relevo = `relevo() { "${process.execPath}" "${RELEVO}" "$@"; }`;
-  const { stdout } = await run('sh', ['-ec', `${relevo}\n${exampleOf(heading, 'sh')}`], {
+  const { stdout } = await run('sh', ['-ec', `${relevo}\n${commands}`], {
     env: { ...process.env, RELEVO_ENDPOINTS: endpoints.join(','), TLS_DIR: tlsDirectory },
   });
   return stdout;

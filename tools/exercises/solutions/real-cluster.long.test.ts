@@ -1,4 +1,4 @@
-/** Types the lines of exercises/real-cluster.md into real clusters, and expects what the page says. */
+/** Types the lines of exercises/README.md into real clusters, and expects what the page says. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { programFile } from '../../cluster/programs.js';
 import { withPrompt } from '../../cluster/testing/typing.js';
 import { SOLUTIONS, toCode } from './solutions.js';
 
-const PAGE = textOf('exercises/real-cluster.md');
+const PAGE = textOf('exercises/README.md');
 /** CI runs the first two, a rule of the nodes and one of the proxy, and `npm run proof` all. */
 const SHOWN: readonly ExerciseName[] = [
   'safe-reads',
@@ -50,13 +50,13 @@ function writeSolution(name: string, code: string): string {
 
 test('the page covers every exercise', () => {
   const missing = EXERCISE_NAMES.filter(
-    (name) => !PAGE.includes(SHOWN.includes(name) ? `## ${name}\n` : `**${name}**`),
+    (name) => !PAGE.includes(SHOWN.includes(name) ? `### ${name}\n` : `**${name}**`),
   );
   expect(missing).toEqual([]);
 });
 
 describe.each(IS_FULL_SIZE ? SHOWN : SHOWN.slice(0, 2))('%s', (name) => {
-  const section = PAGE.split('\n## ').find((text) => text.startsWith(name)) ?? '';
+  const section = PAGE.split('\n### ').find((text) => text.startsWith(name)) ?? '';
   const after = (start: string): string[] =>
     section.split('\n').flatMap((line) => (line.startsWith(start) ? line.slice(start.length) : []));
   const resultOf = (label: string): RegExp => {

@@ -41,7 +41,7 @@ export function parseScenarioOptions(
     .argument('[names...]', 'names of scenarios; --list shows them')
     .exitOverride()
     .configureOutput({ writeErr: write })
-    .addHelpText('after', '\ndocs/scenarios.md explains the scenarios, and how to write one.')
+    .addHelpText('after', '\ndocs/teaching.md explains the scenarios, and how to write one.')
     .showHelpAfterError()
     .option('--list', 'list all scenarios, and what they prove')
     .option('--all', 'run all scenarios, one after the other')

@@ -1,4 +1,4 @@
-/** The Python program in docs/clients.md, as it is printed there, while a proxy and the leader are killed. */
+/** examples/counter.py, while a proxy and the leader are killed. */
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,8 +14,7 @@ const hasGrpcTools = spawnSync(PYTHON, ['-c', 'import grpc_tools']).status === 0
 needs('python3-grpc-tools', hasGrpcTools)('in Python', () => {
   test('each write of the example happens once, whichever process dies', async () => {
     const { cluster, connect, directory } = await emptyCluster({ proxies: 2, timers: 'shipped' });
-    const text = readFileSync(join(REPOSITORY, 'docs/clients.md'), 'utf8');
-    const program = /```python\n([^]*?)```/.exec(text)?.[1] ?? '';
+    const program = readFileSync(join(REPOSITORY, 'examples/counter.py'), 'utf8');
     const compile = /^# {3}python3 (-m grpc_tools.*)$/m.exec(program)?.[1] ?? 'no such line';
     await execa(PYTHON, compile.replaceAll('=.', `=${directory}`).split(' '), { cwd: REPOSITORY });
     writeFileSync(join(directory, 'counter.py'), program);

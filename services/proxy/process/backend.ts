@@ -72,7 +72,7 @@ export interface BackendServices {
   /** If this is absent, the dashboard checks its viewers through Relevo's own API. */
   readonly viewers?: Viewers;
   /** If this is absent, the router gets the requests of envelope streams unchanged. */
-  readonly filterStream?: (ports: SessionPorts) => StreamFilter;
+  readonly filterStream?: (ports: StreamPorts) => StreamFilter;
   readonly close?: () => void;
 }
 
@@ -83,7 +83,7 @@ export interface StreamFilter {
   close(): void;
 }
 
-export interface SessionPorts {
+export interface StreamPorts {
   /** The IP address of the client, and a name for its stream that is unique in this process. */
   readonly address: string;
   readonly connection: string;

@@ -30,7 +30,7 @@ import { SMALL_BYTES_MAX } from '#services/proxy/api/index.js';
 import { apiError } from '../../api/errors.js';
 import { OpenCall } from '../../api/open-call.js';
 import * as errorReplies from '#services/proxy/requests/error-replies.js';
-import type { ProxyContext, StreamFilter, SessionPorts } from '../../backend.js';
+import type { ProxyContext, StreamFilter, StreamPorts } from '../../backend.js';
 import { findCode, toFailureReply } from '#services/proxy/over-etcd/library/error-codes.js';
 import type { SessionTable } from '#services/proxy/over-etcd/library/session-table.js';
 import { toWatchResult, withoutEpoch } from '#services/proxy/over-etcd/library/watches.js';
@@ -99,13 +99,13 @@ class LibraryCall extends OpenCall {
 }
 
 export class LibraryStream implements StreamFilter {
-  readonly #ports: SessionPorts;
+  readonly #ports: StreamPorts;
   readonly #shared: StreamDependencies;
   /** The open calls and watches, by the id of their request. */
   readonly #calls = new Map<number, LibraryCall>();
   readonly #watches = new Map<number, OpenWatch>();
 
-  constructor(ports: SessionPorts, shared: StreamDependencies) {
+  constructor(ports: StreamPorts, shared: StreamDependencies) {
     this.#ports = ports;
     this.#shared = shared;
   }

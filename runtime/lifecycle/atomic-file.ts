@@ -32,7 +32,7 @@ export class WriteFailed extends Error {
 export interface AtomicFileOptions {
   /** The permissions of the file. By default only the owner has access. */
   readonly mode?: number;
-  /** Whether `commit` may replace an existing file, which is the default. Otherwise it fails if the file exists. */
+  /** True (the default) if `commit` may replace an existing file. If false, `commit` fails if the file exists. */
   readonly replaces?: boolean;
 }
 
@@ -47,7 +47,7 @@ export class AtomicFile {
   readonly #path: string;
   readonly #temporaryPath: string;
   readonly #replaces: boolean;
-  /** It is null after the file was closed. */
+  /** The descriptor of the temporary file, or null after the file was closed. */
   #descriptor: number | null = null;
   #size = 0;
 

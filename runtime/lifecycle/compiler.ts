@@ -4,7 +4,7 @@ import { setFlagsFromString } from 'node:v8';
 
 /**
  * Lowers V8's threshold for optimising to a quarter. Only Node 20 gains from that, because it lacks the quick optimiser
- * (Maglev). It sets a flag for the whole process, so a library must not call it.
+ * (Maglev). The flag affects the whole process, so a library must not call this function.
  */
 export function optimiseEarlier(): void {
   if (parseInt(process.versions.node) === 20) setFlagsFromString('--interrupt-budget=16000');
@@ -12,7 +12,7 @@ export function optimiseEarlier(): void {
 
 /**
  * Compiles all functions of the modules that `load` imports first, and keeps their bytecode. V8 otherwise compiles a function
- * at its first call, so a new leader would compile its code while requests wait. It sets flags for the whole process.
+ * at its first call, so a new leader would compile its code while requests wait. The flags affect the whole process.
  */
 export async function importCompiled<Module>(load: () => Promise<Module>): Promise<Module> {
   if (parseInt(process.versions.node) !== 24) return load();

@@ -20,7 +20,7 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export class EventLoop<Event extends { readonly type: string }> {
   readonly durations = new EventDurations();
-  /** It is null before `run` and after `close`. */
+  /** The running state machine, or null before `run` and after `close`. */
   #machine: StateMachine<Event> | null = null;
   /** Called for a broken invariant or another bug. The process must stop. */
   readonly #onError: (error: unknown) => void;
@@ -35,7 +35,7 @@ export class EventLoop<Event extends { readonly type: string }> {
   /**
    * `claim` is the time-limited lock on the data directory. After a pause, or while the disk hangs, another process may
    * have taken over the directory and act as this node. Until the claim is renewed, the machine must not answer, vote or count
-   * replies, so events wait. If the directory is lost, they are never handled, and the process exits.
+   * replies, so events wait. If the directory is lost, the waiting events are never handled, and the process exits.
    */
   constructor(onError: (error: unknown) => void, claim: DirectoryClaim = PERMANENT_CLAIM) {
     this.#onError = onError;

@@ -1,6 +1,6 @@
 /**
- * Keeps garbage within the part `runtime` of the memory budget. By default V8 lets a heap grow to four times its live size, and it
- * does not know how much memory is left for buffers, which are outside the heap.
+ * Keeps garbage within the part `runtime` of the memory budget. By default V8 lets a heap grow to four times its live
+ * size, and V8 does not know how much memory is left for buffers, which are outside the heap.
  */
 import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
@@ -8,27 +8,34 @@ import process from 'node:process';
 import { runInNewContext } from 'node:vm';
 import type { MemoryBudget } from '#core/memory/budget.js';
 
-/** Garbage may grow by this much between full collections, or by the fraction of a large heap, but at most by the percentage. */
+/**
+ * Garbage may grow by this much between full collections, or by LARGE_HEAP_GARBAGE_FRACTION of the live heap if that is
+ * more, but at most by PERCENT_MAX.
+ */
 const GARBAGE_BYTES = 96 * 1024 * 1024;
 const LARGE_HEAP_GARBAGE_FRACTION = 0.3;
 const PERCENT_MAX = 300;
 /**
  * Above this heap size, V8's incremental marking task is turned off. V8 plans half a second for the task. When marking is late,
- * allocations must do its work, which stalls the process for seconds. Without the task, the work is spread evenly.
+ * allocations must do the marking, which stalls the process for seconds. Without the task, the work is spread evenly.
  * This has no effect on Node 24, which reads the flag only at its start.
  */
 const MARKING_TASK_BYTES_MAX = 512 * 1024 * 1024;
 
 /**
  * Node 24 starts a full collection for every few dozen MiB of buffers, even if they die young. With large values that takes up to
- * a third of the processor. With these flags, young collections free such buffers, and the others count like the heap.
+ * a third of the processor. With these flags, young collections free such buffers, and surviving buffers count like the
+ * heap.
  */
 const BUFFER_FLAGS_OF_NODE_24 = [
   '--scavenger-max-new-space-capacity-mb=8',
   '--external-memory-accounted-in-global-limit',
 ];
 
-/** Memory is scarce when less than this fraction of the part `runtime` is free. Then garbage may take the second fraction. */
+/**
+ * Memory is scarce when less than this fraction of the part `runtime` is free. Then garbage may take
+ * SCARCE_GARBAGE_FRACTION of that part.
+ */
 const SCARCE_FRACTION = 1 / 3;
 const SCARCE_GARBAGE_FRACTION = 1 / 10;
 /** The time between two checks, while the process allocates and while it does not. */
@@ -42,7 +49,10 @@ export function afterFullCollections(collected: (liveBytes: number) => void): vo
   }).observe({ entryTypes: ['gc'] });
 }
 
-/** Adjusts the flags of the whole process now, and after each full collection. V8 reads them again for the next one. */
+/**
+ * Adjusts the flags of the whole process now, and after each full collection. V8 reads the flags again for the next
+ * collection.
+ */
 export function limitHeapGrowth(): void {
   const countsBuffers = parseInt(process.versions.node) === 24;
   if (countsBuffers) BUFFER_FLAGS_OF_NODE_24.forEach((flag) => setFlagsFromString(flag));
@@ -58,7 +68,10 @@ export function limitHeapGrowth(): void {
   afterFullCollections(adjust);
 }
 
-/** Forces full collections while the process is near the end of its memory. They pause it, so V8 decides at all other times. */
+/**
+ * Forces full collections while the process is near the end of its memory. A forced collection pauses the process, so at
+ * all other times V8 decides when to collect.
+ */
 export function collectWhenScarce({ runtime, clients, data, snapshots, log }: MemoryBudget): void {
   const residentBytesMax = clients + data + snapshots + log + runtime * (1 - SCARCE_FRACTION);
   const garbageBytesMax = runtime * SCARCE_GARBAGE_FRACTION;

@@ -1,6 +1,6 @@
 /**
- * Divides the file descriptors of a process among its ports, because each connection needs one. Some are reserved:
- * without a free descriptor, a process can neither write a snapshot nor connect to a peer.
+ * Divides the file descriptors of a process among its ports, because each connection needs a descriptor. Some descriptors
+ * are reserved: without a free descriptor, a process can neither write a snapshot nor connect to a peer.
  */
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';
@@ -16,7 +16,7 @@ export interface PortLimits {
 }
 
 export interface RequestedLimits extends Omit<PortLimits, 'clients'> {
-  /** The clients' part of the memory budget. It limits their connections. */
+  /** The clients' part of the memory budget. This size limits the number of client connections. */
   readonly memoryBytes: number;
 }
 
@@ -46,7 +46,7 @@ const SIDE_PORT_MIN = 16;
 const SIDE_PORT_FRACTION = 1 / 8;
 /** The limit on client connections is the clients' memory divided by this size, so TLS connections leave room for calls. */
 const MEMORY_BYTES_PER_CONNECTION = 112 * 1024;
-/** The HTTP port may have this fraction of that number. */
+/** The HTTP port may have this fraction of the default connection limit. */
 const HTTP_PORT_FRACTION = 1 / 4;
 /** There is a warning if the descriptors allow fewer connections than this. */
 const ENOUGH_CONNECTIONS = 4_096;
@@ -57,7 +57,7 @@ const REMEDY =
 
 /**
  * Returns the limits of each port: as requested, or lower if there are too few descriptors. `openFilesMax` may be Infinity.
- * Throws StartRefused if it is below OPEN_FILES_MIN.
+ * Throws StartRefused if `openFilesMax` is below OPEN_FILES_MIN.
  */
 export function budgetDescriptors(
   requested: RequestedLimits,
@@ -91,7 +91,7 @@ export function budgetDescriptors(
 /** Returns the limit of this process, or Infinity if none is known. Node has already raised the soft limit to the hard limit. */
 function readOpenFilesLimit(): number {
   if (process.platform === 'darwin') {
-    // There is no /proc, but a shell inherits the limit. It may print "unlimited".
+    // There is no /proc, but a shell inherits the limit. `ulimit` may print "unlimited".
     return Number(spawnSync('/bin/sh', ['-c', 'ulimit -n']).stdout) || Infinity;
   }
   const limits = readSystemFile('/proc/self/limits');

@@ -1,6 +1,6 @@
 /**
- * One timer for the periodic checks of a process. Waking an idle process costs more than such a check does, so they all run
- * together.
+ * One timer for the periodic checks of a process. Waking an idle process costs more than such a check does, so all checks
+ * run together.
  */
 
 const POLL_MS = 500;

@@ -16,7 +16,7 @@ export function addProcessMetrics(
   durations: EventDurations,
   identities: Readonly<Record<string, TlsIdentity | null>>,
 ): void {
-  // A certificate that has several roles is reported once, for the first.
+  // A certificate that has several roles is reported once, for its first role.
   const paths = Object.values(identities).map((identity) => identity?.profile.files.certificate);
   const distinct = Object.entries(identities).filter(
     (_each, at) => paths.indexOf(paths[at]) === at,
@@ -57,7 +57,10 @@ export function addClientMemoryMetric(metrics: Metrics, memory: ClientMemory): v
   );
 }
 
-/** Adds the size and the use of each part of the memory. `runtime` is what `readUsed` leaves of the resident memory. */
+/**
+ * Adds the size and the use of each part of the memory. The use of the part `runtime` is the resident memory minus the
+ * parts that `readUsed` returns.
+ */
 export function addMemoryMetrics(
   metrics: Metrics,
   budget: MemoryBudget,

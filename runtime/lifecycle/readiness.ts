@@ -1,6 +1,6 @@
 /**
- * Turns the readiness of a process into notifications. /readyz computes it on each request, but gRPC's health service and
- * systemd must be informed when it changes.
+ * Turns the readiness of a process into notifications. /readyz computes the readiness on each request, but gRPC's health
+ * service and systemd must be informed of each change.
  */
 import { startPolling } from './polling.js';
 

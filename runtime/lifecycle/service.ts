@@ -48,7 +48,8 @@ export interface ServiceTools {
  *
  * @param argv The arguments, without the name of the program.
  * @param usage Returns the --help text.
- * @param loadConfigs Returns several configurations if this host has several nodes. The first with a free directory is started.
+ * @param loadConfigs Returns several configurations if this host has several nodes. The first node whose directory is
+ * free is started.
  */
 export async function runService<Config extends ServiceConfig>(
   argv: readonly string[],

@@ -29,8 +29,9 @@ export function onSignals(
 }
 
 /**
- * Makes the end of the terminal (SIGHUP) act as SIGTERM if the program writes to that terminal, and ignores it otherwise. `nohup`
- * alone is not enough, because Node resets an ignored signal. The reason for the stop also goes to the system's log.
+ * Makes the end of the terminal (SIGHUP) act as SIGTERM if the program writes to that terminal, and ignores the signal
+ * otherwise. `nohup` alone is not enough, because Node resets an ignored signal. The reason for the stop also goes to the
+ * system's log.
  */
 export function handleHangup(writesToTerminal: boolean): void {
   // At its exit, Node 20 restores the modes of its terminals, and aborts if one has ended.

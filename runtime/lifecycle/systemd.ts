@@ -1,6 +1,6 @@
 /**
  * Reports the state of this process to systemd (sd_notify(3)): ready, alive, stopping. Node has no Unix datagram
- * sockets, so it runs `systemd-notify`; the unit needs `NotifyAccess=all`. Does nothing without NOTIFY_SOCKET.
+ * sockets, so this file runs `systemd-notify`; the unit needs `NotifyAccess=all`. Does nothing without NOTIFY_SOCKET.
  */
 import { execFile } from 'node:child_process';
 import type { Environment } from '../config/sources/names.js';
@@ -24,7 +24,9 @@ export class SystemdNotifier {
     this.#intervalMs = watchesThisProcess && timeoutMs > 0 ? timeoutMs / 2 : 0;
   }
 
-  /** Reports that the process serves, and starts the watchdog messages. They stop if the event loop is blocked. */
+  /**
+   * Reports that the process serves, and starts the watchdog messages. These messages stop if the event loop is blocked.
+   */
   ready(status: string): void {
     this.#notify('READY=1', `STATUS=${status}`);
     if (!this.#isEnabled || this.#intervalMs === 0) return;

@@ -5,7 +5,10 @@
 import { isLoopback, TlsIdentity, type Plaintext, type Profile } from '../tls/index.js';
 import type { Log } from '../telemetry/index.js';
 
-/** Loads the files of a profile, or returns null without one. Throws TlsProblem if the files are missing or invalid. */
+/**
+ * Loads the files of a profile, or returns null if there is no profile. Throws TlsProblem if the files are missing or
+ * invalid.
+ */
 export function loadIdentity(profile: Profile | null, log: Log): TlsIdentity | null {
   if (profile === null) return null;
   const { certificate } = profile.files;
@@ -41,7 +44,7 @@ export function loadIdentities<Role extends string>(
 
 /**
  * Returns the identity for the port of health checks and metrics, or undefined for plain HTTP. The port uses TLS only if other
- * machines can reach it, and PLAINTEXT is `loopback`, which forbids unencrypted connections from them.
+ * machines can reach it, and PLAINTEXT is `loopback`, which forbids unencrypted connections from other machines.
  */
 export function chooseHttpIdentity(
   identity: TlsIdentity | null,

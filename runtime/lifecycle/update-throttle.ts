@@ -1,6 +1,6 @@
 /**
- * Reduces how often nodes and proxies send the state of a busy cluster to the dashboard. Under load an update costs the most,
- * and shows little more than changing numbers. So two of three updates are skipped.
+ * Reduces how often nodes and proxies send the state of a busy cluster to the dashboard. Under load, an update is most
+ * expensive, and shows little more than changing numbers. So two of three updates are skipped.
  */
 
 /** The cluster is busy if its log grows by more entries than this between two updates, which are 100 ms apart. */

@@ -1,7 +1,7 @@
 /**
  * Reads and writes the identity of a caller in the metadata of a gRPC call: its login token, its address, and the user in
- * its TLS certificate. Handlers use it to check permissions, and nodes and proxies to forward a call in the name of a
- * client.
+ * its TLS certificate. Handlers use this identity to check permissions. Nodes and proxies use it to forward a call in the
+ * name of a client.
  */
 import { Metadata, type ServerUnaryCall } from '@grpc/grpc-js';
 import type { Caller } from '#core/envelope/frames.js';
@@ -30,7 +30,7 @@ export interface KnownCaller extends Caller {
 }
 
 /**
- * Returns undefined for an empty token. It replaces a token that is too long by a short invalid one, so that a forwarded
+ * Returns undefined for an empty token. Replaces a token that is too long by a short invalid token, so that a forwarded
  * request stays small.
  */
 export function boundedToken(token: string | undefined): string | undefined {
@@ -90,7 +90,7 @@ export function metadataOf({ token, certificate, address }: Caller): Metadata {
  * are the names in that certificate, or undefined without TLS.
  *
  * With `acceptsForwarded`, services (nodes and proxies) may name the original client. Without TLS, the server cannot tell
- * them from clients. It then accepts the claimed address, but never a claimed certificate.
+ * services from clients. The server then accepts the claimed address, but never a claimed certificate.
  */
 export function sanitizeMetadata(
   metadata: Metadata,

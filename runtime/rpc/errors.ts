@@ -2,9 +2,9 @@
  * Converts Relevo's errors to gRPC statuses, for the handlers of nodes and proxies. The trailer `relevo-code` has our own
  * error code. The trailer `relevo-outcome` has the outcome, which tells a client whether a retry is safe.
  *
- * Ordinary gRPC clients retry UNAVAILABLE. So here it always means that the operation was *not done*. An unknown outcome
- * is DEADLINE_EXCEEDED if the time ran out, and UNKNOWN otherwise. The methods of etcd differ in this, because its
- * clients expect etcd's statuses (see services/proxy/process/api).
+ * Ordinary gRPC clients retry UNAVAILABLE. So here that status always means that the operation was *not done*. An unknown
+ * outcome is DEADLINE_EXCEEDED if the time ran out, and UNKNOWN otherwise. The methods of etcd differ in this, because
+ * etcd's clients expect etcd's statuses (see services/proxy/process/api).
  */
 import { Metadata, status } from '@grpc/grpc-js';
 import { errorRule } from '#core/api/errors.js';

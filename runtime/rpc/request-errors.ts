@@ -42,7 +42,10 @@ export class RequestErrors {
 /** The errors of this process. `runService` logs them, and `addProcessMetrics` shows their number. */
 export const requestErrors = new RequestErrors();
 
-/** Passes the first error that a listener throws to `fail`, which must end the request. No `data` is emitted after it. */
+/**
+ * Passes the first error that a listener throws to `fail`, which must end the request. No `data` is emitted after that
+ * error.
+ */
 export function guardListeners(emitter: EventEmitter, fail: (error: unknown) => void): void {
   const emit = emitter.emit.bind(emitter);
   let hasFailed = false;

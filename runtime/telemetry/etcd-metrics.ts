@@ -10,7 +10,7 @@ export interface DataSize {
   /** The size that is compared with the quota. */
   readonly total: number;
   readonly inUse: number;
-  /** It is 0 if there is no quota, or if it is unknown. */
+  /** The quota, or 0 if there is no quota or the quota is unknown. */
   readonly quota: number;
 }
 
@@ -18,13 +18,13 @@ export interface DataSize {
 export interface ServerReadings {
   readonly hasLeader: boolean;
   readonly leadersSeen: number;
-  /** While it is null, the size is unknown, and its metrics are omitted. */
+  /** The size of the data, or null while it is unknown. With null, the size metrics are omitted. */
   readonly size: DataSize | null;
   /** How often a member could not be reached, by its id. */
   readonly sendFailures: Iterable<readonly [id: number | bigint, count: number]>;
 }
 
-/** Formats a member id for a label. etcd writes it in hexadecimal. */
+/** Formats a member id for a label. etcd writes the id in hexadecimal. */
 export const memberLabel = (id: number | bigint): string => id.toString(16);
 
 /**

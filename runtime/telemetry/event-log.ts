@@ -9,7 +9,7 @@ import {
 } from '#core/events/phrase.js';
 import type { Log, LogLevel } from './logger.js';
 
-/** All other events have the level of their kind, or `info`. */
+/** The log levels of specific events. All other events have the level of their kind, or `info`. */
 const LEVEL_OF_CODE: Partial<Record<Code, LogLevel>> = {
   'snapshot-saved': 'debug',
   // Each follower tests a new leader with a read of its own, so this is part of every election.
@@ -17,7 +17,7 @@ const LEVEL_OF_CODE: Partial<Record<Code, LogLevel>> = {
   // The lines of the leader's no-op say the same, in the order of the acknowledgements.
   'first-commit': 'debug',
   'snapshot-damaged': 'warn',
-  // It comes again at each election timeout, and the node's health has the same reason.
+  // This event repeats at each election timeout, and the node's health shows the same reason.
   'no-campaign': 'debug',
   'was-paused': 'warn',
   'entries-lost': 'warn',

@@ -20,8 +20,8 @@ const CHUNK_OVERHEAD_BYTES = 256;
 const HEADER_TEXT_OVERHEAD_BYTES = 48;
 
 /**
- * The options of every HTTP/1.1 server. As in etcd, no timer closes an idle or slow connection. `ConnectionLimit` closes one
- * when the port is full.
+ * The options of every HTTP/1.1 server. As in etcd, no timer closes an idle or slow connection. `ConnectionLimit` closes
+ * a connection when the port is full.
  */
 export const HTTP_OPTIONS: ServerOptions = {
   headersTimeout: 0,
@@ -82,7 +82,10 @@ export function guardedHttp(
   };
 }
 
-/** Counts a running request without its body, until the returned function is called. It may close the connection. */
+/**
+ * Counts a running request without its body, until the returned function is called. Closes the connection if the memory
+ * pool evicts the request.
+ */
 export function countHttpCall(
   { socket, url = '', rawHeaders }: IncomingMessage,
   memory: ClientMemory,
@@ -100,7 +103,7 @@ function trackWaitingMemory(request: IncomingMessage, memory: ClientMemory): () 
     if (!socket.destroyed) reservation.resize(reservation.bytes + bytes);
   };
   const release = (): void => reservation.release();
-  // Node passes each body chunk to `push`, and null at the end. Wrapping it counts the body without consuming it.
+  // Node passes each body chunk to `push`, and null at the end. The wrapper counts the body without consuming the chunks.
   const push = request.push.bind(request);
   request.push = (chunk: Buffer | null): boolean => {
     add(chunk === null ? estimateBytes(request.rawTrailers) : CHUNK_OVERHEAD_BYTES + chunk.length);

@@ -1,6 +1,7 @@
 /**
  * Serves the HTTP port of a node or a proxy: /livez (also as /healthz), /readyz and /metrics. With TLS, health checks need no
- * client certificate, because load balancers have none. All other paths need one if the port for clients does.
+ * client certificate, because load balancers have none. All other paths need a client certificate if the port for clients
+ * requires certificates.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';

@@ -5,11 +5,11 @@ import { toJson, type JsonValue } from './json-value.js';
 
 /** The data of an event. It never contains a stored value. */
 export interface LogFields {
-  /** A sentence with all that a person needs. Without a subject, it is about the process that logs it. */
+  /** A sentence with all that a person needs. A sentence without a subject is about the process that logs. */
   readonly message: string;
   /** Only the events of core/events have a kind. */
   readonly kind?: string;
-  /** Its stack follows the sentence. */
+  /** An error, whose stack follows the sentence. */
   readonly error?: unknown;
   readonly [name: string]: unknown;
 }
@@ -24,7 +24,7 @@ export interface LogRecord {
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
-/** The characters of all fields of a line, as JSON. */
+/** The limit for all fields of a line together, in characters of JSON. */
 const FIELDS_LENGTH_MAX = 16 * 1024;
 
 const NO_COLORS = picocolors.createColors(false);
@@ -47,7 +47,7 @@ export function formatJson({ fields, ...standard }: LogRecord): string {
   const renamed = Object.entries(convertFields(fields)).map(
     ([key, value]) => [key in standard ? `${key}_` : key, value] as const,
   );
-  // JSON escapes only the control characters below U+0020, but terminals interpret further ones.
+  // JSON escapes only the control characters below U+0020, but terminals interpret other control characters too.
   return escapeControl(JSON.stringify({ ...standard, ...Object.fromEntries(renamed) }));
 }
 
@@ -77,7 +77,7 @@ function convertFields(fields: LogRecord['fields']): Record<string, JsonValue> {
   return Object.fromEntries(defined.map(([key, value]) => [key, fit(toJson(value))]));
 }
 
-/** The text has a limited length. An error gives its stack. */
+/** Converts a value to a text of limited length. For an error, the text is its stack. */
 function toText(value: unknown): string {
   const json = toJson((Object(value) as Partial<Error>).stack ?? value);
   return typeof json === 'string' ? json : JSON.stringify(json);

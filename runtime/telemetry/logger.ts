@@ -50,7 +50,7 @@ const DRAIN_MS_MAX = 500;
 const DRAIN_POLL_MS = 10;
 /** Sentences are compared, and quoted in a summary, up to this length. */
 const COMPARED_CHARS = 500;
-/** Node keeps in memory what the reader of the output has not taken. */
+/** The limit for unread output. Node keeps in memory what the reader of the output has not taken. */
 const UNREAD_BYTES_MAX = 1024 * 1024;
 
 /** winston declares this class only as an interface. */
@@ -99,7 +99,7 @@ export class Logger {
     });
   }
 
-  /** Writes a line if `level` is enabled, or counts it if it is too frequent. */
+  /** Writes a line if `level` is enabled, but only counts a line that is too frequent. */
   readonly log: Log = (level, event, fields) => {
     if (LEVELS[level] > this.#threshold) return;
     if (isTraffic(fields) || this.#isWithinLimits(level, event, fields))
@@ -118,7 +118,8 @@ export class Logger {
   }
 
   #isWithinLimits(level: LogLevel, event: string, { kind, message }: LogFields): boolean {
-    // A state that returns is no repetition. Without its line, the log would end with a wrong state.
+    // A return to an earlier role or route does not count as a repetition. If that line were omitted, the log would end
+    // with a wrong state.
     const isState = kind === 'role' || kind === 'routing';
     const isNew =
       isState || this.#admit(this.#sentences, level, event, message.slice(0, COMPARED_CHARS));
@@ -156,7 +157,7 @@ export class Logger {
   }
 
   #write(level: LogLevel, event: string, fields: LogFields): void {
-    // Requests leave half of the buffer to events such as an election.
+    // Lines about requests may fill only half of the buffer. The rest is for events such as an election.
     if (!this.#hasRoom(isTraffic(fields) ? UNREAD_BYTES_MAX / 2 : UNREAD_BYTES_MAX)) {
       this.#lostLines.add('the output was not read');
       return;

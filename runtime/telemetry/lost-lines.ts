@@ -15,7 +15,7 @@ export class LostLines {
   #lastReason = '';
   #timer: NodeJS.Timeout | undefined;
 
-  /** `report` gets the number of lines and the last reason. If it returns false, it is called again later. */
+  /** `report` gets the number of lines and the last reason. If `report` returns false, it is called again later. */
   constructor(
     logName: keyof typeof lostLineCounts,
     report: (fields: { lost: number; why: string }) => boolean,

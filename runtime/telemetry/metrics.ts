@@ -43,7 +43,9 @@ const EVENT_LOOP_SAMPLE_MS = 1_000;
 /** The commit from which an artefact was built. `tools/package/bundle.js` replaces this expression. */
 const COMMIT = process.env.RELEVO_COMMIT ?? '';
 
-/** The pause after gathering the metrics is this multiple of the time that it took, but at most `PAUSE_MS_MAX`. */
+/**
+ * The pause after gathering the metrics is this multiple of the time that the gathering took, but at most `PAUSE_MS_MAX`.
+ */
 const PAUSE_FACTOR = 4;
 const PAUSE_MS_MAX = 500;
 
@@ -137,8 +139,8 @@ export class Metrics {
   }
 
   /**
-   * Returns the current metrics in Prometheus' text format. Gathering them takes milliseconds, and any client may request it.
-   * So a pause follows each run, and all calls during the pause share the next result.
+   * Returns the current metrics in Prometheus' text format. Gathering them takes milliseconds, and any client may request
+   * them. So a pause follows each run, and all calls during the pause share the next result.
    */
   text(): Promise<string> {
     this.#gathering ??= this.#gather().finally(() => {

@@ -21,7 +21,7 @@ export function addReflection(
   services: readonly string[],
 ): void {
   const definition = loadSync(FILES, { includeDirs: [protoDirectory()], keepCase: true });
-  // Each message carries the descriptors of all files, so any one will do.
+  // Each message carries the descriptors of all files, so any message will do.
   const loaded = definition['mvccpb.KeyValue'] as MessageTypeDefinition<object, object>;
   const message = { ...loaded, fileDescriptorProtos: withImports(loaded.fileDescriptorProtos) };
   new ReflectionService({ message }, { services: [...services] }).addToServer(server);
@@ -29,7 +29,7 @@ export function addReflection(
 
 /**
  * proto-loader describes each package as one file, but leaves out its imports (https://github.com/grpc/grpc-node/issues/2595).
- * Without them, clients cannot resolve a type of another package.
+ * Without the imports, clients cannot resolve a type of another package.
  */
 function withImports(encodedFiles: readonly Buffer[]): Buffer[] {
   const { FileDescriptorProto } = descriptor;
@@ -46,7 +46,10 @@ function withImports(encodedFiles: readonly Buffer[]): Buffer[] {
   });
 }
 
-/** Returns the path of proto/, or throws. It is two levels up in the source and in a release, and three levels up in dist/. */
+/**
+ * Returns the path of proto/, or throws. The directory is two levels up in the source and in a release, and three levels
+ * up in dist/.
+ */
 export function protoDirectory(): string {
   const candidates = ['../../proto', '../../../proto'].map((path) =>
     fileURLToPath(new URL(path, import.meta.url)),

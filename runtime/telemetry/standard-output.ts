@@ -9,7 +9,7 @@ import { Writable } from 'node:stream';
 export type Output = Writable & { readonly isTTY?: boolean };
 
 const RETRY_MS = 50;
-/** After `su`, and without /proc, only the second can be opened. */
+/** Two paths of the terminal. After `su`, or without /proc, only the second path can be opened. */
 const TERMINAL_PATHS = ['/proc/self/fd/1', '/dev/tty'];
 
 /** Unread output waits in the stream, so the caller must limit its `writableLength`. */
@@ -17,7 +17,7 @@ export function openStandardOutput(): Output {
   const { O_WRONLY, O_NONBLOCK, O_NOCTTY } = constants;
   for (const path of process.stdout.isTTY ? TERMINAL_PATHS : []) {
     try {
-      // The shell shares descriptor 1, so the flag needs a descriptor of its own.
+      // The shell shares descriptor 1, so O_NONBLOCK needs a descriptor of its own.
       return new Terminal(openSync(path, O_WRONLY | O_NONBLOCK | O_NOCTTY));
     } catch {
       continue;

@@ -1,7 +1,10 @@
 /** Suggests a known name for a misspelt one, for the "did you mean" hints of the settings and of the client library. */
 import leven from 'leven';
 
-/** A word may have one typo for every four letters, and three at most. With more, a suggestion would be a wild guess. */
+/**
+ * A word may have one typo for every four letters, and three at most. With more typos, a suggestion would be a wild
+ * guess.
+ */
 const LETTERS_PER_TYPO = 4;
 const TYPOS_MAX = 3;
 

@@ -15,7 +15,10 @@ const USAGE_DER = { server: '06082b06010505070301', client: '06082b0601050507030
 const SEQUENCE = 0x30;
 const SUBJECT_LENGTH_MAX = 120;
 
-/** Returns whether the certificate may be used in this role. Without extended key usages, it may be used in all. */
+/**
+ * Returns whether the certificate may be used in this role. A certificate without extended key usages may be used in all
+ * roles.
+ */
 export function allowsUsage(certificate: X509Certificate, usage: Usage): boolean {
   const usages = certificate.keyUsage as readonly string[] | undefined;
   return usages?.includes(USAGE[usage]) ?? true;
@@ -30,13 +33,13 @@ export const isRoot = (certificate: X509Certificate): boolean =>
 
 /**
  * Formats a CA as PEM for OpenSSL. etcd trusts each certificate in the file of CAs. OpenSSL trusts an intermediate
- * without its root only if trust settings follow it, as `openssl x509 -addtrust` writes them.
+ * without its root only if trust settings follow the certificate, as `openssl x509 -addtrust` writes them.
  */
 export function formatTrustAnchor(authority: X509Certificate): string {
   const usages = (['server', 'client'] as const).filter((usage) => allowsUsage(authority, usage));
   if (isRoot(authority) || usages.length === 0) return authority.toString();
   const list = Buffer.from(usages.map((usage) => USAGE_DER[usage]).join(''), 'hex');
-  // The trust settings are a sequence that contains the sequence of usages. Each has a tag and a length byte.
+  // The trust settings are a sequence that contains the sequence of usages. Each sequence has a tag and a length byte.
   const head = Buffer.from([SEQUENCE, list.length + 2, SEQUENCE, list.length]);
   const text = Buffer.concat([authority.raw, head, list]).toString('base64');
   const lines = text.match(/.{1,64}/g)?.join('\n') ?? '';
@@ -68,8 +71,8 @@ export function chainsTo(
 }
 
 /**
- * Returns why a client's certificate might also be valid for the CAs of the peers, or null if the files prove that it
- * cannot. `known` has further intermediates.
+ * Returns why a client's certificate might also be valid for the CAs of the peers, or null if the files prove that this
+ * is impossible. `known` has further intermediates.
  */
 export function findOverlap(
   peerCas: Certificates,

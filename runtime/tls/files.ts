@@ -16,9 +16,11 @@ import { parseRevokedSerials } from './revocation.js';
 import type { Trust } from './trust.js';
 
 export interface IdentityFiles {
-  /** The trusted CAs. If it is null, a client trusts those of Node.js, and a server requests no certificate. */
+  /** The file of the trusted CAs. With null, a client trusts the CAs of Node.js, and a server requests no certificate. */
   readonly authority: string | null;
-  /** The certificate of this process, followed by its intermediates. It is null for a client without a certificate. */
+  /**
+   * The certificate of this process, followed by its intermediates. The path is null for a client without a certificate.
+   */
   readonly certificate: string | null;
   /** The private key, or null if it is in the file of the certificate. */
   readonly key: string | null;
@@ -44,7 +46,7 @@ export interface Material {
   readonly context: SecureContext;
   /** The serial numbers of revoked certificates. */
   readonly revoked: ReadonlySet<string>;
-  /** When the certificate of this process expires, in ms since 1970, or null if it has none. */
+  /** When the certificate of this process expires, in ms since 1970, or null if the process has no certificate. */
   readonly expiresAt: number | null;
   readonly authorities: readonly X509Certificate[];
 }
@@ -64,7 +66,7 @@ const REMEDY = 'check the path, or create the files with `relevo certs`';
 const CERTIFICATE_PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 const PRIVATE_KEY_PEM = /-----BEGIN ([A-Z ]*PRIVATE KEY)-----[^]*?-----END \1-----/;
 
-/** Reads the files of a profile. Throws TlsProblem if one is missing, invalid or unsafe. `now` is in ms since 1970. */
+/** Reads the files of a profile. Throws TlsProblem if a file is missing, invalid or unsafe. `now` is in ms since 1970. */
 export function readMaterial(profile: Profile, now = Date.now()): Material {
   const { files, protocol } = profile;
   const problems: string[] = [];
@@ -91,7 +93,7 @@ export function readMaterial(profile: Profile, now = Date.now()): Material {
   return { options, context: createContext(options, files), revoked, expiresAt, authorities };
 }
 
-/** Whether the first certificate in the file has the URI of a node or proxy. False if it can't be read. */
+/** Whether the first certificate in the file has the URI of a node or proxy. False if the file can't be read. */
 export function fileHasServiceUri(path: string | null): boolean {
   const [own] = readCertificates(path, []);
   return own !== undefined && hasServiceUri(own);

@@ -8,7 +8,10 @@ import { createServer, type Server, type TLSSocket } from 'node:tls';
 import type { TlsIdentity } from './identity.js';
 import type { CertificateNames } from './trust.js';
 
-/** Nodes and proxies send this server name (SNI) to a node's port for clients. It selects the certificates of the cluster. */
+/**
+ * Nodes and proxies send this server name (SNI) to a node's port for clients. This name selects the certificates of the
+ * cluster.
+ */
 export const CLUSTER_SERVER_NAME = 'cluster.relevo.invalid';
 
 const NO_HTTP_2 =
@@ -38,7 +41,7 @@ export interface GateEvents {
 
 export interface TlsGateOptions {
   readonly handshakeTimeoutMs: number;
-  /** This port also answers HTTP/1.1. Clients that offer both protocols get HTTP/2. */
+  /** True if this port also answers HTTP/1.1. Clients that offer both protocols get HTTP/2. */
   readonly takesHttp1: boolean;
 }
 
@@ -49,7 +52,9 @@ export class TlsGate {
   readonly #unsubscribes: (() => void)[] = [];
   readonly #handshakes = new Map<string, GateEvents>();
 
-  /** Callers that request CLUSTER_SERVER_NAME get `clusterIdentity`, unless it is null. All others get `identity`. */
+  /**
+   * Callers that request CLUSTER_SERVER_NAME get `clusterIdentity`, unless it is null. All other callers get `identity`.
+   */
   constructor(identity: TlsIdentity, clusterIdentity: TlsIdentity | null, options: TlsGateOptions) {
     this.#server = this.#createServer(identity, options);
     this.#clusterServer =

@@ -1,7 +1,7 @@
 /**
  * Holds the current certificates of a process for one role (such as the server for clients), and verifies callers against them.
  * The files are reloaded when they change, so certificates can be renewed without a restart. A connection is closed
- * if the new files revoke the certificate of its other side, or no longer have its authority.
+ * if the new files revoke the certificate of its other side, or no longer have the authority of that certificate.
  */
 import { X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
@@ -39,10 +39,16 @@ export class TlsIdentity {
   /** The results of `admit` are cached, because an HTTP server asks for each request. */
   readonly #verdicts = new WeakMap<TLSSocket, CertificateNames | string>();
   readonly #openSockets = new Set<TLSSocket>();
-  /** If so, OpenSSL's verdict is not enough: it uses the authorities that were trusted when the handshake began. */
+  /**
+   * True after a reload has removed a certificate authority. The chain must then be verified again, because OpenSSL uses
+   * the authorities that were trusted when the handshake began.
+   */
   #hasDroppedAuthority = false;
   #fingerprint: string;
-  /** It is '' if the last load succeeded. An error is reported only if the next check finds it too: a renewal may be half written. */
+  /**
+   * The error of the last load, or '' if that load succeeded. An error is reported only if the next load fails in the
+   * same way, because a renewal may be half written.
+   */
   #lastLoadError = '';
   #reportedError = '';
 
@@ -62,7 +68,10 @@ export class TlsIdentity {
     return this.#material;
   }
 
-  /** The TLS options for a server. They accept every handshake, so the server must call `admit` for each connection. */
+  /**
+   * The TLS options for a server. These options accept every handshake, so the server must call `admit` for each
+   * connection.
+   */
   get serverOptions(): TlsOptions {
     const requestCert = this.profile.files.authority !== null;
     return { ...this.#material.options, requestCert, rejectUnauthorized: false };
@@ -94,7 +103,7 @@ export class TlsIdentity {
     );
     if (found !== undefined)
       return `the certificate ${formatSubject(found)} is revoked; use a new one`;
-    // Node links issuers by their names, and checks no signatures. So a forged issuer could hide a revoked one.
+    // Node links issuers by their names, and checks no signatures. So a forged issuer could hide a revoked issuer.
     if (authorities.length === 0 || chainsTo(leaf, authorities, intermediates)) return null;
     return `the certificate ${formatSubject(leaf)} came with an issuer that no trusted authority has signed; send only its own chain`;
   }
@@ -128,7 +137,7 @@ export class TlsIdentity {
     for (const socket of [...this.#openSockets]) {
       const certificate = readPeerCertificate(socket, true);
       if (certificate !== null && this.checkRevocation(certificate) !== null) socket.destroy();
-      // Each check verifies a signature. Thousands of them in one turn would delay heartbeats.
+      // Each check verifies a signature. Thousands of checks in one turn would delay heartbeats.
       await nextTurn();
     }
   }

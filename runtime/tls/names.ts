@@ -12,13 +12,16 @@ export function nodeUri(nodeId: number): string {
   return `relevo:node:${nodeId}`;
 }
 
-/** Returns the node id in a `subjectAltName` as Node prints it; null if it contains none or several. */
+/** Returns the node id in a `subjectAltName` as Node prints it; null if that text contains no id or several ids. */
 export function parseNodeId(subjectAltName: string | undefined): number | null {
   const ids = splitAltNames(subjectAltName).flatMap((name) => NODE_URI.exec(name)?.[1] ?? []);
   return ids.length === 1 ? Number(ids[0]) : null;
 }
 
-/** Returns no names if any has special characters. Node quotes such a name, and it could be mistaken for several names. */
+/**
+ * Returns no names if any name has special characters. Node quotes such a name, and it could be mistaken for several
+ * names.
+ */
 function splitAltNames(subjectAltName = ''): string[] {
   return subjectAltName.includes('"') ? [] : subjectAltName.split(', ');
 }
@@ -31,7 +34,10 @@ export function hasServiceUri({ subjectAltName }: X509Certificate): boolean {
   );
 }
 
-/** Returns the common name, or '' unless there is exactly one. Of several, the authority may have verified only one. */
+/**
+ * Returns the common name, or '' unless there is exactly one. If there are several common names, the authority may have
+ * verified only one of them.
+ */
 export function readCommonName(certificate: X509Certificate): string {
   const subject = certificate.toLegacyObject().subject as { CN?: unknown } | undefined;
   return typeof subject?.CN === 'string' ? subject.CN : '';

@@ -5,8 +5,8 @@
 import { isIP } from 'node:net';
 
 /**
- * Says where connections without TLS are allowed. `loopback` allows them within this host. `http` also allows health checks and
- * metrics, which contain no stored data, on any address. `all` allows every connection.
+ * Says where connections without TLS are allowed. `loopback` allows such connections within this host. `http` also allows
+ * health checks and metrics, which contain no stored data, on any address. `all` allows every connection.
  */
 export const PLAINTEXT = ['loopback', 'http', 'all'] as const;
 export type Plaintext = (typeof PLAINTEXT)[number];

@@ -1,6 +1,7 @@
 /**
  * Turns the TLS settings of a process into profiles. A profile has the files and the trust rule for one role, such as the
- * server for clients or the caller of other nodes. `TlsIdentity` loads it. `trust.ts` explains the rules.
+ * server for clients or the caller of other nodes. `TlsIdentity` loads the files of a profile. `trust.ts` explains the
+ * rules.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +15,10 @@ import {
 import { DEFAULT_PROTOCOL, type Protocol } from './protocol.js';
 import type { ClientTrust, ClusterTrust, NameList } from './trust.js';
 
-/** Names a certificate of `relevo certs`: `peer` is used among nodes, `server` at the port for clients, and `client` to call it. */
+/**
+ * Names a certificate of `relevo certs`: `peer` is used among nodes, `server` at the port for clients, and `client` to
+ * call that port.
+ */
 export type Role = 'peer' | 'server' | 'client';
 
 type Names = readonly string[] | null;
@@ -48,7 +52,10 @@ export interface ProxyProfiles {
   readonly client: Profile | null;
 }
 
-/** The profiles of a node. Without TLS, all are null. If only `server` is null, the node accepts only nodes and proxies. */
+/**
+ * The profiles of a node. Without TLS, all profiles are null. If only `server` is null, the node accepts only nodes and
+ * proxies.
+ */
 export interface NodeProfiles extends ProxyProfiles {
   /** Accepts proxies and other nodes at the client port. */
   readonly cluster: Profile | null;
@@ -157,7 +164,10 @@ function withClientCert(settings: TlsSettings, files: IdentityFiles): IdentityFi
   return certificate === null ? files : { ...files, certificate, key };
 }
 
-/** Returns the certificate that a proxy presents to the nodes: its client certificate of `relevo certs`, or else a peer's. */
+/**
+ * Returns the certificate that a proxy presents to the nodes: its client certificate of `relevo certs`, or else the
+ * certificate for peers.
+ */
 function proxyClientFiles(settings: TlsSettings): IdentityFiles {
   const { tlsDirectory } = settings;
   const usesPeerCert =
@@ -169,8 +179,8 @@ function proxyClientFiles(settings: TlsSettings): IdentityFiles {
 
 /**
  * Chooses how nodes and proxies are recognised: by listed names, by the service URIs that `relevo certs` writes (such as
- * `relevo:node:1`), or by their CA. URIs count only if our own certificate has one, because another CA might give one to a
- * client.
+ * `relevo:node:1`), or by their CA. URIs count only if our own certificate has a service URI, because another CA might
+ * give such a URI to a client.
  */
 function clusterTrust(settings: TlsSettings, own: IdentityFiles): ClusterTrust {
   const nodes = nameList(settings.peerCommonNames, settings.peerHostnames);
@@ -208,7 +218,10 @@ function serverProfile(settings: TlsSettings, separateAuthority: string | null):
   return { files, trust: clientTrust(settings, authority), protocol: pickProtocol(settings) };
 }
 
-/** As in etcd, TRUSTED_CA_FILE alone makes certificates required, but they log a client in only with CLIENT_CERT_AUTH. */
+/**
+ * As in etcd, TRUSTED_CA_FILE alone makes certificates required, but a certificate logs a client in only with
+ * CLIENT_CERT_AUTH.
+ */
 function clientTrust(settings: TlsSettings, authority: string | null): ClientTrust {
   const { clientCertAuth, trustedCaFile, clientHostnames } = settings;
   const wanted = clientCertAuth === 'optional' ? 'optional' : 'required';

@@ -15,7 +15,7 @@ export interface Protocol {
 
 export const DEFAULT_PROTOCOL: Protocol = { tlsMinVersion: 'TLS1.2', cipherSuites: null };
 
-/** As in Go, these are always allowed. */
+/** As in Go, these suites are always allowed. */
 const TLS_1_3_SUITES = [
   'TLS_AES_256_GCM_SHA384',
   'TLS_CHACHA20_POLY1305_SHA256',
@@ -48,8 +48,8 @@ export function protocolOptions({ tlsMinVersion, cipherSuites }: Protocol): Secu
   return {
     minVersion: tlsMinVersion === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2',
     ciphers: [...TLS_1_3_SUITES, ...(cipherSuites ?? DEFAULT_SUITES)].join(':'),
-    // Each connection has one full handshake. A resumed session would skip the check of the chain, and Node reports it as
-    // authorized even without a certificate.
+    // Each connection has one full handshake. A resumed session would skip the check of the chain, and Node reports such
+    // a session as authorized even without a certificate.
     secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
   };
 }

@@ -2,8 +2,9 @@
  * Reads the serial numbers in a certificate revocation list (RFC 5280, 5.1) for files.ts. As in etcd, neither the signature nor
  * the dates of the list are checked, because the operator has chosen the file.
  *
- * It does not use `X509Crl` of @peculiar/x509. That parser refuses more than 10,000 ASN.1 elements, which is about 1,250
- * entries with a reason code. It also takes about 0.1 ms for each entry, so reloading a list could delay heartbeats.
+ * This file does not use `X509Crl` of @peculiar/x509. That parser refuses more than 10,000 ASN.1 elements, which is about
+ * 1,250 entries with a reason code. That parser also takes about 0.1 ms for each entry, so reloading a list could delay
+ * heartbeats.
  */
 
 /** A DER element (ITU-T X.690). It is encoded as a tag, a length and the content. */

@@ -1,6 +1,6 @@
 /**
  * Decides whether the other side of a connection is a client, a proxy or a node, after OpenSSL has verified its certificate
- * chain. Proxies and nodes may act for any user, so a client must never pass as one.
+ * chain. Proxies and nodes may act for any user, so a client must never pass as a proxy or a node.
  *
  * So there are two kinds of handshakes, each with its own authorities. A client's handshake has etcd's rules, and never
  * makes the caller a proxy or a node. The cluster's handshake accepts only nodes and proxies. It uses the first of these
@@ -52,7 +52,10 @@ export interface CertificateNames {
 
 export const ANONYMOUS_CLIENT: CertificateNames = { nodeId: null, isService: false, name: '' };
 
-/** Applies a rule to a certificate. Returns the identity that it proves, or an error message if it is refused. */
+/**
+ * Applies a rule to a certificate. Returns the identity that it proves, or an error message if the certificate is
+ * refused.
+ */
 export function verifyNames(trust: Trust, certificate: X509Certificate): CertificateNames | string {
   switch (trust.kind) {
     case 'servers':

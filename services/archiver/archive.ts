@@ -18,11 +18,14 @@ import { catching, store, type Hash, type Steps } from './ports.js';
 
 const HEADER_BYTES_MAX = 4_096;
 const LINE_FEED = 10;
-/** The limits for the files that are fetched before their turn. */
+/** The limits for the files that are prefetched. */
 const AHEAD_FILES_MAX = 32;
 const AHEAD_BYTES_MAX = 16 * 1024 * 1024;
 
-/** How many older series `findEnd` searches. One can end after a newer series only after damage, or with a second archiver. */
+/**
+ * How many older series `findEnd` searches. An older series can end after a newer series only after damage, or with a
+ * second archiver.
+ */
 const OVERLAPPING_SERIES_MAX = 16;
 
 /** In a file, this time (1970) means that the archiver did not know the time. */
@@ -62,7 +65,7 @@ export class Unusable extends Refusal {
     super(message);
   }
 }
-/** A file needs another release. It must not be deleted. */
+/** A file needs another release. Such a file must not be deleted. */
 export class OtherFormat extends Unusable {}
 
 /** Each `file` is the number of a file in its series. The methods throw `Unusable` or `CallFailed`. */
@@ -122,7 +125,7 @@ export class Archive {
     return found;
   }
 
-  /** Streams the lines to `onLine`. They are verified only when this returns. */
+  /** Streams the lines to `onLine`. The lines are verified only when this method returns. */
   *read(series: Series, file: number, onLine: (line: StateLine) => void): Steps<FileSummary> {
     const parseErrors: string[] = [];
     let headCount = 0;

@@ -1,5 +1,5 @@
 /**
- * Follows a cluster into an archive. It keeps nothing outside the archive, so the recovery from an error is the same as that
+ * Follows a cluster into an archive. The archiver keeps no state outside the archive, so it recovers from an error as
  * from a crash: it compares the archive with the cluster (`resume.ts`), and goes on.
  *
  * A file has whole revisions, names the SHA-256 of the file before it, and is never overwritten. A restore returns the
@@ -20,15 +20,15 @@ const MIB = 1024 * 1024;
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 
-/** The simulator lowers these, so that its small clusters reach them. */
+/** The simulator lowers these limits, so that its small clusters reach them. */
 export const SIZES = {
   /** A batch of this size does not wait for the end of the interval. */
   batchBytes: 8 * MIB,
-  /** A new base is due when the changes are as large as the old one, and have at least this size. */
+  /** A new base is due when the changes are as large as the old base, and have at least this size. */
   changedBytesMin: 16 * MIB,
-  /** It is also due after this many files, because a restore makes a request for each. */
+  /** A new base is also due after this many files, because a restore makes one request for each file. */
   filesMax: 5_000,
-  /** Bases that are not due, or that fail, may take this much in an hour. */
+  /** The hourly budget for extra bases: bases that are not due, or whose upload fails. */
   extraBaseBytes: 64 * MIB,
 };
 
@@ -41,7 +41,10 @@ export interface ArchiverConfig extends Readonly<typeof SIZES> {
 const POLL_MS = 1_000;
 /** The longest time between two listings. Without changes, a file that only has the time is written this often. */
 const CHECK_MS = 5 * MINUTE_MS;
-/** A small archive is listed more often: after this many intervals, but only after this time for each of its files. */
+/**
+ * A small archive is listed more often: after INTERVALS_PER_LISTING intervals, but at the earliest after
+ * LISTING_MS_PER_FILE times its number of files.
+ */
 const INTERVALS_PER_LISTING = 10;
 const LISTING_MS_PER_FILE = 100;
 const RETRY_MS_MIN = 250;
@@ -51,12 +54,15 @@ const CONCURRENT_DELETIONS = 16;
 const EXTRA_BASES_MIN = 2;
 /** No changes are saved during the upload of a base. So after this many failures, the old series continues. */
 const ROLLOVER_ATTEMPTS_MAX = 3;
-/** After a stop, the cluster gets a part of the time, so that the rest is left for the upload. */
+/** After a stop, calls to the cluster may take this part of STOP_MS. The rest is left for the upload. */
 const STOP_CLUSTER_MS = 5_000;
 const STOP_RETRY_MS = 500;
 export const STOP_MS = 20_000;
 
-/** After a stop, the archive has all writes of the cluster, or all that were collected, or not even those. */
+/**
+ * What the archive has after a stop: all writes of the cluster (`current`), all writes that were collected (`collected`),
+ * or less than that (`unsaved`).
+ */
 export type Outcome = 'current' | 'collected' | 'unsaved';
 
 /** The series that is being written. */
@@ -76,7 +82,7 @@ export class Archiver {
   #failures = 0;
   #hasGap = false;
   #isDamaged = false;
-  /** Collected changes are not in the archive. */
+  /** True while a save is in progress or has failed, so that collected changes may be missing from the archive. */
   #isUnsaved = false;
   #extraBases: { readonly at: number; readonly bytes: number }[] = [];
   #conflictAt = -Infinity;
@@ -87,12 +93,12 @@ export class Archiver {
     this.#config = config;
   }
 
-  /** Makes `run` save and return. */
+  /** Makes `run` save the collected changes and return. */
   stop(): void {
     this.#stoppedAt ??= this.#host.now();
   }
 
-  /** At this time, the driver must fail a call of this port that is still open. It changes only at a stop. */
+  /** Returns the time at which the driver must fail any open call of this port. The deadline is Infinity until a stop. */
   deadline(port: Call['port']): number {
     return (this.#stoppedAt ?? Infinity) + (port === 'cluster' ? STOP_CLUSTER_MS : STOP_MS);
   }
@@ -127,7 +133,7 @@ export class Archiver {
     return { archive, writer, collector: new Collector(host, start, this.#config.batchBytes) };
   }
 
-  /** Returns after a stop, when the archive is up to date. While the store fails, it goes on collecting. */
+  /** Returns after a stop, when the archive is up to date. While the store fails, this method keeps collecting changes. */
   *#follow(current: OpenSeries): Steps<void> {
     const host = this.#host;
     const { intervalMs } = this.#config;
@@ -172,7 +178,7 @@ export class Archiver {
     this.#isUnsaved = false;
   }
 
-  /** Ends the current, and waits for the next attempt. */
+  /** Saves what was collected, closes the current series, and waits for the next attempt. */
   *#recover(error: unknown): Steps<void> {
     const host = this.#host;
     const current = this.#current;
@@ -203,7 +209,9 @@ export class Archiver {
     }
   }
 
-  /** Waits while another archiver adds files. Otherwise each of the two would read the series in every interval. */
+  /**
+   * Waits while another archiver adds files. Otherwise each of the two archivers would read the series in every interval.
+   */
   *#standBy({ archive, writer }: OpenSeries): Steps<void> {
     this.#host.log('waiting until the other program writes no more files');
     let lastSeenName: string | null = null;
@@ -220,7 +228,7 @@ export class Archiver {
     }
   }
 
-  /** Returns the series of the life. Throws `Unusable` or `Conflict` unless it ends with exactly our files. */
+  /** Returns the series of the life. Throws `Unusable` or `Conflict` unless the listing ends with exactly our files. */
   *#listAndVerify({ archive, writer }: OpenSeries): Steps<Series[]> {
     const allSeries = (yield* archive.list()).get(writer.folder) ?? [];
     const lost = writer.findLost(allSeries);
@@ -229,7 +237,7 @@ export class Archiver {
     return allSeries;
   }
 
-  /** Looks for lost files, and deletes expired ones. Returns the time until the next check. */
+  /** Looks for lost files, and deletes expired series. Returns the time until the next check. */
   *#checkAndExpire(current: OpenSeries): Steps<number> {
     const { archive, writer } = current;
     const allSeries = yield* this.#listAndVerify(current);
@@ -255,7 +263,10 @@ export class Archiver {
     return Math.min(CHECK_MS, Math.max(INTERVALS_PER_LISTING * this.#config.intervalMs, listingMs));
   }
 
-  /** Counts back from the leader's time of the last write, if it has one. So a clock that is ahead deletes nothing. */
+  /**
+   * Returns the start of the retention period, counted back from the leader's time of the last write if that time is
+   * known. So a clock that is ahead deletes nothing.
+   */
   *#oldestToKeep({ collector }: OpenSeries, clockMs: number): Steps<number> {
     const { identity, revision } = collector.end;
     const [stamp] = isEtcd(identity) ? [] : yield* cluster('readStamps', [{ revision, key: '' }]);
@@ -263,7 +274,10 @@ export class Archiver {
     return nowMs - this.#config.retentionMs;
   }
 
-  /** Deletes the expired series, but first reads the current one: it is intact if it still ends with the checksum that we wrote. */
+  /**
+   * Deletes the expired series, but first verifies the current series, which is intact if it still ends with the checksum
+   * that we wrote.
+   */
   *#remove({ archive, writer }: OpenSeries, expired: readonly Series[]): Steps<void> {
     if (expired.length === 0) return;
     const { damage, last } = yield* digestSeries(archive, writer);
@@ -279,7 +293,10 @@ export class Archiver {
     }
   }
 
-  /** Begins the next series if it is due, and returns whether it has tried. All collected changes must be saved. */
+  /**
+   * Begins the next series if a new base is due. Returns true after an attempt, even a failed attempt. The caller must
+   * have saved all collected changes.
+   */
   *#rollOver(current: OpenSeries): Steps<boolean> {
     const { archive, writer, collector } = current;
     const { filesMax, changedBytesMin } = this.#config;
@@ -333,7 +350,10 @@ export class Archiver {
     return this.#extraBases.length < EXTRA_BASES_MIN || spent < this.#config.extraBaseBytes;
   }
 
-  /** If it must wait, it throws afterwards, because the plan for the base is outdated then. A stop does not wait. */
+  /**
+   * Waits until the budget allows another base, or until a stop. Throws `CallFailed` after any wait, because the plan for
+   * the base is outdated then.
+   */
   *#awaitBudget(): Steps<void> {
     const mustWait = (): boolean => !this.#hasBudget() && this.#stoppedAt === null;
     if (!mustWait()) return;

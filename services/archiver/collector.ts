@@ -27,7 +27,7 @@ const SILENCE_MS_MAX = 60_000;
 
 interface ReceivedRevision {
   readonly revision: number;
-  /** The first key that it has changed. */
+  /** The first key that this revision has changed. */
   readonly key: ByteString;
   readonly receivedAt: number;
   readonly lines: string[];
@@ -35,13 +35,16 @@ interface ReceivedRevision {
   lastPut: Pair | null;
 }
 
-/** The newest put, and a revision at which it is visible. Reading it again shows whether etcd still has the same history. */
+/**
+ * The newest put, and a revision at which that put is visible. Reading the key again at this revision shows whether etcd
+ * still has the same history.
+ */
 export interface Sample {
   readonly pair: Pair;
   readonly revision: number;
 }
 
-/** The end of the archive, which is known to be a state of this cluster. The watch must begin after it. */
+/** The end of the archive, which is known to be a state of this cluster. The watch must begin after this revision. */
 export interface Start extends Position {
   readonly identity: ClusterIdentity;
   readonly auth: Auth;
@@ -63,7 +66,7 @@ export function* confirmCluster(
   const current = yield* probe(host);
   if (lifeName(current) !== lifeName(identity)) throw new CallFailed('the cluster has a new id');
   if (!isEtcd(identity) || sample === null) return current.offsetMs;
-  // A wiped etcd keeps its id, and a watch continues in it if it has reached the watch's revision.
+  // A wiped etcd keeps its id, and a watch continues without an error if the new data has reached the watch's revision.
   const pair = yield* catching(Compacted, cluster('readKey', sample.pair.key, sample.revision));
   if (pair instanceof Compacted || (pair && keyLine(pair) === keyLine(sample.pair)))
     return current.offsetMs;
@@ -75,7 +78,7 @@ export class Collector {
   readonly #identity: ClusterIdentity;
   readonly #bytesMax: number;
   readonly #times: Timekeeper;
-  /** These revisions have no stamps yet. The last one may be partial. */
+  /** These revisions have no stamps yet. The last revision may be partial. */
   readonly #received: ReceivedRevision[] = [];
   #isPartial = false;
   /** The watch has delivered all changes up to this revision. */
@@ -84,12 +87,12 @@ export class Collector {
   #lines: string[] = [];
   #bytes = 0;
   #lastStamp: Position;
-  /** The state was still that of the last stamp at this later time. */
+  /** The latest time at which the state was known to be unchanged since the last stamp, or null. */
   #quietUntilMs: number | null = null;
   #auth: Auth;
   #sample: Sample | null;
 
-  /** It collects about `bytesMax`, but always whole revisions. Further changes wait in the cluster's history. */
+  /** The collector holds about `bytesMax`, but always whole revisions. Further changes wait in the cluster's history. */
   constructor(host: Host, start: Start, bytesMax: number) {
     this.#host = host;
     this.#identity = start.identity;
@@ -110,12 +113,15 @@ export class Collector {
     return !this.#times.clocksAgree;
   }
 
-  /** What `take` has returned so far ends here. */
+  /** The position of the last stamp. After `take`, the batches returned so far end at this position. */
   get end(): Start {
     return { ...this.#lastStamp, identity: this.#identity, auth: this.#auth, sample: this.#sample };
   }
 
-  /** Collects for `durationMs`. Returns whether it has caught up with the cluster. After an error, only `take` may follow. */
+  /**
+   * Collects for `durationMs`. Returns whether the collector has caught up with the cluster. After an error, only `take`
+   * may follow.
+   */
   *poll(durationMs: number, readsUsers: boolean): Steps<boolean> {
     const hasRelevoNodes = !isEtcd(this.#identity);
     try {
@@ -135,7 +141,8 @@ export class Collector {
       if (isCurrent) this.#recordCaughtUp(askedAt, auth);
       return isCurrent;
     } catch (error) {
-      // A watch of Relevo's nodes ends if their history changes, so what it has delivered needs no confirmation.
+      // A watch of Relevo's nodes ends if their history changes, so the changes that the watch has delivered need no
+      // confirmation.
       if (hasRelevoNodes) this.#addWholeRevisions([]);
       throw error;
     }
@@ -212,7 +219,10 @@ export class Collector {
     }
   }
 
-  /** Records that nothing is missing up to `askedAt`. Changed users have no revision, so their stamp repeats the last one. */
+  /**
+   * Records that nothing is missing up to `askedAt`. Changed users have no revision, so their stamp repeats the last
+   * revision.
+   */
   #recordCaughtUp(askedAt: number, auth: Auth | null): void {
     const timeMs = this.#times.complete(askedAt);
     const stamp = { revision: this.#lastStamp.revision, timeMs: timeMs ?? UNKNOWN_TIME };
@@ -233,7 +243,8 @@ export class Collector {
   }
 
   #addStamp(position: Position, user?: string): void {
-    // A restore refuses all times from the stamp before an unknown one, so that stamp should be late.
+    // A restore refuses all times from the last stamp before a stamp with an unknown time. So that earlier stamp should
+    // be as late as possible.
     if (position.timeMs === UNKNOWN_TIME) this.#stampQuietTime();
     this.#lines.push(encodeStamp({ ...position, user }));
     this.#lastStamp = position;

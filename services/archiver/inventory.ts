@@ -1,4 +1,7 @@
-/** Finds the series of a life that have expired, and gaps between the others. It reads only a listing and a few headers. */
+/**
+ * Finds the series of a life that have expired, and gaps between the other series. This code reads only a listing and a
+ * few headers.
+ */
 import { OtherFormat, UNKNOWN_TIME, Unusable, type Archive, type Position } from './archive.js';
 import { BASE_FILE, fileName, type Series } from './layout.js';
 import { catching, type Steps } from './ports.js';
@@ -53,7 +56,7 @@ export class Inventory {
     this.#damaged.add(name);
   }
 
-  /** Call it when a series was verified. Its names may be those of lost files. */
+  /** Call this method when a series was verified. The files of that series may reuse the names of lost files. */
   addVerified(writer: SeriesWriter): void {
     const { folder, base } = writer;
     for (const file of writer.sizes.keys()) this.#damaged.delete(fileName(writer, file));
@@ -76,7 +79,7 @@ export class Inventory {
       listed.set(baseName, firstListed);
       const span = yield* catching(Unusable, this.#readSpan(archive, series, firstListed));
       if (!(span instanceof Unusable)) spans.push(span);
-      // The oldest series had revisions that no other one has.
+      // The oldest series had revisions that no other series has.
       else if (series === older[0]) oldestRevision = 0;
     }
     this.#listed = listed;

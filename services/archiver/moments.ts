@@ -16,7 +16,7 @@ import {
 interface Life {
   readonly folder: string;
   readonly allSeries: readonly Series[];
-  /** It is null if no file is readable. */
+  /** The series with the highest revision and its end, or null if no file is readable. */
   readonly newest: SeriesEnd | null;
 }
 
@@ -30,7 +30,7 @@ export function* listLives(archive: Archive): Steps<Life[]> {
 
 /**
  * Gives the keys of the moment to the consumer. Throws `Refusal` or `CallFailed`. `ownLife` is the name of a running cluster's
- * life. If the archive has several lives, that one is read, unless it has several generations (layout.ts).
+ * life. If the archive has several lives, `ownLife` is read, unless it has several generations (layout.ts).
  */
 export function* readMoment<Item>(
   archive: Archive,
@@ -39,7 +39,7 @@ export function* readMoment<Item>(
   ownLife: string | null = null,
 ): Steps<SeriesState> {
   const { allSeries, newest } = chooseLife(archive, yield* listLives(archive), ownLife);
-  // A series that follows the newest readable one may have had later revisions. Reading its header throws the reason.
+  // A series that follows the newest readable series may have had later revisions. Reading its header throws the reason.
   if (moment.kind === 'newest') {
     const later = allSeries.filter(({ id }) => id > (newest?.series.id ?? -1));
     for (const series of later) yield* archive.readHeader(series, lastFileOf(series));
@@ -51,7 +51,7 @@ export function* readMoment<Item>(
     try {
       const base = yield* archive.readHeader(series, BASE_FILE);
       if (compareWith(moment, base) > 0) nextBase = base;
-      // Series can overlap, so an older one may have what a newer one has refused.
+      // Series can overlap, so an older series may have a moment that a newer series has refused.
       else if (refusal === null || !(yield* endsBefore(archive, series, moment)))
         return yield* readSeries(archive, series, moment, consumer, nextBase);
     } catch (error) {
@@ -65,7 +65,7 @@ export function* readMoment<Item>(
 
 /**
  * Gives the changes after a revision to `onChange`, in their order, up to the end of the archive or its first gap. Returns the
- * revision that it has reached. `readMoment` explains `ownLife` and the errors.
+ * last revision that was read. `readMoment` explains `ownLife` and the errors.
  */
 export function* readChangesAfter(
   archive: Archive,
@@ -141,7 +141,7 @@ function* readSeries<Item>(
 ): Steps<SeriesState> {
   const reader = new SeriesReader(archive, series, consumer);
   const { at, endedBy } = yield* reader.readChanges(moment);
-  // A refusal names a revision that can be restored, so it needs an intact base too.
+  // A refusal names a revision that can be restored, so the base must be verified before a refusal too.
   const state = yield* reader.readBase();
   const reached = `revision ${describePosition(at)}`;
   if (endedBy instanceof OtherFormat) throw endedBy;

@@ -1,6 +1,6 @@
 /**
  * The calls that the archiver and its readers make to the store, the cluster and the clock. The callers are generators: they
- * yield one call at a time, and their driver sends back its result, or throws `CallFailed` into them.
+ * yield one call at a time, and their driver sends back the result of the call, or throws `CallFailed` into the generator.
  */
 import type { Auth, ByteString, LeaseId, Pair } from '#core/kv/index.js';
 
@@ -12,22 +12,29 @@ export interface StoredFile {
 export interface StoreCalls {
   list(): readonly StoredFile[];
   /**
-   * Passes the bytes to `onChunk` while that returns true. Returns false if the file does not exist, and the reason if
-   * only an operator can make it readable. The driver starts to fetch the files `ahead`, and forgets all others that it has fetched.
+   * Passes the bytes to `onChunk` while `onChunk` returns true. Returns false if the file does not exist, and the reason if
+   * only an operator can make the file readable. The driver starts to fetch the files `ahead`, and forgets all other
+   * prefetched files.
    */
   read(
     name: string,
     ahead: readonly string[],
     onChunk: (chunk: Uint8Array) => boolean,
   ): boolean | string;
-  /** Never overwrites. Returns false if the file has another content. After a failure, it may exist. `scratch` uploads `Host.scratch`. */
+  /**
+   * Never overwrites. Returns false if the file has another content. After a failure, the file may exist. `scratch`
+   * uploads `Host.scratch`.
+   */
   create(file: StoredFile & { readonly sha256: string }, content: Uint8Array | 'scratch'): boolean;
   remove(names: readonly string[]): void;
 }
 
 export interface ClusterIdentity {
   readonly clusterId: string;
-  /** It changes when Relevo's nodes are wiped or restored. It is null for etcd, which can keep its id then. */
+  /**
+   * A number that changes when Relevo's nodes are wiped or restored. It is null for etcd, whose cluster id can stay the
+   * same after a wipe or restore.
+   */
   readonly origin: number | null;
   /** The wall clock of the answering proxy, in ms since 1970. */
   readonly clockMs: number;
@@ -45,11 +52,11 @@ export interface WatchMessage {
   /** A deletion is a tombstone. */
   readonly changes: readonly Pair[];
   readonly revision: number;
-  /** More changes of the last revision follow. */
+  /** True if more changes of the last revision follow. */
   readonly isPartial: boolean;
 }
 
-/** The leader's clock at a revision, and the writer. Each is null if the cluster does not know it. */
+/** The leader's clock at a revision, and the writer. Each field is null if the cluster does not know its value. */
 export interface LeaderStamp {
   readonly timeMs: number | null;
   readonly user: string | null;
@@ -61,7 +68,7 @@ export interface ClusterCalls {
   connect(): void;
   identify(): ClusterIdentity;
   readRevision(): number;
-  /** Streams the sorted keys of a revision, or with null of the newest. */
+  /** Streams the sorted keys of `revision`, or of the newest revision if `revision` is null. */
   copyKeys(revision: number | null, sink: KeySink): void;
   readKey(key: ByteString, revision: number): Pair | null;
   /** Replaces the watch of all keys. */
@@ -73,7 +80,7 @@ export interface ClusterCalls {
   readStamps(
     revisions: readonly { readonly revision: number; readonly key: ByteString }[],
   ): readonly LeaderStamp[];
-  /** Returns the granted seconds of these leases, or with null of all. Ended leases are left out. */
+  /** Returns the granted seconds of these leases, or of all leases if `ids` is null. Ended leases are left out. */
   readLeases(ids: readonly LeaseId[] | null): ReadonlyMap<LeaseId, number>;
   readUsers(): Auth;
 }
@@ -120,7 +127,7 @@ export function dispatch(ports: Partial<Record<keyof Calls, object>>, call: Call
 export class CallFailed extends Error {}
 export class Compacted extends CallFailed {}
 
-/** Runs the steps. If they throw an error of this class, it returns that error as their result. */
+/** Runs the steps. If the steps throw an error of `errorClass`, returns that error as the result. */
 export function* catching<Result, Caught>(
   errorClass: abstract new (...args: never) => Caught,
   steps: Steps<Result>,

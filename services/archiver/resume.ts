@@ -58,14 +58,17 @@ export function* resume(
   if (probed.offsetMs !== null && isBehind(host.now() + probed.offsetMs, state.highestMs))
     return newBase('the clocks have gone back', { from: { ...from, timeMs: UNKNOWN_TIME } });
   if (damage !== null) return newBase(damage.message, { from });
-  // Only the series with the highest id may grow, but an earlier one has the highest revision.
+  // Only the series with the highest id may grow, but an earlier series has the highest revision.
   if (found.series !== allSeries.at(-1))
     return newBase('the last series is not the newest', { from });
   host.log(`continuing ${archive.locationOf(folder)} after revision ${start.revision}`);
   return { kind: 'continue', writer, start };
 }
 
-/** Compares the keys of the series and of the cluster at the last intact revision, and opens the watch after it. */
+/**
+ * Compares the keys of the series and of the cluster at the last intact revision, and opens the watch after that
+ * revision.
+ */
 function* compareAndWatch(
   host: Host,
   archive: Archive,
@@ -104,7 +107,10 @@ function* compareAndWatch(
   }
 }
 
-/** Adds the cluster's keys at this revision to the digest. Returns the newest of them, or null if there are none. */
+/**
+ * Adds the cluster's keys at this revision to the digest. Returns the most recently changed key as a sample, or null if
+ * there are no keys.
+ */
 function* digestCluster(digest: KeysDigest, revision: number): Steps<Sample | null> {
   let sample: Sample | null = null;
   yield* cluster('copyKeys', revision, {

@@ -1,6 +1,6 @@
 /**
  * Computes the state at one moment of a series. It first collects the last change of each key, and then merges these
- * into the base, which is streamed. So only the changed keys are in memory.
+ * changes into the base, which is streamed. So only the changed keys are in memory.
  */
 import {
   AuthReader,
@@ -31,7 +31,7 @@ export type Moment =
 
 export const NEWEST: Moment = { kind: 'newest' };
 
-/** The result is negative if the position is before the moment, and positive if it is after it. */
+/** The result is negative if the position is before the moment, and positive if the position is after the moment. */
 export function compareWith(moment: Moment, { revision, timeMs }: Position): number {
   if (moment.kind === 'newest') return -1;
   return moment.kind === 'time' ? timeMs - moment.timeMs : revision - moment.revision;
@@ -52,7 +52,7 @@ export interface SeriesState extends Position {
   /** The times to live in seconds, also of leases that have ended. */
   readonly ttls: ReadonlyMap<LeaseId, number>;
   readonly auth: Auth;
-  /** Whether authentication was on in the base. */
+  /** Whether authentication was enabled in the base. */
   readonly hadAuth: boolean;
   /** The base, and the other files that were read. */
   readonly files: readonly [FileSummary, ...FileSummary[]];
@@ -65,7 +65,7 @@ export class SeriesReader<Item> {
   readonly #archive: Archive;
   readonly #series: Series;
   readonly #consumer: KeyConsumer<Item>;
-  /** The last change of each key. It is null if the key was deleted, or the consumer leaves it out. */
+  /** The last change of each key. The value is null if the key was deleted, or if the consumer leaves the key out. */
   readonly #changed = new Map<string, Item | null>();
   readonly #ttls = new Map<LeaseId, number>();
   readonly #files: FileSummary[] = [];
@@ -98,7 +98,7 @@ export class SeriesReader<Item> {
     return { at: this.#at, endedBy: 'moment' };
   }
 
-  /** Gives the keys to the consumer. They are verified only when this returns. */
+  /** Gives the keys to the consumer. The keys are verified only when this method returns. */
   *readBase(): Steps<SeriesState> {
     const consumer = this.#consumer;
     const ttls = this.#ttls;
@@ -132,7 +132,10 @@ export class SeriesReader<Item> {
     return { revision, timeMs, highestMs, ttls, auth, hadAuth, files: [base, ...this.#files] };
   }
 
-  /** Returns the verified lines of a file of changes. One reader stands for the lines of each set of users. */
+  /**
+   * Returns the verified lines of a file of changes. In the result, one `AuthReader` replaces the lines of each set of
+   * users.
+   */
   *#readFile(file: number): Steps<(StateLine | AuthReader)[]> {
     const lines: (StateLine | AuthReader)[] = [];
     let users = new AuthReader();
@@ -151,7 +154,7 @@ export class SeriesReader<Item> {
     return lines;
   }
 
-  /** Returns false if it has stopped at the moment. */
+  /** Applies the lines up to `moment`. Returns false if the moment was reached before the end of the lines. */
   #apply(
     lines: readonly (StateLine | AuthReader)[],
     moment: Moment,
@@ -167,7 +170,7 @@ export class SeriesReader<Item> {
         this.#changed.set(copyKey(line.pair.key), this.#consumer.convert(line.pair));
         onChange?.(line.pair);
       } else if (line.kind === 'stamp') {
-        // Several stamps can have the wanted time, and all of them count, up to one whose time is unknown.
+        // Several stamps can have the wanted time, and all of them count, up to a stamp whose time is unknown.
         const isMomentComplete =
           compareWith(moment, this.#at) === 0 &&
           (moment.kind === 'revision' || line.stamp.timeMs === UNKNOWN_TIME);
@@ -180,7 +183,7 @@ export class SeriesReader<Item> {
   }
 }
 
-/** A parsed key is a slice of a long text, and would keep all of it in memory. */
+/** A parsed key is a slice of a long text, and would keep that whole text in memory. */
 const copyKey = (key: string): string => fromBytes(toBytes(key));
 
 /** Computes a checksum of keys, with their values, revisions and leases. */

@@ -111,12 +111,12 @@ export class SeriesWriter implements Series {
 export const newerSample = (sample: Sample | null, pair: Pair, revision: number): Sample =>
   sample !== null && sample.pair.modRevision >= pair.modRevision ? sample : { pair, revision };
 
-/** A base continues the archive `from` a verified state, or begins with the cluster's newest one. */
+/** A base continues the archive `from` a verified state, or begins with the cluster's newest state. */
 export interface BasePlan extends Pick<Series, 'folder' | 'id'>, Pick<Start, 'identity'> {
   readonly from: (Start & { readonly sha256: string }) | null;
 }
 
-/** Copies a state of the cluster into the scratch file. Without `from`, it also opens the watch. */
+/** Copies a state of the cluster into the scratch file. Without `plan.from`, also opens the watch. */
 export function* prepareBase(
   host: Host,
   plan: BasePlan,

@@ -1,6 +1,7 @@
 /**
- * Decides the times in an archive. A restore of a time returns the state of the last stamp before it, so a wrong stamp is a
- * wrong restore. A time therefore counts only while the clocks agree. Any other is `UNKNOWN_TIME`, which a restore refuses.
+ * Decides the times in an archive. A restore of a time returns the state of the last stamp before that time, so a wrong
+ * stamp is a wrong restore. A time therefore counts only while the clocks agree. Any other time is `UNKNOWN_TIME`, which a
+ * restore refuses.
  */
 import { UNKNOWN_TIME } from './archive.js';
 import { cluster, type ClusterIdentity, type Host, type Steps } from './ports.js';
@@ -13,7 +14,7 @@ export const DELAY_MS_MAX = 5_000;
 const JITTER_MS_MAX = 2 * SKEW_MS_MAX;
 
 export interface Probe extends ClusterIdentity {
-  /** Add it to `Host.now` to get ms since 1970. It is null if our clock and that of the proxy disagree. */
+  /** The offset to add to `Host.now` to get ms since 1970, or null if our clock and the proxy's clock disagree. */
   readonly offsetMs: number | null;
 }
 
@@ -29,18 +30,21 @@ export function* probe(host: Host): Steps<Probe> {
   return { ...identity, offsetMs: agrees ? wallMs - now : null };
 }
 
-/** The known times that it returns never decrease. All parameters that end with `At` are values of `Host.now`. */
+/** The known times that this class returns never decrease. All parameters that end with `At` are values of `Host.now`. */
 export class Timekeeper {
   #highestMs: number;
   /** No revision that is still to come was committed before this time. */
   #completeMs: number;
   #offsetMs: number | null = null;
   #proxyAgrees = false;
-  /** Only a revision shows the leader's clock, so this stays until the next one. */
+  /**
+   * True if the leader's clock agrees with ours. Only a revision shows the leader's clock, so the value stays until the
+   * next revision.
+   */
   #leaderAgrees = true;
   #hasJumped = false;
 
-  /** `timeMs` is that of the archive's end. */
+  /** `timeMs` is the time of the archive's end. */
   constructor(timeMs: number) {
     this.#highestMs = timeMs;
     this.#completeMs = timeMs;
@@ -60,7 +64,10 @@ export class Timekeeper {
     return !isBehind(now + offsetMs, this.#highestMs);
   }
 
-  /** Returns the time of the next revision: the leader's, as in the history, or else its arrival if that is precise enough. */
+  /**
+   * Returns the time of the next revision: the leader's time, as in the history, or else the time of the revision's
+   * arrival if that time is precise enough.
+   */
   stamp(leaderMs: number | null, receivedAt: number): number {
     if (!this.#proxyAgrees || this.#offsetMs === null || this.#hasJumped) return UNKNOWN_TIME;
     const receivedMs = receivedAt + this.#offsetMs;
@@ -76,7 +83,7 @@ export class Timekeeper {
 
   /**
    * Call it when all revisions have arrived that existed at `askedAt`. Returns the time up to which the archive is
-   * complete, or null if no clock can say. After a jump of the clocks, it returns `UNKNOWN_TIME` once.
+   * complete, or null if no clock can say. After a jump of the clocks, this method returns `UNKNOWN_TIME` once.
    */
   complete(askedAt: number): number | null {
     if (!this.#proxyAgrees || this.#offsetMs === null) return null;

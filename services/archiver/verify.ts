@@ -17,7 +17,7 @@ export interface Verification {
   bytes: number;
 }
 
-/** Reads a series up to the moment or its first damaged file of changes. Throws `Unusable` for its base. */
+/** Reads a series up to the moment or its first damaged file of changes. Throws `Unusable` if the base is damaged. */
 export function* digestSeries(archive: Archive, series: Series, moment: Moment = NEWEST) {
   const keys = new KeysDigest(archive);
   const reader = new SeriesReader(archive, series, keys);

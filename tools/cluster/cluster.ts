@@ -59,12 +59,12 @@ export interface ClusterProxy extends ProxyPorts {
 }
 
 export class Cluster {
-  /** The nodes, sorted by id. The first one campaigns once, on its first start. */
+  /** The nodes, sorted by id. The first node campaigns once, on its first start. */
   nodes: readonly ClusterNode[];
   readonly proxies: readonly ClusterProxy[];
-  /** The data directory comes from an earlier run. */
+  /** True if the data directory comes from an earlier run. */
   readonly reused: boolean;
-  /** The data of an earlier run was removed. */
+  /** True if the data of an earlier run was removed. */
   readonly wiped: boolean;
   #layout: Layout;
   #admin: StatusClient | null = null;
@@ -125,7 +125,10 @@ export class Cluster {
     return directory === undefined ? {} : { tls: { directory } };
   }
 
-  /** Settings with which a client finds this cluster. Their prefixed names have precedence over all others. */
+  /**
+   * Settings with which a client finds this cluster. Their prefixed names have precedence over all other names of these
+   * settings.
+   */
   get environment(): Readonly<Record<'RELEVO_NODES' | 'RELEVO_CLUSTER_NAME', string>> {
     return { RELEVO_NODES: nodesSetting(this.#layout), RELEVO_CLUSTER_NAME: this.name };
   }
@@ -198,7 +201,7 @@ export class Cluster {
     this.process(name).resume();
   }
 
-  /** Asks the proxies about the cluster, and for changes of its members. `stopAll` closes it. */
+  /** The client that asks the proxies for the status and the members of the cluster. `stopAll` closes this client. */
   get admin(): StatusClient {
     const directory = this.tlsDirectory;
     this.#admin ??= new StatusClient(
@@ -242,7 +245,7 @@ export class Cluster {
     }
   }
 
-  /** Chooses id, name and ports of a further node. It does not run yet, and is not a member yet. */
+  /** Chooses id, name and ports of a further node. The node does not run yet, and is not a member yet. */
   async addNode(idMin = 0): Promise<ClusterNode> {
     const { nodes } = this.#layout.record;
     const id = Math.max(idMin, ...nodes.map((node) => node.id + 1));
@@ -313,7 +316,9 @@ export class Cluster {
       node.process.settings = nodeSettings(this.#layout, toNodeRecord(node));
   }
 
-  /** Calls `listener` with a message when a process ends unexpectedly. Returns a function that unsubscribes it. */
+  /**
+   * Calls `listener` with a message when a process ends unexpectedly. Returns a function that unsubscribes the listener.
+   */
   onDeath(listener: (text: string) => void): () => void {
     this.#deathListeners.add(listener);
     return () => this.#deathListeners.delete(listener);
@@ -330,7 +335,7 @@ export class Cluster {
   }
 
   /**
-   * Stops all processes in stages. The proxies stop first: they accept no more requests, and finish the pending ones
+   * Stops all processes in stages. The proxies stop first: they accept no more requests, and finish the pending requests
    * while the nodes still serve. The leader stops last. Otherwise it would transfer its leadership to a follower that
    * is about to stop.
    */

@@ -1,8 +1,8 @@
 /**
  * Lets the dashboard control the processes, through the proxy. It is an HTTP server on a socket that only this user can
- * open. `GET /processes` returns their states. `POST /act` with `{"type":"kill","node":6787}` acts on one of them, and
- * with `{"type":"add-node","node":0}` starts one more.
- * `GET /files/6787/` lists the data files of a node that can't answer itself, and `GET /files/6787/NAME` returns one.
+ * open. `GET /processes` returns their states. `POST /act` with `{"type":"kill","node":6787}` acts on one process, and
+ * with `{"type":"add-node","node":0}` starts one more node.
+ * `GET /files/6787/` lists the data files of a node that can't answer itself, and `GET /files/6787/NAME` returns one file.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -25,7 +25,7 @@ const STATES = { running: 'up', stopped: 'down', paused: 'paused' } as const sat
 export class ControlSocket implements Control {
   readonly token = randomBytes(18).toString('base64url');
   readonly socketPath: string;
-  /** The temporary directory of the socket. It is null on Windows, where the socket is a named pipe. */
+  /** The temporary directory of the socket. The value is null on Windows, where the socket is a named pipe. */
   readonly #directory: string | null;
   #server: Server | null = null;
 

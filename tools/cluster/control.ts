@@ -3,7 +3,7 @@
  * passes them to the proxies.
  */
 export interface Control {
-  /** The token that the dashboard must present. Each run has a new one. */
+  /** The token that the dashboard must present. Each run has a new token. */
   readonly token: string;
   /** The socket of the process that owns the cluster. */
   readonly socketPath: string;

@@ -1,6 +1,6 @@
 /**
- * Prepares a cluster with the rules of a student. The launcher is part of the package, so it never loads such code. It
- * only starts another program, which exists only in a clone of the repository.
+ * Prepares a cluster with the rules of a student. The launcher is part of the package, so it never loads such code. The
+ * launcher only starts another program, which exists only in a clone of the repository.
  */
 import { spawnSync } from 'node:child_process';
 import { ClusterError } from './error.js';

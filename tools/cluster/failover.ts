@@ -17,7 +17,7 @@ const NOT_MEASURED = 'the measurement was stopped';
 /** SIGSTOP pauses the node: its connections stay open, but it answers nothing. */
 export type StopSignal = 'SIGKILL' | 'SIGTERM' | 'SIGSTOP';
 
-/** What happened after the signal. Times are in milliseconds since it was sent. */
+/** What happened after the signal. Times are in milliseconds since the signal was sent. */
 export interface EndReport {
   readonly name: string;
   readonly pid: number;
@@ -25,7 +25,7 @@ export interface EndReport {
   /** When the process had exited, or null if it is only paused. */
   readonly exitedMs: number | null;
   readonly wasLeader: boolean;
-  /** Whether the cluster had a leader before. It is null if no proxy answered. */
+  /** Whether the cluster had a leader before the signal, or null if no proxy answered. */
   readonly hadLeader: boolean | null;
   /**
    * The takeover is null if the node was not the leader, too few nodes are left for an election, or the caller stopped
@@ -33,7 +33,7 @@ export interface EndReport {
    */
   readonly takeover: Takeover | null;
   readonly majorityLeft: boolean;
-  /** Why an expected takeover was not observed. It is null in all other cases. */
+  /** Why an expected takeover was not observed, or null in all other cases. */
   readonly measurementProblem: string | null;
 }
 
@@ -47,7 +47,7 @@ export interface Takeover {
 }
 
 /**
- * Sends `stopSignal` to the node. If it was the leader, this measures the failover with a client from `connect`.
+ * Sends `stopSignal` to the node. If the node was the leader, measures the failover with a client from `connect`.
  * Aborting `signal` only stops the measurement.
  */
 export async function endNode(
@@ -192,7 +192,7 @@ async function measureTakeover(measurement: Measurement): Promise<Takeover | nul
 interface Election {
   readonly leader: string;
   readonly term: number;
-  /** When the proxy reported it. */
+  /** When the proxy reported the new leader. */
   readonly reportedMs: number;
 }
 
@@ -221,9 +221,9 @@ function findElectionTime(log: LogReader | undefined, wonTerm: number): number |
 }
 
 /**
- * Returns when a write was acknowledged; null if `signal` was aborted first. It deletes a key that never exists, so it
- * goes through the log but changes nothing. The loop is needed because an election may take longer than the proxy keeps
- * a write in its queue.
+ * Returns when a write was acknowledged; null if `signal` was aborted first. The write deletes a key that never exists,
+ * so the write goes through the log but changes nothing. The loop is needed because an election may take longer than the
+ * proxy keeps a write in its queue.
  */
 async function waitForFirstWrite(measurement: Measurement): Promise<number | null> {
   const { client, deadlineMs, signal } = measurement;

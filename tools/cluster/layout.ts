@@ -48,7 +48,7 @@ export const PROXY_HTTP_PORT = 8080;
 export interface LayoutOptions {
   /** The data directory; created if it does not exist. */
   readonly dataDirectory: string;
-  /** The number of nodes. The default is the number in the data directory, or 3 for a new one. */
+  /** The number of nodes. The default is the number in the data directory, or 3 for a new directory. */
   readonly nodes?: number;
   /** The number of proxies. The default is 1. */
   readonly proxies?: number;
@@ -58,10 +58,13 @@ export interface LayoutOptions {
   readonly electionTimeout?: string | Readonly<Record<string, string>>;
   /**
    * Further settings by their environment names. NODES, CLUSTER_NAME, PROXY_HOST, PROXY_PORT and PROXY_HTTP_PORT
-   * describe the cluster. Every process gets the others.
+   * describe the cluster. Every process gets the other settings.
    */
   readonly environment?: Readonly<Record<string, string | undefined>>;
-  /** The working directory of the processes, where they look for a `.env`. Default: the data directory, which has none. */
+  /**
+   * The working directory of the processes, where they look for a `.env`. Default: the data directory, which has no
+   * `.env`.
+   */
   readonly workingDirectory?: string;
   readonly clusterName?: string;
   /** Use TLS for every connection, with certificates in the data directory. */
@@ -72,7 +75,7 @@ export interface LayoutOptions {
   readonly control?: Control;
   /** Enables fault injection in the nodes, without control by the dashboard. */
   readonly breakable?: boolean;
-  /** Runs a student's rules for these exercises (`exercise.ts`). They may damage the data. */
+  /** Runs a student's rules for these exercises (`exercise.ts`). These rules may damage the data. */
   readonly exercises?: readonly string[];
   /** Maps the name of a process to its own network, clock or disk, for tests that inject faults. */
   readonly placements?: ReadonlyMap<string, Placement>;
@@ -80,7 +83,7 @@ export interface LayoutOptions {
 
 export interface ProxyPorts {
   readonly name: string;
-  /** The address to listen on, or null for that of the nodes. */
+  /** The address to listen on, or null for the address of the nodes. */
   readonly host: string | null;
   readonly port: number;
   readonly httpPort: number;
@@ -92,12 +95,12 @@ export interface Layout {
   readonly proxies: readonly ProxyPorts[];
   /** The settings of the user for the whole cluster. */
   readonly local: LocalCluster;
-  /** The data directory comes from an earlier run. */
+  /** True if the data directory comes from an earlier run. */
   readonly reused: boolean;
   readonly options: LayoutOptions;
 }
 
-/** Reads the layout from the data directory, or chooses one and saves it. Starts no process. */
+/** Reads the layout from the data directory, or chooses a layout and saves it. Starts no process. */
 export async function planLayout(
   options: LayoutOptions,
   isFree: IsFree = isPortFree,
@@ -220,7 +223,7 @@ function localCluster({ environment = {}, workingDirectory, dataDirectory }: Lay
 }
 
 /**
- * Returns the nodes of the setting NODES. Returns null if it is not set, or if the option `nodes` asks for another
+ * Returns the nodes of the setting NODES. Returns null if NODES is not set, or if the option `nodes` asks for another
  * number.
  */
 function configuredNodes(
@@ -380,7 +383,7 @@ async function chooseProxies(
   return proxies;
 }
 
-/** Returns the port that a setting names. Throws if it is in use, because the user expects exactly this one. */
+/** Returns the port that a setting names. Throws if the port is in use, because the user expects exactly this port. */
 async function requireFreePort(setting: string, port: number, isFree: IsFree): Promise<number> {
   if (await isFree(port)) return port;
   throw new ClusterError(

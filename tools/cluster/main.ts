@@ -76,7 +76,7 @@ async function main(): Promise<number> {
   }
 }
 
-/** This cluster shares nothing with an ordinary one: no data, no name, no ports and no settings. */
+/** This cluster shares nothing with an ordinary cluster: no data, no name, no ports and no settings. */
 function runExercise(options: StartOptions, exercises: readonly string[]): Promise<number> {
   checkExercises(exercises);
   const dataDirectory = mkdtempSync(join(tmpdir(), 'relevo-exercise-'));
@@ -186,7 +186,7 @@ async function runSmoke(options: StartOptions): Promise<number> {
     },
   );
   const report = await Promise.race([run, shutdown.requested]);
-  // The child processes end with this one (ClusterProcess).
+  // The child processes end with this process (ClusterProcess).
   if (report === undefined) return ExitCode.interrupted;
   for (const line of smokeLines(report)) printLine(line);
   const passed = report.reasons.length === 0;
@@ -200,7 +200,7 @@ interface Shutdown {
   readonly requested: Promise<undefined>;
 }
 
-/** The first signal requests a clean stop. The second one ends the process at once. */
+/** The first signal requests a clean stop. A second signal ends the process at once. */
 function listenForShutdown(): Shutdown {
   const controller = new AbortController();
   const { signal } = controller;

@@ -1,6 +1,6 @@
 /**
  * Adds and removes members of a running local cluster, together with their processes. The prompt of `npm start` and the
- * dashboard use it.
+ * dashboard use these functions.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { hasCode, type MemberChange } from '#services/client/index.js';
@@ -11,7 +11,7 @@ import { poll } from './until.js';
 const RETRY_INTERVAL_MS = 200;
 /** A removal waits this long for voters that do not answer. */
 const CHANGE_TIMEOUT_MS = 5_000;
-/** How long a new node may take to get the log, and a removed one to end. */
+/** How long a new node may take to get the log, and a removed node to end. */
 const NODE_TIMEOUT_MS = 120_000;
 
 /**
@@ -31,7 +31,7 @@ export async function addMember(cluster: Cluster): Promise<string> {
   return node.name;
 }
 
-/** Makes the node a voter as soon as the leader agrees that it has the log. */
+/** Makes the node a voter as soon as the leader agrees that the node has the log. */
 export async function promote(cluster: Cluster, name: string): Promise<void> {
   await changeMember(cluster, 'promote', cluster.node(name), NODE_TIMEOUT_MS);
 }
@@ -49,7 +49,7 @@ export async function removeMember(cluster: Cluster, name: string): Promise<void
   cluster.forgetNode(name);
 }
 
-/** Asks again for `waitMs` while the leader finds that the nodes are not ready for the change. */
+/** Retries for up to `waitMs` while the leader finds that the nodes are not ready for the change. */
 async function changeMember(
   cluster: Cluster,
   action: MemberChange['action'],

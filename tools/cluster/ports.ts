@@ -1,6 +1,6 @@
 /**
  * Finds free ports for a local cluster, so that several clusters can run on one host. Each node has three ports at
- * fixed distances, so its client port determines the others.
+ * fixed distances, so its client port determines the other two ports.
  */
 import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
@@ -13,10 +13,10 @@ export const FIRST_NODE_PORT = 6787;
 const BLOCK_STEP = 10;
 /** Systems use ports above 32,767 for outgoing connections. All three ranges must be below. */
 const BLOCK_LAST = 12_000;
-/** Tests divide the ports below this one among their workers. */
+/** Tests divide the ports below this port among their workers. */
 const RANDOM_FIRST = 8_400;
 const RANDOM_TRIES = 200;
-/** How many ports are tried, from the preferred one on. */
+/** How many ports are tried, starting at the preferred port. */
 const SEARCH_WIDTH = 1_000;
 
 /** `reservePorts` divides this range into blocks: one port as a lock, five for nodes, and two for a proxy. */
@@ -77,7 +77,7 @@ export async function chooseNodePorts(
 }
 
 /**
- * Finds the first free port from `preferred` on, or any free one unless the choice is `standard`. Skips ports that
+ * Finds the first free port from `preferred` on, or any free port unless the choice is `standard`. Skips ports that
  * browsers block.
  */
 export async function choosePort(
@@ -99,12 +99,12 @@ export async function choosePort(
 }
 
 /**
- * Reserves a range of free ports until this process ends, by listening on the port before it. No other caller on this
- * host gets the range, even while its ports are unused: before a node starts, and after it was killed.
+ * Reserves a range of free ports until this process ends, by listening on the port before the range. No other caller on
+ * this host gets the range, even while its ports are unused: before a node starts, and after it was killed.
  */
 export async function reservePorts(): Promise<PortRange> {
   const blocks = (RESERVABLE.end - RESERVABLE.first) / RESERVED_WIDTH;
-  // With a random start, a leftover client of an earlier cluster rarely reaches the next one.
+  // With a random start, a leftover client of an earlier cluster rarely reaches the next cluster.
   const offset = randomInt(blocks);
   for (let i = 0; i < blocks; i += 1) {
     const lockPort = RESERVABLE.first + ((offset + i) % blocks) * RESERVED_WIDTH;
@@ -129,7 +129,7 @@ export async function isPortFree(port: number, host = '127.0.0.1'): Promise<bool
   return server !== null;
 }
 
-/** Claims TCP ports by binding the UDP ports with the same numbers. Returns false if one is claimed already. */
+/** Claims TCP ports by binding the UDP ports with the same numbers. Returns false if a port is claimed already. */
 async function claim(ports: readonly number[]): Promise<boolean> {
   const locks = ports.map(() => createSocket('udp4').unref());
   const results = await Promise.allSettled(

@@ -20,7 +20,7 @@ const LOG_CHECK_INTERVAL_MS = 10_000;
 
 /** Where a process runs, if it has its own network, clock or disk. */
 export interface Placement {
-  /** The IP address on which it listens. */
+  /** The IP address on which the process listens. */
   readonly address: string;
   /** See `ProcessSettings.launcher`. */
   readonly launcher: readonly string[];
@@ -32,7 +32,7 @@ export interface Placement {
 export interface ProcessSettings {
   readonly name: string;
   readonly kind: 'node' | 'proxy' | 'client';
-  /** A command that runs the program and replaces itself with it, such as `nsenter`. */
+  /** A command that runs the program and replaces itself with the program, such as `nsenter`. */
   readonly launcher?: readonly string[];
   /** The JavaScript file to run. */
   readonly program: string;
@@ -137,7 +137,7 @@ export class ClusterProcess {
   async stop(graceMs = STOP_TIMEOUT_MS): Promise<ProcessExit> {
     const child = this.#requireChild();
     this.#isExitExpected = true;
-    // Windows has no SIGTERM. There, closing the pipe requests the same.
+    // Windows has no SIGTERM. There, closing the pipe requests a clean stop.
     if (process.platform === 'win32') child.stdin?.end();
     else child.kill('SIGTERM');
     if (this.#paused) this.resume();
@@ -169,7 +169,7 @@ export class ClusterProcess {
     this.#stopWatchdog();
   }
 
-  /** Calls `listener` after each end. Returns a function that unsubscribes it. */
+  /** Calls `listener` after each end. Returns a function that unsubscribes the listener. */
   onExit(listener: () => void): () => void {
     this.#exitListeners.add(listener);
     return () => this.#exitListeners.delete(listener);
@@ -239,7 +239,7 @@ export class ClusterProcess {
 
 /**
  * A paused process can't notice that its pipe is closed. So this small process watches its own pipe. If the parent is
- * gone, it resumes the paused process, which then stops.
+ * gone, the watchdog resumes the paused process, which then stops.
  */
 function startResumeWatchdog(pid: number): ChildProcess {
   return spawn('/bin/sh', ['-c', 'read nothing; kill -CONT "$1"', 'guard', String(pid)], {

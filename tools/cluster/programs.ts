@@ -4,7 +4,10 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { IS_PACKAGED } from '#runtime/text/command-names.js';
 
-/** Returns the compiled `main.ts` of a folder, such as `services/proxy`. If this runs from its source, that is in dist/. */
+/**
+ * Returns the compiled `main.ts` of a folder, such as `services/proxy`. If this code runs from its TypeScript source, the
+ * compiled file is in dist/.
+ */
 export function programFile(folder: string): string {
   const above = join(dirname(fileURLToPath(import.meta.url)), '../..');
   // In the package, `services/node/process/faults/leader` is lib/bin/node-process-faults-leader.mjs.

@@ -1,6 +1,6 @@
 /**
- * Checks whether the nodes of a local cluster are ready. The callers poll these functions after a start. Each returns
- * null on success, and otherwise a text for the timeout message.
+ * Checks whether the nodes of a local cluster are ready. The callers poll these functions after a start. Each function
+ * returns null on success, and otherwise a text for the timeout message.
  */
 import { findLeader, type ClusterView } from '#services/client/cli/index.js';
 

@@ -1,6 +1,7 @@
 /**
  * Reads and writes the record of a local cluster: `cluster.json` in its data directory, which lists the nodes and their
- * ports. With it, the next `npm start` runs the same cluster, and `--fresh` deletes only what belongs to it.
+ * ports. With this record, the next `npm start` runs the same cluster, and `--fresh` deletes only what belongs to that
+ * cluster.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -50,8 +51,8 @@ export function readRecord(dataDirectory: string): ClusterRecord | null {
 }
 
 /**
- * Recognises a cluster that `npm run leader` and `npm run follower` have created with the default settings, because
- * they write no record. Returns null otherwise.
+ * Recognises a cluster that `npm run leader` and `npm run follower` have created with the default settings, because these
+ * commands write no record. Returns null otherwise.
  */
 function inferDefaultRecord(dataDirectory: string): ClusterRecord | null {
   const host = '127.0.0.1';
@@ -108,7 +109,7 @@ export async function wipe(dataDirectory: string): Promise<boolean> {
   return true;
 }
 
-/** Throws if the directory has files but no record, because it then belongs to another program. */
+/** Throws if the directory has files but no record, because the directory then belongs to another program. */
 function refuseForeignDirectory(dataDirectory: string): void {
   if (!existsSync(dataDirectory)) return;
   if (!statSync(dataDirectory).isDirectory()) {

@@ -1,6 +1,6 @@
 /**
  * Starts or resumes a node and waits until it has rejoined the cluster, for the prompt commands `start` and `resume`.
- * It also reads the node's log, so that it can explain a failure at once instead of timing out.
+ * This code also reads the node's log, to explain a failure at once instead of timing out.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Cluster, ClusterNode } from './cluster.js';
@@ -21,11 +21,11 @@ export type RejoinResult =
       readonly term: number;
       readonly appliedIndex: number;
     }
-  /** The other nodes reject it. `message` is their error, with the remedy. */
+  /** The other nodes reject the node. `message` is their error, with the remedy. */
   | { readonly type: 'refused'; readonly message: string }
   /** The node runs, but too few nodes run to elect a leader. */
   | { readonly type: 'no-majority'; readonly running: number }
-  /** The node runs, but no proxy does, so its state is unknown. */
+  /** The node runs, but no proxy does, so the node's state is unknown. */
   | { readonly type: 'no-proxy' }
   /** The node has ended again. `message` is its last error. */
   | { readonly type: 'ended'; readonly message: string }

@@ -1,6 +1,6 @@
 /**
  * The module `relevo/testing`: a real cluster for the tests of other programs (docs/clients.md). The launcher runs
- * in a supervisor process (`test-supervisor/main.ts`). This side uses no timer, because a test may fake them.
+ * in a supervisor process (`test-supervisor/main.ts`). This side uses no timer, because a test may fake the timers.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import {
@@ -21,7 +21,7 @@ export interface TestClusterOptions {
 }
 
 /**
- * Nodes and one proxy, as real processes. A `name` is one of `nodes`, or `proxy`. Without it, a method applies to the
+ * Nodes and one proxy, as real processes. A `name` is one of `nodes`, or `proxy`. Without a `name`, a method applies to the
  * leader. Each action resolves with the name of its process, and rejects with an `Error` that says what to do.
  */
 export interface TestCluster extends AsyncDisposable {
@@ -37,9 +37,9 @@ export interface TestCluster extends AsyncDisposable {
   kill(name?: string): Promise<string>;
   /** Sends SIGSTOP: the process keeps its connections, but answers nothing. Windows cannot do this. */
   freeze(name?: string): Promise<string>;
-  /** Lets a frozen process continue. If most nodes then run, it waits until they are ready. */
+  /** Lets a frozen process continue. If most nodes then run, this method waits until those nodes are ready. */
   resume(name: string): Promise<string>;
-  /** Kills the process if it exists, and starts it with its data and its ports. It waits like `resume`. */
+  /** Kills the process if it exists, and starts it with its data and its ports. Then waits like `resume`. */
   restart(name?: string): Promise<string>;
   /** Ends all processes, and removes `directory`. It is idempotent. The same happens when this process ends. */
   stop(): Promise<void>;
@@ -104,7 +104,7 @@ class Supervisor {
       // Node passes NODE_V8_COVERAGE on, unless it is set here.
       env: { PATH, TMPDIR, TEMP, TMP, SystemRoot, NODE_V8_COVERAGE: '' },
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-      // It must survive a signal to the runner's process group, so that it can clean up.
+      // The supervisor must survive a signal to the runner's process group, so that it can clean up.
       detached: true,
       windowsHide: true,
     });

@@ -1,10 +1,11 @@
 /**
  * Acquires the lock of a data directory, for a node or for a command that changes the directory.
  *
- * The record in lock.json names the holder, which rewrites it periodically. Each rewrite renews its claim: the right to use the
- * directory for a limited time. A Unix socket often proves that the holder is alive or gone (liveness.ts), and this process then
- * fails or takes the lock at once. Without such proof, it watches the record, and fails if the record changes. If the record
- * stays the same, this process replaces it, and waits until the old claim has expired.
+ * The record in lock.json names the holder, which rewrites the record periodically. Each rewrite renews the holder's
+ * claim: the right to use the directory for a limited time. A Unix socket often proves that the holder is alive or gone
+ * (liveness.ts), and this process then fails or takes the lock at once. Without such proof, this process watches the
+ * record, and fails if the record changes. If the record stays the same, this process replaces it, and waits until the
+ * old claim has expired.
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -20,9 +21,15 @@ import { describeHolder, LOCK_FILE, readLock, type LockFile } from './record.js'
 import { replaceFile } from '../replace-file.js';
 
 export interface LockOptions {
-  /** Called if another process takes the directory, after which this process must end. Without it, the caller checks the claim. */
+  /**
+   * Called if another process takes the directory, after which this process must end. Without this callback, the caller
+   * must check the claim.
+   */
   readonly onLost?: (error: DirectoryLost) => void;
-  /** Called before first use if the previous holder may be alive. It must keep that holder's late writes out of our files. */
+  /**
+   * Called before first use if the previous holder may be alive. The callback must keep that holder's late writes out of
+   * our files.
+   */
   readonly fencePreviousOwner?: (directory: string) => Promise<void>;
   /** Called once, with the reason, if taking the directory needs a long wait. */
   readonly onWait?: (message: string) => void;
@@ -123,7 +130,8 @@ async function probeHolder({ text, record }: LockFile, target: LockTarget): Prom
   // The device must match too: through another mount of a network file system, the same kernel can't find the socket.
   const isSameMount =
     record.kernel !== null && record.kernel === kernel && record.device === device;
-  // Only one kernel at a time can use a local file system. So the holder ran on this kernel, or on one that has stopped.
+  // Only one kernel at a time can use a local file system. So the holder ran on this kernel, or on a kernel that has
+  // stopped.
   const isSameDisk = record.isLocal && target.isLocal;
   if (!(isSameMount || isSameDisk) || record.socket === null) return 'unknown';
   const address = socketAddress(directory, handle?.fd ?? null, record.socket);

@@ -1,5 +1,5 @@
 /**
- * Holds the lock that gives one process exclusive use of a data directory. acquire.ts obtains it.
+ * Holds the lock that gives one process exclusive use of a data directory. acquire.ts obtains the lock.
  *
  * The lock is a claim, because the directory may be on a network file system. The holder renews its record in lock.json
  * regularly, and may act only for a limited time after each renewal. So a holder that was paused stops acting before another
@@ -53,7 +53,7 @@ export class DirectoryLost extends Error {
   override readonly name = 'DirectoryLost';
 }
 
-/** The right to use a directory. Code must check it before it writes there. */
+/** The right to use a directory. Code must check the claim before writing to the directory. */
 export interface DirectoryClaim {
   /** Returns true if no other process can have taken the directory yet. It only reads two clocks, so it is cheap. */
   isValid(): boolean;
@@ -137,7 +137,8 @@ export class DirectoryLock implements DirectoryClaim {
   }
 
   isValid(): boolean {
-    // Some monotonic clocks stop while a computer sleeps, so check the wall clock too. It can only end the claim early.
+    // Some monotonic clocks stop while a computer sleeps, so check the wall clock too. The wall clock can only end the
+    // claim early.
     return performance.now() < this.#validUntil && Date.now() < this.#validUntilWallClock;
   }
 
@@ -145,7 +146,7 @@ export class DirectoryLock implements DirectoryClaim {
     while (!this.isValid()) await this.renew();
   }
 
-  /** Concurrent callers share one renewal. After a temporary error, it resolves without extending the claim. */
+  /** Concurrent callers share one renewal. After a temporary error, the promise resolves without extending the claim. */
   renew(): Promise<void> {
     if (this.#lostError !== null) return Promise.reject(this.#lostError);
     this.#pendingRenewal ??= this.#writeAndVerifyRecord().finally(() => {

@@ -3,7 +3,7 @@
  *
  * The holder listens on a Unix socket in the directory. The kernel closes the socket even if the process is killed. A path
  * identifies the socket, also across containers. Within one kernel, a refused connection therefore proves that the
- * process is gone. An accepted connection proves that it exists, even if it is paused.
+ * process is gone. An accepted connection proves that the process exists, even if it is paused.
  */
 import { createHash } from 'node:crypto';
 import { chmod, statfs } from 'node:fs/promises';
@@ -44,7 +44,10 @@ export async function isOnLocalDisk(directory: string): Promise<boolean> {
   return fileSystem !== null && LOCAL_FILE_SYSTEMS.includes(fileSystem.type >>> 0);
 }
 
-/** Returns null if the path is too long for a socket. On Linux, the `descriptor` of the open directory keeps it short. */
+/**
+ * Returns null if the path is too long for a socket. On Linux, the `descriptor` of the open directory keeps the path
+ * short.
+ */
 export function socketAddress(
   directory: string,
   descriptor: number | null,

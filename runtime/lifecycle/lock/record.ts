@@ -23,7 +23,7 @@ export function isLockFile(directory: string, name: string): boolean {
 }
 
 export interface LockRecord {
-  /** A random id of this lock. A process gets a new one each time it takes a directory. */
+  /** A random id of this lock. A process gets a new token each time it takes a directory. */
   readonly token: string;
   /** `taking` means that this process may not write data yet, because the previous holder may still be writing. */
   readonly state: 'taking' | 'held' | 'released';
@@ -51,7 +51,10 @@ export interface LockFile {
   readonly record: LockRecord | null;
 }
 
-/** The fixed length of the file. The JSON is padded with spaces. It fits because the holder truncates its host name. */
+/**
+ * The fixed length of the file. The JSON is padded with spaces. The JSON always fits, because the holder truncates its
+ * host name.
+ */
 const RECORD_BYTES = 320;
 
 /** Overwrites the record with a single write. Rejects with the error of the file system. */

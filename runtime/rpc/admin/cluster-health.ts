@@ -6,7 +6,7 @@ import type { ClusterResponse, NodeView } from '#proto/generated/relevo/v1/admin
 import { NodeRole, type NodeState } from '#proto/generated/relevo/v1/envelope.js';
 import type { ClusterHealth } from '#proto/generated/relevo/v1/status.js';
 
-/** Nodes report every 100 ms. After this time without a report, the last one may be out of date. */
+/** Nodes report every 100 ms. After this time without a report, a node's last report may be out of date. */
 const REPORT_TIMEOUT_MS = 1_000;
 const NO_LEADER = 0;
 

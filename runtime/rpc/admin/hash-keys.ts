@@ -13,7 +13,7 @@ import { callerOf, metadataOf } from '../caller.js';
 const HASH_MS_MAX = 300_000;
 /** The node gets this fraction of the caller's timeout. So there is time left to report that the node did not answer. */
 const TIMEOUT_FRACTION = 0.9;
-/** Limits the concurrent calls, because each opens a connection. */
+/** The limit for concurrent forwarded calls, because each call opens a connection. */
 export const FORWARDED_MAX = 32;
 
 /** A call with this metadata must not be forwarded again. */

@@ -32,7 +32,10 @@ export class NodeObserver {
     this.#client = openClient(ObserverClient, address, clientTlsOptions(identity, address));
   }
 
-  /** Streams reports, the first with the complete state. With `logCells` 0, the node chooses how many log entries they show. */
+  /**
+   * Streams reports, the first with the complete state. With `logCells` 0, the node chooses how many log entries the
+   * reports show.
+   */
   observe(): ClientReadableStream<NodeReport> {
     return this.#client.observe({ logCells: 0 }, metadataOf({ token: this.#token }));
   }

@@ -29,7 +29,10 @@ const FRAME_BYTES = 384;
  * the caller's IP address.
  */
 export interface ClientEvents extends Pick<EnvelopeHandler, 'welcome'> {
-  /** Clients and proxies were refused: they speak another protocol, or look for another cluster. */
+  /**
+   * Reports a client or proxy that was refused, for example because it speaks another protocol or expects another
+   * cluster.
+   */
   readonly refused: RejectionListener;
   opened?(connectionId: number, address: string): void;
   requests(
@@ -55,9 +58,9 @@ interface ClientStream {
   /** The frames that wait until the process is ready, and their memory. */
   held: Request[];
   heldBytes: number;
-  /** Counts the requests that are held or unanswered. */
+  /** The memory reserved for the requests that are held or unanswered. */
   readonly memory: Reservation;
-  /** Whether that memory exceeds the share of the stream's address. */
+  /** True if `memory` exceeds the share of the pool that the stream's address may use. */
   isAboveShare: boolean;
   isPaused: boolean;
 }
@@ -187,14 +190,15 @@ export class ClientStreams {
     countMemory(stream);
   }
 
-  /** Whether the stream must not be read, because it is above this fraction of one of its limits. */
+  /** Returns true if the stream must not be read, for example because it exceeds `fraction` of one of its limits. */
   #isBehind(
     { admission, held, isAboveShare, connection, requestsMax }: ClientStream,
     fraction: number,
   ): boolean {
     return (
       held.length > 0 ||
-      // Without waiting requests it is read on, because the unanswered ones may need a credit.
+      // If no request waits for admission, keep reading the stream: unanswered requests may need a flow-control credit
+      // from the client.
       (isAboveShare && admission.hasWaiting) ||
       admission.unansweredCount > requestsMax * fraction ||
       connection.pendingBytes > this.#pendingBytesMax * fraction

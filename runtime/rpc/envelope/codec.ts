@@ -1,7 +1,7 @@
 /**
  * Encodes and decodes the messages of an envelope stream: one gRPC call that carries batches of requests and replies. The
  * generated code for envelope.proto does most of the work. This file adds deduplication: if consecutive items of a batch have the
- * same caller or payload, it is sent only once. `greeting` and `welcome` are the two handshake messages.
+ * same caller or payload, that value is sent only once. `greeting` and `welcome` are the two handshake messages.
  */
 import { MalformedMessage } from '#core/protobuf/index.js';
 import {
@@ -58,7 +58,10 @@ export function encodeReplies(replies: readonly Reply[], emit: (batch: Buffer) =
   encodeBatches(proto.Reply, replies.map(sendable), emit);
 }
 
-/** Like `encodeReplies`, but sends a repeated payload only once, and a long one without a copy. The receiver must opt in. */
+/**
+ * Like `encodeReplies`, but sends a repeated payload only once, and a long payload without a copy. The receiver must opt
+ * in.
+ */
 export function encodeSharedReplies(
   originalReplies: readonly Reply[],
   emit: (batch: EncodedMessage) => void,
@@ -73,7 +76,7 @@ export function encodeSharedReplies(
     // A payload that a neighbour shares stays in the batch, where it can be deduplicated.
     if (payload === replies[index - 1]?.payload || payload === replies[index + 1]?.payload) return;
     emitUpTo(index);
-    // The payload is the last field of a Reply, so it can follow the other bytes as it is.
+    // The payload is the last field of a Reply, so the payload can follow the other bytes unchanged.
     const writer = new Writer().write<{ replies: Reply[] }>(proto.EnvelopeReplies, {
       replies: [reply],
     });
@@ -117,7 +120,10 @@ export function decodeReplies(message: Buffer): RepliesMessage {
   };
 }
 
-/** Changes a decoded request so that it no longer depends on the `previous` one of its batch, and returns it. */
+/**
+ * Changes a decoded request so that it no longer depends on the `previous` request of its batch. Returns the changed
+ * request.
+ */
 export function restoreRequest(request: proto.Request, previous?: Request): Request {
   const { caller, sameCaller } = request;
   request.caller = sameCaller === true ? previous?.caller : caller && omitEmptyFields(caller);

@@ -1,6 +1,7 @@
 /**
- * Opens an envelope stream: one gRPC call that carries batches of requests and replies. The client library opens one to a proxy
- * or node, and a proxy to each node. In the handshake, the caller sends a `Greeting` and the server a `Welcome`.
+ * Opens an envelope stream: one gRPC call that carries batches of requests and replies. The client library opens a stream
+ * to a proxy or node, and a proxy opens a stream to each node. In the handshake, the caller sends a `Greeting` and the
+ * server a `Welcome`.
  */
 import { status } from '@grpc/grpc-js';
 import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
@@ -52,11 +53,14 @@ export interface EnvelopeStreamEvents {
 }
 
 export interface DialOptions {
-  /** Pass the same one to each attempt, so that a slow server gets more time. */
+  /**
+   * The timeout for each step of the handshake. Pass the same object to each attempt, so that a slow server gets more
+   * time.
+   */
   readonly timeout?: ConnectTimeout;
   /** Opens the stream. The default uses grpc-js, and a proxy passes `dialFastStream` instead. */
   readonly dial?: typeof dialStream;
-  /** The TLS identity of this side. Without one, the connection is plaintext. */
+  /** The TLS identity of this side. Without an identity, the connection is plaintext. */
   readonly identity?: TlsIdentity | null;
   /** The default is the DNS resolver that this process shares. */
   readonly names?: HostNames | undefined;
@@ -82,7 +86,10 @@ export function dialEnvelopeStream(
   let requestBytesMax = REQUEST_BYTES_DEFAULT;
   const fits = (request: Request): boolean =>
     countedRequestBytes(request) + ENVELOPE_BYTES_MAX <= messageBytesMaxFor(requestBytesMax);
-  /** Answers oversized requests locally with an error, because the server would end the whole stream. Returns the others. */
+  /**
+   * Answers oversized requests locally with an error, because the server would end the whole stream. Returns the other
+   * requests.
+   */
   const refuseTooLarge = (requests: readonly Request[]): readonly Request[] => {
     if (requests.every(fits)) return requests;
     const refused = requests.filter((request) => !fits(request));

@@ -6,7 +6,7 @@ import { failure, Outcome, type Reply } from '#core/envelope/frames.js';
 import { INTERNAL_ERROR, requestErrors } from '../request-errors.js';
 import { SERVER_MESSAGE_BYTES_MAX } from '../transport/channel-options.js';
 
-/** Longer error texts are truncated to this many characters. A normal one has a few hundred. */
+/** Longer error texts are truncated to this many characters. A normal error text has a few hundred characters. */
 const TEXT_LENGTH_MAX = 2_000;
 /** The limit for the data of a reply. It leaves 1 KiB of the message for the other fields. */
 const DATA_BYTES_MAX = SERVER_MESSAGE_BYTES_MAX - 1_024;
@@ -15,7 +15,10 @@ const UTF8_BYTES_PER_UNIT = 3;
 
 const isUint32 = (value: number): boolean => value >>> 0 === value;
 
-/** Returns the reply, with a long error text truncated. Returns an error reply if it is too large or has an invalid number. */
+/**
+ * Returns the reply, with a long error text truncated. Returns an error reply instead if the reply is too large or has an
+ * invalid number.
+ */
 export function sendable(reply: Reply): Reply {
   const { id, payload, position, message, number, servedBy, leader, session } = reply;
   if (message.length > TEXT_LENGTH_MAX)

@@ -31,7 +31,7 @@ import type { ClientMemory } from '#core/memory/client-memory.js';
 import type { GrpcServer } from '../server/grpc-server.js';
 import { reserveFor } from '../limits/port-memory.js';
 
-/** The stream of one caller. Ending it causes the handler's `closed` event. */
+/** The stream of one caller. Ending the stream causes the handler's `closed` event. */
 export type EnvelopeConnection = MessageStream<Reply>;
 
 export interface EnvelopeHandler {
@@ -40,7 +40,7 @@ export interface EnvelopeHandler {
   /** Reports a caller that was rejected because of its greeting, so that the process can log it. */
   readonly refused?: ((address: string, message: string) => void) | undefined;
   opened(connection: EnvelopeConnection, caller: KnownCaller): void;
-  /** A message with more frames is not decoded to its end. */
+  /** Returns the limit for the frames in one message. Decoding stops at this limit, and the stream ends. */
   framesMax?(connection: EnvelopeConnection): number;
   /** The stream was ended because its caller broke the protocol. */
   onViolation?(connection: EnvelopeConnection, reason: string): void;
@@ -70,13 +70,16 @@ function serveCall(
   memory: ClientMemory,
   greetingTimeoutMs: number,
 ): void {
-  /** The limit for requests in flight, and so also for those in one message. It is set by the handshake. */
+  /**
+   * The limit for requests in flight, and therefore also for the requests in one message. The handshake sets this limit.
+   */
   let requestsMax = 0;
   let encode: typeof encodeSharedReplies = encodeReplies;
   let unread = reserveFor(memory, call.getPeer(), 'responses', (reason) => {
     if (call.cancelled) return;
     const details = `${connection.pendingBytes} bytes of replies were left unread; ${reason}`;
-    // The error waits behind the replies that the transport has already taken. Only a reset frees those.
+    // The error waits behind the replies that the transport has already taken. Only a reset of the stream frees those
+    // replies.
     unread = reserveFor(memory, connection.address, 'responses', () => abortCall(call));
     connection.drop();
     connection.end({ code: status.RESOURCE_EXHAUSTED, details });
@@ -119,7 +122,7 @@ function serveCall(
   whenBroken(call, () => unread.release());
 }
 
-/** Decodes a message. If it is malformed, this ends the connection and returns null. */
+/** Decodes a message. If the message is malformed, ends the connection and returns null. */
 function decodeOrEnd(
   connection: EnvelopeConnection,
   message: Buffer,
@@ -152,8 +155,8 @@ function checkRequestCount(requests: readonly Request[], requestsMax: number): s
 }
 
 /**
- * Verifies and answers the greeting. Returns null if it has ended the connection instead. `tlsUser` is the user in a
- * client's TLS certificate. It is undefined for nodes, proxies and plaintext connections.
+ * Verifies and answers the greeting. If the greeting is refused, ends the connection and returns null. `tlsUser` is the
+ * user in a client's TLS certificate, and is undefined for nodes, proxies and plaintext connections.
  */
 function acceptGreeting(
   connection: EnvelopeConnection,

@@ -1,6 +1,6 @@
 /**
- * The client's side of our own HTTP/2. A proxy uses it to call its nodes or the members of etcd, because it needs far
- * less CPU time for a call than grpc-js. It makes one attempt to connect, and never retries a call.
+ * The client's side of our own HTTP/2. A proxy calls its nodes or the members of etcd with this code, which needs far
+ * less CPU time for a call than grpc-js. A connection makes one attempt to connect, and never retries a call.
  */
 import { connect, isIP, Socket, type LookupFunction } from 'node:net';
 import { connect as connectTls, TLSSocket } from 'node:tls';
@@ -33,7 +33,7 @@ export interface ClientOptions {
   readonly names?: HostNames | undefined;
   /** The size of the largest response. The default is in CLIENT_LIMITS. */
   readonly messageBytesMax?: number;
-  /** The time between two PINGs, and the time for the answer to one. The defaults are in CLIENT_LIMITS. */
+  /** The time between two PINGs, and also the timeout for the answer to a PING. The defaults are in CLIENT_LIMITS. */
   readonly keepaliveMs?: number | undefined;
   /** The keepalive starts after the handshake, or after this time. The default is 0. */
   readonly handshakeMs?: number;
@@ -95,7 +95,9 @@ export class ClientConnection extends Connection {
   #isReceiving = false;
   readonly #onReceiving: () => void;
 
-  /** Connects to `address` (`host:port`). Calls may begin at once. If the connection fails, they end as UNAVAILABLE. */
+  /**
+   * Connects to `address` (`host:port`). Calls may begin at once. If the connection fails, the calls end as UNAVAILABLE.
+   */
   constructor(address: string, options: ClientOptions = {}) {
     const {
       tls = null,
@@ -129,7 +131,7 @@ export class ClientConnection extends Connection {
       this.socket.once('connect', handshakeAdvanced).once('secureConnect', handshakeAdvanced);
   }
 
-  /** Whether another call can begin without waiting for one to end. */
+  /** Whether another call can begin without waiting for an open call to end. */
   get hasRoom(): boolean {
     const calls = this.streams.size + this.#queuedCalls.size;
     return this.refusal === null && calls < Math.min(this.theirStreamsMax, STREAMS_MAX);
@@ -187,7 +189,7 @@ export class ClientConnection extends Connection {
     });
   }
 
-  /** Ends a call with this status. If the server has not ended it, it is cancelled there. */
+  /** Ends a call with this status. If the call is still open at the server, resets its stream. */
   end(stream: Stream, end: CallStatus): void {
     // A stream has the id 0 until it is opened.
     if (stream.id === 0) this.#queuedCalls.delete(stream);
@@ -252,8 +254,8 @@ export class ClientConnection extends Connection {
   }
 
   /**
-   * Stops the keepalive clock while there is no call, because etcd closes an idle connection that sends PINGs. It also
-   * stops while a long response arrives, because the answer to a PING waits behind that.
+   * Stops the keepalive clock while there is no call, because etcd closes an idle connection that sends PINGs. The clock
+   * also stops while a long response arrives, because the answer to a PING waits behind that response.
    */
   protected override tick(ms: number): void {
     this.#handshakeMsLeft -= ms;
@@ -308,7 +310,10 @@ interface HeaderBlock {
   readonly block: Buffer;
 }
 
-/** This limit applies even if the server has none, because headers have no flow control and would fill the output buffer. */
+/**
+ * The limit for open streams. It applies even if the server has no limit, because headers have no flow control and would
+ * fill the output buffer.
+ */
 const STREAMS_MAX = 1_024;
 
 /** Passes the events of a stream to the caller, and ends the call with the status from its trailers. */

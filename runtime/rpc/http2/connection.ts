@@ -46,7 +46,10 @@ export const BORROWED_DATA = 'lentData';
 const CONGESTED_BYTES = 256 * 1024;
 /** Only DATA has flow control. So if this much output waits for the other side, the connection stops reading its frames. */
 const UNSENT_BYTES_MAX = 8 * CONGESTED_BYTES;
-/** A turn ends after the socket read that reaches this many frames. A header block counts once for each 64 bytes. */
+/**
+ * A turn (the work before the connection yields to the event loop) ends after the socket read that reaches this many
+ * frames. A header block counts once for each 64 bytes.
+ */
 const FRAMES_PER_TURN = 4_096;
 /** The hard limit, which ends a turn even in the middle of one socket read. Charging this amount ends the turn at once. */
 const FRAMES_PER_TURN_MAX = 2 * FRAMES_PER_TURN;
@@ -67,9 +70,15 @@ export abstract class Connection implements StreamConnection {
   protected readonly streams = new IdMap<Stream>();
   /** The id of the newest stream. Only clients open streams. */
   protected lastStreamId = 0;
-  /** Frames of streams up to this one may have been sent before the other side knew that we reset them. */
+  /**
+   * The highest id of a stream that this side has reset. Frames for streams up to this id may have been sent before the
+   * other side knew of the reset.
+   */
   protected lastResetId = 0;
-  /** A stream may exceed its window by this much, because it may begin before our SETTINGS arrive (RFC 9113, 6.9.3). */
+  /**
+   * A stream may exceed its window by this much, because the stream may begin before our SETTINGS arrive (RFC 9113,
+   * 6.9.3).
+   */
   protected windowSlackBytes = 0;
   protected hasSettings = false;
   protected theirStreamsMax = Infinity;
@@ -78,7 +87,10 @@ export abstract class Connection implements StreamConnection {
   /** Streams with data to send, in round-robin order. */
   readonly #scheduled = new Set<Stream>();
   readonly #timer: NodeJS.Timeout;
-  /** The last buffer that the kernel did not take at once. It is used again when the socket has nothing left to write. */
+  /**
+   * The last buffer that the kernel did not take at once. This buffer is used again when the socket has nothing left to
+   * write.
+   */
   #spareBuffer: Buffer = NO_BYTES;
   #theirInitialWindowBytes = DEFAULT_WINDOW_BYTES;
   /** The bytes of DATA that were received since the last WINDOW_UPDATE of the connection. */
@@ -86,7 +98,7 @@ export abstract class Connection implements StreamConnection {
   /** The work of this turn, counted in frames. */
   #turnCost = 0;
   #readDelayMs = 0;
-  /** Nothing is read until the other side has read our frames. */
+  /** True while reading is paused until the other side has read our frames. */
   #isPausedForBackpressure = false;
   #isFlushDue = false;
   /** True if the next header block must begin with an HPACK table size update (RFC 7541, 4.2). */
@@ -95,7 +107,7 @@ export abstract class Connection implements StreamConnection {
   #awaitsPingAck = false;
   #ackTimer: NodeJS.Timeout | null = null;
 
-  /** Timeouts are checked every `tickMs`. They count ticks, so a pause of this process ends no connection. */
+  /** Timeouts are checked every `tickMs`. The timeouts count ticks, so a pause of this process ends no connection. */
   constructor(
     socket: Socket,
     limits: Http2Limits,
@@ -120,7 +132,10 @@ export abstract class Connection implements StreamConnection {
   }
 
   protected abstract handleHeaders(frame: FrameReader): void;
-  /** A frame has arrived that carries no part of a call. `frame.type` says which. It may throw a ConnectionError. */
+  /**
+   * A frame has arrived that carries no part of a call. `frame.type` has its type. This method may throw a
+   * ConnectionError.
+   */
   protected abstract handleControl(frame: FrameReader): void;
   /** A stream no longer counts as open. `wasAborted` says that the other side reset it, or broke its rules, before its end. */
   protected abstract onStreamRemoved(stream: Stream, wasAborted: boolean): void;
@@ -353,7 +368,8 @@ export abstract class Connection implements StreamConnection {
 
   /**
    * gRPC for Go sends a PING after almost every message, to estimate the bandwidth. An answer in a packet of its own
-   * would double the writes of a busy connection. So it waits briefly for other frames, as acknowledgements do in TCP.
+   * would double the writes of a busy connection. So the answer waits briefly for other frames, as acknowledgements do in
+   * TCP.
    */
   #acknowledgePing(content: Buffer): void {
     this.#output.add(FrameType.ping, Flag.ack, 0, content);

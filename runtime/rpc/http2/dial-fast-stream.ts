@@ -12,7 +12,7 @@ export function dialFastStream<Item>(
   const connection = new ClientConnection(address, {
     tls,
     names,
-    // The stream limits the handshake.
+    // The `MessageStream` has its own timeout for the handshake.
     handshakeMs: Infinity,
     handshakeAdvanced: () => stream.advanceHandshake(),
   });

@@ -1,6 +1,7 @@
 /**
  * Splits the bytes that a `Connection` receives into HTTP/2 frames (RFC 9113, section 4). It removes padding, and joins
- * the frames of a header block. A DATA frame that arrives in parts becomes several frames, so that it need not be copied.
+ * the frames of a header block. A DATA frame that arrives in parts becomes several frames, so that its data need not be
+ * copied.
  */
 import {
   checkFrame,
@@ -124,7 +125,9 @@ export class FrameReader {
       throw new ConnectionError(ErrorCode.protocol, 'a frame is shorter than its padding');
   }
 
-  /** Returns true if, with this frame, the header block is complete. The reader then shows it as one HEADERS frame. */
+  /**
+   * Returns true if, with this frame, the header block is complete. The reader then shows the block as one HEADERS frame.
+   */
   #joinHeaderBlock(): boolean {
     const expected = this.#partialBlock === null ? FrameType.headers : FrameType.continuation;
     const { stream, flags, parts } = (this.#partialBlock ??= {

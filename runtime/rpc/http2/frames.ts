@@ -88,8 +88,8 @@ export class FrameBuffer {
   }
 
   /**
-   * Like `begin`, but extends the newest frame if that has data of the same stream, and room. Receivers pay for each
-   * frame, and one event can cause thousands of small messages.
+   * Like `begin`, but extends the newest frame if that frame has data of the same stream, and has room. Each frame costs
+   * the receiver CPU time, and one event can cause thousands of small messages.
    */
   beginData(flags: number, streamId: number, payloadBytes: number): number {
     const at = this.#lastFrameAt;
@@ -128,7 +128,7 @@ export class FrameBuffer {
     writeUint32(this.bytes, offset, value);
   }
 
-  /** Adds a HEADERS frame, and CONTINUATION frames if the block is too long for it. */
+  /** Adds a HEADERS frame, and CONTINUATION frames if the block is too long for one frame. */
   addHeaders(streamId: number, block: Buffer, isLast: boolean): void {
     let type: number = FrameType.headers;
     let flags = isLast ? Flag.endStream : 0;
@@ -197,7 +197,10 @@ function isValidLength(type: number, flags: number, length: number): boolean {
   }
 }
 
-/** Returns the values in a SETTINGS frame, by their id. Throws a ConnectionError if one is out of range (RFC 9113, 6.5.2). */
+/**
+ * Returns the values in a SETTINGS frame, by their id. Throws a ConnectionError if a value is out of range (RFC 9113,
+ * 6.5.2).
+ */
 export function readSettings(payload: Buffer): ReadonlyMap<number, number> {
   const settings = new Map<number, number>();
   for (let offset = 0; offset < payload.length; offset += SETTING_BYTES) {

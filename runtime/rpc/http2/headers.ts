@@ -43,7 +43,7 @@ const HTTP_1_HEADERS = new Set([
   'transfer-encoding',
   'upgrade',
 ]);
-/** Handlers do not get these as metadata. */
+/** Handlers do not get these headers as metadata. */
 const TRANSPORT_HEADERS = new Set([
   ...PSEUDO_HEADERS,
   'te',

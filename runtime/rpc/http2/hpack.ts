@@ -14,14 +14,20 @@ const EXCESS_FACTOR_MAX = 16;
 const CACHED_BLOCKS_MAX = 4;
 const CACHED_BYTES_MAX = 512;
 
-/** The high bits of its first byte say what an entry of a block is (section 6). The remaining bits begin an integer. */
+/**
+ * The high bits of an entry's first byte give the type of that entry in a block (section 6). The remaining bits begin an
+ * integer.
+ */
 const INDEXED_FIELD = 0b1000_0000;
 const LITERAL_WITH_INDEXING = 0b0100_0000;
 const TABLE_SIZE_UPDATE = 0b0010_0000;
-/** This bit in the first byte of a string says that it is Huffman-coded (section 5.2). */
+/** This bit in the first byte of a string says that the string is Huffman-coded (section 5.2). */
 const HUFFMAN_CODED = 0b1000_0000;
 
-/** Sets the size of the other side's table to 0. It must begin the first block after that side has changed its limit. */
+/**
+ * Sets the size of the other side's table to 0. The first header block after that side has changed its limit must begin
+ * with these bytes.
+ */
 export const EMPTY_TABLE = Buffer.of(TABLE_SIZE_UPDATE);
 
 /** Returns the size of a field in bytes, with the fixed overhead of section 4.1. */
@@ -37,7 +43,10 @@ export class HeaderDecoder<Result> {
   readonly #table: Field[] = [];
   #tableBytes = 0;
   #tableBytesMax = TABLE_BYTES_MAX;
-  /** Most calls repeat the bytes of an earlier call. Each change of the table replaces this list by an empty one. */
+  /**
+   * Recent blocks and their results, because most calls repeat the bytes of an earlier call. Each change of the dynamic
+   * table replaces this list by an empty list.
+   */
   #cache: { readonly block: Uint8Array; readonly result: Result }[] = [];
   #bytes: Buffer = NO_BYTES;
   #offset = 0;
@@ -124,7 +133,7 @@ export class HeaderDecoder<Result> {
     this.#cache = [];
   }
 
-  /** Reads an integer from the last `bits` of a byte, and from further bytes if it does not fit (section 5.1). */
+  /** Reads an integer from the last `bits` of a byte, and from further bytes if the integer does not fit (section 5.1). */
   #readInteger(bits: number): number {
     const max = (1 << bits) - 1;
     let value = this.#readByte() & max;

@@ -33,7 +33,7 @@ export function httpExchange(
   stream.hasMessages = false;
   stream.listener = {
     received: (bytes) => {
-      // The bytes are copied, because a view would keep all bytes that have arrived with it.
+      // The bytes are copied, because a view would keep the whole receive buffer in memory.
       if (!body.push(Buffer.from(bytes))) stream.pause();
     },
     halfClosed: () => body.push(null),

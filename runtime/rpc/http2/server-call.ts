@@ -65,7 +65,7 @@ export class ServerCall implements StreamListener {
   readonly #head: RequestHead;
   readonly #method: Method | undefined;
   #streamingCall: StreamingCall | null = null;
-  /** This is created only when the call holds enough memory to count. */
+  /** Counts the memory of the call's requests. It is null until the call holds enough memory to count. */
   #memory: CallMemory | null = null;
   #upload: 'small' | 'waiting' | 'granted' = 'small';
   #deadline = Infinity;
@@ -132,7 +132,10 @@ export class ServerCall implements StreamListener {
     return this.#deadline;
   }
 
-  /** A client interleaves the frames of its requests. So a large one must stay in the client until it has its memory. */
+  /**
+   * A client interleaves the frames of its requests. So flow control must hold back a large request until the server has
+   * reserved memory for it.
+   */
   mayOpenWindow(): boolean {
     const stream = this.#stream;
     if (this.#streamingCall !== null || this.#isEnded || this.#upload === 'granted') return true;
@@ -149,7 +152,7 @@ export class ServerCall implements StreamListener {
     return false;
   }
 
-  /** A stream of requests never waits, because it may carry keep-alives. */
+  /** A stream of requests never waits for memory, because the stream may carry keep-alives. */
   reserve(bytes: number, proceed: () => void): void {
     if (this.#streamingCall !== null) proceed();
     else this.#ensureMemory().expect(bytes, () => this.#connection.bytesRead, proceed);
@@ -162,7 +165,8 @@ export class ServerCall implements StreamListener {
   received(message: Buffer): void {
     if (message.length > UNCHECKED_BYTES_MAX && !this.#isEnded) {
       const problem = this.#ensureMemory().admit(message, this.#streamingCall?.readableLength);
-      // A status with metadata is already one of Relevo's errors. `unreadable` may replace others with a clearer one.
+      // A status with metadata is already one of Relevo's errors. `unreadable` may replace any other status with a
+      // clearer error.
       if (problem?.metadata) this.end(problem);
       else if (problem !== null) this.unreadable(problem);
     }
@@ -208,7 +212,7 @@ export class ServerCall implements StreamListener {
     }
   }
 
-  /** Encodes and sends a response. `sent` is called when flow control has let all of it pass. */
+  /** Encodes and sends a response. `sent` is called when the whole response has passed flow control. */
   send(response: unknown, sent: (() => void) | null): void {
     if (this.#isEnded || this.#method === undefined) return;
     let message: EncodedMessage;
@@ -343,8 +347,9 @@ export class StreamingCall extends Duplex {
   }
 
   /**
-   * Ends a call that had no effect with REFUSED_STREAM (RFC 9113, 8.7). gRPC clients retry it once, at their next address (gRFC A6).
-   * Returns false, and does nothing, for every second call of a connection: a client with one address must get a status in the end.
+   * Ends a call that had no effect with REFUSED_STREAM (RFC 9113, 8.7). gRPC clients retry such a call once, at their
+   * next address (gRFC A6). Returns false, and does nothing, for every second call of a connection: a client with one
+   * address must get a status in the end.
    */
   refuse(): boolean {
     return this.#call.refuse();

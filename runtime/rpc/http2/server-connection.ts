@@ -1,6 +1,6 @@
 /**
- * The server's side of our own HTTP/2. `GrpcServer` creates one for each connection at a client port. It turns streams
- * into calls, and protects the process from clients that flood it or stop reading.
+ * The server's side of our own HTTP/2. `GrpcServer` creates a `ServerConnection` for each connection at a client port.
+ * This class turns streams into calls, and protects the process from clients that flood it or stop reading.
  */
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
@@ -50,7 +50,7 @@ export interface ServerLimits extends Http2Limits, FloodLimits {
 export interface ServerEvents extends ServerContext {
   /** May change the metadata of a call before its handler sees it. */
   sanitizeMetadata(metadata: Metadata): void;
-  /** Takes a request that is not gRPC. Without this handler, it gets the status 415. */
+  /** Takes a request that is not gRPC. Without this handler, such a request gets the status 415. */
   readonly http?: ((exchange: HttpExchange) => void) | undefined;
   /** Reports that `sendAway` has asked the client to use another server. */
   readonly sentAway?: () => void;
@@ -62,15 +62,18 @@ const TICK_MS_MAX = 1_000;
 /** A stalled reader is checked this many times within its time limit. */
 const CHECKS_PER_TIMEOUT = 4;
 /**
- * The rate limit for rapid resets (CVE-2023-44487): calls that the client cancels within two ticks. They cause work, but escape
- * flow control. Above the limit, each one pauses reading for RESET_DELAY_MS.
+ * The rate limit for rapid resets (CVE-2023-44487): calls that the client cancels within two ticks. Such calls cause
+ * work, but escape flow control. Above the limit, each reset pauses reading for RESET_DELAY_MS.
  */
 const RESET_BURST = 5_000;
 const RESETS_PER_SECOND = 2_000;
 const RESET_DELAY_MS = 10;
 /** Starting or aborting a call counts as this many frames towards the work limit of one event loop turn. */
 const CALL_COST_FRAMES = 8;
-/** A request waits for memory with the bytes of its first window. On a small host, the window shrinks so that this many fit. */
+/**
+ * A request waits for memory with the bytes of its first window. On a small host, the window shrinks so that this many
+ * first windows fit into the memory pool.
+ */
 const FIRST_WINDOWS_IN_POOL = 8_192;
 
 class ServerStream extends Stream {
@@ -87,7 +90,7 @@ export class ServerConnection extends Connection implements CallOrigin {
   readonly #controlFrameLimiter = new ControlFrameLimiter();
   readonly #resetLimiter = new TokenBucket(RESET_BURST, RESETS_PER_SECOND, performance.now());
   readonly #firstWindowBytes: number;
-  /** It shrinks only at a tick, so most calls don't change it. */
+  /** The memory reserved for the open calls. The reservation shrinks only at a tick, so most calls don't change it. */
   readonly #callMemory: Reservation;
   readonly #unsentMemory: Reservation;
   readonly #slot: Slot | undefined;
@@ -182,7 +185,7 @@ export class ServerConnection extends Connection implements CallOrigin {
 
   protected onStreamRemoved(stream: ServerStream, wasAborted: boolean): void {
     this.#totalCallBytes -= stream.callBytes;
-    // Streams that the client makes us reset count like those that it resets (CVE-2025-8671).
+    // Streams that the client makes us reset count like streams that the client resets itself (CVE-2025-8671).
     if (wasAborted) {
       this.charge(CALL_COST_FRAMES);
       const isRapid = stream.id > this.#newestTwoTicksAgo;
@@ -197,7 +200,10 @@ export class ServerConnection extends Connection implements CallOrigin {
     this.#unsentMemory.release();
   }
 
-  /** Clients retry the calls after the last stream in a GOAWAY. So it names every stream that may have had an effect. */
+  /**
+   * Clients retry the calls after the last stream in a GOAWAY. So the GOAWAY must cover every stream that may have had an
+   * effect.
+   */
   protected override goAway(code: number, details: string): void {
     if (!this.isClosed) this.#events.reportAbuse(details);
     super.goAway(code, details, Math.min(this.#acceptedStreamIdMax, this.lastStreamId));

@@ -36,7 +36,7 @@ export interface StreamListener {
   unreadable(problem: CallStatus): void;
   /** The memory of received bytes that are not delivered yet has changed. The listener may end the call. */
   buffered?(bytes: number): void;
-  /** A large message needs this much memory. Calls `proceed` when it has it, perhaps at once. */
+  /** Reserves `bytes` of memory for a large message. Calls `proceed` when the memory is reserved, perhaps at once. */
   reserve?(bytes: number, proceed: () => void): void;
   /** This is the last event. `reason` is null if this side has ended the call. */
   closed(reason: CallStatus | null): void;
@@ -49,7 +49,7 @@ export interface StreamConnection {
   room(): number;
   /** Returns the output buffer, whose frames are sent in this turn of the event loop. */
   output(): FrameBuffer;
-  /** Calls `sendFrame` of the stream whenever there is room, until it returns false. */
+  /** Calls `sendFrame` of the stream whenever there is room, until `sendFrame` returns false. */
   schedule(stream: Stream): void;
   sendHeaders(stream: Stream, block: Buffer, isLast: boolean): void;
   /** Returns false if the other side must not send more yet. The connection then calls `openWindow` later. */
@@ -84,7 +84,10 @@ export class Stream {
   hasMessages = true;
   /** The receive buffer is at most this many times larger than the received part of the message. */
   bufferFactor = 8;
-  /** The first window of a server's stream, until it grows. A large request may wait with this much, so its buffer is no larger. */
+  /**
+   * The size of the first receive window of a server's stream, or Infinity after the window has grown. A large request
+   * may wait for memory with this many bytes received, so its buffer is no larger.
+   */
   firstWindowBytes = Infinity;
   sendWindow = 0;
   receiveWindow: number;
@@ -93,14 +96,17 @@ export class Stream {
   /** The bytes that `content-length` still promises, or NaN without this header. */
   contentBytesLeft = NaN;
   unsentBytes = 0;
-  /** For how long the other side has stopped reading, or has not closed a finished call. The server connection increases it. */
+  /**
+   * For how long the other side has stopped reading, or has not closed a finished call. The server connection increases
+   * this time.
+   */
   stalledMs = 0;
   readonly #connection: StreamConnection;
   /** The send queue is a linked list, because `shift` copies all of a long array. */
   #firstUnsent: UnsentChunk | null = null;
   #lastUnsent: UnsentChunk | null = null;
   #progressBytes = 0;
-  /** The most `unsentBytes` since the send queue was empty. */
+  /** The highest value of `unsentBytes` since the send queue was last empty. */
   #peakUnsentBytes = 0;
   #trailers: Buffer | null = null;
   /** Received bytes that are not delivered yet, from `#start` to `#end`. Bytes before `#end` never change. */
@@ -131,8 +137,8 @@ export class Stream {
   }
 
   /**
-   * Sends a message. `sent` is called when flow control has let all of it pass, which may be at once, and never if the
-   * stream breaks. A client sets `isLast` to end its half of the stream.
+   * Sends a message. `sent` is called when the whole message has passed flow control, which may be at once, and never if
+   * the stream breaks. A client sets `isLast` to end its half of the stream.
    */
   write(message: EncodedMessage, sent: (() => void) | null, isLast = false): void {
     if (this.listener === null || this.#trailers !== null) return;

@@ -82,8 +82,8 @@ export class CallMemory {
   }
 
   /**
-   * Checks a message, and counts its memory. Returns the error status if it must not be decoded, or else null. Of the
-   * earlier messages, only the `unreadCount` that the handler has not taken stay counted.
+   * Checks a message, and counts its memory. Returns the error status if the message must not be decoded, or else null.
+   * Of the earlier messages, only the `unreadCount` that the handler has not taken stay counted.
    */
   admit(message: Buffer, unreadCount = 0): CallStatus | null {
     if (message.length <= UNCHECKED_BYTES_MAX) return null;

@@ -27,14 +27,20 @@ interface AddressGroup {
   readonly busy: Set<Slot>;
 }
 
-/** An address with at most this many connections keeps its busy ones. So a flood cannot evict the links between nodes. */
+/**
+ * An address with at most this many connections keeps its busy connections. So a flood cannot evict the links between
+ * nodes.
+ */
 export const FEW_CONNECTIONS = 8;
 
 const CONNECTIONS_PER_REJECTED = 8;
 const REJECTED_MIN = 4;
 const REJECTED_MAX = 64;
 
-/** Returns how many rejected connections may stay open to read their error. Others are reset, to save file descriptors. */
+/**
+ * Returns how many rejected connections may stay open to read their error. Further rejected connections are reset, to
+ * save file descriptors.
+ */
 export function rejectedMaxFor(connectionsMax: number): number {
   const proportionalMax = Math.ceil(connectionsMax / CONNECTIONS_PER_REJECTED);
   return Math.max(REJECTED_MIN, Math.min(REJECTED_MAX, proportionalMax));
@@ -74,8 +80,8 @@ export class ConnectionLimit {
   }
 
   /**
-   * Chooses from the address with the most connections, so that a flood evicts itself. If all have few, chooses the oldest idle
-   * one.
+   * Chooses a connection of the address with the most connections, so that a flood evicts itself. If no address has more
+   * than FEW_CONNECTIONS, chooses the oldest idle connection.
    */
   #chooseVictim(address: string): Slot | undefined {
     const [largestGroup] = this.#groupsBySize.at(-1) ?? [];
@@ -151,7 +157,10 @@ export function admit(limit: ConnectionLimit, socket: Socket): string | null {
   return null;
 }
 
-/** Returns the slot that `admit` gave to this connection, or undefined if it is closed or its port has no limit. */
+/**
+ * Returns the slot that `admit` gave to this connection, or undefined if the connection is closed or its port has no
+ * limit.
+ */
 export function findSlot(socket: Socket): Slot | undefined {
   return slots.get(connectionKey(socket));
 }

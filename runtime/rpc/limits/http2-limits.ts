@@ -27,7 +27,10 @@ export interface ServerContext {
 
 /** How long a client may keep its half of a stream open after the response is complete. */
 export const HALF_CLOSED_TIMEOUT_MS = 1_000;
-/** Reading counts as progress from this fraction of the queued bytes on, so that a trickle cannot hold much memory for long. */
+/**
+ * A client makes progress only if it reads at least this fraction of the queued bytes. So a very slow reader cannot hold
+ * much memory for long.
+ */
 export const PROGRESS_FRACTION = 1 / 8;
 const FRAME_BURST = 500;
 const FRAMES_PER_SECOND = 50;

@@ -1,5 +1,5 @@
 /**
- * Connects the ports to the pool `ClientMemory`. It has the estimates for connections and calls, and the rule for a
+ * Connects the ports to the pool `ClientMemory`. This file has the estimates for connections and calls, and the rule for a
  * stalled reader, which is a client that has stopped reading its responses.
  */
 import type { Socket } from 'node:net';
@@ -12,7 +12,10 @@ const CONNECTION_BYTES = 16 * 1024;
 const TLS_CONNECTION_BYTES = 64 * 1024;
 /** The estimated memory of an open call without its messages. It covers the largest case: a watch that is proxied to etcd. */
 export const CALL_BYTES = 16 * 1024;
-/** A port counts at most this many unsent bytes of a call. Handlers reserve larger responses before they make them. */
+/**
+ * A port counts at most this many unsent bytes of a call. A handler reserves the memory for a larger response before
+ * building it.
+ */
 export const UNSENT_BYTES_COUNTED_MAX = 256 * 1024;
 
 export interface PortMemory {
@@ -53,7 +56,10 @@ export function mustEndStalledReaders(memory: ClientMemory): boolean {
   return memory.isShortOf('responses');
 }
 
-/** Counts bytes that wait for a reader of HTTP/1.1, until the returned function is called. It may close the socket. */
+/**
+ * Counts bytes that wait for a reader of HTTP/1.1, until the returned function is called. Closes the socket if memory is
+ * short.
+ */
 export function countUnsent(
   { memory, stallTimeoutMs }: PortMemory,
   socket: Socket,

@@ -17,7 +17,10 @@ export type PeerFrame = PeerMessage;
 
 const SMALL_FRAME_BYTES = 32;
 const GREETING_BYTES_MAX = 64 * 1024;
-/** `decodedBytes` counts about 4 KiB for a forwarded request that has all its fields. So a full batch of them passes. */
+/**
+ * `decodedBytes` counts about 4 KiB for a forwarded request that has all its fields. So a full batch of such requests
+ * stays within this limit.
+ */
 const DECODED_BATCH_BYTES_MAX = BATCH_ITEMS_MAX * 4 * 1024;
 
 /** Encodes the greeting, the handshake message with which a node opens a stream. */

@@ -53,7 +53,7 @@ function isReordered(theirList: string, ourList: string): boolean {
   return theirList !== ourList && sorted(theirList) === sorted(ourList);
 }
 
-/** Describes how the setting NODES differs between the two nodes. Returns null if it is the same. */
+/** Describes how the setting NODES differs between the two nodes. Returns null if both have the same list. */
 function describeListDifference(theirs: PeerGreeting, ours: PeerGreeting): string | null {
   if (theirs.nodeList === ours.nodeList) return null;
   // Identify each node by its host (the address without ports), because two nodes with different lists may share a name.

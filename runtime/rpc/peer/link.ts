@@ -33,7 +33,7 @@ export interface PeerLoss {
 }
 
 export interface PeerLinkEvents {
-  /** The peer accepted the greeting (handshake). Messages sent from now on reach it while the stream lasts. */
+  /** The peer accepted the greeting (handshake). Messages sent from now on reach the peer while the stream lasts. */
   connected(greeting: PeerGreeting): void;
   /**
    * The stream broke, and a reconnect was tried to find out why. With `redialRefused` or `newIncarnation` the peer's
@@ -54,9 +54,9 @@ export interface PeerLinkOptions {
   readonly backoffMaxMs?: number;
   /** The delay between attempts while the peer rejects this node. */
   readonly refusedWaitMs?: number;
-  /** The first `ConnectTimeout`. */
+  /** The initial timeout for each step of the handshake (see `ConnectTimeout`). */
   readonly greetingTimeoutMs?: number;
-  /** If more bytes are pending, messages are dropped. Raft tolerates lost messages. */
+  /** The limit for unsent bytes. Above this limit, messages are dropped. Raft tolerates lost messages. */
   readonly pendingBytesMax?: number;
   /** The TLS identity that this node presents to its peers, or null for plaintext connections. */
   readonly identity?: TlsIdentity | null;
@@ -100,8 +100,8 @@ export class PeerLink {
   #lastFailure: DialFailure | null = null;
 
   /**
-   * Connects at once. `addresses` returns where the peer may listen, and the attempts try these in turn. `greeting`
-   * returns the handshake message for each attempt, whose `toNodeId` is the id of the peer.
+   * Connects at once. `addresses` returns where the peer may listen, and the attempts try these addresses in turn.
+   * `greeting` returns the handshake message for each attempt, whose `toNodeId` is the id of the peer.
    */
   constructor(
     addresses: () => readonly string[],
@@ -147,7 +147,10 @@ export class PeerLink {
     return true;
   }
 
-  /** Skips the backoff. Call it when the peer has connected to this node, because it is then probably reachable. */
+  /**
+   * Skips the backoff. Call this method when the peer has connected to this node, because the peer is then probably
+   * reachable.
+   */
   reconnectNow(): void {
     if (this.#stream !== null || this.#isClosed) return;
     clearTimeout(this.#reconnectTimer);
@@ -171,7 +174,7 @@ export class PeerLink {
     // Begin with the address that worked last, and move to the next address after each failure.
     const address = addresses[(Math.max(0, lastIndex) + this.#failureCount) % addresses.length];
     if (address === undefined) {
-      // No address is known yet. This node learns one when the peer connects to it.
+      // No address is known yet. This node learns an address when the peer connects to this node.
       this.#failureCount += 1;
       this.#reconnectAfter(backoffMs(this.#failureCount, this.#options));
       return;

@@ -1,6 +1,7 @@
 /**
  * The port at which a node receives the messages of other nodes. It is an ordinary grpc-js server behind a
- * `ConnectionGate`. As in etcd, it checks certificates, and limits the number of connections and the size of a message.
+ * `ConnectionGate`. As in etcd, the port checks certificates, and limits the number of connections and the size of a
+ * message.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { ServerHttp2Stream } from 'node:http2';
@@ -14,7 +15,7 @@ import { SERVER_OPTIONS } from '../server/port-options.js';
 import type { RejectionListener } from '../server/rejection-log.js';
 import { SERVER_MESSAGE_BYTES_MAX, WINDOW_BYTES } from '../transport/channel-options.js';
 
-/** Each peer needs one connection, and more only while it replaces one. */
+/** Each peer needs one connection, and more only while it replaces a broken connection. */
 export const PEER_PORT_LIMITS: ConnectionLimits = { connectionsMax: 128 };
 
 const GRPC_OPTIONS: ServerOptions = {
@@ -40,13 +41,13 @@ interface PeerConnection {
 
 export interface PeerPortOptions {
   readonly limits: ConnectionLimits;
-  /** The TLS identity of this node. Without one, connections are plaintext. */
+  /** The TLS identity of this node. Without an identity, connections are plaintext. */
   readonly identity?: TlsIdentity | null;
   /** Reports rejected connections. */
   readonly connectionRejected?: RejectionListener;
 }
 
-/** Its methods identify a connection by `peer`, the `host:port` that `getPeer()` of a call returns. */
+/** The methods of this class identify a connection by `peer`, the `host:port` that `getPeer()` of a call returns. */
 export class PeerPort {
   readonly grpc = new Server(GRPC_OPTIONS);
   /** The gate has already handled TLS, so grpc-js needs no credentials. */
@@ -71,7 +72,8 @@ export class PeerPort {
 
   #serve(socket: Socket): void {
     const peer = peerOf(socket);
-    // One remote `host:port` can connect to two addresses of this host. The calls of the two could not be distinguished.
+    // One remote `host:port` can connect to two addresses of this host. The calls of these two connections could not be
+    // distinguished.
     if (this.#connections.has(peer)) {
       socket.destroy();
       return;
@@ -90,13 +92,19 @@ export class PeerPort {
     session.setLocalWindowSize(WINDOW_BYTES);
   };
 
-  /** Returns the node id in the caller's certificate: `any` if it has none, and null if it is not a node's. */
+  /**
+   * Returns the node id in the caller's certificate: `any` for a node's certificate without an id, and null if the caller
+   * is not a node.
+   */
   certifiedNode(peer: string): CertificateNames['nodeId'] {
     const socket = this.#connections.get(peer)?.socket;
     return socket === undefined ? null : (callerNames(socket)?.nodeId ?? null);
   }
 
-  /** Call it when a peer was accepted. A full port then closes other connections first, and arriving bytes are reported. */
+  /**
+   * Call it when a peer was accepted. A full port then closes other connections first, and `onProgress` reports arriving
+   * bytes.
+   */
   markPeer(peer: string, onProgress: () => void): void {
     const connection = this.#connections.get(peer);
     if (connection === undefined) return;
@@ -104,7 +112,7 @@ export class PeerPort {
     connection.onProgress = onProgress;
   }
 
-  /** grpc-js reports only whole messages. So this looks at the sockets, to notice a long message while it arrives. */
+  /** grpc-js reports only whole messages. So this method polls the sockets, to notice a long message while it arrives. */
   #pollProgress(): void {
     for (const connection of this.#connections.values()) {
       const { bytesRead } = connection.socket;
@@ -118,7 +126,7 @@ export class PeerPort {
     clearInterval(this.#progressTimer);
     this.#gate.close();
     this.grpc.forceShutdown();
-    // grpc-js closes only its own half of each connection, and a frozen peer never closes the other.
+    // grpc-js closes only its own half of each connection, and a frozen peer never closes the other half.
     for (const { socket } of this.#connections.values()) setImmediate(() => socket.destroy());
   }
 }

@@ -1,6 +1,7 @@
 /**
  * The Peer service, through which a node receives Raft's messages. Each peer opens one stream, and begins it with a
- * handshake message (greeting). The service verifies it and the peer's certificate before it passes any message to the node.
+ * handshake message (greeting). The service verifies the greeting and the peer's certificate before passing any message
+ * to the node.
  */
 import { status } from '@grpc/grpc-js';
 import type { PeerGreeting, PeerMessages } from '#proto/generated/relevo/v1/peer.js';
@@ -87,7 +88,7 @@ export function servePeers(
   return (peerId) => streams.get(peerId)?.end();
 }
 
-/** Decodes a message. If it is malformed, this ends the stream and returns null. */
+/** Decodes a message. If the message is malformed, ends the stream and returns null. */
 function decodeOrRefuse(
   service: Service,
   stream: PeerStream,

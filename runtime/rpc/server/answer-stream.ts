@@ -1,4 +1,7 @@
-/** The server's side of a `MessageStream`. The Envelopes service and the Peer service make one for each incoming call. */
+/**
+ * The server's side of a `MessageStream`. The Envelopes service and the Peer service create such a stream for each
+ * incoming call.
+ */
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import { StreamingCall } from '../http2/server-call.js';
@@ -10,8 +13,8 @@ import { asBuffer, type EncodedMessage } from '../transport/encoded-message.js';
 export type IncomingCall = ServerDuplexStream<Buffer, EncodedMessage>;
 
 /**
- * `owner` has the callbacks that encode and receive messages. If one throws, only this stream ends. The stream also ends unless
- * the handshake (greeting) completes within `greetingTimeoutMs`.
+ * `owner` has the callbacks that encode and receive messages. If a callback throws, only this stream ends. The stream
+ * also ends unless the handshake (greeting) completes within `greetingTimeoutMs`.
  */
 export function answerStream<Item>(
   call: IncomingCall,
@@ -71,7 +74,7 @@ export function whenBroken(call: IncomingCall, listener: () => void): void {
 
 /**
  * Returns the definition of a service with one bidirectional method, `connect`. Its messages stay bytes, because the owner of
- * the stream counts their size and reports a malformed one itself.
+ * the stream counts their size and reports a malformed message itself.
  */
 export function streamService(path: string) {
   const codecs = {

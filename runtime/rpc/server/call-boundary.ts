@@ -1,6 +1,6 @@
 /**
- * Isolates the gRPC calls of a server from each other. `GrpcServer` wraps every handler with it. An error that a handler,
- * its promise, or a listener of its call throws then ends only this call, and not the process.
+ * Isolates the gRPC calls of a server from each other. `GrpcServer` wraps every handler with `guardHandler`. An error
+ * that a handler, its promise, or a listener of its call throws then ends only this call, and not the process.
  */
 import { EventEmitter } from 'node:events';
 import type { Duplex, Writable } from 'node:stream';
@@ -49,7 +49,7 @@ export function guardHandler(path: string, handle: Handler, responseStream: bool
   };
 }
 
-/** Returns a handler that begins in its turn in the fair queue. It must be wrapped by `guardHandler`. */
+/** Returns a handler that waits for its turn in the fair queue. The returned handler must be wrapped by `guardHandler`. */
 export function admitHandler(admission: Admission, handle: Handler): Handler {
   return (object, respond) => {
     const call = object as ServerDuplexStream<unknown, unknown>;
@@ -57,7 +57,7 @@ export function admitHandler(admission: Admission, handle: Handler): Handler {
     // gRPC emits this event at the end of every call.
     call.on('cancelled', () => ticket.leave());
     const begin = (): unknown => {
-      // A stream may stay open for ever.
+      // A stream may stay open for ever, so it leaves the queue as soon as it begins.
       if ('write' in object || call.cancelled) ticket.leave();
       return call.cancelled ? undefined : handle(call, respond);
     };

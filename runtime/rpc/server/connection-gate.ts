@@ -73,8 +73,8 @@ export class ConnectionGate {
   readonly #lingeringMax: number;
 
   /**
-   * With an `identity` the port accepts only TLS, and without one only plaintext. Nodes and proxies see `clusterIdentity`.
-   * TLS handshakes wait for their turn in `queue`, if there is one.
+   * With an `identity` the port accepts only TLS, and otherwise only plaintext. The port presents `clusterIdentity` to
+   * nodes and proxies. TLS handshakes wait for their turn in `queue`, unless `queue` is null.
    */
   constructor(
     limits: ConnectionLimits,
@@ -193,7 +193,10 @@ export class ConnectionGate {
     socket.on('data', read);
   }
 
-  /** Sends `answer`, which is an error in the client's protocol, and closes. If too many linger, closes at once. */
+  /**
+   * Sends `answer`, which is an error in the client's protocol, and closes the connection. If too many rejected
+   * connections are still open, closes at once without an answer.
+   */
   #reject(socket: Socket, address: string, reason: string, answer: Buffer): void {
     this.#events.connectionRejected(address, reason);
     if (this.#lingeringCount >= this.#lingeringMax) {

@@ -27,7 +27,10 @@ const QUOTED_LENGTH_MAX = 40;
 const queues = new Map<unknown, CompressedMessage[]>();
 let isScheduled = false;
 
-/** Returns the size that a message claims to have after decompression, or null. Only gzip has it, at its end (RFC 1952, 2.3.1). */
+/**
+ * Returns the size that a message claims to have after decompression, or null. Only gzip stores this size, at the end of
+ * the message (RFC 1952, 2.3.1).
+ */
 export function claimedSize(encoding: string, bytes: Buffer): number | null {
   return encoding === 'gzip' && bytes.length >= 4 ? bytes.readUInt32LE(bytes.length - 4) : null;
 }

@@ -31,15 +31,15 @@ export interface GrpcServerOptions {
   readonly limits: GrpcServerLimits;
   /** Replaces the errors for unary requests that are too large or malformed. By default the texts of grpc-js are kept. */
   readonly explain?: Explain;
-  /** Lets the server estimate the memory of a request before decoding it. By default only its length counts. */
+  /** Lets the server estimate the memory of a request before decoding it. By default only the request's length counts. */
   readonly shapeOf?: RequestLimits['shapeOf'];
   /** The setting MAX_REQUEST_BYTES. */
   readonly requestBytesMax?: number;
-  /** What a small request counts in the fair queue, if not `REQUEST_BYTES_MIN`. */
+  /** The minimum size that a request counts as in the fair queue. The default is `REQUEST_BYTES_MIN`. */
   readonly requestBytesMin?: number | undefined;
-  /** The pool for the callers of this port. By default the port has its own. */
+  /** The memory pool for the callers of this port. By default the port creates its own pool. */
   readonly memory?: ClientMemory;
-  /** The TLS identity of this server. Without one, connections are plaintext. */
+  /** The TLS identity of this server. Without an identity, connections are plaintext. */
   readonly identity?: TlsIdentity | null;
   /** The identity for callers that ask for CLUSTER_SERVER_NAME. The default is `identity`. */
   readonly clusterIdentity?: TlsIdentity | null;
@@ -183,7 +183,7 @@ export class GrpcServer {
     const requestStream = type === 'bidi' || type === 'clientStream';
     const responseStream = type === 'bidi' || type === 'serverStream';
     const handle = guardHandler(path, handler as Handler, responseStream);
-    // This only logs the error. `ServerCall` sends the status for it.
+    // This only logs the error. `ServerCall` sends the error status to the client.
     const serialize = (response: Response): Buffer => {
       try {
         return encode(response);
@@ -211,7 +211,7 @@ export class GrpcServer {
     return this.#gate.listen(host, port);
   }
 
-  /** Accepts no more calls, and calls back when the open ones have ended. */
+  /** Accepts no more calls, and calls back when the open calls have ended. */
   tryShutdown(done: () => void): void {
     this.#gate.close();
     this.#stopMemoryTicks();

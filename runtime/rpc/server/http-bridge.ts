@@ -12,7 +12,7 @@ import { ConnectionLimit, type ConnectionLimits } from '../limits/connection-lim
 export interface HttpExchange {
   /** The headers of the request, with its pseudo-headers. */
   readonly fields: readonly Field[];
-  /** Reads the body of the request, and writes that of the response. Destroying it resets the stream. */
+  /** Reads the body of the request, and writes the body of the response. Destroying `body` resets the HTTP/2 stream. */
   readonly body: Duplex;
   /** Sends the headers of the response, with `:status` first. */
   respond(fields: readonly Field[]): void;
@@ -161,7 +161,7 @@ class MemorySocket extends Socket {
       ),
     );
     const other = this.#other;
-    // This is deferred, because one of Node's HTTP parsers must not run inside a callback of another.
+    // This is deferred, because one of Node's HTTP parsers must not run inside a callback of another parser.
     queueMicrotask(() => {
       if (bytes.length === 0 || other.destroyed || this.destroyed) done();
       else {

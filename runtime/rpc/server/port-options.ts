@@ -10,9 +10,9 @@ import {
 const RESPONSE_BYTES_MAX = 2 ** 31 - 1;
 
 export interface PortOptions {
-  /** The open calls of one connection. */
+  /** The limit for the open calls of one connection. */
   readonly streamsMax: number;
-  /** The size of one received message. */
+  /** The size limit for one received message. */
   readonly messageBytesMax: number;
   readonly responseBytesMax: number;
   /** A silent client gets a PING after this time, and must answer it within `keepaliveTimeoutMs`. */
@@ -51,6 +51,6 @@ export const FLOOD_LIMITS: FloodLimits = {
   headerListBytesMax: 64 * 1024,
   windowBytes: WINDOW_BYTES,
   stallTimeoutMs: 15_000,
-  // Proxies and our library continue their calls by themselves. etcd's clients do not, so a proxy overrides this.
+  // Proxies and our library resume a call that was reset. etcd's clients do not, so a proxy overrides this value.
   keepsStalledReaders: false,
 };

@@ -1,7 +1,7 @@
 /**
  * Delays the next connection of a client that this server has sent away with a GOAWAY, so that the client moves to
  * another server. gRPC reconnects at once after a GOAWAY, but uses a connection only when the server's SETTINGS have
- * arrived. While `GrpcServer` holds these back, the client sends its calls to its other addresses.
+ * arrived. While `GrpcServer` holds the SETTINGS back, the client sends its calls to its other addresses.
  */
 import type { Socket } from 'node:net';
 

@@ -14,7 +14,8 @@ const RETRY_INTERVAL_MS = 1_000;
  * Probes the connection until it closes.
  *
  * With Node's fixed numbers, a network outage of 10 s could end a watch, and its client would never learn that. So keepalive is on only
- * for one probe at a time. Linux keeps counting the unanswered ones, and gives up after about five minutes, as it does for etcd.
+ * for one probe at a time. Linux keeps counting the unanswered probes, and gives up after about five minutes, as it does
+ * for etcd.
  */
 export function keepAlive(socket: Socket): void {
   if (process.platform !== 'linux') {

@@ -16,7 +16,7 @@ export const BATCH_ITEMS_MAX = 65_536;
 
 /**
  * Emits the items in order, in batches of about `BATCH_BYTES_MAX`. A larger item is sent alone. `shorten` may return a copy of
- * an item without the data that it shares with the previous item of its batch. Otherwise it returns the item itself.
+ * an item without the data that it shares with the previous item of its batch. Otherwise `shorten` returns the item itself.
  */
 export function encodeBatches<Item>(
   codec: Codec<Item>,
@@ -83,7 +83,7 @@ function readFieldAt(reader: Reader, offset: number): Uint8Array {
   return reader.bytes();
 }
 
-/** Decodes the greeting of a batch. Throws MalformedMessage, also if it has more than `bytesMax` bytes. */
+/** Decodes the greeting of a batch. Throws MalformedMessage, also if the greeting has more than `bytesMax` bytes. */
 export function decodeGreeting<Greeting>(
   codec: Codec<Greeting>,
   bytes: Uint8Array,

@@ -95,7 +95,7 @@ export class ChannelConnection {
 
   #awaitHandshake(socket: Socket): void {
     const session = findSession(this.client, socket);
-    // grpc-js removes all listeners of the connection at this event, so ours are added afterwards.
+    // grpc-js removes all listeners of the connection at this event, so our listeners are added afterwards.
     session?.once('remoteSettings', () => {
       if (this.#socket === null) this.#observe(socket, session);
     });
@@ -120,7 +120,10 @@ export class ChannelConnection {
     this.#keepAlive(socket, session);
   }
 
-  /** Sends PINGs to detect a server that has vanished. It counts ticks, so a long pause of this process is only one tick. */
+  /**
+   * Sends PINGs to detect a server that has vanished. The timeout counts timer ticks, so a long pause of this process
+   * counts as only one tick.
+   */
   #keepAlive(socket: Socket, session: ClientHttp2Session): void {
     const { keepaliveMs, keepaliveTimeoutMs } = CLIENT_LIMITS;
     const timer = setInterval(() => {

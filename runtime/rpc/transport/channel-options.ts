@@ -1,6 +1,6 @@
 /**
  * The sizes, timeouts and channel options of gRPC connections between Relevo's processes. They are in one file because
- * both ends must agree on them. The servers derive their options from them in `../server/port-options.ts`.
+ * both ends must agree on them. The servers derive their options from these values in `../server/port-options.ts`.
  */
 import { logVerbosity, setLogVerbosity, type ChannelOptions } from '@grpc/grpc-js';
 import { receivedBytesMax, REQUEST_BYTES_CEILING } from '#core/api/sizes.js';
@@ -17,11 +17,15 @@ export const BATCH_BYTES_MAX = MIB;
 export const MESSAGE_BYTES_MAX = 4 * MIB;
 /**
  * The largest message from a node or a proxy. It fits the largest log entry, and the largest watch event with its previous
- * value and its resume position. It is not configurable, because data written under a higher limit must still be sent.
+ * value and its resume position. This limit is not configurable, because data written under a higher limit must still be
+ * sent.
  */
 export const SERVER_MESSAGE_BYTES_MAX = 4 * REQUEST_BYTES_CEILING;
 
-/** Returns the message limit of a port for clients. It fits a request, plus the key at which a read or a watch resumes. */
+/**
+ * Returns the message limit of a port for clients. The limit fits a request, plus the key at which a read or a watch
+ * resumes.
+ */
 export function messageBytesMaxFor(requestBytesMax: number): number {
   return Math.max(MESSAGE_BYTES_MAX, 2 * receivedBytesMax(requestBytesMax));
 }
@@ -48,7 +52,7 @@ export const CLIENT_LIMITS = {
 
 /** The default options of a grpc-js channel. grpc-js retries no call, because the owner of the channel decides that. */
 export const CHANNEL_OPTIONS: ChannelOptions = {
-  // Each dial gets its own connection, without the state or the backoff of an earlier one.
+  // Each dial gets its own connection, without the state or the backoff of an earlier dial.
   'grpc.use_local_subchannel_pool': 1,
   'grpc.initial_reconnect_backoff_ms': 50,
   'grpc.max_reconnect_backoff_ms': 500,

@@ -1,6 +1,6 @@
 /**
  * Builds the TLS options of an outgoing connection: the certificate to present, and the check of the server's
- * certificate. They always have the current files, so a reloaded certificate applies to the next connection.
+ * certificate. The options always use the current files, so a reloaded certificate applies to the next connection.
  */
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';

@@ -1,7 +1,7 @@
 /**
- * Finds out why a node or a proxy has no connection to a node. While a connection is missing, it probes the ports of that
- * node. It logs the cause, and provides it for the cluster's status, so that an operator can tell a firewall from a
- * stopped process.
+ * Finds out why a node or a proxy has no connection to a node. While a connection is missing, `ConnectionWatch` probes
+ * the ports of that node. It logs the cause, and adds the cause to the cluster's status, so that an operator can tell a
+ * firewall from a stopped process.
  */
 import { performance } from 'node:perf_hooks';
 import type { Cause, Destination } from '#core/diagnostics/connection-cause.js';
@@ -21,14 +21,17 @@ export interface MissingConnection {
   readonly failure: DialFailure | null;
   /** Why the node last rejected this process. A node that cannot start sends the reason before it exits. */
   readonly rejection?: string;
-  /** Present if the missing connection is the one from the node to this process. It is the text for the log. */
+  /**
+   * The text for the log if the missing connection leads from the node to this process. Absent for an outgoing
+   * connection.
+   */
   readonly incoming?: string;
 }
 
 interface TrackedOutage {
   readonly outage: Outage;
   readonly connection: MissingConnection;
-  /** When the next probe is due. It is Infinity while a probe runs. */
+  /** When the next probe is due, or Infinity while a probe runs. */
   nextProbeAt: number;
 }
 

@@ -1,6 +1,6 @@
 /**
  * The forms in which a handler passes an encoded message to the transport: one array of bytes, or a list of parts. A proxy
- * receives a large response in parts, and our own HTTP/2 can send these without joining them.
+ * receives a large response in parts, and our own HTTP/2 can send these parts without joining them.
  */
 
 /** An encoded message that is sent as it is, part by part. Joining hundreds of MiB would stop the process for a second. */

@@ -23,12 +23,13 @@ const VARINT_BASE = 0x80;
 
 /**
  * Collects the values of a message, so that `finish` can write them into one buffer of the right size. It overrides the methods for
- * the types of fields that envelope.proto and peer.proto use. They throw a RangeError for a number that does not fit its field.
+ * the types of fields that envelope.proto and peer.proto use. These methods throw a RangeError for a number that does not
+ * fit its field.
  */
 export class Writer extends BinaryWriter {
   /** The size of the encoded message so far, in bytes. */
   length = 0;
-  /** A number stands for a varint. */
+  /** The values to write, in order. A number stands for a varint. */
   readonly #values: (number | string | Uint8Array)[] = [];
   /** For each unfinished nested message, the index of its length in `#values`. */
   readonly #lengthIndexes: number[] = [];
@@ -79,7 +80,7 @@ export class Writer extends BinaryWriter {
     return this;
   }
 
-  /** Returns the encoded message, or its first `length` bytes. These must end between two values. */
+  /** Returns the encoded message, or its first `length` bytes. These bytes must end between two values. */
   override finish(length = this.length): Buffer<ArrayBuffer> {
     // Only a method that is not overridden writes into the buffer of the base class.
     if (super.finish().length > 0) throw new TypeError('Writer lacks a method for a type of field');
@@ -121,7 +122,7 @@ function varintBytes(value: number, max: number): number {
   return size;
 }
 
-/** Reads bytes that may be hostile. It refuses a number that does not fit its field, and any above 2^53 - 1. */
+/** Reads bytes that may be hostile. It refuses a number that does not fit its field, and any number above 2^53 - 1. */
 export class Reader extends BinaryReader {
   readonly #bytes: Uint8Array;
   readonly #strictReader: MessageReader;
@@ -162,7 +163,7 @@ export class Reader extends BinaryReader {
     return String(this.#varint(Number.MAX_SAFE_INTEGER));
   }
 
-  /** Skips an unknown field. The generated code ignores the result, so no view is made of it. */
+  /** Skips an unknown field. The generated code ignores the result, so this method returns no bytes. */
   override skip(wireType: number): Uint8Array {
     this.#strictReader.at = this.pos;
     this.#strictReader.skip(wireType, this.len);

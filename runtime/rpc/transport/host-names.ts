@@ -1,6 +1,6 @@
 /**
- * Resolves host names for all outgoing connections. If the name server fails or is slow, it returns the addresses that it
- * knows from before. So an outage of DNS does not stop a cluster whose hosts are healthy.
+ * Resolves host names for all outgoing connections. If the name server fails or is slow, `HostNames` returns the
+ * addresses that it knows from before. So an outage of DNS does not stop a cluster whose hosts are healthy.
  */
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
@@ -13,11 +13,14 @@ export interface HostNamesOptions {
   readonly lookup?: Lookup;
   /** How long a lookup may take before a known address is used instead. */
   readonly lookupTimeoutMs?: number;
-  /** Reports that a name does not resolve, and that the known `addresses` are used. It is called once for each outage. */
+  /**
+   * Reports that a name does not resolve, and that the known `addresses` are used. This callback runs once for each
+   * outage.
+   */
   readonly stale?: (host: string, addresses: readonly string[], reason: string) => void;
   /** The last working address of each name, from an earlier process that saved the argument of `changed`. */
   readonly remembered?: Readonly<Record<string, string>>;
-  /** Receives the last working address of every name when one of them changes. */
+  /** Receives the last working address of every name when one of these addresses changes. */
   readonly changed?: (remembered: Readonly<Record<string, string>>) => void;
 }
 
@@ -52,7 +55,8 @@ export class HostNames {
   }
 
   /**
-   * Returns the addresses to try, in order, and at least one. Rejects if the name does not resolve and no address is known.
+   * Returns the addresses to try, in order. The list is never empty. Rejects if the name does not resolve and no address
+   * is known.
    *
    * Each name has at most one lookup at a time. The system's lookups run in the thread pool that file operations need
    * too, and may occupy half of its threads. A lookup without an answer blocks its thread for 10 s or more.

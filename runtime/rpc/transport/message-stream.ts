@@ -10,7 +10,7 @@ import type { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import type { EncodedMessage } from './encoded-message.js';
 
 interface UnderlyingCall {
-  /** `sent` may be called at once. It may never be called if the call breaks. */
+  /** `sent` may be called at once. `sent` may never be called if the call breaks. */
   write(message: EncodedMessage, sent: () => void): void;
   pause(): void;
   resume(): void;
@@ -60,7 +60,7 @@ const IN_FLIGHT_BYTES_MAX = 4 * 1024 * 1024;
 const BATCH_TURNS_MAX = 4;
 const PROGRESS_INTERVAL_MS = 20;
 
-/** The handshake counts ticks, so a long pause of this process is only one tick. */
+/** The handshake timeout counts timer ticks, so a long pause of this process counts as only one tick. */
 const TICKS_PER_TIMEOUT = 5;
 const TIMEOUT_TEXTS = {
   host: (ms: number) => `its host did not answer within ${ms} ms`,
@@ -98,7 +98,10 @@ export class MessageStream<Item> {
   #backlog: EncodedMessage[] = [];
   #backlogBytes = 0;
   #inFlightBytes = 0;
-  /** Set while a server ends the stream. It runs when all pending bytes are sent. */
+  /**
+   * The function that sends the final status, while a server ends the stream. The function runs when all pending bytes
+   * are sent.
+   */
   #sendFinalStatus: (() => void) | null = null;
   /** When to report that the current message is still arriving, or null between messages. */
   #nextProgressAt: number | null = null;
@@ -156,7 +159,7 @@ export class MessageStream<Item> {
     return this.#backlogBytes + this.#inFlightBytes;
   }
 
-  /** Records that the owner has accepted the greeting of the other side, and stops the timeout for it. */
+  /** Records that the owner has accepted the greeting of the other side, and stops the handshake timeout. */
   greeted(kind: ProcessKind, name: string): void {
     clearInterval(this.#greetingTimer);
     this.#timeout.record(this.#longestStepMs);
@@ -165,7 +168,10 @@ export class MessageStream<Item> {
     this.name = name;
   }
 
-  /** Adds items to the next batch, which is encoded in this turn of the event loop. They are lost if the stream breaks. */
+  /**
+   * Adds items to the next batch, which is encoded in this turn of the event loop. The items are lost if the stream
+   * breaks.
+   */
   send(items: readonly Item[]): void {
     if (this.isOver) return;
     if (this.#items.length === 0) this.#items = items.slice();
@@ -179,7 +185,10 @@ export class MessageStream<Item> {
     this.#flushSoon();
   }
 
-  /** Queues a message that is sent before the items of this turn. Of several in one turn, only the last is sent. */
+  /**
+   * Queues a message that is sent before the items of this turn. Of several such messages in one turn, only the last is
+   * sent.
+   */
   sendFirst(message: Buffer): void {
     if (this.isOver) return;
     this.#priorityMessage = message;
@@ -272,8 +281,9 @@ export class MessageStream<Item> {
   }
 
   /**
-   * grpc-js needs two turns for each message of a stream. If a busy process gave it one in every turn, they would queue
-   * up for seconds. So a batch waits for the message before it, but only for some turns, because it is not counted yet.
+   * grpc-js needs two turns for each message of a stream. If a busy process gave grpc-js a message in every turn, the
+   * messages would queue up for seconds. So a batch waits until the previous message is sent. The wait is limited to a
+   * few turns, because `pendingBytes` does not count the waiting batch.
    */
   readonly #runScheduledFlush = (waitedTurns = 0): void => {
     if (this.#side.defersWrites && this.#inFlightBytes > 0 && waitedTurns < BATCH_TURNS_MAX) {

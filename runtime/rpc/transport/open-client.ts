@@ -35,7 +35,10 @@ export function openClient<Client>(
   return new ClientClass(...channelParameters(address, tls, names, options));
 }
 
-/** Returns the arguments for the constructor of a client. Without `names`, it uses the resolver that this process shares. */
+/**
+ * Returns the arguments for the constructor of a client. Without `names`, the client uses the resolver that this process
+ * shares.
+ */
 export function channelParameters(
   address: string,
   tls: ClientTlsOptions,
@@ -133,7 +136,7 @@ class NameResolver implements experimental.Resolver {
     if (hostAndPort?.port === undefined) throw new Error(`'${this.#address}' is not host:port`);
     const { host, port } = hostAndPort;
     const addresses = await this.#hostNames.addressesOf(host);
-    // grpc-js passes each of these objects to `net.connect`, which also takes the signal from it.
+    // grpc-js passes each of these objects to `net.connect`, which also takes the signal from that object.
     return addresses.map((address) => ({
       addresses: [{ host: address, port, signal: this.#signal }],
     }));

@@ -42,13 +42,16 @@ export async function probeCause(
     : explainFailedConnection(destination, state, await otherPortState);
 }
 
-/** Whether the host at `host:port` accepts a connection. If so, a server that has not answered is slow, and not gone. */
+/**
+ * Returns true if `address` (`host:port`) accepts a connection. If the port is open, a server that has not answered is
+ * only slow, and not gone.
+ */
 export async function isPortOpen(address: string, names: HostNames = HOST_NAMES): Promise<boolean> {
   const { host = '', port = 0 } = parseEndpoint(address) ?? {};
   return (await probeCause({ kind: 'node', host, port, otherPort: null }, names)) === null;
 }
 
-/** Probes all addresses of a host, and returns the state of the one that comes closest to a connection. */
+/** Probes all addresses of a host, and returns the state of the address that comes closest to a connection. */
 async function probeHost(addresses: readonly string[], port: number): Promise<PortState> {
   const states = await Promise.all(addresses.map((address) => probePort(address, port)));
   return (
@@ -65,7 +68,8 @@ export function probePort(address: string, port: number): Promise<PortState> {
       socket.destroy();
     };
     socket.once('connect', () => finish('open'));
-    // If this process was busy or paused, the answer may have arrived in time. `setImmediate` lets Node read it first.
+    // If this process was busy or paused, the answer may have arrived in time. `setImmediate` lets Node read the answer
+    // first.
     socket.once('timeout', () => setImmediate(finish, 'silent'));
     socket.on('error', ({ code = '' }: NodeJS.ErrnoException) =>
       finish(STATE_BY_ERROR_CODE[code] ?? 'open'),

@@ -13,7 +13,7 @@ export interface KeyAndCertificate {
 }
 
 export interface Subject {
-  /** The common name. In a client's certificate it can be the name of a user. */
+  /** The common name. In a client's certificate this name can be the name of a user. */
   readonly name: string;
   /** Host names and IP addresses of the server; empty for a process that only connects to others. */
   readonly hosts: readonly string[];
@@ -44,7 +44,7 @@ export class Authority {
     this.#privateKey = privateKey;
   }
 
-  /** Creates a self-signed CA that is valid for `days` from `now` (ms since 1970). It cannot sign further CAs. */
+  /** Creates a self-signed CA that is valid for `days` from `now` (ms since 1970). This CA cannot sign further CAs. */
   static async create(name: string, days: number, now = Date.now()): Promise<Authority> {
     const keys = await generateKeys();
     const certificate = await x509.X509CertificateGenerator.createSelfSigned({

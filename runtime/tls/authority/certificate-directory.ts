@@ -110,9 +110,9 @@ export class CertificateDirectory {
   }
 
   /**
-   * Takes one step of the rotation of both CAs: `trust` adds the new ones, `issue` signs all certificates with them,
-   * and `drop` removes the old ones. Returns the same as `ensure`. Throws OutOfOrder, and changes nothing, if another step must
-   * come first. Copy the new files to every host before the next step.
+   * Takes one step of the rotation of both CAs: `trust` adds the new CAs, `issue` signs all certificates with them,
+   * and `drop` removes the old CAs. Returns the same as `ensure`. Throws OutOfOrder, and changes nothing, if another step
+   * must come first. Copy the new files to every host before the next step.
    */
   async rotate(step: RotationStep): Promise<readonly Certificate[]> {
     const lastStep = readLastStep(this.#directory);
@@ -191,7 +191,7 @@ export class CertificateDirectory {
     return [...this.#results];
   }
 
-  /** Throws if a CA is lost. Silently creating a new one would produce certificates that no running process trusts. */
+  /** Throws if a CA is lost. Silently creating a new CA would produce certificates that no running process trusts. */
   #checkAuthoritiesExist(): void {
     const missingPath = AUTHORITIES.map(currentAuthorityPath).find(
       (path) => this.#readPair(path) === null,

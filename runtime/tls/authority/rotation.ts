@@ -7,8 +7,8 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 /**
- * `trust`: both CAs are trusted, and the old one signs. `issue`: the new one signs, and all certificates are
- * signed again. `drop`: only the new one is trusted.
+ * `trust`: both CAs are trusted, and the old CA signs. `issue`: the new CA signs, and all certificates are
+ * signed again. `drop`: only the new CA is trusted.
  */
 export const ROTATION_STEPS = ['trust', 'issue', 'drop'] as const;
 export type RotationStep = (typeof ROTATION_STEPS)[number];
@@ -44,7 +44,7 @@ export function endRotation(directory: string): void {
   rmSync(join(directory, SNAPSHOT_FILE), { force: true });
 }
 
-/** Throws OutOfOrder if the step is not allowed now. A step may be repeated until the next one. */
+/** Throws OutOfOrder if the step is not allowed now. A step may be repeated until the next step is taken. */
 export function checkStepOrder(step: RotationStep, lastStep: RotationStep | null): void {
   if (step === 'trust' && lastStep !== null && lastStep !== 'trust') {
     throw new OutOfOrder(

@@ -151,7 +151,10 @@ export class ClusterPort implements Async<ClusterCalls> {
     }
   }
 
-  /** Replaces the replay if etcd cannot report a watch's progress. It scans all keys, so it trusts a watch that has caught up once. */
+  /**
+   * Replaces the replay if etcd cannot report a watch's progress. This check scans all keys, so it is skipped after the
+   * watch has caught up once.
+   */
   async #hasSameKeys(before: number, revision: number): Promise<boolean> {
     assert(this.#watch !== null);
     if (this.#watch.hasCaughtUp) return true;
@@ -185,7 +188,10 @@ export class ClusterPort implements Async<ClusterCalls> {
     return ttls;
   }
 
-  /** etcd gives the hashes of passwords only in a snapshot, so one is downloaded whenever its users have changed. */
+  /**
+   * etcd gives the hashes of passwords only in a snapshot, so a snapshot is downloaded whenever etcd's users have
+   * changed.
+   */
   async readUsers(): Promise<Auth> {
     const invocation = this.#invocation;
     const status = await readAuth(invocation, { secrets: !this.#isEtcd });

@@ -35,7 +35,8 @@ export async function runArchiver(invocation: Invocation, location: string): Pro
       pause: (ms: number) => sleep(ms, null, signal.aborted ? {} : { signal }).catch(() => null),
     },
   };
-  // It follows renewals, and keeps the last valid certificate while one is half written.
+  // The identity reloads renewed certificates, and keeps the last valid certificate while a new certificate is half
+  // written.
   const identity = settings.tls && loadIdentity(settings.tls);
   const host: Host = {
     now: () => performance.now(),
@@ -45,7 +46,7 @@ export async function runArchiver(invocation: Invocation, location: string): Pro
     log: (text) => print.note(`${new Date().toISOString()} ${text}`),
     report: (report) => sendReport(invocation, identity, ports.cluster.token, report),
   };
-  // Only the start creates the folder, and not its parent: a missing one may be a disk that is not mounted.
+  // Only the start creates the folder, and not its parent: a missing parent may be a disk that is not mounted.
   if (!location.includes('://')) {
     await mkdir(location, DIRECTORY_MODE).catch((error: unknown) => {
       const { code, message } = error as NodeJS.ErrnoException;
@@ -92,7 +93,10 @@ function unlessAborted(signal: AbortSignal, perform: () => unknown): Promise<unk
   });
 }
 
-/** It does not wait for answers: a proxy that is down must not delay the archive, and a lost report only makes it look older. */
+/**
+ * Sends the report to each proxy, without waiting for answers: a proxy that is down must not delay the archive, and a
+ * lost report only makes the archive look older.
+ */
 function sendReport(
   { settings }: Invocation,
   identity: TlsIdentity | null,

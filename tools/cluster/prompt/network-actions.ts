@@ -10,17 +10,20 @@ import type { Cluster, ClusterNode } from '../cluster.js';
 import { print } from './output.js';
 import { findClusterNodes, findProcesses, type Actions } from './targets.js';
 
-/** The longest time that a node accepts. */
+/** The longest duration of a fault that a node accepts. */
 const FAULT_DURATION_MS = 3_600_000;
 /** As the end of a link, this id means all proxies and clients. */
 const CALLERS = 0;
 
 type Injection = readonly [ClusterNode, InflictRequest['fault']];
 
-/** The nodes from which the prompt has cut a node off. They drop what they send to it. */
+/** For each node, the peers from which the prompt has cut it off. These peers drop their messages to that node. */
 const cutOffFrom = new WeakMap<ClusterNode, Set<ClusterNode>>();
 
-/** Call it when nodes start. They have forgotten their halves of the cuts, so this removes the other halves. */
+/**
+ * Call this function when nodes start. A restarted node has forgotten its half of each cut, so this function removes the
+ * other halves.
+ */
 export async function restoreLinks(
   invocation: Invocation,
   nodes: readonly ClusterNode[],
@@ -111,7 +114,7 @@ function setLinks(
   return group.flatMap((a) => others.flatMap((b) => (a === b ? [] : [set(a, b), set(b, a)])));
 }
 
-/** Sends all requests at the same time. Only a running node can take one. */
+/** Sends all requests at the same time. Nodes that are not running are skipped. */
 async function inject(invocation: Invocation, injections: readonly Injection[]): Promise<void> {
   for (const { name, process } of new Set(injections.map(([node]) => node))) {
     if (process.state === 'paused')

@@ -113,7 +113,7 @@ async function endAll(
   return invocation.signal.aborted ? ExitCode.interrupted : exit;
 }
 
-/** Starts or resumes the proxies, and then all nodes together, because one alone may have no majority. */
+/** Starts or resumes the proxies, and then all nodes together, because one node alone may have no majority. */
 async function bringBack(
   cluster: Cluster,
   invocation: Invocation,
@@ -129,7 +129,7 @@ async function bringBack(
   }
   const nodes = targets.filter((target) => !isProxy(target));
   const stopped = nodes.filter(({ state }) => state === 'stopped');
-  // This runs beside the start, because its login may have to wait for a majority.
+  // `restoreLinks` runs concurrently with the start, because its login may have to wait for a majority.
   const restored = restoreLinks(
     invocation,
     stopped.map(({ name }) => cluster.node(name)),

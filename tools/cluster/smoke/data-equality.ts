@@ -66,7 +66,7 @@ export async function compareFiles(nodes: readonly NodeDirectory[]): Promise<Com
   return { equal: null, found: found.join(', ') };
 }
 
-/** Searches for the keys as quoted text. Returns a missing one, or null. */
+/** Searches for the keys as quoted text. Returns a missing key, or null. */
 async function missingKey(file: string, keys: readonly string[]): Promise<string | null> {
   const text = await readFile(file, 'utf8').catch(() => null);
   // A newer snapshot has just replaced this file.

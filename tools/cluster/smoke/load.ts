@@ -1,6 +1,6 @@
 /**
  * A load of callers that write and read continuously, and record the results. Each put uses a new key, so the key's
- * version shows whether it was applied more than once. Counters are incremented by transactions, so their value shows
+ * version shows whether the put was applied more than once. Counters are incremented by transactions, so their value shows
  * how many increments were applied.
  */
 import { setTimeout as pause } from 'node:timers/promises';
@@ -13,7 +13,7 @@ export interface LoadOptions {
   readonly callers: number;
   /** The limit for all callers together, or 0 for no limit. */
   readonly writesPerSecond: number;
-  /** The prefix of all keys. No other keys may have it. */
+  /** The prefix of all keys. No other keys may have this prefix. */
   readonly prefix: string;
   /** The time limit of one call, in milliseconds. Default 30,000. */
   readonly timeoutMs?: number;

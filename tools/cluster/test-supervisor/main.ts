@@ -1,6 +1,6 @@
 /**
  * Runs the `Cluster` of one call of `startCluster`. It is a separate process, so the test's fake timers, mocks and
- * environment cannot affect it, and it can clean up after a test runner that was killed.
+ * environment cannot affect the cluster, and the supervisor can clean up after a test runner that was killed.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -9,7 +9,7 @@ export type Command =
       readonly settings: Readonly<Record<string, string>>;
     }
   | { readonly type: 'leader' }
-  /** Without a name, it applies to the leader. */
+  /** Without a name, the action applies to the leader. */
   | { readonly type: Action; readonly name: string | undefined };
 
 /** The result of `start`. The result of each other command is the name of a process. */

@@ -13,7 +13,10 @@ import {
   type Upload,
 } from './target.js';
 
-/** It never creates its root, because a missing one may be a disk that is not mounted. `create` throws `WriteFailed`. */
+/**
+ * This class never creates its root folder, because a missing root may be a disk that is not mounted. `create` throws
+ * `WriteFailed`.
+ */
 export class Folder implements Target {
   readonly #root: string;
   readonly #signal: AbortSignal;

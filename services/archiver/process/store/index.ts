@@ -6,7 +6,7 @@ import type { Target } from './target.js';
 
 /** Opens a folder or `s3://BUCKET/PATH`, without a request. `signal` ends all calls. Throws `InvalidLocation`. */
 export function openTarget(location: string, signal: AbortSignal): Target {
-  // Each concurrent call listens to it.
+  // Each concurrent call listens to this signal.
   setMaxListeners(Infinity, signal);
   return location.includes('://') ? new Bucket(location, signal) : new Folder(location, signal);
 }

@@ -1,6 +1,6 @@
 /**
- * Decides when to retry a request to S3. The SDK's own retries do not cover the body of a download. They also share one
- * quota, which concurrent reads use up in a short outage.
+ * Decides when to retry a request to S3. The SDK's own retries do not cover the body of a download. Those retries also
+ * share one quota, which concurrent reads use up in a short outage.
  */
 
 /** An error of the SDK or of a socket. */

@@ -28,7 +28,7 @@ const LISTED_NAME = /^([^/]+\/)?[^/]+$/;
 
 export class Bucket implements Target {
   readonly #bucket: string;
-  /** It is empty, or ends with a slash. */
+  /** The prefix of all object keys. It is empty, or ends with a slash. */
   readonly #prefix: string;
   readonly #options: { readonly abortSignal: AbortSignal };
   #client: Promise<S3> | null = null;
@@ -131,7 +131,7 @@ export class Bucket implements Target {
     };
     let isWritten = false;
     try {
-      // The senders share one generator. If one fails, the generator ends for all.
+      // The senders share one generator. If one sender fails, the generator ends for all senders.
       const source = splitIntoParts(upload);
       await Promise.all(
         Array.from({ length: CONCURRENT_PARTS }, async () => {
@@ -144,7 +144,7 @@ export class Bucket implements Target {
       );
       return isWritten;
     } finally {
-      // S3 charges for the parts of an unfinished upload. They are removed after an interruption too.
+      // S3 charges for the parts of an unfinished upload. So the parts are removed, even after an interruption.
       if (!isWritten) {
         const s3 = await this.#connect();
         const abortSignal = AbortSignal.timeout(CLEAN_UP_TIMEOUT_MS);
@@ -153,7 +153,10 @@ export class Bucket implements Target {
     }
   }
 
-  /** Returns false if the object exists. Some servers ignore If-None-Match, so each attempt looks first. */
+  /**
+   * Returns false if the object exists. Some servers ignore If-None-Match, so each attempt first checks whether the
+   * object exists.
+   */
   #writeIfAbsent(name: string, write: (s3: S3) => Promise<object>): Promise<boolean> {
     return this.#retry(async (s3) => {
       const existing = await s3

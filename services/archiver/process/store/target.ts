@@ -11,7 +11,7 @@ export interface Upload {
   readonly bytes: number;
   /** In hexadecimal. */
   readonly sha256: string;
-  /** Returns the content from its start. It can be called more than once. */
+  /** Returns the content from its start. This method can be called more than once. */
   open(): AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 }
 
@@ -23,7 +23,7 @@ export interface Target {
   read(name: string): AsyncIterable<Uint8Array>;
   /**
    * Writes a file durably, and completely or not at all. It never overwrites. Returns true if the file now has this content,
-   * and false if it has another one. After a rejection the file may exist, and it is safe to repeat the call.
+   * and false if the file has other content. After a rejection the file may exist, and it is safe to repeat the call.
    */
   create(name: string, upload: Upload): Promise<boolean>;
   /** Does nothing if the file does not exist. */

@@ -26,7 +26,7 @@ describe('bad input', () => {
     const connection = await opened();
     const end = await raw(address, [Buffer.from([0x0a, 0xff, 0x01])]);
     expect(end).toMatchObject({ code: status.INVALID_ARGUMENT });
-    expect(end.details).toMatch(/message of 3 bytes is malformed: .*session\.proto/);
+    expect(end.details).toMatch(/message of 3 bytes is malformed: .*envelope\.proto/);
     connection.send([okOf(1)]);
     await healthy.journal.until((all) => repliesIn(all).length === 1);
     expect(journal.entries.map(({ type }) => type)).toEqual(['opened']);

@@ -135,10 +135,10 @@ function decodeOrEnd(
     connection.end({
       code: status.INVALID_ARGUMENT,
       details:
-        `a session message of ${message.length} bytes is malformed: ${error.message}; ` +
+        `an envelope stream message of ${message.length} bytes is malformed: ${error.message}; ` +
         'send EnvelopeRequests as in relevo/v1/envelope.proto',
     });
-    handler.onViolation?.(connection, `a session message is malformed: ${error.message}`);
+    handler.onViolation?.(connection, `an envelope stream message is malformed: ${error.message}`);
     return null;
   }
 }
@@ -149,7 +149,7 @@ function checkRequestCount(requests: readonly Request[], requestsMax: number): s
   const count = requests.filter(({ kind }) => countsTowardRequestsMax(kind)).length;
   if (count <= requestsMax) return null;
   return (
-    `a session message has ${count} requests, and this connection may have ${requestsMax} in ` +
+    `an envelope stream message has ${count} requests, and this connection may have ${requestsMax} in ` +
     'flight (Welcome, requests_max); wait for replies before sending more'
   );
 }
@@ -170,7 +170,7 @@ function acceptGreeting(
     return null;
   };
   if (greeting === null) {
-    const text = "a session's first message has to carry a greeting";
+    const text = "an envelope stream's first message has to carry a greeting";
     return refuse(status.INVALID_ARGUMENT, `${text} (relevo/v1/envelope.proto, Greeting)`);
   }
   const isProxy = greeting.kind === PeerKind.PEER_KIND_PROXY;

@@ -1,6 +1,6 @@
 /**
- * Decides which cluster a node without data belongs to, from the answers of the other nodes in NODES. It never chooses
- * between two clusters. See docs/decisions.md#restore-once.
+ * Decides which cluster a node without data belongs to, from the answers of the other nodes in NODES. This module never
+ * chooses between two clusters. See docs/decisions.md#restore-once.
  */
 import { nodeId, type Raft } from '#core/raft/index.js';
 import { RESTORED_INDEX, type Identity } from '#core/storage/index.js';
@@ -13,12 +13,12 @@ export interface ClusterAnswer {
   readonly needsFounders?: boolean | undefined;
 }
 
-/** The part of identity.json that a joining node takes from the others. */
+/** The part of identity.json that a joining node takes from the other nodes. */
 export type FoundCluster = Pick<Identity, 'clusterId' | 'voters' | 'restore'>;
 
 export type ClusterChoice =
   | { readonly kind: 'one'; readonly cluster: FoundCluster }
-  /** Only an operator knows which of them should stay. */
+  /** Only an operator knows which of these clusters should stay. */
   | { readonly kind: 'several'; readonly clusterIds: readonly string[] }
   /** No answer shows data, but some nodes have not answered. */
   | { readonly kind: 'unknown' };
@@ -47,14 +47,16 @@ export function chooseCluster(
   const clusterIds = [...new Set(withData.map(({ clusterId }) => clusterId))];
   if (clusterIds.length > 1) return { kind: 'several', clusterIds };
   const cluster = { clusterId: first.clusterId, voters: first.firstVoters.map(nodeId) };
-  // If a second node has the data, writes may be committed, and this node may have lost them with an earlier disk.
+  // If a second node has the data, writes may be committed, and this node may have lost these writes with an earlier
+  // disk.
   const isFounder = withData.every(({ needsFounders }) => needsFounders);
   return { kind: 'one', cluster: isFounder ? { ...cluster, restore: 'founder' } : cluster };
 }
 
 /**
- * Returns the cluster with which a node without data must start anew, or null if it stays as it is. `own` is null for a
- * blank directory. A blank node that has found no cluster waits in the configured one, in which it is muted.
+ * Returns the cluster with which a node without data must start anew, or null if the node stays in its cluster. `own`
+ * is null for a blank directory. A blank node that has found no cluster waits in the configured cluster, where it
+ * neither votes nor campaigns.
  */
 export function clusterToEnter(
   own: FoundCluster | null,

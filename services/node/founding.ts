@@ -1,16 +1,17 @@
 /**
- * The rule for a new cluster: it is founded only when every node has said that it is empty. A majority is not enough,
- * because the missing node may have the data, for example after a restore. Until then, an empty node is `muted`: it
- * neither votes nor campaigns. Consul's `bootstrap_expect` is the model. See docs/decisions.md#restore-once.
+ * The rule for a new cluster: the cluster is founded only when every node has reported that it has no data. A majority
+ * is not enough, because the missing node may have the data, for example after a restore. Until then, an empty node is
+ * `muted`: it neither votes nor campaigns. Consul's `bootstrap_expect` is the model. See
+ * docs/decisions.md#restore-once.
  */
 import type { NodeId, Raft } from '#core/raft/index.js';
 import type { ReplicaConfig } from './replica-config.js';
 
 /** What a node says about its data in its greeting. */
 export interface DataStatement {
-  /** Its log has entries. */
+  /** True if the node's log has entries. */
   readonly hasHistory: boolean;
-  /** It has CLUSTER_STATE=existing, so it never helps to found a cluster. */
+  /** True if the node has CLUSTER_STATE=existing. Such a node never helps to found a cluster. */
   readonly mustJoin: boolean;
 }
 
@@ -21,7 +22,10 @@ export function foundsAlone(config: FoundingConfig, voters: readonly NodeId[]): 
   return !config.mustJoin && voters.length === 1 && otherNodes(config, voters).length === 0;
 }
 
-/** The first voters are not enough: a cluster may have grown since, and then only NODES has the nodes with its data. */
+/**
+ * The first voters are not enough: a cluster may have grown since, and then only NODES has the nodes with the cluster's
+ * data.
+ */
 function otherNodes({ nodeId, nodes }: FoundingConfig, voters: readonly NodeId[]): NodeId[] {
   return [...new Set([...voters, ...nodes.keys()])].filter((node) => node !== nodeId);
 }
@@ -57,8 +61,8 @@ export class Founding {
   }
 
   /**
-   * Says for whom this node waits, in a sentence without its subject. It is null if this node may vote, or only needs a
-   * leader to get its data.
+   * A sentence, without its subject, that names the nodes for which this node waits. Null if this node may vote, or
+   * only needs a leader to get its data.
    */
   get wait(): string | null {
     if (!this.#raft.isMuted || this.#raft.leader !== null) return null;

@@ -1,7 +1,7 @@
 /**
- * Decides when `KeysFile` writes keys.txt, a human-readable list of all keys, and how much of the disk it must leave
- * free. Each write replaces the whole file, so it spends from a budget of bytes, which wins over freshness. All times
- * are in ms of a monotonic clock.
+ * Decides when `KeysFile` writes keys.txt, a human-readable list of all keys, and how much of the disk must stay free.
+ * Each write replaces the whole file, so a budget of bytes limits the writes, even if the file becomes outdated. All
+ * times are in ms of a monotonic clock.
  */
 import type { Store } from '#core/kv/index.js';
 import { WriteBudget } from '#core/storage/index.js';
@@ -9,15 +9,15 @@ import { WriteBudget } from '#core/storage/index.js';
 const KIB = 1024;
 const MIB = 1024 * KIB;
 /**
- * This rate is 1.4 GB a day, and keeps a file of 16 KiB fresh under steady writes. The savings pay for several quick changes to
- * some MiB. A node starts with less, so that frequent restarts do not write much.
+ * This rate is 1.4 GB a day, and keeps a file of 16 KiB fresh under steady writes. The savings pay for several quick
+ * changes to a file of some MiB. A node starts with smaller savings, so that frequent restarts do not write much.
  */
 const BUDGET = { bytesPerSecond: 16 * KIB, initialBytes: 8 * MIB, savedBytesMax: 32 * MIB };
 /** The minimum time between the starts of two writes. */
 const INTERVAL_MS_MIN = 1_000;
 /**
- * A slice of the listing takes about 1 ms, also if it only skips deleted keys, which cost no bytes. So the interval grows
- * with the slices, and the file gets about a twentieth of a processor.
+ * A slice of the listing takes about 1 ms, even if the slice only skips deleted keys, which cost no bytes. So the
+ * interval grows with the slices, and the file gets about a twentieth of a processor.
  */
 const INTERVAL_MS_PER_SLICE = 20;
 /** If a change must wait longer than this, the file is marked as outdated. */
@@ -47,7 +47,9 @@ export class KeysFileSchedule {
   #leader: number | null = null;
   #pausedUntil = -Infinity;
 
-  /** `recoveredIndex` is the commit index at the start. Until the node has applied it, the keys are outdated. */
+  /**
+   * `recoveredIndex` is the commit index at the start. Until the node has applied that index, the keys are outdated.
+   */
   constructor(recoveredIndex: number, now: number) {
     this.#budget = new WriteBudget(BUDGET, now);
     this.#recoveredIndex = recoveredIndex;
@@ -69,7 +71,7 @@ export class KeysFileSchedule {
     return 'mark';
   }
 
-  /** keys.txt is not written before this time, because it would delay the disk writes of an election. */
+  /** keys.txt is not written before this time, because the write would delay the disk writes of an election. */
   get pausedUntil(): number {
     return this.#pausedUntil;
   }
@@ -81,7 +83,10 @@ export class KeysFileSchedule {
     this.#leader = leader;
   }
 
-  /** Call it after each write, also after an incomplete one. `slices` is the number of slices that it read. */
+  /**
+   * Call it after each write, also after an incomplete write. `slices` is the number of slices of the listing that were
+   * read.
+   */
   onWritten(bytes: number, slices: number, now: number): void {
     this.#budget.spend(bytes, now);
     this.#intervalMs = Math.max(INTERVAL_MS_MIN, slices * INTERVAL_MS_PER_SLICE);

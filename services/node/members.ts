@@ -1,7 +1,7 @@
 /**
- * What every node knows about the other members: their data directories and their addresses. `Replica` uses it to find
- * a peer, and to reject one whose disk was wiped or swapped. Such a peer has forgotten its votes and its log, so it
- * could break the guarantees of Raft.
+ * What every node knows about the other members: their data directories and their addresses. `Replica` uses these facts
+ * to find a peer, and to reject a peer whose disk was wiped or swapped. Such a peer has forgotten its votes and its
+ * log, so it could break the guarantees of Raft.
  *
  * The facts come from a peer's greeting (the first message of its stream), and from the record of each member that the
  * leader writes (`services/leader/member-records.ts`). Like a membership change, a record counts as soon as it is
@@ -36,11 +36,14 @@ type MemberEntry = { readonly index: LogIndex } & (
 /** What the greeting of a node says about its data directory. `storeId` is the id of that directory. */
 export interface Directory {
   readonly storeId: string;
-  /** A log index at which this was the recorded directory of the node, or 0 if none is known. */
+  /** A log index at which this was the recorded directory of the node, or 0 if no such index is known. */
   readonly recordedAt: number;
   /** The directory ids of all members at that index. */
   readonly recordedStores: string[];
-  /** The random id that the cluster's first leader gave to the data (`core/kv/epoch.ts`), or 0 if there is none yet. */
+  /**
+   * The random id that the cluster's first leader gave to the data (`core/kv/epoch.ts`), or 0 if the data has no id
+   * yet.
+   */
   readonly origin: number;
 }
 
@@ -51,7 +54,7 @@ export class Members {
   readonly #storeId: string;
   readonly #greeted = new Map<NodeId, Member>();
   readonly #connected = new Map<NodeId, Member>();
-  /** The entries about members, in the order of the log. Only those that are not applied yet matter. */
+  /** The entries about members, in the order of the log. Only the unapplied entries matter. */
   #memberEntries: MemberEntry[] = [];
 
   constructor(config: ReplicaConfig, storeId: string) {
@@ -117,8 +120,9 @@ export class Members {
     const { storeId, recordedAt, recordedStores } = directory;
     const known = this.#findRecordedDirectory(store, peer);
     if (known.storeId === '' || !this.#rules.isOtherDirectory(known.storeId, storeId)) return null;
-    // Accept a peer with a newer record: it was replaced while this node was down, and may now be the leader. It must
-    // also know this node's directory, which proves that it is not from another cluster with the same id.
+    // Accept a peer with a newer record: the peer was replaced while this node was down, and may now be the leader. The
+    // peer must also know this node's directory, which proves that the peer is not from another cluster with the same
+    // id.
     if (recordedAt > known.recordedAt && recordedStores.includes(this.#storeId)) return null;
     return (
       `node ${peer} joined with the data directory ${known.storeId}, but now has ${storeId}: its disk was wiped or ` +
@@ -127,8 +131,8 @@ export class Members {
   }
 
   /**
-   * Whether this node's log lacks the record of its current data directory. Its records of the other members may then
-   * be outdated too. `isVoterOrLeader` is this node's role according to its own log.
+   * Whether this node's log lacks the record of its current data directory. The log's records of the other members may
+   * then be outdated too. `isVoterOrLeader` is this node's role according to its own log.
    */
   isReplaying(store: Store, isVoterOrLeader: boolean): boolean {
     const self = this.#config.nodeId;
@@ -174,7 +178,7 @@ export class Members {
     }
   }
 
-  /** The data directory that is recorded for the node; its id is empty if none is. */
+  /** The data directory that is recorded for the node; `storeId` is empty if no directory is recorded. */
   #findRecordedDirectory(store: Store, node: NodeId): Pick<Directory, 'storeId' | 'recordedAt'> {
     let storeId = store.memberOf(node)?.storeId ?? '';
     let recordedAt = store.appliedIndex;
@@ -212,7 +216,7 @@ function decodeRecord({ body }: Entry): (Command & { readonly kind: 'member' }) 
     const command = decodeCommand(body.text);
     return command.kind === 'member' ? command : null;
   } catch (error) {
-    // `Store` reports a malformed command when it is applied.
+    // `Store` reports a malformed command when the command is applied.
     if (error instanceof CommandMalformed) return null;
     throw error;
   }

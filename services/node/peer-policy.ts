@@ -1,6 +1,6 @@
 /**
- * Says which peers a node accepts, and whether the node itself was removed. The process and the simulator both ask it.
- * `members.ts` has the rules for data directories, and `removal.ts` those for membership.
+ * Says which peers a node accepts, and whether the node itself was removed. The process and the simulator both use this
+ * class. `members.ts` has the rules for data directories, and `removal.ts` the rules for membership.
  */
 import type { NodeId, Raft } from '#core/raft/index.js';
 import type { Applier } from './apply/applier.js';
@@ -24,7 +24,9 @@ export class PeerPolicy {
     this.#node = node;
   }
 
-  /** Returns why a peer with this data directory is rejected (a wiped or swapped disk), or null if it is accepted. */
+  /**
+   * Returns why a peer with this data directory is rejected (a wiped or swapped disk), or null if the peer is accepted.
+   */
   checkDirectory(peer: NodeId, directory: Directory): string | null {
     const { config, raft, members, applier } = this.#node;
     const originRefusal = checkOrigin(applier.store, peer, directory);
@@ -40,7 +42,10 @@ export class PeerPolicy {
     return members.isReplaying(applier.store, isVoterOrLeader) ? null : refusal;
   }
 
-  /** Returns why a peer is refused as a stranger, or null. The answer changes with time, also for an open stream. */
+  /**
+   * Returns why a peer is refused because it is not a member, or null. The answer changes with time, also for an open
+   * stream.
+   */
   checkMembership(peer: NodeId, address = ''): PeerRefusal | null {
     return checkMembership(
       this.#node.raft,
@@ -50,7 +55,7 @@ export class PeerPolicy {
     );
   }
 
-  /** Returns why a peer may not open a stream with this greeting, or null if it may. */
+  /** Returns why a peer may not open a stream with this greeting, or null if the peer is accepted. */
   checkGreeting(peer: NodeId, greeting: Directory & { address?: string }): PeerRefusal | null {
     const message = this.checkDirectory(peer, greeting);
     if (message !== null) return { message, isRemoval: false };

@@ -1,7 +1,7 @@
 /**
  * The boundary of `Replica`, the state machine of a node: the events that it receives, and the ports (interfaces, not
- * network ports) through which it does all I/O. The node process implements them with real disks and sockets, and the
- * simulator with its own. So both run the same code.
+ * network ports) through which it does all I/O. The node process implements the ports with real disks and sockets, and
+ * the simulator with simulated disks and a simulated network. So both run the same code.
  */
 import type { Admitted } from '#core/admission/admission.js';
 import type { Member, MemberChange, Refused } from '#core/kv/index.js';
@@ -32,18 +32,18 @@ export type PeerMessage =
   | { readonly type: 'raft'; readonly message: Message }
   | { readonly type: 'forward-request'; readonly id: number; readonly request: Request }
   | { readonly type: 'forward-reply'; readonly id: number; readonly reply: Reply }
-  /** Asks the leader to hand over. A node with `asksToLead` sends it on its first start. */
+  /** Asks the leader to transfer the leadership. A node with `asksToLead` sends this message on its first start. */
   | { readonly type: 'leadership-request' }
   /** Carries the hashes of the sender's newest snapshots, the newest first (`health/state-check.ts`). */
   | { readonly type: 'state-hashes'; readonly hashes: readonly SnapshotHash[] };
 
 export interface Network {
   /**
-   * Sends messages in order while the connection lasts; they may be lost. Returns false if the message was certainly
-   * not sent, because there is no connection or its send buffer is full.
+   * Sends messages in order while the connection lasts. Messages may be lost. Returns false if the message was
+   * certainly not sent, because there is no connection or its send buffer is full.
    */
   send(to: NodeId, message: PeerMessage): boolean;
-  /** Sends a batch of replies to one connection. They are dropped if the connection is closed. */
+  /** Sends a batch of replies to one connection. The replies are dropped if the connection is closed. */
   reply(connection: ConnectionId, replies: Reply[]): void;
   /** The bytes of replies that wait in the send buffer of the connection. */
   unread(connection: ConnectionId): number;
@@ -55,7 +55,7 @@ export type PasswordJob = { readonly id: number; readonly password: string } & (
   | { readonly kind: 'hash' }
   | {
       readonly kind: 'check';
-      /** The bcrypt hash of the right password. It is empty if the user does not exist or has no password. */
+      /** The bcrypt hash of the right password. The hash is empty if the user does not exist or has no password. */
       readonly verifier: string;
       /** Every wrong password must take as long as a hash of this cost. So the time does not show which users exist. */
       readonly failureCost: number;
@@ -64,7 +64,7 @@ export type PasswordJob = { readonly id: number; readonly password: string } & (
 
 export interface PasswordResult {
   readonly id: number;
-  /** The new hash, or the one that matches. It is null if the password is wrong, or the job has failed. */
+  /** The new hash, or the hash that matches the password. Null if the password is wrong, or the job has failed. */
   readonly verifier: string | null;
   /** Why the job has failed, or null. */
   readonly failure: string | null;
@@ -91,9 +91,9 @@ export interface AuditRecord {
   readonly address: string | undefined;
   /** The error code, if the request was refused. */
   readonly refusal: string | undefined;
-  /** The node lost the leadership before it knew the outcome. */
+  /** True if the node lost the leadership before it knew the outcome. */
   readonly isUnknown?: true;
-  /** The request got the stored answer of an earlier one, and changed nothing. */
+  /** True if the request was deduplicated: it got the stored answer of an earlier request, and changed nothing. */
   readonly isRepeat?: true;
 }
 
@@ -123,16 +123,19 @@ export type Report =
       readonly applied: number;
       readonly remarks: readonly string[];
     }
-  /** A request, a client's log entry, one of the cluster's own entries, or a summary of many (core/events/limiter.ts). */
+  /**
+   * A request, a client's log entry, one of the cluster's own entries, or a summary of many such events
+   * (core/events/limiter.ts).
+   */
   | { readonly type: 'request' | 'entry' | 'routine'; readonly phrase: Phrase }
   /** An unexpected error has ended one request. This is a bug. */
   | { readonly type: 'request-error'; readonly error: unknown }
   | { readonly type: 'disk-full' | 'failed' | 'unreadable-entry'; readonly message: string }
   /** A command was kept out of the log, because its encoded text could not be decoded again. This is a bug. */
   | { readonly type: 'command-refused'; readonly message: string }
-  /** A snapshot was given up, because it would have had a line that cannot be read. This is a bug. */
+  /** A snapshot was given up, because the snapshot would have had a line that cannot be read. This is a bug. */
   | { readonly type: 'snapshot-failed'; readonly index: number; readonly message: string }
-  /** The state of this node differs from that of another one, or no longer does. */
+  /** The state of this node differs from the state of another node, or agrees again. */
   | { readonly type: 'state-differs'; readonly message: string }
   | { readonly type: 'state-agrees' }
   /** The log ends at `last`, but this node had acknowledged entries up to `confirmed`. */
@@ -141,11 +144,13 @@ export type Report =
 export interface Ports {
   readonly disk: Disk;
   readonly network: Network;
-  /** The pool for the memory that clients hold, which the gRPC server uses too. Without it, there is no limit. */
+  /** The pool for the memory that clients hold, which the gRPC server uses too. Without a pool, there is no limit. */
   readonly clientMemory?: ClientMemory;
   /** Hashes a login token. The replicated state stores only this hash. */
   readonly digest: (token: string) => string;
-  /** Returns a secure random number below 2^48, for ids. Without it, as in some simulations, ids are log indexes. */
+  /**
+   * Returns a secure random number below 2^48, for ids. Without this port, as in some simulations, ids are log indexes.
+   */
   secret?(): number;
   /** Without this port, nobody can set a password or log in. */
   readonly passwords?: Passwords;
@@ -153,7 +158,10 @@ export interface Ports {
   wallClockMs?(): number;
   /** Returns the free bytes on the data disk, beyond its reserve. Without this port, the disk counts as unlimited. */
   spareDiskBytes?(): number;
-  /** Checks the name and address of a member, or derives its address from URLs. Without it, they are recorded as given. */
+  /**
+   * Checks the name and address of a member, or derives its address from URLs. Without this port, the name and the
+   * address are recorded as given.
+   */
   resolveAddress?(
     change: MemberChange,
     others: readonly MemberDescription[],
@@ -172,7 +180,7 @@ export type ReplicaEvent =
       readonly connection: ConnectionId;
       /** True for a proxy, which limits the sessions of its clients itself. */
       readonly isProxy?: boolean;
-      /** The IP address of the client. If it is absent, no per-address limit applies. */
+      /** The IP address of the client. Without an address, no per-address limit applies. */
       readonly address?: string;
       readonly requests: Admitted<readonly Request[]>;
     }
@@ -186,17 +194,21 @@ export type ReplicaEvent =
         readonly type: 'peer-greeted';
         readonly peer: NodeId;
       })
-  /** A peer has answered this node's connection. `refusal` is null if it accepted this node. */
+  /** A peer has answered this node's connection. `refusal` is null if the peer accepted this node. */
   | { readonly type: 'peer-admission'; readonly peer: NodeId; readonly refusal: PeerRefusal | null }
   /** A stream to or from this peer broke. The last messages, or the replies to them, may be lost. */
   | { readonly type: 'peer-broken'; readonly peer: NodeId }
-  /** The peer's process has ended: after a broken connection, the next one was refused or reached a new process. */
+  /**
+   * The peer's process has ended: after a broken connection, the next connection was refused or reached a new process.
+   */
   | { readonly type: 'peer-lost'; readonly peer: NodeId }
   /** A large message from the peer is still arriving, which shows that the peer is alive. */
   | { readonly type: 'peer-receiving'; readonly peer: NodeId }
   /** Hands over the leadership and finishes the pending work. `Replica.stopped` returns true when that is done. */
   | { readonly type: 'stop' }
-  /** Only simulations send this event and the next. They reach Raft without the checks of an operator's request. */
+  /**
+   * Only simulations send this event and the next. Both events reach Raft without the checks of an operator's request.
+   */
   | { readonly type: 'transfer'; readonly to: NodeId | null }
   /** Adds or removes one server. A refusal is reported as a `decision`, success as `membership`. */
   | { readonly type: 'change-membership'; readonly change: MembershipChange }

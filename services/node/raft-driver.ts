@@ -1,7 +1,8 @@
 /**
  * Connects the consensus core to the rest of the node. `Raft.step` does no I/O, and only returns effects. This class
- * executes them in order: messages go to the network, entries and votes to the storage, and confirmed reads to the read
- * handler. It is also the place where a node changes its role (`#changeRole`). `Replica` steps Raft only through it.
+ * executes the effects in order: messages go to the network, entries and votes to the storage, and confirmed reads to
+ * the read handler. This class is also the place where a node changes its role (`#changeRole`). `Replica` steps Raft
+ * only through this class.
  */
 import type { Effect, EffectOf, Message, Raft, RaftEvent } from '#core/raft/index.js';
 import type { Storage } from '#core/storage/index.js';
@@ -85,7 +86,7 @@ export class RaftDriver {
     entryEvents.afterStep();
   }
 
-  /** Runs after all effects of a step, so that no line in the log delays a message. */
+  /** Runs after all effects of a step, so that logging never delays a message. */
   #observe(effect: Effect, now: number): void {
     const { raft, health, entryEvents, catchUpEvents } = this.#dependencies;
     if (effect.type === 'append-log') {

@@ -1,7 +1,7 @@
 /**
- * Finds the revisions that are younger than a given period. Their timestamps may be wrong, so it samples the newest
- * revision on the local clock. Until one period has passed, all revisions count as young. `CompactionSchedule` and
- * `Watches` use it to keep recent history.
+ * Finds the revisions that are younger than a given period. The timestamps of revisions may be wrong, so this class
+ * samples the newest revision on the local clock. Until one period has passed, all revisions count as young.
+ * `CompactionSchedule` and `Watches` use this class to keep recent history.
  */
 
 const SAMPLES_PER_PERIOD = 10;
@@ -15,7 +15,10 @@ export class RecentRevisions {
     this.#periodMs = periodMs;
   }
 
-  /** Samples the current revision. Returns the newest sample that is at least one period old, or 0 if none is. */
+  /**
+   * Samples the current revision. Returns the newest sample that is at least one period old, or 0 if no sample is that
+   * old.
+   */
   before(revision: number, now: number): number {
     if (this.#periodMs === 0) return revision;
     const last = this.#samples.at(-1);

@@ -1,6 +1,7 @@
 /**
  * Builds Raft, the storage and the replicated state from what a node has found in its data directory. The
- * constructor of `Replica` uses it at each start. `core/storage/recovery/` has read and verified the files before.
+ * constructor of `Replica` calls these functions at each start. `core/storage/recovery/` has read and verified the
+ * files before.
  */
 import { productionRules, Store, SnapshotRestorer } from '#core/kv/index.js';
 import { Raft, type Membership } from '#core/raft/index.js';
@@ -34,7 +35,9 @@ export function restoreRaft(config: ReplicaConfig, recovered: Recovered): Raft {
   return new Raft(toRaftConfig(config), state);
 }
 
-/** Creates the storage, and `incoming`, which builds a state from the leader's snapshot when it has arrived. */
+/**
+ * Creates the storage, and `incoming`, which builds a state from the leader's snapshot when that snapshot has arrived.
+ */
 export function restoreStorage(
   config: ReplicaConfig,
   recovered: RecoveredReplica,
@@ -49,7 +52,7 @@ export function restoreStorage(
   return { storage: new Storage(disk, recovered, options), incoming: reader };
 }
 
-/** Creates the state of the snapshot, or an empty one. It applies no log entries. */
+/** Creates the state of the snapshot, or an empty state if there is no snapshot. Applies no log entries. */
 export function restoreStore(
   { rules }: ReplicaConfig,
   { snapshot, state }: RecoveredReplica,
@@ -59,7 +62,7 @@ export function restoreStore(
     : Store.restored(state, snapshot.index, rules?.state);
 }
 
-/** The membership in the snapshot, or the initial one. Later changes come from the log. */
+/** The membership in the snapshot, or the initial membership. Later changes come from the log. */
 export function initialMembership({ snapshot, identity }: Recovered): Membership {
   if (snapshot !== null) return snapshot.membership;
   const { voters, nodeId, restore } = identity;
@@ -77,11 +80,11 @@ function toRaftConfig(config: ReplicaConfig): ConstructorParameters<typeof Raft>
     heartbeatMs: config.heartbeatMs,
     seed: config.seed,
     // With `hints`, a lost connection to the leader starts an early election. A fixed election timeout (min = max)
-    // turns this off, because it marks a scripted simulation, whose elections must be predictable.
+    // turns `hints` off, because a fixed timeout marks a scripted simulation, whose elections must be predictable.
     hints: config.electionTimeoutMsMin !== config.electionTimeoutMsMax,
     adaptive: config.adaptive ?? false,
     commitDelayMs: COMMIT_DELAY_MS,
-    // The leader's window makes writes wait long before they fill the memory, so Raft need not refuse any.
+    // The leader's window makes writes wait long before they fill the memory, so Raft need not refuse any proposal.
     maxUncommittedBytes: Number.MAX_SAFE_INTEGER,
     maxInflightBytes: replicationLimits(config).inflightBytes,
     ...(config.chunkBytes === undefined ? {} : { chunkBytes: config.chunkBytes }),

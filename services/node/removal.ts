@@ -3,7 +3,8 @@
  *
  * There is no list of removed ids, because `member replace` uses an id again. And a node whose log is behind must accept
  * a leader or a candidate that it does not know as a member (Raft dissertation, section 4.1). So only a node with a
- * working leader refuses strangers. Against a host that lies, only revocation helps (docs/tls.md#a-host-was-stolen).
+ * working leader refuses peers that are not members. Against a host that lies, only revocation helps
+ * (docs/tls.md#a-host-was-stolen).
  */
 import { isMember, isQuorum, type NodeId, type Raft } from '#core/raft/index.js';
 import { shellQuote } from '#core/text/shell-quote.js';
@@ -16,8 +17,9 @@ export interface PeerRefusal {
 }
 
 /**
- * Returns why this node refuses a peer that is not a member, or null if it must accept the peer. `isCurrent` says that this
- * node leads a majority that answers, or keeps up with its leader. `address` is empty if the peer has named none.
+ * Returns why this node refuses a peer that is not a member, or null if this node must accept the peer. `isCurrent`
+ * says that this node leads a majority that answers, or keeps up with its leader. `address` is empty if the peer has
+ * named no address.
  */
 export function checkMembership(
   raft: Raft,
@@ -37,7 +39,8 @@ export function checkMembership(
 
 /**
  * Returns the leader's message if this node was removed, or null. Any peer can claim to lead, so a majority of the other
- * voters must refuse this node too. `answers` has the last answer of each peer, which is null if it accepted this node.
+ * voters must refuse this node too. `answers` has the last answer of each peer, which is null if the peer accepted this
+ * node.
  */
 export function findRemoval(
   answers: ReadonlyMap<NodeId, PeerRefusal | null>,

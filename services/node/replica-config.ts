@@ -1,5 +1,5 @@
 /**
- * The configuration of `Replica`, the state machine of a node. The process derives it from the settings
+ * The configuration of `Replica`, the state machine of a node. The process derives the configuration from the settings
  * (`process/replica-settings.ts`). The simulator also sets the optional sizes, so that short runs reach every limit.
  * Work is measured in units: one unit is a visited key or 256 bytes.
  */
@@ -11,7 +11,7 @@ import type { LeaderConfig } from '#services/leader/duties.js';
 import type { NodeRules } from './rules.js';
 import { divideMemory, type MemoryBudget } from '#core/memory/budget.js';
 
-/** Replaceable rules. Production uses the defaults; tests and demos replace one to plant a bug. */
+/** Replaceable rules. Production uses the defaults; tests and demos replace one rule to plant a bug. */
 export interface ReplicaRules {
   readonly raft?: Rules;
   readonly detector?: DetectorRules;
@@ -20,11 +20,13 @@ export interface ReplicaRules {
   readonly node?: NodeRules;
 }
 
-/** Limits on sessions. They are part of the replicated state, so the pool for clients does not cover them. */
+/**
+ * Limits on sessions. Sessions are part of the replicated state, so the memory pool for clients does not cover them.
+ */
 export interface ClientBounds {
-  /** Open sessions in the cluster. The leader enforces it. */
+  /** The maximum number of open sessions in the cluster. The leader enforces this limit. */
   readonly sessionsMax: number;
-  /** Open sessions of one client that is connected directly to this node. */
+  /** The maximum number of open sessions of one client that is connected directly to this node. */
   readonly sessionsPerConnection: number;
 }
 
@@ -41,13 +43,13 @@ export interface ReplicaConfig {
   readonly address: string;
   readonly dataDirectory: string;
   readonly processId: number;
-  /** Identifies this process; each start has a new one. */
+  /** Identifies this process; each start has a new id. */
   readonly incarnation: string;
-  /** The addresses in the setting NODES: `host:port`, or `host:port/peerPort`. The cluster may know newer ones. */
+  /** The addresses in the setting NODES: `host:port`, or `host:port/peerPort`. The cluster may know newer addresses. */
   readonly nodes: ReadonlyMap<NodeId, string>;
   /** How much data this node can hold, in bytes of memory. 0 means that there is no limit. */
   readonly capacity: number;
-  /** The parts of the memory of this process. Read it with `memoryOf`, which knows the default. */
+  /** The parts of the memory of this process. Read this field with `memoryOf`, which knows the default. */
   readonly memory?: MemoryBudget;
   readonly electionTimeoutMsMin: number;
   readonly electionTimeoutMsMax: number;
@@ -59,7 +61,7 @@ export interface ReplicaConfig {
   readonly seed: number;
   /** True for CLUSTER_STATE=existing: this node never helps to found a cluster (`founding.ts`). */
   readonly mustJoin: boolean;
-  /** The node asks for the leadership once, on its first start. */
+  /** True if the node asks for the leadership once, on its first start. */
   readonly asksToLead: boolean;
   readonly leader: LeaderConfig;
   /** A disk that does not complete a request for this long, in ms, counts as stalled; a leader then hands over. */
@@ -71,7 +73,7 @@ export interface ReplicaConfig {
   readonly readTimeoutMs: number;
   /** The number of entries before a snapshot that stay in the log, for followers that are a little behind. */
   readonly trailingEntries: number;
-  /** The same limit in bytes of log lines. The smaller of the two applies. */
+  /** The same limit in bytes of log lines. The smaller of the two limits applies. */
   readonly trailingBytes: number;
   /** The newest lines of the log stay in memory up to this size, in bytes. By default, `memory` decides. */
   readonly cachedLogBytes?: number;
@@ -113,7 +115,7 @@ export function clientUnitsPerEvent(config: ReplicaConfig): number {
   return CLIENT_SLICES_PER_EVENT * unitsPerSlice(config);
 }
 
-/** More in flight would not be faster, and would take too long to read from the disk in one event. */
+/** More bytes in flight would not be faster, and would take too long to read from the disk in one event. */
 const INFLIGHT_BYTES_MAX = 16 * 1024 * 1024;
 /** The memory for an entry whose line is only on disk: its slot in Raft's log, and its offset in the file. */
 const KEPT_ENTRY_BYTES = 16;
@@ -122,9 +124,12 @@ const KEPT_ENTRY_BYTES = 16;
 export function replicationLimits(config: Pick<ReplicaConfig, 'memory'>) {
   const logBytes = memoryOf(config).log;
   return {
-    /** The entries or snapshot chunks on their way to one follower, which include those that it has not written yet. */
+    /**
+     * The entries or snapshot chunks on their way to one follower, in bytes. This includes data that the follower has
+     * received but not written yet.
+     */
     inflightBytes: Math.min(INFLIGHT_BYTES_MAX, logBytes / 16),
-    /** The send buffer for one peer. Only forwarded requests and their replies can fill it. */
+    /** The send buffer for one peer. Only forwarded requests and their replies can fill this buffer. */
     linkBytes: logBytes / 2,
     /** The committed entries that a follower has acknowledged, and has not applied yet. */
     unappliedBytes: logBytes / 8,

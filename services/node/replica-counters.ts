@@ -23,7 +23,7 @@ export class ReplicaCounters {
   /** How long writing the newest snapshot took. */
   snapshotMs = 0;
   snapshotsInstalled = 0;
-  /** Snapshots that were given up, and commands that were refused, because they could not have been read. */
+  /** Snapshots that were given up, and commands that were refused, because a node could not have read them back. */
   snapshotsFailed = 0;
   unreadableCommands = 0;
   /** Idle sessions that this node proposed to close as leader. */
@@ -38,7 +38,7 @@ export interface ReplicaLoad {
   readonly waitingReads: number;
   /** The used bytes of the pool for clients. */
   readonly clientBytes: number;
-  /** Ranges that are being read. Each keeps the old versions of the keys that it shows. */
+  /** Ranges that are being read. Each range keeps the old versions of the keys that it shows. */
   readonly openRanges: number;
   readonly watches: number;
 }

@@ -1,11 +1,11 @@
 /**
  * A node as one deterministic state machine. It combines Raft, the replicated state, the storage, and the modules
  * of both roles, and does all I/O through `Ports`. The node process, the simulator and the dashboard's playground
- * all run it.
+ * all run this class.
  *
- * `handle` processes one event completely, in three steps. `#dispatch` passes the event to its module. `#advance`
- * runs the modules that have work: it proposes entries, applies committed ones, and answers reads. `#endEvent` sends the
- * replies in batches, and checks the health if that is due.
+ * `handle` processes one event completely, in three steps. `#dispatch` passes the event to the module that handles it.
+ * `#advance` runs the modules that have work: they propose entries, apply committed entries, and answer reads.
+ * `#endEvent` sends the replies in batches, and checks the node's health if a check is due.
  */
 import { phrase } from '#core/events/phrase.js';
 import { SnapshotRestorer, type ClusterContext, type Store } from '#core/kv/index.js';
@@ -83,14 +83,20 @@ export { NODE_RULES, type NodeRules } from './rules.js';
 export type { RecoveredReplica } from './recovery.js';
 export type { PeerMessage, Ports, ReplicaEvent, Report } from './ports.js';
 
-/** After a storage failure a node handles only these events: it answers stale reads, rejects other requests, and stops. */
+/**
+ * The only events that a node handles after a storage failure. The node still answers stale reads, rejects other
+ * requests, and can be stopped.
+ */
 const HANDLED_AFTER_FAILURE: ReadonlySet<ReplicaEvent['type']> = new Set([
   'requests',
   'connection-closed',
   'stop',
 ]);
 
-/** A node that runs has ten events in a second. It reports a longer gap, which explains why its next lines are late. */
+/**
+ * A gap between two events that is longer than this time means that the process was paused: a running node handles at
+ * least ten events per second. The node logs such a pause, to explain why the following log lines are late.
+ */
 const PAUSE_MS_MIN = 2_000;
 
 export class Replica {
@@ -122,7 +128,7 @@ export class Replica {
   readonly #memberChanges: MemberChanges;
   readonly #snapshotInstall: SnapshotInstall;
   readonly #acknowledgements: Acknowledgements;
-  /** It is null unless this node should ask for the leadership after this start. */
+  /** Decides when this node asks to become the leader. Null unless `asksToLead` is set and the node has never asked. */
   readonly #firstLeadership: FirstLeadership | null;
   readonly #commitAtStart: number;
   readonly #shutdown: Shutdown;
@@ -194,7 +200,9 @@ export class Replica {
     ports.report({ type: 'recovered', last, applied, remarks: recovered.remarks });
   }
 
-  /** Reads the data directory, and restores the state of its snapshot. See `Storage.recover` for the parameters. */
+  /**
+   * Reads the data directory, and restores the state from the snapshot in it. See `Storage.recover` for the parameters.
+   */
   static *recover(
     expect: ExpectedIdentity,
     rules?: StorageRules,
@@ -205,7 +213,7 @@ export class Replica {
     return 'code' in found ? found : { ...found, state };
   }
 
-  /** Processes one event completely, and calls the ports meanwhile. `now` is a monotonic clock, in ms. */
+  /** Processes one event completely, and does the resulting I/O through `Ports`. `now` is a monotonic clock, in ms. */
   handle(event: ReplicaEvent, now: number): void {
     this.#beginEvent(now);
     if (this.#health.failure === null || HANDLED_AFTER_FAILURE.has(event.type))
@@ -218,7 +226,7 @@ export class Replica {
     this.#endEvent();
   }
 
-  /** Returns when the next `tick` is due, in ms. That time has already come if work is pending. */
+  /** Returns when the next `tick` is due, in ms. Returns the time of the last event if work is pending. */
   deadline(): number {
     if (!this.#backlog.isEmpty) return this.#now;
     if (this.#health.failure !== null)
@@ -252,7 +260,7 @@ export class Replica {
     return buildStatus(this.#statusView(), now, Math.min(entriesMax, entriesInMemory));
   }
 
-  /** The work that the last event did. */
+  /** The units of work that this node did in the last event, by kind (`apply/event-work.ts`). */
   get work(): Readonly<WorkDone> {
     return this.#work.done;
   }
@@ -264,7 +272,7 @@ export class Replica {
     return { sessions, waitingReads: waiting, openRanges, watches: watches.size, clientBytes };
   }
 
-  /** The bytes that are in use of three parts of the memory budget. */
+  /** The used bytes in the parts `data`, `snapshots` and `log` of the memory budget. */
   get memoryUsed(): Pick<MemoryBudget, 'data' | 'snapshots' | 'log'> {
     const { store } = this;
     const snapshots = this.#applier.memory.excessBytes(store);
@@ -276,7 +284,7 @@ export class Replica {
     return this.#requests.writes.throttle;
   }
 
-  /** The proposals for clients that are in the log, and not applied yet. */
+  /** The number of commands that this node has proposed for clients, and that are in the log but not applied yet. */
   get pendingProposals(): number {
     return this.#requests.writes.proposals.countInLog;
   }
@@ -286,32 +294,32 @@ export class Replica {
     return this.#applier.store;
   }
 
-  /** Whether `store` may answer reads and check permissions. */
+  /** Says whether `store` is complete enough to answer stale reads and to check permissions. */
   get completeness(): Pick<Completeness, 'reason' | 'knowsRights'> {
     return this.#health.completeness;
   }
 
-  /** The result of comparing the state with that of other nodes. */
+  /** The result of comparing this node's replicated state with the state of the other nodes. */
   get stateCheck(): Readonly<Pick<StateCheck, 'difference' | 'agreedIndex'>> {
     return this.#stateCheck;
   }
 
-  /** Why this node can no longer write, or null if it can. */
+  /** The reason why this node can no longer write, or null if the node has not failed. */
   get failure(): string | null {
     return this.#health.failure?.message ?? null;
   }
 
-  /** What this node says about its data directory when it connects to a peer. */
+  /** The description of this node's data directory, for the greeting (the first message of a stream to a peer). */
   get directory(): Directory {
     return this.#members.ownDirectory(this.store, this.raft.membership);
   }
 
-  /** The addresses where a node may answer, as in NODES; the newest is the first. */
+  /** Returns the known addresses of a node, the newest first, in the format of the setting NODES. */
   addressesOf(node: NodeId): string[] {
     return this.#members.addressesOf(this.store, node);
   }
 
-  /** Returns the name of a member, or undefined if this node has not learned it yet. */
+  /** Returns the name of a member, or undefined if this node has not learned the name yet. */
   nameOf(node: number): string | undefined {
     if (node === this.#config.nodeId) return this.#config.name;
     return (
@@ -319,7 +327,10 @@ export class Replica {
     );
   }
 
-  /** Whether this node has applied an entry of its term. A leader then has everything that was committed before it. */
+  /**
+   * Whether this node has applied an entry of the current term. A leader has then also applied all entries that earlier
+   * leaders committed.
+   */
   get caughtUp(): boolean {
     return this.raft.entryTerm(logIndex(this.store.appliedIndex)) === this.raft.term;
   }
@@ -463,7 +474,8 @@ export class Replica {
   #onPeerMessage(from: NodeId, message: PeerMessage): void {
     switch (message.type) {
       case 'raft':
-        // A snapshot is compared with the applied state, so the log is replayed first. The leader sends the chunk again.
+        // Drop snapshot chunks while this node replays its log, because a snapshot is compared with the applied state.
+        // The leader sends the chunk again.
         if (
           message.message.type === 'snapshot-chunk' &&
           this.store.appliedIndex < this.#commitAtStart
@@ -474,7 +486,8 @@ export class Replica {
         this.#step({ type: 'message', from, message: message.message });
         return;
       case 'forward-request':
-        // Like a proxy, the follower has admitted the request, and limits the sessions of its clients.
+        // The forwarding follower counts as a proxy: it has already admitted the request, and it limits the sessions of
+        // its own clients.
         this.#admit({ connection: connectionOfForwarder(from), isProxy: true }, [
           { ...message.request, id: message.id },
         ]);
@@ -490,7 +503,9 @@ export class Replica {
     }
   }
 
-  /** Runs every timer that `#requests.deadline` covers. One that is left out would keep that deadline in the past. */
+  /**
+   * Runs every timer that `#requests.deadline` covers. If a timer were left out, that deadline would stay in the past.
+   */
   #tickRequests(): void {
     this.#requests.tick(this.#now);
     const { writes, logins } = this.#requests;
@@ -505,7 +520,7 @@ export class Replica {
     if (this.#now >= this.#leadership.deadline) this.#tickAsLeader();
     const { greeted } = this.#members;
     const identity = this.#firstLeadership?.poll(this.raft, this.store.appliedIndex, greeted);
-    // The request for the leadership follows when this write is done (`identity-saved`).
+    // The node asks for the leadership only when identity.json is on disk (the event `identity-saved`).
     if (identity) this.storage.saveIdentity(identity);
   }
 
@@ -515,7 +530,8 @@ export class Replica {
     if (node !== undefined)
       this.#step({ type: 'change-membership', change: { type: 'promote', node } });
     if (!this.#health.disk.isStalled) return;
-    // The leader hands over only if another disk is faster. To find that out, all nodes need an entry to write.
+    // The leader transfers the leadership only if another voter has a faster disk. The disks can only be compared while
+    // they write, so an idle leader proposes a no-op.
     if (this.#health.disk.isSlowest) this.#step({ type: 'disk-stalled' });
     else if (this.raft.durableIndex === this.raft.lastIndex)
       this.#requests.writes.proposals.addOwn({ kind: 'no-op' });
@@ -568,7 +584,7 @@ export class Replica {
     this.#snapshots.onLogDurable(this.#now);
   }
 
-  /** From now on the node neither writes nor applies. */
+  /** Puts the node into the failed state, in which it neither writes to the disk nor applies entries. */
   #fail(failure: Failure): void {
     this.#driver.resign(this.#now);
     this.#health.fail(failure, this.#now);
@@ -577,7 +593,9 @@ export class Replica {
     this.#ports.report({ type: failure.code, message: failure.message });
   }
 
-  /** Completes the work that the event caused. Most events concern one module, so each runs only if it has work. */
+  /**
+   * Completes the work that the event caused. Most events concern one module, so each module runs only if it has work.
+   */
   #advance(): void {
     const now = this.#now;
     const { reads, writes } = this.#requests;
@@ -607,12 +625,15 @@ export class Replica {
   #applyCommitted(): void {
     const { origin } = this.store.epochs;
     const failure = this.#applier.applyCommitted(this.#leadership.duties);
-    // The origin is the random id of a new cluster's data. Proxies wait for it, so it is published at once.
+    // The origin is the random id of a new cluster's data. Proxies wait for this id, so the node publishes it at once.
     if (origin !== this.store.epochs.origin) this.#health.checkSoon(this.#now);
     if (failure !== null) this.#fail(failure);
   }
 
-  /** Frees old versions, and slows writes down if a snapshot keeps too many. Returns whether there is more to free. */
+  /**
+   * Frees old versions of keys, and slows writes down if an unfinished snapshot keeps too many old versions in memory.
+   * Returns whether there is more to free.
+   */
   #freeMemory(): boolean {
     const { store, memory } = this.#applier;
     const { reads, writes } = this.#requests;
@@ -629,7 +650,9 @@ export class Replica {
     this.#work.countAs('saved');
   }
 
-  /** After a storage failure, long ranges are still sent in parts, and end if they stall. */
+  /**
+   * After a storage failure, the node still sends the remaining parts of long ranges, and ends the ranges that stall.
+   */
   #advanceAfterFailure(): void {
     this.#tickRequests();
     if (this.#requests.reads.isActive) this.#answerReads();
@@ -642,14 +665,15 @@ export class Replica {
     return hasMore;
   }
 
-  /** Sends the replies, and the state of this node if it is time. */
+  /** Sends the replies of this event. If a health check is due, also runs the check and publishes `state()`. */
   #endEvent(): void {
     if (this.#now >= this.#health.checkAt && this.#health.failure === null) {
       this.#checkDivergence();
       this.#snapshots.releaseKeptLog(this.#now);
     }
     this.#work.countReplies(this.#requests.replies.units);
-    // Proxies log keys while users are off. So they must learn of the change before the next reply.
+    // Proxies log keys while authentication is disabled. So the proxies must learn that authentication is now enabled
+    // before they get the next reply.
     if (this.#hasPublishedAuthOff && this.store.auth.enabled) this.#publish();
     this.#requests.endEvent(this.#now);
     const isDue = this.#now >= this.#health.checkAt;
@@ -662,7 +686,7 @@ export class Replica {
     counters.workOfEventMax = Math.max(counters.workOfEventMax, totalWork(this.#work.done));
   }
 
-  /** The periodic checks. No acknowledgement and no reply depends on them. */
+  /** Runs the periodic checks. No acknowledgement and no reply depends on these checks. */
   #checkHealth(): void {
     const { appliedIndex } = this.store;
     this.#catchUpEvents.tick(this.#health.contact.isConfirmed, appliedIndex, this.#now);
@@ -676,7 +700,10 @@ export class Replica {
     this.#ports.network.publish(state);
   }
 
-  /** Sends one ReadIndex request for all reads that arrived, and a follower's probe of its leader if one is due. */
+  /**
+   * Sends one ReadIndex request for all reads that arrived. Also sends a probe if a probe is due: a ReadIndex request
+   * with which a follower tests its contact with the leader.
+   */
   #requestReadIndex(): void {
     const { contact } = this.#health;
     const { reads } = this.#requests;

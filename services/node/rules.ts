@@ -1,6 +1,6 @@
 /**
  * The safety rules of a node outside Raft: what it applies, whom it answers, and which peers it accepts. Production
- * uses `NODE_RULES`. Tests and lessons replace one rule with a wrong one, to show what goes wrong without it. The
+ * uses `NODE_RULES`. Tests and lessons replace one rule with a wrong rule, to show why the right rule is needed. The
  * numbers of rules are those of core/raft/README.md.
  */
 import type { HistoryPosition } from '#core/kv/index.js';
@@ -17,13 +17,16 @@ export interface NodeRules {
   readonly hasRevision: (minRevision: number, revision: number) => boolean;
   /** When a leader steps down, the outcome of its pending writes is unknown: other entries may take their indexes. */
   readonly forgetsProposals: () => boolean;
-  /** A known node id with a different data directory has lost its vote and its log, so its messages are ignored. */
+  /**
+   * A known node id with a different data directory has lost its vote and its log, so the messages of that node are
+   * ignored.
+   */
   readonly isOtherDirectory: (known: string, storeId: string) => boolean;
-  /** A request is rejected if its caller has no room for it in the pool for clients. */
+  /** A request is rejected if its caller has no room for the request in the memory pool for clients. */
   readonly admits: (hasRoom: boolean) => boolean;
   /**
    * A new leader does not know when a lease was last kept alive, so the lifetime is the full TTL. `isInherited` says that the
-   * lease is from before its election.
+   * lease is from before the leader's election.
    */
   readonly leaseTermMs: (ttlMs: number, isInherited: boolean) => number;
   /** A lease can't be kept alive any more once its expiry has been proposed. */

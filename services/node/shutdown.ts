@@ -1,4 +1,6 @@
-/** The graceful stop of a node: it refuses new requests, hands over the leadership, and finishes its pending work. */
+/**
+ * The graceful stop of a node: the node refuses new requests, hands over the leadership, and finishes its pending work.
+ */
 import type { Raft, RaftEvent } from '#core/raft/index.js';
 import type { Storage } from '#core/storage/index.js';
 import type { NodeHealth } from './health/node-health.js';
@@ -20,7 +22,10 @@ interface ShutdownDependencies {
 
 export class Shutdown {
   readonly #dependencies: ShutdownDependencies;
-  /** The commit index when the stop began. The next start must find it on the disk, or it would serve an older state. */
+  /**
+   * The commit index when the stop began. The next start must find this index on the disk, or the node would serve an
+   * older state.
+   */
   #commitIndex: number | null = null;
 
   constructor(dependencies: ShutdownDependencies) {
@@ -38,7 +43,7 @@ export class Shutdown {
     return !isServing && !isWriting && !isHandingOver;
   }
 
-  /** A second call does nothing. */
+  /** Begins the stop. A second call does nothing. */
   begin(now: number): void {
     const { config, raft, storage, health, requests, entryEvents } = this.#dependencies;
     if (this.#commitIndex !== null) return;
@@ -50,7 +55,10 @@ export class Shutdown {
     requests.reads.endWatches(`${config.name} is stopping; another node continues the request.`);
   }
 
-  /** A stopping node must not lead. Call this after each event, because it may be elected while it finishes its work. */
+  /**
+   * A stopping node must not lead. Call this after each event, because the node may be elected while it finishes its
+   * work.
+   */
   handOver(): void {
     const { raft, stepRaft, health } = this.#dependencies;
     if (raft.role !== 'leader' || raft.transferTarget !== null || health.hasHandedOver) return;

@@ -1,6 +1,6 @@
 /**
  * Owns the replicated state of a node, applies the entries that Raft has committed, and lets the leader answer the
- * clients that wait for them. Each run does a limited amount of work, so that
+ * clients that wait for these entries. Each run does a limited amount of work, so that
  * a long backlog delays no heartbeat. At a marker, which is an entry that the leader proposes, every node takes a
  * snapshot.
  */
@@ -53,7 +53,7 @@ export class Applier {
   readonly #dependencies: ApplyDependencies;
   readonly #cacheBytes: number;
   #store: Store;
-  /** The membership at the applied index. A snapshot contains it. */
+  /** The membership at the applied index. Each snapshot contains this membership. */
   #membership: Membership;
   #sinceMarker: ReturnType<typeof createGrowthCounters>;
 
@@ -69,7 +69,7 @@ export class Applier {
     this.#sinceMarker = createGrowthCounters(store.appliedIndex);
   }
 
-  /** The replicated state. A snapshot from another node replaces it. */
+  /** The replicated state. A snapshot from another node replaces this object. */
   get store(): Store {
     return this.#store;
   }
@@ -79,13 +79,19 @@ export class Applier {
     return this.#lastCommitted > this.#store.appliedIndex;
   }
 
-  /** In production the rule returns `commitIndex`. The simulator can replace it to plant a bug. */
+  /**
+   * The last index that may be applied. In production the rule returns `commitIndex`. The simulator can replace the
+   * rule to plant a bug.
+   */
   get #lastCommitted(): number {
     const { config, raft } = this.#dependencies;
     return (config.rules?.node ?? NODE_RULES).applies(raft.commitIndex, raft.lastIndex);
   }
 
-  /** How many entries the next event may apply. Without memory it only finishes an entry that it has begun. */
+  /**
+   * How many entries the next event may apply. While the memory is full, the node only finishes an entry that it has
+   * begun.
+   */
   get entriesAllowed(): number {
     if (this.#store.areKeysDropped) return 0;
     if (!this.memory.blocksApplying(this.#store)) return ENTRIES_PER_EVENT_MAX;
@@ -137,7 +143,7 @@ export class Applier {
         if (!(error instanceof CommandMalformed)) throw error;
         return unreadableEntryFailure(config.name, entry, error);
       }
-      // A large entry takes several events. The applied index reaches it only when it is complete.
+      // A large entry takes several events. The applied index advances only when the whole entry is applied.
       if (store.appliedIndex === entry.index) {
         entryEvents.onApplied(entry.index, result, store.isDuplicate);
         if (proposal !== undefined)
@@ -152,9 +158,9 @@ export class Applier {
   }
 
   /**
-   * Applies the entry after `store.appliedIndex`, or the next part of a large one. Returns the result for the client,
-   * or null if there is none yet. A node that proposed the entry passes the `decoded` command, to save work. Throws
-   * `CommandMalformed`, and then applies nothing.
+   * Applies the entry after `store.appliedIndex`, or the next part of a large entry. Returns the result for the client,
+   * or null if there is no result yet. A node that proposed the entry passes the `decoded` command, to save work.
+   * Throws `CommandMalformed`, and then applies nothing.
    */
   apply(entry: Entry, decoded: Command | null): Applied | null {
     const { body, index } = entry;

@@ -45,7 +45,7 @@ export class EventWork {
     this.#assignedTotal = counter.total;
   }
 
-  /** The work of the current event so far, or of the last one. */
+  /** The work of the current event so far, or of the last event. */
   get done(): Readonly<WorkDone> {
     return this.#done;
   }

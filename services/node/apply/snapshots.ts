@@ -1,7 +1,8 @@
 /**
  * Writes the snapshots of this node, and removes the log entries that they replace (Raft paper, section 7). `Applier`
- * starts one at each marker, an entry that the leader proposes for this purpose. A snapshot is a text file. It is
- * written in slices of a few hundred lines while later entries are applied, so a large snapshot does not stop the node.
+ * starts a snapshot at each marker, an entry that the leader proposes for this purpose. A snapshot is a text file. The
+ * file is written in slices of a few hundred lines while later entries are applied, so a large snapshot does not stop
+ * the node.
  */
 import { SnapshotMalformed, type Store, type SnapshotCursor } from '#core/kv/index.js';
 import {
@@ -40,25 +41,31 @@ export interface SnapshotDependencies {
 
 export class Snapshots {
   readonly #dependencies: SnapshotDependencies;
-  /** Set if a snapshot reached the disk before the entries that it covers. `onLogDurable` then removes them. */
+  /**
+   * A snapshot that reached the disk before the entries that it covers, or null. `onLogDurable` later removes these
+   * entries from the log.
+   */
   #snapshotAheadOfLog: SnapshotMeta | null = null;
-  /** Set while the log is longer for a follower that catches up: the last index that could be removed without it. */
+  /**
+   * The last index that can be removed from the log once the followers have caught up. Null unless the log keeps extra
+   * entries for a follower.
+   */
   #releasableLater: number | null = null;
   #deadline = Infinity;
   #nextSliceAt = 0;
-  /** The applied index at the last slice, and when it last changed. This shows whether clients are writing. */
+  /** The applied index at the last slice, and when that index last changed. This shows whether clients are writing. */
   #lastApplied = { index: 0, at: 0 };
   /** The marker of the snapshot that is being written, or that was written last. */
   #markerIndex = 0 as LogIndex;
   #firstSliceAt: number | null = null;
-  /** A snapshot that waits until the previous one is written. Only the newest one is kept. */
+  /** A snapshot that waits until the previous snapshot is written. A newer snapshot replaces the waiting snapshot. */
   #waitingSnapshot: { marker: Marker; cursor: SnapshotCursor } | null = null;
 
   constructor(dependencies: SnapshotDependencies) {
     this.#dependencies = dependencies;
   }
 
-  /** When the next lines of the snapshot are due, in ms, or Infinity if none is being written. */
+  /** When the next lines of the snapshot are due, in ms, or Infinity if no snapshot is being written. */
   get deadline(): number {
     return this.#deadline;
   }
@@ -80,8 +87,9 @@ export class Snapshots {
   }
 
   /**
-   * A node that catches up skips a marker if another node has a later snapshot, because it will reach that marker too.
-   * It does not skip if its log is twice as large as its state, so that the log of a node that stays behind is bounded.
+   * A node that catches up skips a marker if another node has a later snapshot, because the first node will reach that
+   * later marker too. The node does not skip if its log is twice as large as its state, so that the log of a node that
+   * stays behind is bounded.
    */
   #isObsolete({ index }: Marker, store: Store): boolean {
     const { raft, storage, stateCheck } = this.#dependencies;
@@ -93,7 +101,7 @@ export class Snapshots {
 
   /**
    * Writes the next lines of the snapshot. Call it at the deadline, with the applied `index`. A snapshot `isUrgent` if
-   * writes wait for it, so that sparing the CPU would not help the clients.
+   * writes wait for the snapshot to finish, so that sparing the CPU would not help the clients.
    */
   writeSlice(index: number, now: number, isUrgent = false): void {
     const { config, storage, counters, ports } = this.#dependencies;
@@ -130,7 +138,7 @@ export class Snapshots {
     ports.report({ type: 'snapshot', index: snapshot.index, bytes: snapshot.size, how: 'saved' });
   }
 
-  /** Call it when the leader's snapshot replaces the state. It makes the unfinished snapshots of this node obsolete. */
+  /** Call it when the leader's snapshot replaces the state. The unfinished snapshots of this node are then obsolete. */
   onInstalled(): void {
     const { storage, stateCheck } = this.#dependencies;
     this.#snapshotAheadOfLog = this.#releasableLater = null;
@@ -150,7 +158,7 @@ export class Snapshots {
     if (this.#snapshotAheadOfLog !== null) this.#releaseLog(this.#snapshotAheadOfLog, now);
   }
 
-  /** Removes the entries that were kept for followers, if none needs them any more. Call it periodically. */
+  /** Removes the entries that were kept for followers, if no follower needs them any more. Call it periodically. */
   releaseKeptLog(now: number): void {
     const { raft, catchUp } = this.#dependencies;
     if (this.#releasableLater === null || raft.snapshot === null) return;
@@ -174,7 +182,8 @@ export class Snapshots {
 
   /**
    * Removes the durable entries that the snapshot replaces, except those that a follower needs to catch up. Every node
-   * also keeps a short tail: it may be the next leader, and a follower that is a little behind should need no snapshot.
+   * also keeps a short tail of the log: the node may be the next leader, and a follower that is a little behind should
+   * need no snapshot.
    */
   #releaseLog(snapshot: SnapshotMeta, now: number): void {
     const { config, raft, stepRaft, storage, catchUp } = this.#dependencies;

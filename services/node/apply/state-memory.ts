@@ -1,10 +1,10 @@
 /**
  * Keeps the state of a node within the parts `data` and `snapshots` of its memory (docs/decisions.md#memory-budget).
- * The quota limits the keys and their history. Beyond them, a node has old versions that cursors still read, and free
+ * The quota limits the keys and their history. In addition, a node has old versions that cursors still read, and free
  * space in its slabs. This *excess* has three remedies:
  *
- * 1. From half of the part on, the node writes its snapshot faster, and a leader slows new writes down.
- * 2. When the part is full, the oldest range or download is ended. A slow client therefore never slows writes.
+ * 1. When the part `snapshots` is half full, the node writes its snapshot faster, and a leader slows new writes down.
+ * 2. When that part is full, the oldest range or download is ended. A slow client therefore never slows writes.
  * 3. If that does not help, the node applies no entry until it has freed memory. This needs no leader, so it also
  *    protects a follower, and a node that replays its log.
  */
@@ -18,7 +18,7 @@ export class StateMemory {
 
   constructor(config: Pick<ReplicaConfig, 'memory' | 'capacity'>) {
     const { data, snapshots } = memoryOf(config);
-    // An operator may set a quota above the default. The free space in the slabs grows with it.
+    // An operator may set a quota above the default. The free space in the slabs grows with the quota.
     const scale = config.capacity > data ? config.capacity / data : 1;
     this.#dataBytes = scale * data;
     this.#excessBytesMax = scale * snapshots;
@@ -35,7 +35,10 @@ export class StateMemory {
     return rateForDebt(debt, this.#excessBytesMax);
   }
 
-  /** Frees old versions in at most `steps` steps, and ends readers if it must. Returns whether there is more to do. */
+  /**
+   * Frees old versions in at most `steps` steps, and ends the oldest readers if the memory is still full. Returns
+   * whether there is more to do.
+   */
   free(store: Store, steps: number): boolean {
     const { history } = store;
     if (store.isApplying) return false;
@@ -44,7 +47,9 @@ export class StateMemory {
     return history.hasWork;
   }
 
-  /** Whether the next entry must wait. It waits only for work that is sure to end: `free`, or the open snapshot. */
+  /**
+   * Whether the next entry must wait. An entry waits only for work that is sure to end: `free`, or the open snapshot.
+   */
   blocksApplying(store: Store): boolean {
     if (!this.#isFull(store)) return false;
     return store.history.hasWork || store.history.snapshotOverheadBytes > 0;

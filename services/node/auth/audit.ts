@@ -1,7 +1,7 @@
 /**
  * Decides which requests go into the audit log, and builds their records. The log contains the actions of
- * administrators, deletions, logins, and requests that were denied access. It records keys, but never values. While
- * authentication is off, the only writes in it are changes of users, roles and members.
+ * administrators, deletions, logins, and requests that were denied access. The log records keys, but never values.
+ * While authentication is disabled, the only audited writes are changes of users, roles and members.
  */
 import {
   guardedDefinition,
@@ -41,7 +41,10 @@ export function auditRecord(
   return { act, subject, user: userName, address, refusal: refusal?.code };
 }
 
-/** Audits a write if necessary. `refusal` is null if it was executed, and `isRepeat` says that it was deduplicated. */
+/**
+ * Audits a write if necessary. `refusal` is null if the write was executed, and `isRepeat` says that the write was
+ * deduplicated.
+ */
 export function auditWrite(
   { audit }: Pick<Ports, 'audit'>,
   { operation, user }: Write,
@@ -66,7 +69,7 @@ export function auditUnknown(
   auditWrite({ audit: (record) => audit({ ...record, isUnknown: true }) }, command, address, null);
 }
 
-/** Returns the record for a login. `refusal` is null if it succeeded. */
+/** Returns the record for a login. `refusal` is null if the login succeeded. */
 export function loginRecord(
   name: string,
   address: string | undefined,

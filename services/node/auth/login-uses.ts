@@ -1,5 +1,5 @@
 /**
- * Prevents the expiry of logins that are in use. `RequestHandler` passes it the token of each request.
+ * Prevents the expiry of logins that are in use. `RequestHandler` passes the token of each request to this class.
  *
  * Only the leader has the deadlines of logins (`services/leader/expiry.ts`), but every node answers reads. So a
  * leader renews a login at each use, and a follower reports the use to the leader, at most once in each period of
@@ -20,7 +20,7 @@ export class LoginUses {
   readonly #times: ReturnType<typeof deriveLoginTimes>;
   readonly #ports: Pick<Ports, 'digest' | 'network'>;
   readonly #reads: Pick<ReadHandler, 'watches' | 'waiting'>;
-  /** The tokens reported in this period. Only valid ones are added, so a client cannot flood this set. */
+  /** The tokens reported in this period. Only valid tokens are added, so a client cannot flood this set. */
   readonly #reportedTokens = new Set<string>();
   /** Login ids by token, for the current period. This saves hashing the token for each request. */
   readonly #loginIdCache = new Map<string, number>();
@@ -58,7 +58,7 @@ export class LoginUses {
     }
   }
 
-  /** Begins a new period. An open watch counts as a use, so its login never expires. */
+  /** Begins a new period. An open watch counts as a use, so the login of the watch never expires. */
   tick(context: Context, now: number): void {
     this.#reportedTokens.clear();
     this.#loginIdCache.clear();

@@ -1,6 +1,6 @@
 /**
- * Finds the user who sends a request. Reads, writes and the services for operators all use it, so that they agree.
- * A token of a login takes precedence over the name in the client's certificate.
+ * Finds the user who sends a request. Reads, writes and the services for operators all use these functions, so that
+ * they find the same user. A token of a login takes precedence over the name in the client's certificate.
  */
 import { LOGIN_ENDED, NO_LOGIN, type RequestUser, type Store } from '#core/kv/index.js';
 import type { Caller } from '#core/envelope/frames.js';
@@ -16,7 +16,10 @@ export function findUser(
   return certificate !== undefined && auth.tables.users.has(certificate) ? certificate : undefined;
 }
 
-/** Like `findUser`, but tells the two reasons for no user apart, as the check of permissions needs it. */
+/**
+ * Like `findUser`, but distinguishes a caller without a login from a caller whose login has ended. The check of
+ * permissions needs this distinction.
+ */
 export function identifyUser(
   caller: Caller,
   auth: Store['auth'],

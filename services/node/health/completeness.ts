@@ -1,9 +1,10 @@
 /**
  * Decides whether the state of this node is complete enough to answer stale reads and to check permissions.
- * `NodeHealth` updates it, and every service of the node relies on it.
+ * `NodeHealth` updates this decision, and every service of the node relies on the result.
  *
- * A node that replays its log, joins, or receives a snapshot passes through old states. These lack keys, and may date
- * from before authentication was enabled, so they would let every caller in. See docs/decisions.md#incomplete-state.
+ * A node that replays its log, joins, or receives a snapshot passes through old states. Old states lack keys, and may
+ * date from before authentication was enabled, so they would let every caller in. See
+ * docs/decisions.md#incomplete-state.
  */
 import { isCommand, type Store } from '#core/kv/index.js';
 import type { Entry, NodeId, Raft } from '#core/raft/index.js';
@@ -28,9 +29,9 @@ export class Completeness {
   /** The commit index that was on the disk at the start. The last process may have applied a few more entries. */
   readonly #recoveredIndex: number;
   #incomingSnapshotIndex = 0;
-  /** An upper bound for the index of the last entry that enables authentication, or 0 if there is none. */
+  /** An upper bound for the index of the last entry that enables authentication, or 0 if there is no such entry. */
   #authEnableIndex = 0;
-  /** The time in ms since which no leader has answered, or null while one does. */
+  /** The time in ms since which no leader has answered, or null while a leader answers. */
   #leaderlessSince: number | null = null;
   #isComplete = false;
 
@@ -68,12 +69,12 @@ export class Completeness {
     return this.#isComplete && (auth.enabled || appliedIndex >= this.#authEnableIndex);
   }
 
-  /** Whether users are known to be off. Only then may an event name a key. */
+  /** Whether authentication is known to be disabled. Only then may a logged event name a key. */
   get isOpenToAll(): boolean {
     return this.knowsRights && !this.#applier.store.auth.enabled;
   }
 
-  /** Call it for all entries that are appended to the log. They may replace earlier ones. */
+  /** Call it for all entries that are appended to the log. The new entries may replace earlier entries. */
   onAppended(entries: readonly Entry[]): void {
     for (const { index, body } of entries) {
       const enablesAuth = body.kind === 'command' && isCommand(body, 'enable-auth');

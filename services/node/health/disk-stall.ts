@@ -1,6 +1,7 @@
 /**
- * Detects a disk that hangs, which reports no error. `NodeHealth` checks it periodically. On a leader it also
- * compares the disk with those of the other voters, to decide whether to hand over. All times are in ms.
+ * Detects a disk that hangs, which reports no error. `NodeHealth` calls `check` periodically. On a leader, the check
+ * also compares the disk with the disks of the other voters, to decide whether to transfer the leadership. All times
+ * are in ms.
  */
 import type { Raft } from '#core/raft/index.js';
 
@@ -13,7 +14,7 @@ export class DiskStall {
   #isStalled = false;
   #isSlowest = false;
   readonly #limitMs: number;
-  /** The id of the oldest pending write, or null if none is pending. */
+  /** The id of the oldest pending write, or null if no write is pending. */
   #writeId: number | null = null;
   /** When that write became the oldest, and its age at the last check. */
   #since = 0;

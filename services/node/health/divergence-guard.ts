@@ -1,6 +1,6 @@
 /**
  * Keeps a node whose state differs from that of the majority from serving and leading. Only a bug or damaged
- * hardware causes such a difference, and it must not reach clients or other nodes. `Replica` runs the guard
+ * hardware causes such a difference, and the wrong data must not reach clients or other nodes. `Replica` runs the guard
  * periodically, and `StateCheck` does the comparison.
  */
 import type { NodeId, Raft, RaftEvent } from '#core/raft/index.js';
@@ -43,7 +43,7 @@ export function guardAgainstDivergence(dependencies: DivergenceDependencies): vo
     handOver(dependencies, difference.others);
 }
 
-/** A leader answers writes from its state, and sends it to other nodes. So one of the majority must lead. */
+/** A leader answers writes from its state, and sends that state to other nodes. So a node of the majority must lead. */
 function handOver({ raft, stepRaft }: DivergenceDependencies, majority: readonly NodeId[]): void {
   const { voters } = raft.membership;
   const [lastActive] = raft

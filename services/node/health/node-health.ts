@@ -1,5 +1,5 @@
 /**
- * Decides whether this node is healthy, or which of the problems in `problems.ts` it has. `Replica` checks it
+ * Decides whether this node is healthy, or which of the problems in `problems.ts` it has. `Replica` runs the check
  * periodically and publishes the result. Proxies, readiness probes and metrics all use this one definition.
  */
 import { type NodeId, type Raft, isQuorum } from '#core/raft/index.js';
@@ -61,7 +61,10 @@ export class NodeHealth {
     this.disk = new DiskStall(config.diskStallMs);
   }
 
-  /** Why the node can no longer write, or null. Only a restart clears it, because the disk's content is uncertain. */
+  /**
+   * Why the node can no longer write, or null. Only a restart clears the failure, because the disk's content is
+   * uncertain.
+   */
   get failure(): Failure | null {
     return this.#failure;
   }
@@ -155,12 +158,12 @@ export class NodeHealth {
     this.checkSoon(now);
   }
 
-  /** `message` says how the state differs from that of the majority. It is null if the state does not differ. */
+  /** `message` says how the state differs from that of the majority. `message` is null if the state does not differ. */
   setDivergence(message: string | null): void {
     this.#divergence = message === null ? null : { code: 'diverged', message };
   }
 
-  /** Records the peer's answer to this node's connection. `refusal` is null if it accepted the connection. */
+  /** Records the peer's answer to this node's connection. `refusal` is null if the peer accepted the connection. */
   setPeerRefusal(peer: NodeId, refusal: PeerRefusal | null): void {
     // A node with an empty log was not removed: it is waiting to be added.
     const isWaiting = refusal !== null && this.#raft.lastIndex === 0;
@@ -188,7 +191,7 @@ export class NodeHealth {
   }
 }
 
-/** Returns `refused` if a peer rejects this node, and too few peers accept it to form a majority. */
+/** Returns `refused` if a peer rejects this node, and too few peers accept this node to form a majority. */
 export function checkPeerRefusals(
   peerRefusals: ReadonlyMap<NodeId, PeerRefusal | null>,
   voters: number,

@@ -1,13 +1,13 @@
 /**
- * Compares the state of this node with that of the others, for `divergence-guard.ts`. The snapshots of one index have
- * the same bytes on all nodes, so the checksum of the file serves as a hash of the state at no extra cost. Each node
- * sends its newest hashes to all members, and verifies only its own state. The leader has no special role, because it
- * may be wrong.
+ * Compares the state of this node with the state of the other nodes, for `divergence-guard.ts`. The snapshots of one
+ * index have the same bytes on all nodes, so the checksum of the file serves as a hash of the state at no extra cost.
+ * Each node sends its newest hashes to all members, and verifies only its own state. The leader has no special role,
+ * because the leader's state may be wrong too.
  */
 import { type Membership, type NodeId, allMembers, isQuorum } from '#core/raft/index.js';
 import type { SnapshotHash } from '#core/storage/index.js';
 
-/** The state of this node differs from that of another one. */
+/** The state of this node differs from the state of another node. */
 export interface Difference {
   /** The index of the snapshot that differs. */
   readonly index: number;
@@ -17,12 +17,14 @@ export interface Difference {
   readonly others: readonly NodeId[];
 }
 
-/** How many hashes a node keeps. Nodes write their snapshots at different times, and a slow one skips some. */
+/**
+ * How many hashes a node keeps. Nodes write their snapshots at different times, and a slow node skips some snapshots.
+ */
 const HASHES_KEPT = 8;
 
 export class StateCheck {
   readonly #self: NodeId;
-  /** Includes this node. Each list has the newest hash first. */
+  /** The snapshot hashes of each node, including this node. Each list has the newest hash first. */
   readonly #hashesByNode = new Map<NodeId, readonly SnapshotHash[]>();
   /** The peers that were sent the current hashes of this node. */
   readonly #sentTo = new Set<NodeId>();
@@ -31,7 +33,7 @@ export class StateCheck {
   #difference: Difference | null = null;
   #agreedIndex = 0;
 
-  /** `snapshot` is the one from which the node starts, if any. */
+  /** `snapshot` is the hash of the snapshot from which the node starts, if any. */
   constructor(self: NodeId, snapshot: SnapshotHash | null) {
     this.#self = self;
     if (snapshot !== null) this.onSaved(snapshot);
@@ -61,7 +63,10 @@ export class StateCheck {
     this.#sentTo.clear();
   }
 
-  /** Records the hash of the leader's snapshot. It has replaced the state, so the earlier hashes no longer count. */
+  /**
+   * Records the hash of the leader's snapshot. That snapshot has replaced the state, so the earlier hashes no longer
+   * count.
+   */
   onInstalled(snapshot: SnapshotHash): void {
     this.#hashesByNode.delete(this.#self);
     this.#difference = null;
@@ -73,12 +78,12 @@ export class StateCheck {
     this.#comparedMembership = null;
   }
 
-  /** Makes `sendHashes` send to this peer again, because it may have restarted or missed a message. */
+  /** Makes `sendHashes` send to this peer again, because the peer may have restarted or missed a message. */
   resendTo(peer: NodeId): void {
     this.#sentTo.delete(peer);
   }
 
-  /** Sends the hashes to each member that lacks them. `send` returns false if it could not. */
+  /** Sends the hashes to each member that lacks them. `send` returns false if the message was not sent. */
   sendHashes(
     membership: Membership,
     send: (to: NodeId, hashes: readonly SnapshotHash[]) => boolean,
@@ -102,7 +107,10 @@ export class StateCheck {
     this.#difference = this.#findNewestDifference(membership);
   }
 
-  /** Searches from the newest snapshot back to one with a majority. A mismatch without a majority is "undecided". */
+  /**
+   * Searches from the newest snapshot back to a snapshot on whose hash a majority agrees. A mismatch without a majority
+   * is "undecided".
+   */
   #findNewestDifference({ voters }: Membership): Difference | null {
     const isMajority = (nodes: readonly NodeId[]): boolean =>
       isQuorum(nodes.filter((node) => voters.includes(node)).length, voters.length);

@@ -10,7 +10,8 @@ const RUNBOOK = 'See docs/runbooks.md#copied-disk';
 
 /**
  * Writes the node's address to identity.json, and returns the new identity. Throws `StartRefused` if the directory has
- * data from another address, unless MOVED_TO names the new one. Call it before a node with data opens any connection.
+ * data from another address, unless MOVED_TO names the new address. Call it before a node with data opens any
+ * connection.
  */
 export async function recordAddress(
   config: NodeConfig,

@@ -58,8 +58,8 @@ class Lane {
   drained = Promise.resolve();
   isDraining = false;
   /**
-   * The first failure. All later operations of the lane fail with it: after a failed fsync the state of the file is
-   * unknown, so neither the fsync nor a write may be tried again.
+   * The first failure. All later operations of the lane fail with this failure: after a failed fsync the state of the
+   * file is unknown, so neither the fsync nor a write may be tried again.
    */
   failure: Failure | null = null;
 }
@@ -77,13 +77,13 @@ export class FileDisk implements Disk {
   readonly #undelivered: DiskCompletion[] = [];
   readonly #warn: DiskWarning;
   readonly #repairs: RepairPorts;
-  /** Set when a file could not be repaired. All later operations fail with it. */
+  /** The failure of a repair, or null. All later operations fail with this failure. */
   #repairFailure: Failure | null = null;
 
   /**
-   * `deliver` receives the completed operations. `claim` is this process's time-limited lock of the directory. It is
-   * checked before each operation, because another process may have taken over while this one was paused. `warn` is
-   * called for each repair, and once for each operation that has to wait.
+   * `deliver` receives the completed operations. `claim` is this process's time-limited lock of the directory. The
+   * claim is checked before each operation, because another process may have taken over while this process was paused.
+   * `warn` is called for each repair, and once for each operation that has to wait.
    */
   constructor(
     root: string,
@@ -111,7 +111,7 @@ export class FileDisk implements Disk {
     };
   }
 
-  /** Queues the operation in its lane. Its result arrives through `deliver`. */
+  /** Queues the operation in its lane. The operation's result arrives through `deliver`. */
   submit(request: DiskRequest): void {
     let lane = this.#lanes.get(request.lane);
     if (lane === undefined) this.#lanes.set(request.lane, (lane = new Lane()));
@@ -135,7 +135,8 @@ export class FileDisk implements Disk {
 
   /** Repairs the files that another program has changed (`NodeDisk.check`). */
   async check(isLast: boolean): Promise<void> {
-    // One damaged file must not prevent the repair of the others, whose good copies are lost when this process exits.
+    // One damaged file must not prevent the repair of the other files, whose good copies are lost when this process
+    // exits.
     const onError = (error: unknown): void => {
       const failure = toFailure('repair', error);
       const next =
@@ -171,7 +172,8 @@ export class FileDisk implements Disk {
 
   #queueCompletion(completion: DiskCompletion): void {
     this.#undelivered.push(completion);
-    // The batch is delivered in a microtask instead of the next turn of the event loop, because commits wait for it.
+    // The batch is delivered in a microtask instead of the next turn of the event loop, because commits wait for the
+    // batch.
     if (this.#undelivered.length === 1)
       queueMicrotask(() => this.#deliver(this.#undelivered.splice(0)));
   }
@@ -295,7 +297,8 @@ export class FileDisk implements Disk {
   async #read(operation: DiskOperation & { op: 'read' }): Promise<Uint8Array | null> {
     const file = this.#openFiles.get(operation.path);
     await file?.check();
-    // Each system call waits for a turn of the event loop, which is long on a busy node. An open file needs only one.
+    // Each system call waits for a turn of the event loop, which is long on a busy node. Reading an open file needs
+    // only one call.
     if (file !== undefined) return file.read(operation.offset, operation.length);
     const handle = await open(this.#resolve(operation.path), 'r').catch(ignoreMissing);
     if (handle === null) return null;
@@ -337,15 +340,17 @@ export class FileDisk implements Disk {
     await file.close();
   }
 
-  /** Keeps a copy of the newest log file in memory, because an editor would overwrite it with an older version. */
+  /**
+   * Keeps a copy of the newest log file in memory, because an editor would overwrite that file with an older version.
+   */
   #cacheNewestSegment(): void {
     const newest = [...this.#openFiles.keys()].filter(isSegment).sort().at(-1);
     for (const [name, file] of this.#openFiles) file.keepInMemory(name === newest);
   }
 
   /**
-   * Recreates a removed subdirectory. The data directory itself is never recreated: it may have been moved, and
-   * two copies of a node must not exist.
+   * Recreates a removed subdirectory. The data directory itself is never recreated: that directory may have been moved,
+   * and two copies of a node must not exist.
    */
   async #restoreDirectory(name: string): Promise<void> {
     if (!SUBDIRECTORIES.includes(name) || statOrUndefined(this.#resolve(name)) !== undefined)
@@ -355,7 +360,10 @@ export class FileDisk implements Disk {
     await this.#finishRepair(name, 'removed', null);
   }
 
-  /** Saves the other program's version in quarantine/. Returns its name there, or null if the file is missing. */
+  /**
+   * Saves the other program's version in quarantine/. Returns the name of the saved file, or null if the file is
+   * missing.
+   */
   async #quarantine(name: string, change: Change): Promise<string | null> {
     const changedPath = this.#resolve(name);
     if (statOrUndefined(changedPath) === undefined) return null;
@@ -366,7 +374,7 @@ export class FileDisk implements Disk {
     let step = steps.next();
     while (step.done !== true) step = steps.next(await this.#repairStep(step.value));
     const quarantined = this.#resolve(step.value);
-    // Unlike a rename, a hard link never leaves the original name missing. Not every file system allows one.
+    // Unlike a rename, a hard link never leaves the original name missing. Not every file system allows hard links.
     await link(changedPath, quarantined)
       .catch(() => this.#repairs.replace(changedPath, quarantined))
       .catch(ignoreMissing);
@@ -414,7 +422,7 @@ export async function syncPath(name: string, flags: 'r' | 'r+'): Promise<void> {
   await handle.sync().finally(() => handle.close());
 }
 
-/** Returns the sorted names in a directory. A missing one counts as empty. */
+/** Returns the sorted names in a directory. A missing directory counts as empty. */
 export async function listDirectory(name: string): Promise<string[]> {
   return (await readdir(name).catch(ignoreMissing))?.sort() ?? [];
 }

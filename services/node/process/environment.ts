@@ -1,6 +1,6 @@
 /**
  * The I/O that an entry point may replace when it starts a node. Production uses the real disk and network. The
- * entry points of tests and lessons wrap them, so the code that injects faults stays outside a deployed node.
+ * entry points of tests and lessons wrap both, so the code that injects faults stays outside a deployed node.
  */
 import type { Durations } from '#core/diagnostics/durations.js';
 import type { DirectoryClaim } from '#runtime/lifecycle/index.js';
@@ -11,24 +11,33 @@ import type { ReplicaRules } from '../replica-config.js';
 import { FileDisk, type DiskWarning } from './disk.js';
 import type { Phrase } from '#core/events/phrase.js';
 
-/** A disk with the operations that only the process needs: recovery before the replica exists, and closing after it. */
+/**
+ * A disk with the operations that only the process needs: recovery before the replica exists, and closing after the
+ * replica has stopped.
+ */
 export interface NodeDisk extends Required<Disk> {
   /** How long each write and sync of the log took. */
   readonly syncs: Durations;
   /** Runs the recovery or the initialisation of the directory. */
   runStart<Result>(steps: Steps<Result>): Promise<Result>;
   /**
-   * Repairs the files that another program has changed. Rejects if that is not possible; then all later requests fail. On a
-   * full disk it only warns, unless `isLast` says that no later check follows.
+   * Repairs the files that another program has changed. Rejects if that is not possible; then all later requests fail.
+   * On a full disk the check only warns, unless `isLast` says that no later check follows.
    */
   check(isLast: boolean): Promise<void>;
   /** Waits for all submitted operations, and closes the files. */
   close(): Promise<void>;
 }
 
-/** Injects faults into the disk and the network of this process. Only entry points for tests and lessons have one. */
+/**
+ * Injects faults into the disk and the network of this process. Only entry points for tests and lessons have an
+ * injector.
+ */
 export interface FaultInjector {
-  /** Injects a fault for `durationMs`, or for a default time if that is 0. Returns null, or why the fault was rejected. */
+  /**
+   * Injects a fault for `durationMs`, or for a default time if `durationMs` is 0. Returns null, or why the fault was
+   * rejected.
+   */
   inject(fault: InflictRequest['fault'], durationMs: number): string | null;
   /** Describes the current faults. */
   active(): readonly Phrase[];
@@ -36,7 +45,9 @@ export interface FaultInjector {
   diskFaults(): readonly Phrase[];
   /** The peers to which the links are cut. */
   cuts(): readonly number[];
-  /** Connects the injector to the replica when that exists. `changed` is called when the current faults change. */
+  /**
+   * Connects the injector to the replica once the replica exists. `changed` is called when the current faults change.
+   */
   attach(handle: (event: ReplicaEvent) => void, changed: () => void): void;
 }
 
@@ -48,11 +59,11 @@ export interface Environment {
     claim: DirectoryClaim,
     warn: DiskWarning,
   ): NodeDisk;
-  /** Returns the ports that the replica gets instead of these. */
+  /** Returns the ports that the replica gets instead of the real `ports`. */
   ports(ports: Ports): Ports;
-  /** Without it, the node rejects requests to inject a fault. */
+  /** Without an injector, the node rejects requests to inject a fault. */
   readonly faultInjector?: FaultInjector;
-  /** Replaces rules of the protocol, for exercises. No setting leads here. */
+  /** Replaces rules of the protocol, for exercises. No setting can replace a rule. */
   readonly rules?: ReplicaRules;
 }
 

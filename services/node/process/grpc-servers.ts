@@ -1,6 +1,6 @@
 /**
  * Creates the two gRPC servers of a node at its start: one for clients and proxies, and one for the other nodes.
- * Each has its own port and limits, so that a flood of clients cannot keep the peers out.
+ * Each server has its own port and limits, so that a flood of clients cannot keep the peers out.
  */
 import { requestShape } from '#core/admission/message-cost.js';
 import type { ClientMemory } from '#core/memory/client-memory.js';

@@ -1,6 +1,6 @@
 /**
- * Prepares and recovers the data directory for `startNode`. If the node cannot use the directory, it exits with an
- * error that says why. Wrong file ownership is also reported to the proxies, where an operator looks first.
+ * Prepares and recovers the data directory for `startNode`. If the node cannot use the directory, the process exits
+ * with an error that says why. Wrong file ownership is also reported to the proxies, where an operator looks first.
  */
 import { statfs } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -25,10 +25,10 @@ import { Replica, type RecoveredReplica } from '../replica.js';
 import type { NodeDisk } from './environment.js';
 import { ClientMemory } from '#core/memory/client-memory.js';
 
-/** How long a node that cannot start reports the reason to proxies. They reconnect four times a second. */
+/** How long a node that cannot start reports the reason to proxies. Proxies reconnect four times a second. */
 const ANNOUNCE_MS = 1_500;
 
-/** Creates the data directory if it is missing. Throws `StartRefused` if this user cannot use it. */
+/** Creates the data directory if it is missing. Throws `StartRefused` if this user cannot use the directory. */
 export async function prepareDirectory(
   config: NodeConfig,
   identities: Identities,
@@ -47,7 +47,7 @@ export async function prepareDirectory(
 
 /**
  * Recovers the data directory, and initialises it first if it is empty. A node without data asks the other nodes, and
- * enters their cluster if they have one. Throws the storage's `Refused` if the directory needs another
+ * joins their cluster if such a cluster exists. Throws the storage's `Refused` if the directory needs another
  * release, is damaged, or belongs to another node.
  */
 export async function recoverDirectory(
@@ -97,7 +97,10 @@ export async function explainRefusal(
   return new StartRefused(`DATA_DIR ${directory} (${freeSpaceText}): ${message}`);
 }
 
-/** Listens for `ANNOUNCE_MS`, and rejects every envelope stream with the reason. It uses the TLS settings of a running node. */
+/**
+ * Listens for `ANNOUNCE_MS`, and rejects every envelope stream with the reason. Uses the TLS settings of a running
+ * node.
+ */
 async function announceRefusal(
   config: NodeConfig,
   identities: Identities,

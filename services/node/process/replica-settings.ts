@@ -1,6 +1,6 @@
 /**
- * Converts the settings of the process into the configuration of the replica, for `startNode`. It adds what pure
- * code cannot get by itself, such as a random seed, and the times that are not settings.
+ * Converts the settings of the process into the configuration of the replica, for `startNode`. The conversion adds what
+ * pure code cannot get by itself, such as a random seed, and the times that are not settings.
  */
 import { randomInt } from 'node:crypto';
 import process from 'node:process';
@@ -8,11 +8,17 @@ import { nodeId } from '#core/raft/index.js';
 import { endpointText, formatNodeAddress, type NodeConfig } from '#runtime/config/index.js';
 import type { ReplicaConfig } from '../replica-config.js';
 
-/** Younger revisions are exempt from the limit on their number, so that a watch can resume at another node. */
+/**
+ * Revisions younger than this time are exempt from the limit on the number of revisions, so that a watch can resume at
+ * another node.
+ */
 const EXEMPT_FROM_COUNT_MS = 10_000;
 /** Changes stay in memory this long: the position of an idle watch may be 5 s old, and an election may take 10 s. */
 const HELD_MS = 20_000;
-/** Younger history is exempt from the size limit. Kubernetes needs 10 minutes, or 15 if its compactor has failed. */
+/**
+ * History younger than this time is exempt from the size limit. Kubernetes needs 10 minutes, or 15 if its compactor has
+ * failed.
+ */
 const EXEMPT_FROM_SIZE_MS = 20 * 60_000;
 
 /** `incarnation` is the random id of this start. */

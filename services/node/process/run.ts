@@ -1,6 +1,6 @@
 /**
- * Runs a node as a program, for the `main.ts` of the leader and the follower. It loads the settings, starts the
- * node (`start.ts`), and adds the audit log, health checks and metrics. It also restarts a node whose full disk
+ * Runs a node as a program, for the `main.ts` of the leader and the follower. `runNode` loads the settings, starts the
+ * node (`start.ts`), and adds the audit log, health checks and metrics. `runNode` also restarts a node whose full disk
  * has room again, and an empty node that finds its cluster.
  */
 import { performance } from 'node:perf_hooks';
@@ -47,7 +47,7 @@ export function runNode(
   environment: Environment = PRODUCTION,
 ): Promise<void> {
   const directory = settingsDirectory(process.env, process.cwd());
-  // Without settings, several local nodes are candidates. `runService` starts the first one that is not running.
+  // Without settings, several local nodes are candidates. `runService` starts the first candidate that is not running.
   let candidates: readonly NodeConfig[] = [];
   return runService(
     argv,
@@ -72,7 +72,7 @@ interface ServingNode extends RunningService {
   hasFoundCluster(): boolean;
 }
 
-/** Runs the node, and restarts it in this process when that solves its problem. */
+/** Runs the node, and restarts it in this process when a restart solves the node's problem. */
 async function serveWithRestarts(
   { dataDirectory }: NodeConfig,
   { faultInjector }: Environment,

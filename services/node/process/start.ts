@@ -1,6 +1,7 @@
 /**
- * Starts and stops a node, for `runNode` and for tests. It creates the pure `Replica`, and gives it real I/O: the data
- * directory, the gRPC servers, the streams to its peers, and an event loop. The replica makes all decisions.
+ * Starts and stops a node, for `runNode` and for tests. `startNode` creates the pure `Replica`, and gives the replica
+ * real I/O: the data directory, the gRPC servers, the streams to its peers, and an event loop. The replica makes all
+ * decisions.
  */
 import { randomBytes, randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
@@ -49,7 +50,7 @@ import { ClientMemory } from '#core/memory/client-memory.js';
 export interface StartOptions {
   /** Whether the node asks for the leadership on its first start. */
   readonly asksToLead: boolean;
-  /** Whether it asks even if it has done so on an earlier start. */
+  /** Whether the node asks for the leadership even if it has already asked on an earlier start. */
   readonly asksAgain?: boolean;
   readonly log: Log;
   /** The TLS identities. Default: connections without TLS. */
@@ -93,7 +94,7 @@ const LOG_HINT =
 const LEADER_STOPPED_TEXT =
   'has stopped · a leader that is asked to stop hands over first · to cause a crash instead, use kill -9 with the pid that a node logs at its start';
 
-/** Resolves when the node listens on both ports. Rejects if it cannot use its data directory or a port. */
+/** Resolves when the node listens on both ports. Rejects if the node cannot use its data directory or a port. */
 export async function startNode(config: NodeConfig, options: StartOptions): Promise<RunningNode> {
   const { log } = options;
   await prepareDirectory(config, options.identities ?? NO_TLS, log);
@@ -125,7 +126,7 @@ async function startLocked(
   options: StartOptions,
   lock: DirectoryLock,
 ): Promise<RunningNode> {
-  // The incarnation is a random id of this start. With it, peers and proxies notice a restart.
+  // The incarnation is a random id of this start. With this id, peers and proxies notice a restart.
   const incarnation = randomBytes(8).toString('hex');
   const eventLoop = createEventLoop(settings, options, lock);
   const handle = eventLoop.handle.bind(eventLoop);
@@ -146,7 +147,7 @@ async function startLocked(
   const capacity = settings.dataBytesMax ?? settings.memory.data;
   const config = { ...settings, clusterId, capacity };
 
-  // The replica reports while it is constructed, so these two need values before it exists.
+  // The replica reports while it is constructed, so `term` and `names` need values before the replica exists.
   let term = (): number => vote.term;
   let names: Names = { get: () => undefined };
   const log: Log = (level, event, data) =>
@@ -258,7 +259,10 @@ function createEventLoop(
   return new EventLoop((error) => fatal(explainLostWrites(error, dataDirectory)), lock);
 }
 
-/** `hasAskedBefore`: it is started as the leader, but asks for the leadership only once. */
+/**
+ * `hasAskedBefore` is true if the node is started as the leader, but has already asked for the leadership on an earlier
+ * start, and does not ask again.
+ */
 function logStart(
   log: Log,
   config: NodeConfig,

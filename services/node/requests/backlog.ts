@@ -1,12 +1,13 @@
 /**
- * Keeps the requests that `Replica` has received and not handled yet, first in, first out. One event handles them only
- * up to a budget. When that is spent, the others wait for the next tick, so the process sends heartbeats in between.
+ * Keeps the requests that `Replica` has received and not handled yet, first in, first out. One event handles requests
+ * only up to a budget of work. When the budget is spent, the other requests wait for the next tick, so the process
+ * sends heartbeats in between.
  */
 import type { Request } from '#core/envelope/frames.js';
 import type { ConnectionId } from '../ports.js';
 import { detachRequest } from './open-requests.js';
 
-/** The most requests that one event handles. That is a few ms of work, if they are small. */
+/** The maximum number of requests that one event handles. That is a few ms of work, if the requests are small. */
 const REQUESTS_MAX = 1_024;
 
 /** Where requests come from. The event `requests` describes the fields. */
@@ -51,7 +52,7 @@ export class Backlog {
     this.#awaitsTick = false;
   }
 
-  /** Passes requests to `handle` until none is left, or the budget is spent. The last one may exceed the budget. */
+  /** Passes requests to `handle` until none is left, or the budget is spent. The last request may exceed the budget. */
   drain(isBudgetSpent: () => boolean, handle: (sender: Sender, request: Request) => void): void {
     for (let count = 1; this.isDue; count++) {
       const batch = this.#batches[0] as RequestBatch;

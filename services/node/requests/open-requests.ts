@@ -1,10 +1,11 @@
 /**
  * The table of all requests that this node has received and not finished, with their memory in the pool for clients
  * (docs/decisions.md#limits-by-memory). A request is open from its arrival until its last reply, or until its
- * connection ends. So the queues in which it waits meanwhile need no limits of their own.
+ * connection ends. So the queues in which a request waits need no limits of their own.
  *
- * A request above the share of its client's address is rejected before it is decoded. It cannot wait here, because its
- * bytes have arrived already. The fair queue keeps an ordinary load far below that share.
+ * Each client address has a share of the pool. A request that exceeds this share is rejected before it is decoded. The
+ * request cannot wait here, because its bytes have arrived already. The fair queue keeps an ordinary load far below
+ * that share.
  */
 import { decodedBytes, requestShape, TooComplex } from '#core/admission/message-cost.js';
 import { pathOf } from '#core/admission/stream-admission.js';
@@ -28,7 +29,7 @@ export interface Requester {
 
 /** The memory of a request without its keys and values: the envelope, the operation, and the entries in queues. */
 export const REQUEST_BYTES = 768;
-/** The same for an open watch that has a topic of its own. */
+/** The memory of an open watch without its keys, if the watch shares its topic with no other watch. */
 const WATCH_BYTES = 1_408;
 
 interface OpenRequest {
@@ -46,8 +47,8 @@ export class OpenRequests {
   }
 
   /**
-   * Opens a request whose id is not in use. Returns false if its caller has no room for it. The request is open in
-   * both cases, and needs a reply.
+   * Opens a request whose id is not in use. Returns false if the caller's share of the memory has no room for the
+   * request. The request is open in both cases, and needs a reply.
    */
   add(connection: ConnectionId, request: Request): boolean {
     const { id, kind, caller } = request;
@@ -61,12 +62,18 @@ export class OpenRequests {
     return kind === RequestKind.ping || reservation.tryGrow(memoryOfRequest(request));
   }
 
-  /** Returns the work to decode and check an open request, in units (`core/kv/work.ts`). It follows its memory. */
+  /**
+   * Returns the work to decode and check an open request, in units (`core/kv/work.ts`). The work is proportional to the
+   * request's memory.
+   */
   unitsOf(connection: ConnectionId, id: number): number {
     return unitsOf(this.#find(connection, id)?.reservation.bytes ?? 0);
   }
 
-  /** Marks a request whose caller no longer waits. The queue that has it ends it at the next opportunity. */
+  /**
+   * Marks a request whose caller no longer waits. The queue that holds the request ends the request at the next
+   * opportunity.
+   */
   markCancelled(connection: ConnectionId, id: number): void {
     const request = this.#find(connection, id);
     if (request !== undefined) request.isCancelled = true;
@@ -76,7 +83,7 @@ export class OpenRequests {
     return this.#find(connection, id)?.isCancelled === true;
   }
 
-  /** Frees the memory and the id of a request. Does nothing if it is not open. */
+  /** Frees the memory and the id of a request. Does nothing if the request is not open. */
   close(connection: ConnectionId, id: number): void {
     const requests = this.#byConnection.get(connection);
     const request = requests?.get(id);
@@ -86,7 +93,7 @@ export class OpenRequests {
     request.reservation.release();
   }
 
-  /** Closes all requests of a connection. Returns false if it had none. */
+  /** Closes all requests of a connection. Returns false if the connection had no open request. */
   closeAll(connection: ConnectionId): boolean {
     const ids = [...(this.#byConnection.get(connection)?.keys() ?? [])];
     for (const id of ids) this.close(connection, id);
@@ -103,7 +110,10 @@ export function addressOf(connection: ConnectionId, caller: Caller | undefined):
   return caller?.address ?? `connection ${connection}`;
 }
 
-/** Returns a request that may wait. A small view would keep its whole network buffer in memory, so it is copied. */
+/**
+ * Returns a request that may wait. A small payload would keep its whole network buffer in memory, so such a request is
+ * copied.
+ */
 export function detachRequest(request: Request): Request {
   const { payload, position } = request;
   if (position === undefined && payload.buffer.byteLength <= payload.length + REQUEST_BYTES)
@@ -119,13 +129,17 @@ function memoryOfRequest(request: Request): number {
   return REQUEST_BYTES + bytes + memoryOfStructure(request);
 }
 
-/** A few bytes of a transaction can become hundreds. A message without nested ones, such as a put, does not grow. */
+/**
+ * A few bytes of a transaction can become hundreds of bytes when decoded. A message without nested messages, such as a
+ * put, does not grow.
+ */
 function memoryOfStructure(request: Request): number {
   const shape = requestShape(pathOf(request));
   try {
     return shape.size === 0 ? 0 : decodedBytes(shape, request.payload);
   } catch (error) {
-    // The admission lets only a short one of these pass, and its handler refuses it at once.
+    // A malformed or too complex request passes the admission only if it is short. The handler then refuses the request
+    // at once.
     if (error instanceof MalformedMessage || error instanceof TooComplex) return 0;
     throw error;
   }

@@ -1,7 +1,7 @@
 /**
- * Builds the replies of a node, and collects those of one event, so that each connection gets them in one batch.
- * The handlers of reads, writes and forwarded requests share one instance, which `RequestHandler` empties after
- * each event. The last reply of a request frees its memory.
+ * Builds the replies of a node, and collects the replies of one event, so that each connection gets its replies in one
+ * batch. The handlers of reads, writes and forwarded requests share one instance, which `RequestHandler` empties after
+ * each event. The last reply of a request frees the memory of that request.
  *
  * A failed request has one of three outcomes: `refused` (a retry would fail too), `notDone` (a retry is safe), or
  * `unknown`.
@@ -45,18 +45,24 @@ import { RequestEvents } from '../status/request-events.js';
 import type { WatchMessage } from '#services/follower/watches/watch-feed.js';
 import { OpenRequests, type Requester } from './open-requests.js';
 
-/** A response up to this size is always sent at once. The limit of requests in flight bounds their total. */
+/**
+ * A response up to this size is always sent at once. The limit of requests in flight bounds the total size of such
+ * responses.
+ */
 export const SMALL_BYTES_MAX = 4 * 1024;
 /** A connection may leave this fraction of the pool for clients unread, up to a size that keeps any network busy. */
 const UNREAD_FRACTION = 1 / 32;
 const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
-/** While a connection has this many times as much unread, larger responses omit their key-value pairs. */
+/**
+ * While the unread bytes of a connection exceed this multiple of `unreadBytesMax`, large responses omit their key-value
+ * pairs.
+ */
 const SLOW_READER_FACTOR = 4;
 
-/** The units of work for a new watch. They are charged when the request is parsed, and when the watch begins. */
+/** The units of work for a new watch. These units are charged when the request is parsed, and when the watch begins. */
 export const NEW_WATCH_UNITS = 50;
 
-/** The source of a write. The session and the sequence number are 0 if it has no session. */
+/** The source of a write. The session and the sequence number are 0 if the write has no session. */
 export interface Origin extends Requester {
   readonly session: number;
   readonly sequence: number;
@@ -72,7 +78,7 @@ interface AnswerPart {
   readonly number: number;
   /** False for the last part. */
   readonly more: boolean;
-  /** The encoded position from which another node can resume. It is empty if none can. */
+  /** The encoded position from which another node can resume. Empty if no other node can resume. */
   readonly position: Uint8Array;
 }
 
@@ -156,7 +162,10 @@ export class Replies {
     reply.more = more;
   }
 
-  /** Adds one part of a long transaction. The parts before the last one are empty; they show that the node works. */
+  /**
+   * Adds one part of a long transaction. The parts before the last one are empty; they show that the node is still
+   * working.
+   */
   txnPart(to: Reader, txn: Txn, { result }: TxnPart, number: number): void {
     const reply =
       result === null
@@ -166,7 +175,7 @@ export class Replies {
     reply.more = result === null;
   }
 
-  /** Adds one part of a snapshot. It has no position, so no other node can continue. */
+  /** Adds one part of a snapshot. The part has no position, so no other node can continue. */
   databasePart(
     to: Reader,
     { revision, bytes, remaining }: DatabasePart,
@@ -178,7 +187,7 @@ export class Replies {
     reply.more = more;
   }
 
-  /** Adds a message for each watch that gets it. It is encoded only once. */
+  /** Adds the same message for each watch in `reads`. The message is encoded only once. */
   watchMessage(
     { reads, newestRevision, result, position }: WatchMessage,
     seen: SeenRevision,
@@ -186,7 +195,7 @@ export class Replies {
     const isFirst = newestRevision !== null;
     if (isFirst) this.#units += NEW_WATCH_UNITS;
     const response = encode(WatchResponse, watchResponse(result));
-    // Concatenated protobuf messages decode as one, so this appends Relevo's own field to etcd's response.
+    // Concatenated protobuf messages decode as one message, so this appends Relevo's own field to etcd's response.
     const payload = isFirst
       ? Uint8Array.of(...response, ...encode(WatchDetails, { newestRevision }))
       : response;
@@ -194,7 +203,7 @@ export class Replies {
       position === null ? null : encodePosition(positionOfWatch(position), seen);
     for (const read of reads) {
       const reply = this.response(read, payload, true);
-      // The messages of a watch are not counted. The number only marks the one that confirms the watch.
+      // The messages of a watch are not counted. The number only marks the message that confirms the watch.
       reply.number = isFirst ? 0 : 1;
       reply.more = encodedPosition !== null;
       if (encodedPosition !== null) reply.position = encodedPosition;
@@ -225,7 +234,7 @@ export class Replies {
     this.notDone(to, 'cancelled', 'the client cancelled the request.');
   }
 
-  /** Answers a write that may or may not take effect, and logs it. `reason` is the start of the message. */
+  /** Answers a write that may or may not take effect, and logs the write. `reason` is the start of the message. */
   unknown(to: Origin, reason: string): void {
     const code = 'leader-changed';
     const message = `${reason} It may or may not have happened; sent again with the same session and sequence it happens once at most.`;
@@ -233,7 +242,10 @@ export class Replies {
     this.#fail(to, Outcome.unknown, code, message);
   }
 
-  /** Ends a request because of an unexpected error. No proxy or client sends it again, so it can't harm the next node. */
+  /**
+   * Ends a request because of an unexpected error. No proxy or client retries the request, so the request can't harm
+   * the next node.
+   */
   crashed(to: Requester, error: unknown): void {
     this.#ports.report({ type: 'request-error', error });
     const message = 'the node failed to handle this request; its log has the error.';
@@ -265,8 +277,9 @@ export class Replies {
   }
 
   /**
-   * Adds the reply to a write or a transaction. A slow client gets it without the key-value pairs, and the reply says
-   * so. Otherwise large responses would overflow its connection, and end all its other requests too.
+   * Adds the reply to a write or a transaction. A slow client gets the reply without the key-value pairs, and with the
+   * flag `pairsOmitted`. Otherwise large responses would overflow the client's connection, and end all other requests
+   * of that client too.
    */
   #addResult(
     to: Requester,

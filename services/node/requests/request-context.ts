@@ -1,5 +1,5 @@
 /**
- * The facts about this node on which the answer to a request depends. `Replica` collects them when it handles
+ * The facts about this node on which the answer to a request depends. `Replica` collects these facts when it handles
  * requests. So the handlers of both roles need no reference to Raft or to the replica.
  */
 import type { ClusterContext, Store } from '#core/kv/index.js';
@@ -20,14 +20,14 @@ export interface RequestContext {
   /** The number of entries in the log that are not applied yet. */
   readonly unapplied: number;
   /**
-   * Whether the log fills its part of the memory with entries that the leader's window does not count: applied ones
-   * that wait for this node's disk, or those of earlier terms that wait for a majority.
+   * Whether the log fills its part of the memory with entries that the leader's window does not count: applied entries
+   * that wait for this node's disk, or entries of earlier terms that wait for a majority.
    */
   readonly isDiskBehind?: boolean;
   readonly stopping: boolean;
   /** Why this node can no longer write, or null. */
   readonly failure: Failure | null;
   readonly cluster?: ClusterContext;
-  /** How the state of this node differs from that of the majority, if it does. */
+  /** How the state of this node differs from the state of the majority, or null if there is no difference. */
   readonly divergence?: Problem | null;
 }

@@ -1,7 +1,7 @@
 /**
  * Routes the requests of clients, proxies and other nodes for `Replica`. Every node serves reads and watches itself
- * (`ReadHandler`). A leader executes the other requests (`Writes`), and a follower sends them to the leader
- * (`Forwarding`). Each request that awaits an answer gets exactly one, unless its connection is closed.
+ * (`ReadHandler`). A leader executes the other requests (`Writes`), and a follower sends these requests to the leader
+ * (`Forwarding`). Each request that awaits an answer gets exactly one answer, unless its connection is closed.
  *
  * Each request takes the same way: `admit` reserves its memory, its handler decodes it and checks its permissions, and
  * its last reply frees the memory (`open-requests.ts`).
@@ -42,7 +42,7 @@ export class RequestHandler {
   readonly #name: string;
   readonly #ports: Ports;
   readonly #counters: ReplicaCounters;
-  /** When the next check for timeouts is due, in ms. It is Infinity while no read or forwarded request is pending. */
+  /** When the next check for timeouts is due, in ms. Infinity while no read or forwarded request is pending. */
   #timeoutCheckAt = Infinity;
 
   constructor(
@@ -80,8 +80,8 @@ export class RequestHandler {
   }
 
   /**
-   * Reserves memory for requests that have just arrived, and returns those that must be handled. It rejects the others.
-   * Pings, grants and cancellations take no memory, so it handles them at once.
+   * Reserves memory for requests that have just arrived, and returns the requests that still must be handled. Rejects
+   * the requests that get no memory. Pings, grants and cancellations take no memory, so they are handled at once.
    */
   admit(
     connection: ConnectionId,
@@ -114,7 +114,7 @@ export class RequestHandler {
     else this.replies.notDone({ connection, id: request.id }, 'too-many-sessions', limitMessage);
   }
 
-  /** Handles an admitted request, also again after it was postponed. It never throws. */
+  /** Handles an admitted request, or resumes a postponed request. Never throws. */
   handle(connection: ConnectionId, request: Request, context: RequestContext, now: number): void {
     try {
       this.#route(connection, request, context, now);

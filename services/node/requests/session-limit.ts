@@ -1,7 +1,7 @@
 /**
  * Limits the number of sessions of each client that is connected directly to this node, so that one client
- * cannot take all sessions of the cluster. `RequestHandler` uses it in every role, because the leader does not see the
- * connection of a forwarded request. A proxy limits its own clients.
+ * cannot take all sessions of the cluster. `RequestHandler` applies this limit in every role, because the leader does
+ * not see the connection of a forwarded request. A proxy limits its own clients.
  */
 import { RequestKind, type Reply, type Request } from '#core/envelope/frames.js';
 import { OpenSessions, ConnectionSessions } from '#core/admission/open-sessions.js';

@@ -1,9 +1,9 @@
 /**
- * Validates a request, and parses its payload into an operation. The handlers of reads, writes and logins call it
- * first, because a node does not trust the sender.
+ * Validates a request, and parses its payload into an operation. The handlers of reads, writes and logins call
+ * `validateRequest` first, because a node does not trust the sender.
  *
  * A request names a method of the API, such as Put, and a `RequestKind`, such as `write` or `staleRead`. The request
- * kind selects the handler, so it must fit the method: a Put must not reach the handler of reads.
+ * kind selects the handler, so the kind must fit the method: a Put must not reach the handler of reads.
  */
 import { methodWithNumber, type Method } from '#core/api/methods.js';
 import { RequestKind, type Request } from '#core/envelope/frames.js';
@@ -35,7 +35,8 @@ function allowsRequestKind({ route }: Method, kind: RequestKind): boolean {
   const isRead = kind === RequestKind.read || kind === RequestKind.staleRead;
   // The route of Txn and Range depends on the payload. `Store.read` later refuses a read that contains a write.
   if (typeof route === 'function') return isRead || kind === RequestKind.write;
-  // Only a proxy answers a method with the route `proxy`. It passes here, and `parseRequest` refuses it with that reason.
+  // Only a proxy answers a method with the route `proxy`. Such a method passes here, and `parseRequest` refuses it with
+  // that reason.
   return route === 'proxy' || (route === 'read' ? isRead : kind === RequestKind[route]);
 }
 

@@ -1,20 +1,26 @@
 /**
  * Reports that a follower lacks committed entries, and that it has caught up, on the leader and on that follower. Raft
- * has no such state: it replicates old entries like new ones. So this class observes the indexes.
+ * has no state for catching up: Raft replicates old entries like new entries. So this class observes the indexes.
  */
 import { phrase, type Phrase } from '#core/events/phrase.js';
 import type { Message, NodeId, Raft } from '#core/raft/index.js';
 import type { Ports } from '../ports.js';
 
-/** A follower always lacks the newest entries for a moment. It is behind if it lacks one that was committed this long ago. */
+/**
+ * A follower always lacks the newest entries for a moment. A follower counts as behind if it lacks an entry that was
+ * committed this long ago.
+ */
 const BEHIND_MS = 1_000;
 
 export class CatchUpEvents {
   readonly #raft: Raft;
   readonly #ports: Pick<Ports, 'report'>;
-  /** The last two samples of the commit index, and when the newer was taken. */
+  /** The last two samples of the commit index, and when the newer sample was taken. */
   #commits = { older: 0, newer: 0, at: -Infinity };
-  /** Leader: the followers that have connected again or refused entries. They are behind if they lack any committed entry. */
+  /**
+   * Leader: the followers that have connected again or refused entries. These followers count as behind if they lack
+   * any committed entry.
+   */
   readonly #returned = new Set<NodeId>();
   /** Leader: the index that each follower must reach. */
   readonly #targets = new Map<NodeId, number>();
@@ -58,7 +64,10 @@ export class CatchUpEvents {
     this.#targets.set(to, this.#raft.lastIndex);
   }
 
-  /** Follower: call it when committed entries from `first` on arrive, or a snapshot with them, before its leader is confirmed. */
+  /**
+   * Follower: call it when committed entries from `first` on arrive, or a snapshot with these entries, before the
+   * contact with the leader is confirmed.
+   */
   onMissing(first: number): void {
     const { leader } = this.#raft;
     if (this.#firstMissing !== null || leader === null) return;
@@ -66,7 +75,10 @@ export class CatchUpEvents {
     this.#report(phrase('catching-up', { first, leader }));
   }
 
-  /** Call it after each event. `isCurrent`: this node has applied all that its leader had committed when it asked. */
+  /**
+   * Call it at each health check. `isCurrent` is true if this node has applied all entries that the leader had
+   * committed when this node asked for the commit index.
+   */
   tick(isCurrent: boolean, appliedIndex: number, now: number): void {
     const raft = this.#raft;
     if (now >= this.#commits.at + BEHIND_MS)

@@ -1,6 +1,6 @@
 /**
- * Reports the way of a log entry through this node: appended, sent, acknowledged, committed and applied. It only
- * observes. The limiter decides once for each entry, so an entry has all of its lines or none.
+ * Reports the way of a log entry through this node: appended, sent, acknowledged, committed and applied. This class
+ * only observes. The limiter decides once for each entry, so an entry has all of its log lines or none.
  */
 import { EventLimiter, REQUEST_LIMITS, type Summary } from '#core/events/limiter.js';
 import { formatNodes, phrase, type Arguments, type Phrase } from '#core/events/phrase.js';
@@ -40,7 +40,7 @@ export class EntryEvents {
     (summary) => this.#summarise(summary),
     (topic) => this.#report(topic, phrase('summaries-begin', { topic })),
   );
-  /** The entries that will have further lines, by index. It is empty under load. */
+  /** The entries that will have further lines, by index. The map is empty under load. */
   readonly #shown = new Map<number, ShownEntry>();
   /** For each follower, the index of the last entry in the newest message that the network has taken. */
   readonly #sentUpTo = new Map<NodeId, number>();
@@ -55,7 +55,7 @@ export class EntryEvents {
     this.#sentUpTo.set(to, lastIndex);
   }
 
-  /** Call it after the messages of the same step are sent. `showsKeys`: users are known to be off. */
+  /** Call it after the messages of the same step are sent. `showsKeys`: authentication is known to be disabled. */
   onAppended(entries: readonly Entry[], showsKeys: boolean, now: number): void {
     this.#limiter.tick(now);
     const isCatchingUp = (entries[LATE_ENTRIES_MAX]?.index ?? Infinity) <= this.#raft.commitIndex;
@@ -94,7 +94,7 @@ export class EntryEvents {
       if (shown.isCommitShown || index > raft.commitIndex) continue;
       const { voters } = raft.membership;
       const holders = voters.filter((node) => this.#storedUpTo(node) >= index);
-      // An earlier leader may have committed the entry. This one then does not know the majority.
+      // An earlier leader may have committed the entry. This leader then does not know which majority stored the entry.
       if (holders.length <= voters.length / 2) continue;
       shown.isCommitShown = true;
       const votes = { nodes: formatNodes(holders), count: holders.length, total: voters.length };
@@ -114,7 +114,7 @@ export class EntryEvents {
     shown.isCommitShown = true;
   }
 
-  /** Forgets the entries that have all their lines, and reports a summary if one is due. */
+  /** Forgets the entries that have all their lines, and reports a summary if a summary is due. */
   tick(appliedIndex: number, now: number): void {
     this.#limiter.tick(now);
     for (const [index, { awaited, appendedAt }] of this.#shown) {
@@ -174,11 +174,11 @@ function describeOperation(entry: Entry, showsKeys: boolean): { operation: strin
   const [keys] = (body.kind === 'command' && KEYS.exec(body.text.slice(0, KEYS_CHARS_MAX))) || [];
   if (keys === undefined) return withoutKey;
   try {
-    // The value is left out, because a large one would take long to decode.
+    // The value is left out, because a large value would take long to decode.
     const command = decodeCommand(keys + (name === 'put' ? ',"value":""}' : '}'));
     return command.kind === 'write' ? nameOperation(command.operation, showsKeys) : withoutKey;
   } catch (error) {
-    // The node stops at such an entry only if it is committed.
+    // The node stops at such an entry only if the entry is committed.
     if (error instanceof CommandMalformed) return withoutKey;
     throw error;
   }

@@ -1,6 +1,6 @@
 /**
- * Counts the bytes that a node exchanges with one peer, and measures round trips. `Peers` updates it, and the
- * metrics `etcd_network_peer_*` read it.
+ * Counts the bytes that a node exchanges with one peer, and measures round trips. `Peers` updates these numbers, and
+ * the metrics `etcd_network_peer_*` export them.
  */
 import { addDuration, newDurations } from '#core/diagnostics/durations.js';
 import type { PeerMessage } from '../ports.js';
@@ -12,11 +12,11 @@ export class PeerTraffic {
   sentBytes = 0;
   receivedBytes = 0;
   sendFailures = 0;
-  /** The times from a heartbeat to its reply, which needs no disk. Only a leader measures them. */
+  /** The times from a heartbeat to its reply, which needs no disk. Only a leader measures these times. */
   readonly roundTrips = newDurations(ROUND_TRIP_BOUNDS_MS);
   /** The newest heartbeat that was sent. A reply repeats its `round` number, which several heartbeats may share. */
   #lastHeartbeat = { term: 0, round: 0 };
-  /** The number of unanswered heartbeats that were sent after the last measured one. */
+  /** The number of unanswered heartbeats that were sent after the last measured heartbeat. */
   #unanswered = 0;
   /** The measured heartbeat. It is the first of its round or the only one in flight, so its reply is unambiguous. */
   #sample: { readonly term: number; readonly round: number; readonly at: number } | null = null;

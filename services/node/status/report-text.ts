@@ -11,7 +11,7 @@ import {
 
 export type ReportDescription = ClusterEvent & Pick<FeedLine, 'role' | 'vote'>;
 
-/** Returns a line for the feed of events, without its time and node. `leader: 0` means that none is known. */
+/** Returns a line for the feed of events, without its time and node. `leader: 0` means that no leader is known. */
 export function describeReport(report: Report): ReportDescription {
   switch (report.type) {
     case 'role': {

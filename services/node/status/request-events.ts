@@ -22,7 +22,7 @@ export class RequestEvents {
     (summary) => this.#summarise(summary),
     (topic) => this.#report(phrase('summaries-begin', { topic })),
   );
-  /** The time of the last event of the node, which has at least ten in a second. */
+  /** The time of the node's last event. A node handles at least ten events per second. */
   #now = 0;
 
   constructor(ports: Pick<Ports, 'report'>) {
@@ -32,7 +32,7 @@ export class RequestEvents {
   onRead(operation: AnyOperation, isLinearizable: boolean, store: Store): void {
     if (operation.kind === 'range' && isPolling(operation)) return;
     if (!this.#limiter.admit('read', this.#now)) return;
-    // A stale read may see a state from before the users were switched on.
+    // A stale read may see a state from before authentication was enabled.
     const showsKey = isLinearizable && !store.auth.enabled;
     const values = { ...nameOperation(operation, showsKey), index: store.appliedIndex };
     this.#report(phrase(isLinearizable ? 'read-answered' : 'stale-read-answered', values));
@@ -69,7 +69,7 @@ export class RequestEvents {
   }
 }
 
-/** Names an operation as the proxy does. The key is empty if it is hidden, or if the operation has several. */
+/** Names an operation as the proxy does. The key is empty if it is hidden, or if the operation has several keys. */
 export function nameOperation(
   operation: AnyOperation,
   showsKey: boolean,

@@ -28,7 +28,7 @@ const ROLES: Readonly<Record<Role, NodeRole>> = {
   leader: NodeRole.leader,
 };
 
-/** What the state and the status are made from. Nothing here changes it. */
+/** The sources of the state and the status. This file only reads these sources. */
 export interface StatusView {
   readonly config: ReplicaConfig;
   readonly raft: Raft;
@@ -81,7 +81,8 @@ export function buildState(view: StatusView): NodeState {
 
 /** Describes the timeout for a silent leader. The values are integers, which keeps the frequent message small. */
 function describeTimeout({ config, raft: { detection } }: StatusView): LeaderTimeout {
-  // `detection` has the measurements of the adaptive failure detector. Without it, the fixed timeout applies.
+  // `detection` has the measurements of the adaptive failure detector. Without that detector, the fixed timeout
+  // applies.
   if (detection !== null) {
     return {
       ms: Math.round(detection.timeoutMs),
@@ -102,7 +103,7 @@ function describeTimeout({ config, raft: { detection } }: StatusView): LeaderTim
   };
 }
 
-/** An adaptive timeout fires long before the fixed one, so the estimate is then scaled down to the lower bound. */
+/** An adaptive timeout fires long before the fixed timeout, so the estimate is then scaled down to the lower bound. */
 function estimateElectionMs({ config, raft }: StatusView): number {
   const { adaptive, electionTimeoutMsMin, electionTimeoutMsMax } = config;
   return (
@@ -202,8 +203,8 @@ function describeEntry({ index, term, body }: Entry): LogCell {
 }
 
 /**
- * A short description of a command. It is taken from the text without decoding it: the dashboard often asks for many
- * entries, and decoding large values each time would be slow.
+ * A short description of a command. The description is cut from the command's text, without decoding: the dashboard
+ * often asks for many entries, and decoding large values each time would be slow.
  */
 function describeCommand(text: string): Omit<LogCell, 'index' | 'term' | 'kind'> {
   // Verifiers are password hashes, which must not be shown.

@@ -1,6 +1,6 @@
 /**
  * Serves relevo.v1.Archive, and remembers when the continuous backup was last up to date. The archiver cannot write
- * that into a key, because each such write would be a change that it must archive.
+ * that time into a key, because each such write would be another change to archive.
  */
 import type {
   ArchiveReport,

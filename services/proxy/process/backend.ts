@@ -1,6 +1,6 @@
 /**
- * The interface between the proxy and its back end, which is Relevo's nodes (nodes/) or an etcd cluster (etcd/).
- * process/start.ts creates one of them. The rest of the proxy works in the same way with both.
+ * The interface between the proxy and its back end, which is Relevo's nodes (nodes/) or an etcd cluster (over-etcd/).
+ * start.ts creates one of the two back ends. The rest of the proxy works in the same way with both.
  */
 import type { Admitted } from '#core/admission/admission.js';
 import type { MethodName } from '#core/api/methods.js';
@@ -15,7 +15,7 @@ import type { ApiCall, Cluster, Handlers } from './api/handler.js';
 import type { Upstream } from './api/upstream.js';
 import type { Router, RouterConfig } from '../router.js';
 
-/** Carries the router's requests to the nodes. Their states and replies come back as `RouterEvent`s. */
+/** Carries the router's requests to the nodes. The nodes' states and replies come back as `RouterEvent`s. */
 export interface Backend {
   /** The first nodes to dial, and this back end's overrides of the router's defaults. */
   readonly routerConfig: Pick<RouterConfig, 'nodes'> & Partial<RouterConfig>;
@@ -27,7 +27,7 @@ export interface Backend {
 
 /** What a back end knows about its cluster, for logs, metrics, `relevo cluster` and the dashboard. */
 export interface BackendStatus extends ServerReadings {
-  /** The id of the cluster. Until a node has connected, it is a placeholder. */
+  /** The id of the cluster. The id is a placeholder until a node has connected. */
   readonly clusterId: string;
   /** An idle session expires after this time. */
   readonly sessionTimeoutMs: number;
@@ -37,7 +37,7 @@ export interface BackendStatus extends ServerReadings {
   readonly connectionProblems?: ConnectionProblems | undefined;
   /** The nodes that answer, but whose cluster the proxy does not serve. */
   readonly unusedNodes?: readonly NodeReport[];
-  /** All clusters, if the nodes belong to several. Otherwise it is empty. */
+  /** All clusters, if the nodes belong to several clusters. Otherwise the list is empty. */
   readonly conflict?: SeenCluster[];
   /** Returns the name that the node has reported, or an empty string. */
   reportedName(node: number): string;
@@ -55,9 +55,9 @@ export interface ProxyContext {
   readonly clientUrls: () => string[];
   readonly clusterView: () => ClusterView;
   readonly isStopping: () => boolean;
-  /** Returns the endpoints of the API. They exist only after `createServices`. */
+  /** Returns the endpoints of the API. The endpoints exist only after `createServices`. */
   readonly endpoints: () => readonly Endpoint[];
-  /** The timeout of a request that names none. */
+  /** The timeout of a request that sets no timeout itself. */
   readonly requestTimeoutMs: number;
 }
 
@@ -67,11 +67,17 @@ export interface BackendServices {
   /** The methods that the proxy answers itself with this back end, besides those of api/machines.ts. */
   readonly handlers: Partial<Handlers<MethodName>>;
   readonly admin: AdminServer;
-  /** Rejects unless the caller has the role root, or users are off. */
+  /** Rejects unless the caller has the role root, or authentication is disabled. */
   readonly checkRoot: (purpose: Purpose, call: ApiCall) => Promise<unknown>;
-  /** If this is absent, the dashboard checks its viewers through Relevo's own API. */
+  /**
+   * Decides who may see the dashboard. If this field is absent, the dashboard checks its viewers through Relevo's own
+   * API.
+   */
   readonly viewers?: Viewers;
-  /** If this is absent, the router gets the requests of envelope streams unchanged. */
+  /**
+   * Creates the filter for an envelope stream. If this field is absent, the router gets the requests of envelope
+   * streams unchanged.
+   */
   readonly filterStream?: (ports: StreamPorts) => StreamFilter;
   readonly close?: () => void;
 }

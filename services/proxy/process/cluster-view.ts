@@ -1,6 +1,6 @@
 /**
  * Describes the cluster as this proxy sees it, for `relevo cluster`, the readiness check, the metrics and the
- * dashboard. It uses only the states that the nodes have reported, so it also works during an outage.
+ * dashboard. The view uses only the states that the nodes have reported, so it is also available during an outage.
  */
 import { evaluateHealth, unknownNodeState, type ClusterView } from '#runtime/rpc/admin/admin.js';
 import type { NodeState } from '#core/envelope/frames.js';

@@ -1,6 +1,6 @@
 /**
- * Exports the proxy's own metrics to Prometheus (/metrics). The router keeps the counts as plain numbers. They are read
- * only when Prometheus asks, so the export costs a request nothing.
+ * Exports the proxy's own metrics to Prometheus (/metrics). The router keeps the counts as plain numbers. These numbers
+ * are read only when Prometheus asks, so the export costs a request nothing.
  */
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import { bucketReading } from '#runtime/lifecycle/index.js';

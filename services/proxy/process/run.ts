@@ -1,6 +1,6 @@
 /**
- * Runs a proxy as a program: it reads the settings, starts the proxy, and stops it on a signal. It is separate from
- * main.ts, so that tests can run the same program with injected faults.
+ * Runs a proxy as a program: reads the settings, starts the proxy, and stops the proxy on a signal. This file is
+ * separate from main.ts, so that tests can run the same program with injected faults.
  */
 import process from 'node:process';
 import { existsSync } from 'node:fs';
@@ -42,7 +42,7 @@ export function runProxy(argv: readonly string[], rules?: RouterRules): Promise<
 }
 
 /**
- * Records the proxy's address, so that `relevo` commands in the same directory find it. `npm start`, which sets
+ * Records the proxy's address, so that `relevo` commands in the same directory find the proxy. `npm start`, which sets
  * RELEVO_PARENT_PIPE, does this for its own proxies.
  */
 function recordAddress(

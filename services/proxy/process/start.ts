@@ -1,6 +1,7 @@
 /**
- * Assembles a proxy and runs it in this process. It connects the router to its back end and to the client port, serves
- * the API and the dashboard, and shuts all of them down in order. run.ts and the tests start proxies here.
+ * Assembles a proxy and runs it in this process. `RunningProxy` connects the router to its back end and to the client
+ * port, serves the API and the dashboard, and shuts all these parts down in order. run.ts and the tests start proxies
+ * here.
  */
 import type { Server as HttpServer } from 'node:http';
 import type { Socket } from 'node:net';
@@ -85,7 +86,10 @@ const OTHER_SERVICES = ['relevo.v1.Envelopes', 'relevo.v1.Admin', 'relevo.v1.Arc
 const DRAIN_TIMEOUT_MS = 3_000;
 /** How long clients with a session in this process get to leave. Closing their streams makes their writes `unknown`. */
 const LEAVE_TIMEOUT_MS = 500;
-/** In front of etcd, each request becomes a call of its own, which takes far more time. So a share has only 128. */
+/**
+ * In front of etcd, each request becomes a call of its own, which takes far more time. So each request counts as at
+ * least this many bytes, and a share of the fair queue holds only 128 requests.
+ */
 const ETCD_REQUEST_BYTES_MIN = 32 * 1024;
 const ANY_PORT = 0;
 const STOP_POLL_MS = 5;
@@ -107,12 +111,12 @@ export async function startProxy(
 }
 
 export class RunningProxy {
-  /** The TCP ports that the proxy listens on. If 0 is configured, the system picks one. */
+  /** The TCP ports that the proxy listens on. If 0 is configured, the system picks a port. */
   port = 0;
   httpPort = 0;
   readonly #config: ProxyConfig;
   readonly #log: Log;
-  /** The proxy presents the certificate `server` to clients, and `client` to nodes. Each is null without TLS. */
+  /** The proxy presents the certificate `server` to clients, and `client` to nodes. Both are null without TLS. */
   readonly #tlsIdentities: Readonly<Record<'server' | 'client', TlsIdentity | null>>;
   readonly #connectionLimits: DescriptorBudget;
   readonly #clientMemory: ClientMemory;
@@ -122,14 +126,14 @@ export class RunningProxy {
   readonly #backend: Backend & BackendStatus;
   readonly #services: BackendServices;
   readonly #clients: ClientStreams;
-  /** The back end's filter of each envelope stream, if it has any. */
+  /** The back end's filter of each envelope stream, if the back end has filters. */
   readonly #streamFilters = new Map<number, StreamFilter>();
   readonly #upstream: Upstream;
   readonly #dashboardTransport: DashboardTransport;
   readonly #endpoints: readonly Endpoint[];
   readonly #unread: UnreadResponses;
   readonly #cutOff = new CutOffCalls(() => void this.#watchStreams.stop());
-  /** The JSON gateway. It is created for the first HTTP/1.1 connection. */
+  /** The JSON gateway. The gateway is created for the first HTTP/1.1 connection. */
   #gateway: HttpServer | null = null;
   readonly #monitoring: MonitoringDependencies;
   readonly #watchStreams = new WatchStreams();
@@ -137,7 +141,10 @@ export class RunningProxy {
   readonly #setServing: (isServing: boolean) => void;
   #httpServer: HttpPort | null = null;
   readonly #dashboard: DashboardServer;
-  /** The term of the last known leader. Each log line has it, so that it can be matched with the logs of the nodes. */
+  /**
+   * The term of the last known leader. Each log line has this term, so that the line can be matched with the logs of
+   * the nodes.
+   */
   #term: number | undefined;
   #isStopping = false;
   #stopWatchingReadiness: () => void = () => undefined;
@@ -229,7 +236,7 @@ export class RunningProxy {
     return this.#router.view();
   }
 
-  /** Returns why the cluster does not accept requests, as this proxy sees it, or null if it does. */
+  /** Returns why the cluster does not accept requests, as this proxy sees it, or null if the cluster accepts them. */
   notReady(): string | null {
     if (this.#isStopping) return 'the proxy is stopping';
     const { health, conflict } = this.#clusterView();
@@ -242,7 +249,7 @@ export class RunningProxy {
     return reachesNode ? healthText(health) : 'this proxy reaches no node';
   }
 
-  /** Accepts no more requests, finishes those in flight, and closes everything. Takes less than 5 s. */
+  /** Accepts no more requests, finishes the requests in flight, and closes everything. Takes less than 5 s. */
   async stop(): Promise<void> {
     if (this.#isStopping) return;
     this.#isStopping = true;
@@ -253,7 +260,7 @@ export class RunningProxy {
     const leaveDeadline = performance.now() + LEAVE_TIMEOUT_MS;
     while (this.#streamFilters.size > 0 && performance.now() < leaveDeadline)
       await sleep(STOP_POLL_MS);
-    // `inFlight` does not count running watches. They end in the next step.
+    // `inFlight` does not count running watches. Watches end in the next step.
     while (this.view().inFlight > 0 && performance.now() < drainDeadline) await sleep(STOP_POLL_MS);
     await this.#watchStreams.stop();
     this.#dashboard.close();
@@ -271,7 +278,10 @@ export class RunningProxy {
     this.#log('info', 'stopped', { message: 'has stopped' });
   }
 
-  /** Many programs use port 8080. The clients do not need it, so it stops the proxy only if the user has chosen it. */
+  /**
+   * Opens the HTTP port. Many programs use port 8080, and clients do not need the HTTP port. So a port that is in use
+   * stops the proxy only if the user has chosen that port. Otherwise the system picks another port.
+   */
   async #openHttpPort(port: number): Promise<HttpPort> {
     const { host, plaintext, isHttpPortGiven } = this.#config;
     try {
@@ -379,7 +389,7 @@ export class RunningProxy {
         this.#streamFilters.delete(connection);
         this.#eventLoop.handle({ type: 'client-closed', connection });
       },
-      // No proxy stands in front of another one, so a caller that claims to be a proxy counts as a client.
+      // No proxy stands in front of another proxy, so a caller that claims to be a proxy counts as a client.
       proxies: 'client',
     });
   }
@@ -480,7 +490,7 @@ export class RunningProxy {
   readonly #nodeName = (node: number): string => this.#backend.displayName(node);
 }
 
-/** Ends the process after a bug in the router. It throws in a microtask, where no request handler can catch it. */
+/** Ends the process after a bug in the router. Throws in a microtask, where no request handler can catch the error. */
 function crashProcess(error: unknown): void {
   queueMicrotask(() => {
     throw error instanceof Error ? error : new Error(String(error));

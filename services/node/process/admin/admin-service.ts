@@ -33,7 +33,7 @@ export function adminService(dependencies: AdminDependencies): AdminServer {
   };
 }
 
-/** Hashes the keys of this node, or forwards the call to the node that it names. */
+/** Hashes the keys of this node, or forwards the call to the node that the call names. */
 function hashKeysHandler(dependencies: AdminDependencies): AdminServer['hashKeys'] {
   const { config, replica, operators, identity } = dependencies;
   const hasher = new KeysHasher(replica);
@@ -62,7 +62,7 @@ function clientAddress(replica: Replica, node: NodeId): string {
   return address === null ? '' : endpointText(address.host, address.port);
 }
 
-/** Returns the members as this node knows them. Only a leader knows their match indexes. */
+/** Returns the members as this node knows them. Only a leader knows the members' match indexes. */
 function memberList({ replica }: AdminDependencies): MemberList {
   const list = replica.cluster.list('logged');
   const members = list.members.map((member) => {
@@ -98,7 +98,7 @@ function describeSelf({ replica, peers }: AdminDependencies): NodeView {
 
 /**
  * The state of a peer as this node knows it. Every node knows the leader, but only the leader knows the progress of the
- * others. A connected peer is assumed to follow the same leader.
+ * other nodes. A connected peer is assumed to follow the same leader.
  */
 function describePeer({ config, replica, peers }: AdminDependencies, id: NodeId): NodeView {
   const { raft, store } = replica;

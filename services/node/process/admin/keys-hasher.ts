@@ -1,5 +1,5 @@
 /**
- * Computes the SHA-256 that keys.txt would have at a given revision, for the admin service. With it, an operator
+ * Computes the SHA-256 that keys.txt would have at a given revision, for the admin service. With this hash, an operator
  * can compare nodes while writes continue.
  */
 import { createHash } from 'node:crypto';
@@ -16,7 +16,7 @@ const PAUSE_MS = 1;
 
 export class KeysHasher {
   readonly #source: { readonly store: Store };
-  /** Calls run one after the other, so many callers slow the node no more than one. */
+  /** Calls run one after the other, so many callers slow the node no more than one caller does. */
   #queue: Promise<unknown> = Promise.resolve();
 
   constructor(source: { readonly store: Store }) {

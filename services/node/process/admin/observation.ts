@@ -28,7 +28,7 @@ const LOG_ENTRIES_DEFAULT = 60;
 const LOG_ENTRIES_MAX = 500;
 /** The number of past decisions that a new subscriber gets. */
 const LINES_KEPT = 500;
-/** The maximum number of streams. A proxy needs one. */
+/** The maximum number of streams. Each proxy needs one stream. */
 export const SUBSCRIBERS_MAX = 16;
 
 export interface Observed {
@@ -170,7 +170,7 @@ export class Observation {
     subscriber.isBufferFull = !call.write({
       sequence: subscriber.sequence,
       atMs: now,
-      // Log entries show keys and values, so they are left out while this node cannot check permissions.
+      // Log entries show keys and values, so the entries are left out while this node cannot check permissions.
       status: replica.status(now, replica.completeness.knowsRights ? entriesMax : 0),
       // The argument of `slice` is negative: it selects the newest lines, which this subscriber lacks.
       feed: linesSent === this.#lineCount ? [] : this.#feedLines.slice(linesSent - this.#lineCount),
@@ -195,7 +195,10 @@ export class Observation {
   }
 }
 
-/** Changes whenever there is something new to report. It uses the due times of timers, not their remaining times. */
+/**
+ * Returns a string that changes whenever there is something new to report. The string has the due times of timers, not
+ * their remaining times.
+ */
 function fingerprint({ raft, store, failure, completeness }: Replica): string {
   const { role, term, leader, lastIndex, durableIndex, commitIndex, election } = raft;
   const due = raft.timers().map((timer) => Math.round(timer.due));

@@ -1,7 +1,7 @@
 /**
- * Implements the gRPC service relevo.v1.Observer, which proxies call for the dashboard. It streams the status of
- * this node, shows its data files, and injects faults if the entry point allows that. With authentication, it
- * needs the role root.
+ * Implements the gRPC service relevo.v1.Observer, which proxies call for the dashboard. The service streams the status
+ * of this node, shows its data files, and injects faults if the entry point allows that. While authentication is
+ * enabled, a caller needs the role root.
  */
 import { status, type sendUnaryData } from '@grpc/grpc-js';
 import type { ObserverServer, ReadFileRequest } from '#proto/generated/relevo/v1/observe.js';
@@ -17,7 +17,7 @@ export interface ObserverDependencies {
   readonly operators: Operators;
   readonly dataDirectory: string;
   readonly observation: Observation;
-  /** It is null in a deployed node, which allows no fault injection. */
+  /** Null in a deployed node, which allows no fault injection. */
   readonly faultInjector: FaultInjector | null;
 }
 

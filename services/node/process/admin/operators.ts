@@ -1,7 +1,7 @@
 /**
  * Authorizes the calls that a node answers outside its replica: `HashKeys`, and the service `Observer`. The rule and the
  * audit record are those of the query `CheckRights`. But these calls also diagnose a node that serves no requests, so
- * they read the replica's state directly.
+ * this class reads the replica's state directly.
  */
 import type { ServerUnaryCall } from '@grpc/grpc-js';
 import { asAdmitted } from '#core/admission/admission.js';
@@ -22,7 +22,10 @@ export type OperatorCall = Pick<ServerUnaryCall<unknown, unknown>, 'metadata' | 
 /** The connection of this module's reads. No stream has this id. */
 export const LOCAL_CONNECTION = Number.MAX_SAFE_INTEGER;
 const READ_TIMEOUT_MS = 1_000;
-/** These neither show nor change data. They also work while the state is incomplete, and may lack the users. */
+/**
+ * The calls that neither show nor change data. These calls also work while the state is incomplete, although such a
+ * state may lack the users.
+ */
 const LENIENT_PURPOSES: readonly Purpose[] = ['observe', 'inflict fault'];
 
 export class Operators {
@@ -43,7 +46,7 @@ export class Operators {
     this.#audit = audit;
   }
 
-  /** Resolves with an error, or with null if the call is allowed. It renews the login, and audits a denial. */
+  /** Resolves with an error, or with null if the call is allowed. Also renews the login, and audits a denial. */
   async authorize(call: OperatorCall, purpose: Purpose): Promise<UnaryError | null> {
     const caller = callerOf(call);
     // The login or the role may be newer than this node's state.
@@ -79,7 +82,9 @@ export class Operators {
     }
   }
 
-  /** Makes a linearizable read that needs no right. Without a leader it fails, and the present state decides. */
+  /**
+   * Makes a linearizable read that needs no permission. Without a leader the read fails, and the present state decides.
+   */
   #catchUp({ address }: Caller): Promise<void> {
     const request = emptyRequest(++this.#lastId, RequestKind.read);
     request.method = METHODS.ListAlarms.number;

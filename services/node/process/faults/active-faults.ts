@@ -1,6 +1,6 @@
 /**
- * Keeps the faults that are injected into this process. The observer service adds and removes them, and the
- * breakable disk and network consult them. Each fault ends by itself, so that a forgotten one does not break a
+ * Keeps the faults that are injected into this process. The observer service adds and removes faults, and the breakable
+ * disk and network read the current faults. Each fault ends by itself, so that a forgotten fault does not break a
  * cluster for ever.
  */
 import type { InflictRequest } from '#proto/generated/relevo/v1/observe.js';
@@ -22,7 +22,7 @@ export class ActiveFaults implements FaultInjector {
   /** The timer that ends each cut, by the id of its target. */
   readonly #cutTimers = new Map<number, NodeJS.Timeout>();
   #diskFault: { readonly how: DiskFault; readonly timer: NodeJS.Timeout } | null = null;
-  /** `attach` sets these two, because the faults exist before the node does. */
+  /** `attach` sets these two callbacks, because the faults exist before the node does. */
   #sendToReplica: (event: ReplicaEvent) => void = () => undefined;
   #onChange: () => void = () => undefined;
   readonly #diskListeners: (() => void)[] = [];

@@ -1,6 +1,6 @@
 /**
- * Wraps the real disk of a node, and makes it hang, be full, or fail while `ActiveFaults` has such a fault. So the
- * dashboard and the lessons can show these failures with real processes.
+ * Wraps the real disk of a node, and makes the disk hang, be full, or fail while `ActiveFaults` has such a fault. So
+ * the dashboard and the lessons can show these failures with real processes.
  */
 import type { DiskCompletion, DiskErrorCode, DiskRequest, Steps } from '#core/storage/index.js';
 import type { NodeDisk } from '../environment.js';
@@ -72,7 +72,7 @@ export class BreakableDisk implements NodeDisk {
 
   #failRequest({ id }: DiskRequest, code: DiskErrorCode): void {
     const message = `injected fault: the disk is ${code === 'full' ? 'full' : 'broken'}`;
-    // Like a real disk, it never completes a request during `submit`.
+    // Like a real disk, this disk never completes a request during `submit`.
     setImmediate(() => this.#deliver([{ id, result: { ok: false, code, message } }]));
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Wraps the real network of a node, and drops what it sends over the links that `ActiveFaults` has cut. Incoming
+ * Wraps the real network of a node, and drops what the node sends over the links that `ActiveFaults` has cut. Incoming
  * messages still arrive, so the dashboard and the lessons can also show a link that fails in one direction.
  */
 import type { Network } from '../../ports.js';

@@ -1,6 +1,6 @@
 /**
  * Runs a normal node with a disk and a network into which faults can be injected. Only the entry points in
- * this directory and those of the exercises use it, so a deployed node contains no such code.
+ * this directory and the entry points of the exercises use this function, so a deployed node contains no such code.
  */
 import process from 'node:process';
 import { FileDisk } from '../disk.js';

@@ -13,7 +13,7 @@ const POLL_MS = 10;
 /** The maximum wait. A node that does not arrive in this time has failed, and its log says why. */
 const WAIT_MS_MAX = 30_000;
 
-/** `setting` is the value of START_LINE. Without one, the node does not wait. */
+/** `setting` is the value of START_LINE. Without this setting, the node does not wait. */
 export async function waitAtStartLine(setting: string | undefined): Promise<void> {
   const [, count = '', directory = ''] = /^(\d+):(.+)$/.exec(setting ?? '') ?? [];
   if (directory === '') return;

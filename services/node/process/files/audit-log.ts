@@ -1,5 +1,5 @@
 /**
- * Writes the file that AUDIT_LOG names, with one JSON object in each line (docs/tls.md). It implements
+ * Writes the file that AUDIT_LOG names, with one JSON object in each line (docs/tls.md). This class implements
  * `Ports.audit`. Requests never wait for this file: lines are buffered, a failed write is retried, and lost lines
  * are reported in the process's log. The file is rotated, because it is often on the disk of the data.
  */
@@ -18,12 +18,21 @@ const FILE_BYTES_MAX = 16 * 1024 * 1024;
 const OLD_FILES_MAX = 4;
 /** When this many characters are buffered, further lines are lost. */
 const BUFFERED_CHARS_MAX = 4 * 1024 * 1024;
-/** Above this, records of refusals are dropped and long subjects truncated, to keep room for executed actions. */
+/**
+ * Above this many buffered characters, records of refusals are dropped and long subjects truncated, to keep room for
+ * executed actions.
+ */
 const HIGH_WATER_CHARS = BUFFERED_CHARS_MAX / 2;
-/** Anyone can cause refusals. Without a limit, they would push the executed actions out of the old files within minutes. */
+/**
+ * Anyone can cause refusals. Without a limit, refusals would push the executed actions out of the old files within
+ * minutes.
+ */
 const REFUSAL_BURST = 2_000;
 const REFUSALS_PER_SECOND = 5;
-/** A subject beyond the short length is long, like that of a large transaction. Only long subjects have a limited rate. */
+/**
+ * A subject above `SHORT_SUBJECT_LENGTH`, such as the keys of a large transaction, counts as long. Long subjects are
+ * rate-limited: above the rate, they are cut to the short length.
+ */
 const SHORT_SUBJECT_LENGTH = 1_024;
 const LONG_SUBJECT_LENGTH = 32 * 1_024;
 const LONG_SUBJECT_BURST = 100;
@@ -47,7 +56,7 @@ export class AuditLog {
     performance.now(),
   );
   #lines: string[] = [];
-  /** The characters in these lines, and in those that are being written. */
+  /** The number of characters in `#lines`, and in the lines that are being written. */
   #bufferedChars = 0;
   #flushing: Promise<void> | null = null;
   #isClosed = false;
@@ -73,7 +82,8 @@ export class AuditLog {
       this.#lostLines.add('too many lines wait for the disk');
       return;
     }
-    // The rate of executed actions has no limit here, because a user could then hide an action behind a flood of others.
+    // The rate of executed actions has no limit here, because a user could then hide an action behind a flood of other
+    // actions.
     if (refusal !== undefined && !this.#refusals.tryTake(now)) {
       this.#lostLines.add('too many refusals');
       return;
@@ -112,7 +122,7 @@ export class AuditLog {
     this.#lostLines.reportNow();
   }
 
-  /** Reopens the file for each batch, so that an operator can move it away. */
+  /** Reopens the file for each batch, so that an operator can move the file away. */
   async #flush(): Promise<void> {
     let hasFailed = false;
     while (this.#lines.length > 0) {

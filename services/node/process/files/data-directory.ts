@@ -1,6 +1,6 @@
 /**
- * Creates the data directory at the start of a node, so that it survives a power failure, and checks who owns its
- * files. A wrong owner would otherwise show up much later, as a failed write.
+ * Creates the data directory at the start of a node, so that the directory survives a power failure, and checks who
+ * owns the files in it. A wrong owner would otherwise show up much later, as a failed write.
  */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
@@ -15,8 +15,8 @@ import { shellQuote } from '#core/text/shell-quote.js';
 
 /**
  * Creates `directory` and its missing parents, and syncs each parent that got a new entry. If the directory exists, its
- * parent is synced too, because a process that created it may have crashed before its sync. Returns the synced
- * directories. Throws `StartRefused`.
+ * parent is synced too, because the process that created the directory may have crashed before syncing the parent.
+ * Returns the synced directories. Throws `StartRefused`.
  */
 export async function makeDataDirectory(directory: string): Promise<string[]> {
   const absolute = resolve(directory);
@@ -51,7 +51,7 @@ function isEtcdDataDirectory(directory: string): boolean {
 /** Returns a name that a node would change in a directory that no node has used, or null. */
 function findForeignFile(directory: string): string | null {
   const names = listIfReadable(directory);
-  // A node takes its lock before it creates any other file, so that also marks a first start that has crashed.
+  // A node takes its lock before it creates any other file, so a lock file also marks a first start that has crashed.
   if (names.some((name) => name === 'identity.json' || isLockFile(directory, name))) return null;
   // An empty folder may be the mount point of another disk.
   const isUsedFolder = (name: string): boolean =>
@@ -105,7 +105,7 @@ async function makeWithParents(directory: string): Promise<string[]> {
   const parent = dirname(directory);
   const syncedDirectories = parent === directory ? [] : await makeWithParents(parent);
   await mkdir(directory, DIRECTORY_MODE).catch((error: unknown) => {
-    // Another node that starts at the same time may have made it.
+    // Another node that starts at the same time may have made the directory.
     if (!existsSync(directory)) throw error;
   });
   await syncDirectory(parent);

@@ -1,6 +1,6 @@
 /**
- * Fences off the previous owner of a data directory. A node calls it when it takes over the lock from a process
- * that has stopped renewing it, but may still be alive.
+ * Fences off the previous owner of a data directory. A node calls `detachLog` when it takes over the lock from a
+ * process that has stopped renewing the lock, but may still be alive.
  */
 import { copyFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -9,7 +9,8 @@ import { listDirectory, syncDirectory, syncPath } from '../disk.js';
 
 /**
  * Replaces each segment of the log by a copy. Another process that owned the directory may have been paused in the
- * middle of a write. When it continues, it writes to its open file, which no longer has a name, instead of the copy.
+ * middle of a write. When that process continues, it writes to its open file, which no longer has a name, instead of
+ * the copy.
  */
 export async function detachLog(directory: string): Promise<void> {
   const log = path.join(directory, 'log');

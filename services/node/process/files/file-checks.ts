@@ -1,7 +1,7 @@
 /**
- * Checks the files of a running node each second, and before it stops, because people open them in editors. It
- * also keeps the commit index in committed.json. With that file, the next start notices a log that was shortened
- * after the last check.
+ * Checks the files of a running node each second, and before the node stops, because people open these files in
+ * editors. This class also keeps the commit index in committed.json. With that file, the next start notices a log that
+ * was shortened after the last check.
  */
 import { constants } from 'node:fs';
 import { writeFile } from 'node:fs/promises';

@@ -1,7 +1,7 @@
 /**
- * What a file must contain: its size, its CRC-32, and a copy of its bytes while it is small enough. `GuardedFile`
- * uses it to detect and repair a change by another program. The copy is kept in blocks, so that appending never
- * moves it.
+ * What a file must contain: its size, its CRC-32, and a copy of its bytes while the file is small enough. `GuardedFile`
+ * uses this content to detect and repair a change by another program. The copy is kept in blocks, so that appending
+ * never moves the earlier bytes.
  */
 import { crc32 } from '#core/storage/index.js';
 
@@ -9,8 +9,8 @@ const BLOCK_BYTES = 64 * 1024;
 /** Enough for one segment of the log. */
 const SPARE_BLOCKS_MAX = 256;
 /**
- * The blocks of dropped copies. Each segment of the log reuses those of the previous one. Otherwise every byte of the log would
- * become garbage that only a full collection frees.
+ * The blocks of dropped copies. Each segment of the log reuses the blocks of the previous segment. Otherwise every byte
+ * of the log would become garbage that only a full collection frees.
  */
 const spareBlocks: Uint8Array[] = [];
 

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { SNAPSHOTS, PARTIAL, UNFINISHED } from '#core/storage/index.js';
 
 const GIB = 1024 ** 3;
-/** A disk has room if this fraction of it is free, or a GiB if that is less. */
+/** A disk has room if this fraction of it is free, or one GiB, whichever is less. */
 const FREE_FRACTION_MIN = 0.05;
 
 /** Whether the disk will have room after a restart. */
@@ -21,7 +21,7 @@ export async function spareBytes(dataDirectory: string): Promise<number> {
   return spareBytesOf(await statfs(dataDirectory));
 }
 
-/** The synchronous form of `spareBytes`. It returns 0 if the disk cannot be measured. */
+/** The synchronous form of `spareBytes`. Returns 0 if the disk cannot be measured. */
 export function spareBytesNow(dataDirectory: string): number {
   try {
     return spareBytesOf(statfsSync(dataDirectory));
@@ -34,7 +34,7 @@ function spareBytesOf({ bavail, blocks, bsize }: StatsFs): number {
   return bavail * bsize - Math.min(GIB, blocks * bsize * FREE_FRACTION_MIN);
 }
 
-/** The size of interrupted snapshots. The next start removes them, and often they have filled the disk. */
+/** The size of interrupted snapshots. The next start removes these files, which are often the cause of a full disk. */
 export async function unfinishedBytes(dataDirectory: string): Promise<number> {
   const directory = join(dataDirectory, SNAPSHOTS);
   const names = await readdir(directory).catch((): string[] => []);

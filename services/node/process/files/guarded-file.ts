@@ -2,8 +2,8 @@
  * A file that `FileDisk` keeps open, and protects against other programs. People open the text files of a node in
  * editors, and one careless save could destroy acknowledged entries.
  *
- * The class notices when the file is replaced, changed or removed. It then writes the file again, from memory or
- * from its old descriptor, if that copy has the right checksum. Otherwise it throws, and the node stops.
+ * The class notices when the file is replaced, changed or removed. The class then writes the file again, from memory or
+ * from its old descriptor, if that copy has the right checksum. Otherwise the class throws, and the node stops.
  */
 import {
   constants,
@@ -45,7 +45,10 @@ export interface RepairPorts {
   readonly root: string;
   /** Makes sure that the directory exists. Rejects if this process no longer owns the data directory. */
   prepare(directory: string): Promise<void>;
-  /** Saves the other program's file in quarantine/. Returns its name there, or null if there is no such file. */
+  /**
+   * Saves the other program's file in quarantine/. Returns the name of the saved file, or null if there is no such
+   * file.
+   */
   quarantine(name: string, change: Change): Promise<string | null>;
   /** Renames a file, and waits while another program prevents that. Both paths include `root`. */
   replace(from: string, to: string): Promise<void>;
@@ -53,7 +56,7 @@ export interface RepairPorts {
   finish(name: string, change: Change, quarantinedName: string | null): Promise<void>;
 }
 
-/** Its methods run one at a time. Those that write reject if the file was changed and cannot be repaired. */
+/** The methods run one at a time. The methods that write reject if the file was changed and cannot be repaired. */
 export class GuardedFile {
   readonly #ports: RepairPorts;
   #name: string;
@@ -62,7 +65,7 @@ export class GuardedFile {
   /** A second descriptor with O_DSYNC: its writes return when they are durable. Opened when first needed. */
   #dsyncHandle: FileHandle | null = null;
   #isUnsynced = true;
-  /** A write is in progress or has failed, so the file may be longer than its content. */
+  /** True if a write is in progress or has failed. The file may then be longer than `#content`. */
   #hasIncompleteWrite = false;
   #isClosed = false;
   #copyBytesMax = SMALL_FILE_BYTES;
@@ -100,7 +103,7 @@ export class GuardedFile {
 
   /** Sets whether to keep a copy in memory even of a large file. The next `check` reads a missing copy. */
   keepInMemory(isKept: boolean): void {
-    // It waits for its turn, because a repair may be reading the copy.
+    // The change waits in the queue, because a repair may be reading the copy.
     this.#queue = this.#queue.then(() => {
       this.#copyBytesMax = isKept ? Infinity : SMALL_FILE_BYTES;
       this.#content.limitCopy(this.#copyBytesMax);
@@ -122,7 +125,7 @@ export class GuardedFile {
     return data.subarray(0, bytesRead);
   }
 
-  /** Appends the bytes. With `isDurable`, it resolves only when the whole file is on the disk. */
+  /** Appends the bytes. With `isDurable`, the promise resolves only when the whole file is on the disk. */
   append(data: Uint8Array, isDurable: boolean): Promise<void> {
     return this.#guardedWrite(async () => {
       // A write with O_DSYNC makes only its own bytes durable, not earlier ones.
@@ -192,8 +195,8 @@ export class GuardedFile {
   }
 
   /**
-   * Checks before the write, because the write hides an earlier change of size and time. Checks after it, because the
-   * node may acknowledge only what a restart would find under this name.
+   * Checks the file before the write, because the write hides an earlier change of size and time. Checks again after
+   * the write, because the node may acknowledge only what a restart would find under this name.
    */
   #guardedWrite(operation: () => Promise<void>): Promise<void> {
     return this.#enqueue(async () => {
@@ -227,7 +230,10 @@ export class GuardedFile {
     return actual !== null && isEqual(actual, { size, crc });
   }
 
-  /** Repairs the file until the path leads to this descriptor, with the right and durable content. Throws if it cannot. */
+  /**
+   * Repairs the file until the path leads to this descriptor, with the right and durable content. Throws if the repair
+   * is impossible.
+   */
   async #verifyOrRepair(): Promise<void> {
     for (;;) {
       const actual = statOrUndefined(this.#path);
@@ -242,7 +248,7 @@ export class GuardedFile {
       try {
         if (await this.#repair(change)) continue;
       } catch (error) {
-        // The caller must not see these errors: it would repeat a write that is already done.
+        // The caller must not see these errors: the caller would repeat a write that is already done.
         if (!isOutOfDescriptors(error) && !isFileBusy(error)) throw error;
         await pause(NO_DESCRIPTOR_PAUSE_MS);
         continue;
@@ -258,7 +264,7 @@ export class GuardedFile {
   }
 
   async #detectChange(): Promise<Change | null> {
-    // Inode numbers may need all 64 bits. The quick checks use rounded ones, which cost less.
+    // Inode numbers may need all 64 bits. The quick checks use rounded numbers, which cost less.
     const actual = statSync(this.#path, { bigint: true, throwIfNoEntry: false });
     if (actual === undefined) return 'removed';
     if (!isSameFile(actual, await this.#handle.stat({ bigint: true }))) return 'replaced';
@@ -268,7 +274,10 @@ export class GuardedFile {
     return actual.size > this.size && !this.#hasIncompleteWrite ? 'extended' : null;
   }
 
-  /** Returns false if there is no complete copy. It makes a new file, because an editor may still write to the old one. */
+  /**
+   * Returns false if there is no complete copy. The repair makes a new file, because an editor may still write to the
+   * old file.
+   */
   async #repair(change: Change): Promise<boolean> {
     await this.#ports.prepare(dirname(this.#name));
     const temporaryPath = `${this.#path}.repair${UNFINISHED}`;
@@ -282,7 +291,7 @@ export class GuardedFile {
       if (!isEqual(written, this.#content)) return false;
       await otherHandle.sync();
       const quarantinedName = await this.#ports.quarantine(this.#name, change);
-      // The swap adopts the new file. The old one is closed first, because Windows cannot replace an open file.
+      // The swap adopts the new file. The old file is closed first, because Windows cannot replace an open file.
       [this.#handle, otherHandle] = [otherHandle, this.#handle];
       await otherHandle.close();
       await this.#dsyncHandle?.close();
@@ -318,7 +327,7 @@ type Summary = Pick<FileContent, 'size' | 'crc'>;
 
 const isEqual = (a: Summary, b: Summary): boolean => a.size === b.size && a.crc === b.crc;
 
-/** At most the first `size` bytes. Each part is valid until the next one is read. */
+/** At most the first `size` bytes. Each part is valid until the next part is read. */
 async function* readChunks(handle: FileHandle, size: number): AsyncIterable<Uint8Array> {
   const buffer = new Uint8Array(Math.min(size, READ_CHUNK_BYTES));
   for (let at = 0; at < size;) {
@@ -336,9 +345,10 @@ async function readContent(parts: ByteSource, copyBytesMax: number): Promise<Fil
 }
 
 /**
- * A descriptor whose writes return when the data is durable. It needs one trip through the thread pool, where a write
- * and a sync need two. Only on Linux, where a write with O_DSYNC equals a write and an fdatasync (open(2)); on macOS it
- * does not flush the drive's cache. Returns null elsewhere or on an error; the caller then syncs.
+ * A descriptor whose writes return when the data is durable. Such a write needs one trip through the thread pool, where
+ * a write and a sync need two trips. Used only on Linux, where a write with O_DSYNC equals a write and an fdatasync
+ * (open(2)); on macOS, O_DSYNC does not flush the drive's cache. Returns null elsewhere or on an error; the caller then
+ * syncs.
  */
 async function openWithDsync(path: string): Promise<FileHandle | null> {
   if (process.platform !== 'linux') return null;

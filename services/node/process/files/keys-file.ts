@@ -1,7 +1,7 @@
 /**
  * Keeps keys.txt up to date, which shows the current keys and values to people (docs/files.md). The
  * process calls `update` after each event, and `KeysFileSchedule` decides when to write. The file does not go
- * through the storage, because the node never loads it, and a failure must not stop the node.
+ * through the storage, because the node never loads the file, and a failure must not stop the node.
  */
 import { constants, type Stats } from 'node:fs';
 import { open, rm, type FileHandle } from 'node:fs/promises';
@@ -22,12 +22,15 @@ import { isUnchanged, statOrUndefined } from './guarded-file.js';
 /** keys.txt is synced after this many bytes, because a sync of the Raft log may wait for all unsynced data. */
 const UNSYNCED_BYTES_MAX = 2 * 1024 * 1024;
 
-/** The first line begins with one of these. They have the same length, so one can replace the other in place. */
+/**
+ * The first line begins with one of these headers. Both have the same length, so one header can replace the other in
+ * place.
+ */
 const CURRENT_HEADER = '# revision ';
 const OUTDATED_HEADER = '# outdated ';
 
 export interface KeysSource {
-  /** The current state. It becomes another object when the leader's snapshot is installed. */
+  /** The current state. A new `Store` replaces this object when the leader's snapshot is installed. */
   readonly store: Store;
   readonly raft: { readonly commitIndex: number; readonly leader: number | null };
 }
@@ -44,7 +47,10 @@ export class KeysFile {
   #isClosed = false;
   #isFailing = false;
   #failureCount = 0;
-  /** Reveals changes by other programs. It is undefined during a write, and when the file must be rewritten anyway. */
+  /**
+   * The result of `stat` after the last write, which reveals changes by other programs. Undefined during a write, and
+   * when the file must be rewritten anyway.
+   */
   #lastStats: Stats | undefined;
 
   /** `address` is the `host:port` at which clients reach this node. */
@@ -134,7 +140,7 @@ export class KeysFile {
     const temporaryPath = this.#path + UNFINISHED;
     try {
       await this.#assertFreeSpace(store, 0);
-      // The claim is this process's time-limited lock on the directory. It may have lapsed during an `await`.
+      // The claim is this process's time-limited lock on the directory. The claim may have expired during an `await`.
       await this.#claim.waitUntilValid();
       const file = await open(temporaryPath, 'wx', FILE_MODE);
       const isComplete = await this.#writeListing(file, listing, store).finally(() => file.close());
@@ -157,7 +163,10 @@ export class KeysFile {
     this.#isFailing = false;
   }
 
-  /** Returns false if the node stops, is short of memory, or has replaced its store. It pauses during a failover. */
+  /**
+   * Returns false if the node stops, is short of memory, or has replaced its store. The writing pauses during a
+   * failover.
+   */
   async #writeListing(file: FileHandle, listing: KeyListing, store: Store): Promise<boolean> {
     let writtenBytes = 0;
     let syncedBytes = 0;

@@ -1,6 +1,6 @@
 /**
  * Saves the last IP addresses of the peers in the data directory, so that a restarted node finds its peers while DNS is
- * not available. Only host names are saved; if there are none, there is no file.
+ * not available. Only host names are saved; if no peer has a host name, there is no file.
  */
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import type { Log } from '#runtime/telemetry/index.js';
 
 const FILE = 'addresses.json';
 
-/** Returns the resolver for `Peers`. It starts with the saved addresses, and saves each change. */
+/** Returns the resolver for `Peers`. The resolver starts with the saved addresses, and saves each change. */
 export async function openAddressCache(directory: string, log: Log): Promise<HostNames> {
   const path = join(directory, FILE);
   let writing = Promise.resolve();

@@ -1,6 +1,6 @@
 /**
- * Finds out which cluster a node without data belongs to. It asks the nodes in the setting NODES at its start, and again
- * each second until it has data. `node/cluster-choice.ts` decides.
+ * Finds out which cluster a node without data belongs to. The node asks the nodes in the setting NODES at its start,
+ * and again each second until it has data. `node/cluster-choice.ts` decides.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
@@ -21,15 +21,22 @@ import {
 } from '../../cluster-choice.js';
 import type { Replica } from '../../replica.js';
 
-/** The first `ConnectTimeout`. It is short, because the other hosts of a new cluster may not exist yet. */
+/**
+ * The initial value of the `ConnectTimeout` for a query. This timeout is short, because the other hosts of a new
+ * cluster may not exist yet.
+ */
 const QUERY_TIMEOUT_MS = 1_000;
-/** These take 7 s together. A frozen node must not prevent the start of the others. */
+/**
+ * The maximum number of attempts to ask a slow node. These attempts take 7 s together. A frozen node must not prevent
+ * the start of the others.
+ */
 const SLOW_ATTEMPTS_MAX = 3;
 const RETRY_MS = 1_000;
 
 /**
  * Asks the other nodes, with this TLS identity. Returns the cluster for which the data directory must be initialised, or
- * null if it stays in `own`, which is null for a blank directory. Throws `StartRefused` if the cluster has another name.
+ * null if the directory stays in the cluster `own`. `own` is null for a blank directory. Throws `StartRefused` if the
+ * cluster has another name.
  */
 export async function findCluster(
   config: NodeConfig,
@@ -44,8 +51,8 @@ export async function findCluster(
 }
 
 /**
- * Keeps asking the other nodes while this one runs without data, and logs for whom it waits. Resolves to true when it
- * belongs to another cluster, and to false when it has data, or the signal is aborted.
+ * Keeps asking the other nodes while this node runs without data, and logs for which nodes it waits. Resolves to true
+ * when this node belongs to another cluster, and to false when this node has data, or the signal is aborted.
  */
 export async function waitForOtherCluster(
   config: NodeConfig,
@@ -55,7 +62,7 @@ export async function waitForOtherCluster(
   signal: AbortSignal,
 ): Promise<boolean> {
   const isOver = (): boolean => signal.aborted || replica.raft.lastIndex > 0;
-  // The rounds share one timeout, so that it can grow further on a slow network.
+  // The rounds share one timeout, so that the timeout can grow further on a slow network.
   const timeout = new ConnectTimeout(QUERY_TIMEOUT_MS);
   let logged: string | null = null;
   while (true) {
@@ -84,9 +91,9 @@ function configuredCluster({ clusterId, nodes }: NodeConfig): FoundCluster {
 }
 
 /**
- * Throws `StartRefused` if this node has always been a cluster of its own, but NODES lists others. It would serve
- * alone, and its operator would believe that the data is replicated. That happens when machines are cloned from an
- * image with the data of a test run.
+ * Throws `StartRefused` if this node has always been a cluster of its own, but NODES lists other nodes. The node would
+ * serve alone, and its operator would believe that the data is replicated. That happens when machines are cloned from
+ * an image with the data of a test run.
  */
 export function refuseSingleNodeData(
   config: NodeConfig,
@@ -105,7 +112,7 @@ export function refuseSingleNodeData(
   );
 }
 
-/** It asks slow nodes again, with a longer timeout, because they may have data. */
+/** Asks the other nodes for their cluster. Slow nodes may have data, so they are asked again with a longer timeout. */
 async function askNodes(
   config: NodeConfig,
   tlsIdentity: TlsIdentity | null,

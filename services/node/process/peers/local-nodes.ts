@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { NodeConfig } from '#runtime/config/index.js';
 import { LOCK_FILE, readLock } from '#runtime/lifecycle/lock/record.js';
 
-/** A lock file that is older than this has no owner, because a running node writes it each second. */
+/** A lock file that is older than this time has no owner, because a running node writes its lock file each second. */
 const LOCK_STALE_MS = 5_000;
 
 /** Followers try the first node last, so that `npm run leader` gets that same node after a restart. */

@@ -25,7 +25,9 @@ type RaftBody = Exclude<
   { $case: 'forwardRequest' | 'forwardReply' | 'leadershipRequest' | 'stateHashes' }
 >;
 
-/** Only Raft messages have a term; the others get 0. `log` must still contain the entries of an append request. */
+/**
+ * Only Raft messages have a term; the other messages get 0. `log` must still contain the entries of an append request.
+ */
 export function toWire(message: PeerMessage, log: LineSource): PeerFrame {
   return message.type === 'raft'
     ? { term: message.message.term, kind: toBody(message.message, log) }
@@ -60,7 +62,8 @@ function toBody(value: Message | Exclude<PeerMessage, { type: 'raft' }>, log: Li
       const { previous, entries, commitIndex, confirmed } = value;
       const first = entries[0];
       const last = entries.at(-1);
-      // Checksums are chained: each depends on the one before. So the receiver needs that of the previous entry.
+      // Checksums are chained: each checksum depends on the previous checksum. So the receiver needs the checksum of
+      // the previous entry.
       const previousChain = log.chainAt(previous.index);
       const lines = first && last ? log.linesBetween(first.index, last.index) : NO_BYTES;
       return {

@@ -1,10 +1,10 @@
 /**
- * Connects a replica to the other nodes. It has one outgoing and one incoming gRPC stream for each peer, follows
- * the membership, and turns what happens on the streams into events of the replica.
+ * Connects a replica to the other nodes. This class has one outgoing and one incoming gRPC stream for each peer,
+ * follows the membership, and turns what happens on the streams into events of the replica.
  *
  * Each stream begins with a greeting, in which a node names its cluster, its data directory and its release. No
- * messages are exchanged with a peer whose data directory the replica rejects (`node/members.ts`), or that it
- * refuses as a stranger (`node/removal.ts`).
+ * messages are exchanged with a peer whose data directory the replica rejects (`node/members.ts`), or with a peer that
+ * is refused because it is not a member (`node/removal.ts`).
  */
 import { isMember, nodeId, type NodeId, allMembers } from '#core/raft/index.js';
 import type { NodeState } from '#core/envelope/frames.js';
@@ -127,7 +127,7 @@ export class Peers {
 
   /**
    * Connects to the other members. Call it again when the members change. A node that is not a member also connects to
-   * the nodes in NODES, so that they learn its address.
+   * the nodes in NODES, so that those nodes learn its address.
    */
   connect(): void {
     const members = allMembers(this.#replica.raft.membership).map(Number);
@@ -167,7 +167,7 @@ export class Peers {
     return (this.#links.get(peer)?.connected ?? false) && this.checkPeer(peer) === null;
   }
 
-  /** Why this node rejects the peer, or null if it accepts it. */
+  /** Returns why this node rejects the peer, or null if the peer is accepted. */
   checkPeer(peer: number): string | null {
     const greeting = this.#greetings.get(nodeId(peer));
     return greeting === undefined
@@ -189,8 +189,8 @@ export class Peers {
   }
 
   /**
-   * Ends the streams of the peers that this node now refuses. They connect again, and get the reason, or prove with a newer
-   * greeting that their directory is recorded. Stops this node if it was removed.
+   * Ends the streams of the peers that this node now refuses. These peers connect again, and get the reason, or prove
+   * with a newer greeting that their directory is recorded. Stops this node if this node itself was removed.
    */
   #enforceRemovals(): void {
     for (const peer of this.#incomingPeers) {
@@ -234,7 +234,7 @@ export class Peers {
     });
   }
 
-  /** A node that this one has never met has no known name. */
+  /** Returns the name of a peer, or its address if the name is not known yet. */
   #nameOf(node: number): string {
     const name = this.#replica.nameOf(node) ?? this.#greetings.get(nodeId(node))?.name;
     return name || `the node at ${this.#replica.addressesOf(nodeId(node)).join(' or ')}`;
@@ -339,7 +339,7 @@ export class Peers {
   /** Drops the whole batch if one message is malformed. Raft repeats important messages. */
   #receive(from: NodeId, batch: readonly PeerFrame[], bytes: number): void {
     if (this.#isRejected(from)) return;
-    // A node that was away may not know its leader as a member yet, and must still answer it.
+    // A node that was away may not know its leader as a member yet, and must still answer that leader.
     if (!this.#links.has(from) && !this.#isClosed) this.#links.set(from, this.#openLink(from));
     let messages: PeerMessage[];
     try {

@@ -1,6 +1,6 @@
 /**
  * Exports the metrics of a node that have etcd's names, labels and buckets, so that dashboards and alerts for etcd
- * work with Relevo. None of them has a second name in `node-metrics.ts`.
+ * work with Relevo. None of these metrics has a second name in `node-metrics.ts`.
  */
 import { bucketReading } from '#runtime/lifecycle/index.js';
 import { isHalted } from '#runtime/rpc/admin/cluster-health.js';
@@ -9,7 +9,7 @@ import { allMembers } from '#core/raft/index.js';
 import { ROUND_TRIP_BOUNDS_MS, type PeerTraffic } from '../../status/peer-traffic.js';
 import type { RunningNode } from '../start.js';
 
-/** Converts the bounds of buckets. They are rounded, so that their labels equal etcd's. */
+/** Converts the bounds of buckets. The bounds are rounded, so that their labels equal etcd's. */
 const toSeconds = (boundsMs: readonly number[]): number[] =>
   boundsMs.map((ms) => Number((ms / 1_000).toPrecision(10)));
 

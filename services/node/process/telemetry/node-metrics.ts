@@ -216,7 +216,7 @@ function addStateMetrics(metrics: Metrics, { replica }: RunningNode): void {
   );
 }
 
-/** The free bytes on the disk of the directory, or -1 if they are unknown. */
+/** The free bytes on the disk of the directory, or -1 if that number is unknown. */
 function freeBytes(directory: string): number {
   try {
     const { bavail, bsize } = statfsSync(directory);

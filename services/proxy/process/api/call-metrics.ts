@@ -54,7 +54,7 @@ export class MethodCounters {
   bytesReceived = 0;
   bytesSent = 0;
 
-  /** `isTimed` says whether the durations of its calls are exported. */
+  /** `isTimed` says whether the durations of the method's calls are exported. */
   constructor(
     { path, requestStream, responseStream }: Method,
     readonly isTimed: boolean,
@@ -77,7 +77,7 @@ export class MethodCounters {
     return response;
   }
 
-  /** Returns the same stream of responses, which now counts them. */
+  /** Returns a wrapper of the stream that counts each response. */
   countResponses(responses: Responses): Responses {
     return { ...responses, write: (response) => responses.write(this.countResponse(response)) };
   }

@@ -2,12 +2,13 @@
  * Ends some calls while this proxy is *cut off* (without nodes or a leader for too long), so that clients try another
  * proxy. All other calls wait in the election queue.
  *
- * - Calls with the metadata `hasleader: true` get etcd's error. etcd's Go client sends it with each keep-alive stream,
+ * - Calls with the metadata `hasleader: true` get etcd's error. etcd's Go client sends this metadata with each
+ * keep-alive stream,
  *   and Kubernetes with each watch. etcd refuses such calls during every election, but here they wait for the new
  *   leader. Source: etcd's v3rpc/interceptor.go.
- * - Other keep-alive streams end too, because the lease would expire while they wait.
+ * - Other keep-alive streams end too, because the lease would expire while these streams wait.
  * - Other watches end only if the proxy reaches no node. That is what clients see when a member of etcd is down.
- * - The Go client logs in before it opens a stream, so its login must not wait. It retries the login by itself.
+ * - The Go client logs in before it opens a stream, so its login must not wait. The client retries the login by itself.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Method, MethodName } from '#core/api/methods.js';
@@ -16,7 +17,9 @@ import type { CutOffReason, RouterReport } from '../../types.js';
 import { apiError } from './errors.js';
 import type { AnyHandler, ApiCall } from './handler.js';
 
-/** Clients retry a call without `hasleader` at once. This delay prevents a busy loop if they know only one proxy. */
+/**
+ * Clients retry a call without `hasleader` at once. This delay prevents a busy loop if a client knows only one proxy.
+ */
 const REFUSAL_DELAY_MS = 250;
 
 /** After exactly this text, etcd's Go client retries any call at its next endpoint (`isSafeRetryMutableRPC`). */
@@ -59,7 +62,7 @@ export class CutOffCalls {
   /** Returns a handler whose calls end as described at the top of this file. */
   guard({ name, responseStream }: Method, handler: AnyHandler): AnyHandler {
     // The error tells the client that nothing has happened, so a unary request is never ended after it was sent.
-    // Only a login may be, because it is safe to retry.
+    // The exception is a login, which is safe to retry.
     if (!responseStream && name !== 'Authenticate') return handler;
     return (input, call, responses) =>
       this.#runUntilCutOff(name, call, () => handler(input, call, responses));
@@ -76,7 +79,7 @@ export class CutOffCalls {
     }
     const refusal = this.#findError(name, call);
     if (refusal !== null) throw new RefusedCall(refusal);
-    // A watch without `hasleader` is ended by `endWatches`, which first reports its progress.
+    // A watch without `hasleader` is ended by `endWatches`, which first reports the watch's progress.
     if (name === 'Watch' && call.requiresLeader !== true) return callHandler();
     return new Promise((resolve, reject) => {
       this.#listen(call, () => {
@@ -87,7 +90,9 @@ export class CutOffCalls {
     });
   }
 
-  /** Returns the error that ends this call now, or null if it may continue. Only the Go client sends `apiVersion`. */
+  /**
+   * Returns the error that ends this call now, or null if the call may continue. Only the Go client sends `apiVersion`.
+   */
   #findError(name: MethodName, { requiresLeader, apiVersion }: ApiCall): RelevoError | null {
     if (this.#cutOffReason === null) return null;
     if (requiresLeader === true) return apiError('leader-required');

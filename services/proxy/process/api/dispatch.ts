@@ -1,7 +1,7 @@
 /**
- * Builds the endpoints that gRPC and the JSON gateway serve: one for each row of the table of methods
- * (core/api/methods.ts). A method gets the back end's own handler, or a state machine (machines.ts). Without either,
- * its request goes to the cluster unchanged. `serveCall` shows the way of such a request, for example a put.
+ * Builds the endpoints that gRPC and the JSON gateway serve: one endpoint for each row of the table of methods
+ * (core/api/methods.ts). A method gets the back end's own handler, or a state machine (machines.ts). If a method has
+ * neither, its request goes to the cluster unchanged. `serveCall` shows the way of such a request, for example a put.
  */
 import type { Admission } from '#core/admission/admission.js';
 import type { Ticket } from '#core/admission/fair-queue.js';
@@ -48,7 +48,7 @@ export interface EndpointDependencies {
   readonly metrics: CallMetrics;
 }
 
-/** These calls wait for other clients, for any time. */
+/** These calls wait for other clients, without a time limit. */
 const BLOCKING_METHODS: ReadonlySet<MethodName> = new Set(['Lock', 'Campaign']);
 
 export function createEndpoints(proxy: EndpointDependencies): readonly Endpoint[] {
@@ -84,10 +84,11 @@ function serveCall(
       if (hasOwnRequests) ticket.leave();
       // 2. A client may ask for an error if this proxy has had no leader for too long.
       if (cutOff.mustWaitForLeader(call)) await cutOff.waitForLeader(call);
-      // 3. The router sends it to a node, holds it during an election, and retries it (backends/nodes/cluster.ts, then upstream.ts).
+      // 3. The router sends the request to a node, holds the request during an election, and retries it
+      // (../nodes/cluster.ts, then upstream.ts).
       const response = await (handler as UnaryHandler)(request, call);
       admission.recordSuccess(call.caller, method.number);
-      // 4. A large response counts in the pool until the client has read it.
+      // 4. A large response counts in the pool until the client has read the response.
       unread.hold(response, call);
       counters.countEnd(call, startedAt);
       return counters.countResponse(response);

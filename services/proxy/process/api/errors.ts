@@ -1,7 +1,7 @@
 /**
- * Creates the errors that handlers throw, and converts them to what a client gets over gRPC or the gateway. etcd's
- * clients decide by status and text whether to retry, so both must be etcd's. They are in the table of errors
- * (core/api/errors.ts).
+ * Creates the errors that handlers throw, and converts these errors to what a client gets over gRPC or the gateway.
+ * etcd's clients decide by status and text whether to retry, so both must be etcd's. The statuses and texts are in the
+ * table of errors (core/api/errors.ts).
  */
 import { errorRule, Status, type ErrorCode, ERRORS } from '#core/api/errors.js';
 import { MalformedMessage } from '#core/protobuf/index.js';
@@ -23,7 +23,7 @@ export function apiError(code: ErrorCode, message = ERRORS[code].etcdText ?? cod
   return new RelevoError(code, ERRORS[code].outcome, message);
 }
 
-/** An error that reaches the client with exactly this gRPC status and text, such as one that etcd has sent. */
+/** An error that reaches the client with exactly this gRPC status and text, such as an error that etcd has sent. */
 export function statusError(
   status: number,
   text: string,
@@ -43,7 +43,7 @@ export class AdjustedError extends Error {
   }
 }
 
-/** Converts anything that a handler throws to what the client gets. It logs unexpected errors, which are bugs. */
+/** Converts anything that a handler throws to what the client gets. Also logs unexpected errors, which are bugs. */
 export function toApiFailure(error: unknown): ApiFailure {
   if (error instanceof AdjustedError) return error.failure;
   const { code: rawCode, outcome, message } = toRelevoError(error);
@@ -59,7 +59,7 @@ export function toApiFailure(error: unknown): ApiFailure {
   if (code === 'cancelled' || code === 'internal') {
     return { status: ERRORS[code].status, code, outcome, message };
   }
-  // A retry would fail in the same way, so the status must not be one that clients retry.
+  // A retry would fail in the same way, so clients must not get a status after which they retry.
   if (rule?.outcome === 'refused' && rule.etcdText === null) {
     return { status: Status.unknown, code, outcome, message };
   }
@@ -68,7 +68,7 @@ export function toApiFailure(error: unknown): ApiFailure {
   return { status: Status.unavailable, code, outcome, message: text };
 }
 
-/** Returns the gRPC status of an error for the metrics. It logs nothing. */
+/** Returns the gRPC status of an error for the metrics. Logs nothing. */
 export function statusOfError(error: unknown): number {
   const isExpected = [RelevoError, MalformedMessage, AdjustedError].some(
     (errorClass) => error instanceof errorClass,

@@ -1,7 +1,7 @@
 /**
- * The interfaces around a handler of the API. The two transports, gRPC and the JSON gateway, give it an `ApiCall`. The
- * two back ends, Relevo's nodes and etcd, give it a `Cluster`. So each handler is written only once. All messages are
- * encoded.
+ * The interfaces around a handler of the API. The two transports, gRPC and the JSON gateway, give a handler an
+ * `ApiCall`. The two back ends, Relevo's nodes and etcd, give a handler a `Cluster`. So each handler is written only
+ * once. All messages are encoded.
  */
 import type { Method, MethodName, METHODS } from '#core/api/methods.js';
 import type { KnownCaller } from '#runtime/rpc/caller.js';
@@ -14,12 +14,17 @@ import type {
 } from '#services/client/index.js';
 import type { Headers, PageOptions } from '../../api/machine.js';
 
-/** The context of one call. A handler may copy it with another deadline or signal, for a request of its own. */
+/**
+ * The context of one call. A handler may copy the context with another deadline or signal, for a request of its own.
+ */
 export interface ApiCall {
   readonly caller: KnownCaller;
   /** The deadline as a Unix time in milliseconds, or Infinity if there is none. */
   readonly deadline: number;
-  /** The signal aborts at the end of every call, also after a complete response. It takes any number of listeners. */
+  /**
+   * The signal aborts at the end of every call, also after a complete response. The signal takes any number of
+   * listeners.
+   */
   readonly signal: CancelSignal;
   /** The metadata `relevo-request-id`, with which a client makes the retry of a write safe, or null. */
   readonly requestId: CallSettings['requestId'];
@@ -29,14 +34,14 @@ export interface ApiCall {
   readonly apiVersion?: unknown;
   /** The unchecked `host:port` that a gRPC client has dialled. */
   readonly authority?: string;
-  /** The proxy makes this call for a request that already has its place in the fair queue. */
+  /** True if the proxy makes this call for a request that already has its place in the fair queue. */
   readonly isAdmitted?: boolean;
-  /** It is set if the call reads one page of a long range from etcd. */
+  /** The options of the page, if the call reads one page of a long range from etcd. */
   readonly page?: PageOptions;
 }
 
 export interface Responses {
-  /** Returns false if the output buffer is full: wait for `drained`. After the end of the call it does nothing. */
+  /** Returns false if the output buffer is full: wait for `drained`. Does nothing after the call has ended. */
   write(response: EncodedMessage): boolean;
   /** Resolves when there is room again, or when the call has ended. */
   drained(): Promise<void>;
@@ -53,8 +58,8 @@ export type ServerStreamHandler = (
 ) => Promise<void>;
 
 /**
- * The client is slowed down while the handler takes no request. `requests` ends when the client has sent its last one,
- * or when the call ends. The transport lets other clients run between the requests of a large packet.
+ * The client is slowed down while the handler takes no request. `requests` ends when the client has sent its last
+ * request, or when the call ends. The transport lets other clients run between the requests of a large packet.
  */
 export type DuplexHandler = (
   requests: AsyncIterable<Uint8Array>,
@@ -86,7 +91,7 @@ export interface Cluster extends Headers {
   readonly hasExtensions: boolean;
   /**
    * Sends one request through the router, and resolves with the whole response, including its header. Throws, or
-   * rejects with, a `RelevoError` or a `MalformedMessage`. It leaves no listener on the signal.
+   * rejects with, a `RelevoError` or a `MalformedMessage`. Leaves no listener on the signal.
    */
   send(method: Method, request: Uint8Array, call: ApiCall): Promise<Uint8Array>;
   /** Works like `send`, but may leave a large response in parts, which saves a copy on its way to the client. */

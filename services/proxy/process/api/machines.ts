@@ -1,7 +1,7 @@
 /**
  * Runs the pure state machines of proxy/api/ as handlers of the API: watch streams, keep-alive streams, locks and elections.
- * It turns promises, timers and abort signals into their events, and implements their ports (outputs) with the back
- * end.
+ * This module turns promises, timers and abort signals into events of the machines, and implements the machines' ports
+ * (outputs) with the back end.
  */
 import { performance } from 'node:perf_hooks';
 import { Status } from '#core/api/errors.js';
@@ -47,7 +47,7 @@ export class WatchStreams {
     return ended;
   }
 
-  /** Makes each stream report its progress and end. Resolves when all have ended. */
+  /** Makes each stream report its progress and end. Resolves when all streams have ended. */
   async stop(): Promise<void> {
     const ends = [...this.#open.values()];
     for (const stream of this.#open.keys()) stream.stop();
@@ -65,7 +65,8 @@ export function createMachineHandlers(
 ): Handlers<MachineMethodName> {
   const updates = new WatchUpdates((a, b) => Buffer.compare(a, b) === 0);
   const { hasExtensions } = cluster;
-  // A stream or a lock has left the fair queue, so each request that it makes enters it.
+  // A stream or a lock has left the fair queue, so each request that the stream or the lock makes must enter the queue
+  // again.
   const backend: Backend = {
     watch: (...watch) => cluster.watch(...watch),
     send: (method, request, call) =>
@@ -101,7 +102,10 @@ export function createMachineHandlers(
   };
 }
 
-/** Counts the largest value that an observer of an election has seen. Its call fails if there is no memory for it. */
+/**
+ * Counts the largest value that an observer of an election has seen. The observer's call fails if there is no memory
+ * for that value.
+ */
 function limitObserver(
   pool: ClientMemory,
   { caller, signal }: ApiCall,
@@ -221,7 +225,7 @@ class RunningCall implements CallPorts {
     // The memory of the call covers one request, and only until the client leaves.
     const isCovered = !isDetached && this.#openRequestCount === 0;
     const memory = isCovered ? null : this.#pool.open(caller, 'waiting');
-    // The first detached request of a lock puts its key, so a later one may be the deletion.
+    // The first detached request of a lock puts its key, so a later request may be the deletion of that key.
     const mayBeCleanup = isDetached && this.#hasSentDetached;
     // A refusal would end a lease, or leave the key of a lock that nobody unlocks.
     const isEssential = method.name === 'LeaseKeepAlive' || mayBeCleanup;
@@ -286,7 +290,10 @@ class RunningCall implements CallPorts {
     }
   }
 
-  /** It is deferred, because a port must not call back into the machine synchronously. */
+  /**
+   * Gives the machine an error as a result. The delivery is deferred, because a port must not call back into the
+   * machine synchronously.
+   */
   #deliverFailure(id: number, error: unknown): void {
     queueMicrotask(() => this.#handle({ type: 'result', id, result: toApiFailure(error) }));
   }
@@ -337,7 +344,7 @@ function toCallEvent(id: number, event: WatchEvent): CallEvent {
   }
 }
 
-/** Joins a small response. A large one is not copied: its parts that are neighbours in a buffer become one view. */
+/** Joins a small response. A large response is not copied: parts that are adjacent in a buffer become one view. */
 function toMessage(parts: readonly Uint8Array[]): EncodedMessage {
   if (totalLength(parts) <= SMALL_BYTES_MAX) return Buffer.concat(parts);
   const views: Uint8Array[] = [];

@@ -1,6 +1,6 @@
 /**
  * Implements `ApiCall`: the caller, the deadline, the metadata and the abort signal of one call. gRPC and the JSON
- * gateway create one for each call, and end it when the response is sent or the client has left.
+ * gateway create an `OpenCall` for each call, and end the call when the response is sent or the client has left.
  */
 import type { KnownCaller } from '#runtime/rpc/caller.js';
 import { parseRequestId, type CancelSignal } from '#services/client/index.js';
@@ -52,7 +52,7 @@ export class OpenCall extends CallSignal implements ApiCall {
 
   /**
    * The three parameters after `deadline` are the values of the metadata `REQUEST_ID`, `HAS_LEADER` and `API_VERSION`. Throws a
-   * RelevoError if the request id is malformed, or if there are several.
+   * RelevoError if the request id is malformed, or if there are several request ids.
    */
   constructor(
     caller: KnownCaller,

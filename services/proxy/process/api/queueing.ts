@@ -19,7 +19,10 @@ export function formatTooLarge(bytes: number, bytesMax: number): string {
   return `grpc: received message larger than max (${bytes} vs. ${bytesMax})`;
 }
 
-/** Puts a request into the fair queue. The caller must leave it. Throws a RelevoError if the request is too large. */
+/**
+ * Puts a request into the fair queue. The caller must call `leave` on the ticket. Throws a RelevoError if the request
+ * is too large.
+ */
 export function enterQueue(
   admission: Admission,
   method: Method,

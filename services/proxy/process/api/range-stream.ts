@@ -6,7 +6,7 @@ import { decodeViews, iterateFields, splitFields } from '#core/protobuf/index.js
 import { RangeRequest, SortOrder, SortTarget } from '#proto/generated/messages.js';
 import { apiError } from './errors.js';
 
-/** Throws a RelevoError for a request that etcd refuses, and a MalformedMessage for one that can't be decoded. */
+/** Throws a RelevoError for a request that etcd refuses, and a MalformedMessage for a request that can't be decoded. */
 export function checkRangeStream(request: Uint8Array): void {
   const range = decodeViews(RangeRequest, request);
   const { key, sortOrder, sortTarget } = range;
@@ -31,13 +31,16 @@ const PAIRS_FIELD = 2;
 export const FIRST_MESSAGE_PAIRS_MAX = 10;
 const FULL_MESSAGE_BYTES = 256 * 1024;
 
-/** Returns a RangeResponse that has only the pairs of this one. */
+/** Returns a RangeResponse that has only the pairs of `response`. */
 export function extractPairs(response: Uint8Array): Uint8Array {
   const pairs = splitFields(response).filter(({ number }) => number === PAIRS_FIELD);
   return Buffer.concat(pairs.map(({ whole }) => whole));
 }
 
-/** Splits a RangeResponse into several, each made when it is needed. Only the last has other fields than pairs. */
+/**
+ * Splits a RangeResponse into several responses, which are made on demand. Only the last response has other fields than
+ * pairs.
+ */
 export function* splitPairs(response: Uint8Array): Iterable<Uint8Array> {
   const otherFields: Uint8Array[] = [];
   let pairs: Uint8Array[] = [];

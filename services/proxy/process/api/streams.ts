@@ -1,6 +1,6 @@
 /**
  * Adapts the streams of Node.js to what a streaming handler takes: an iterable of requests, and `Responses`. gRPC and
- * the JSON gateway both use it, so both have the same backpressure.
+ * the JSON gateway both use these adapters, so both have the same backpressure.
  */
 import type { EventEmitter } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
@@ -46,7 +46,7 @@ export function adaptResponses(stream: Writable, signal: CancelSignal): Response
 }
 
 /**
- * Yields the requests until the stream or the call ends. It pauses while the client does not read its responses,
+ * Yields the requests until the stream or the call ends. Reading pauses while the client does not read its responses,
  * because each request may cause another response.
  */
 export async function* readRequests(
@@ -68,7 +68,7 @@ export async function* readRequests(
   }
 }
 
-/** Resolves at the first of these events, or at the end of the call. It leaves no listener. */
+/** Resolves at the first of these events, or at the end of the call. Leaves no listener. */
 function waitForAny(
   emitter: EventEmitter,
   events: readonly string[],

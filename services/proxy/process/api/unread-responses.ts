@@ -1,8 +1,8 @@
 /**
- * Keeps large responses within the memory for clients. Both back ends run their reads through it. A client gets a
- * response as one message, so the proxy holds all of it until the client has read it.
+ * Keeps large responses within the memory for clients. Both back ends run their reads through this class. A client gets
+ * a response as one message, so the proxy holds the whole response until the client has read it.
  *
- * A read reserves memory while its response grows. If there is none, the read is abandoned, waits, and starts again
+ * A read reserves memory while its response grows. If no memory is free, the read is abandoned, waits, and starts again
  * (docs/decisions.md#large-responses).
  */
 import { Status } from '#core/api/errors.js';
@@ -26,14 +26,16 @@ class NoRoom extends Error {
 }
 
 /**
- * Reserves memory for a response that has this size so far. `isComplete` is false if it will grow. Throws if there is
- * no room, and the caller must let that error end its attempt.
+ * Reserves memory for a response that has this size so far. `isComplete` is false if the response will grow. Throws if
+ * there is no room, and the caller must let that error end its attempt.
  */
 export type ReserveMemory = (bytes: number, isComplete: boolean) => void;
 
 export class UnreadResponses {
   readonly pool: ClientMemory;
-  /** Responses that were just read. `hold` takes over their memory, so that no waiting read gets it in between. */
+  /**
+   * Responses that were just read. `hold` takes over their memory, so that no waiting read gets that memory in between.
+   */
   readonly #awaitingHold = new Map<EncodedMessage, OutputMemory>();
 
   constructor(pool: ClientMemory) {
@@ -42,7 +44,7 @@ export class UnreadResponses {
 
   /**
    * Calls `attempt` until its response has room. An attempt must have no side effects. Rejects with the error of an
-   * attempt, or if the call ends while it waits.
+   * attempt, or if the call ends while the read waits for memory.
    */
   async read<Response extends EncodedMessage>(
     call: ApiCall,
@@ -62,7 +64,9 @@ export class UnreadResponses {
     }
   }
 
-  /** Runs a download, which is a stream of messages such as a snapshot, when there is room for those in flight. */
+  /**
+   * Runs a download, which is a stream of messages such as a snapshot, when there is room for the messages in flight.
+   */
   async download<Result>(call: ApiCall, run: () => Promise<Result>): Promise<Result> {
     const memory = this.pool.open(call.caller, 'responses');
     try {
@@ -73,13 +77,16 @@ export class UnreadResponses {
     }
   }
 
-  /** Counts a response until its call ends. Throws a RelevoError if it does not come from `read`, and has no room. */
+  /**
+   * Counts a response until its call ends. Throws a RelevoError if the response does not come from `read`, and does not
+   * fit.
+   */
   hold(response: EncodedMessage, { caller, signal }: ApiCall): void {
     if (response.length <= SMALL_BYTES_MAX || signal.aborted) return;
     const memory = this.#awaitingHold.get(response) ?? new OutputMemory(this.pool, caller);
     signal.addEventListener('abort', () => memory.release());
     if (this.#awaitingHold.delete(response) || memory.tryGrow(response.length)) return;
-    // The response of a write cannot be made again, so it may exceed the share of its client.
+    // The response of a write cannot be made again, so that response may exceed the client's share of the memory.
     if (this.pool.bytes + response.length > this.pool.grantBytesMax) throw responseDroppedError();
     memory.resize(response.length);
   }
@@ -94,7 +101,7 @@ export class UnreadResponses {
     }
     memory.resize(response.length);
     this.#awaitingHold.set(response, memory);
-    // Free the memory if `hold` has not taken it over in this turn of the event loop.
+    // Free the memory if `hold` has not taken the memory over in this turn of the event loop.
     setImmediate(() => {
       if (this.#awaitingHold.delete(response)) memory.release();
     });
@@ -138,7 +145,8 @@ function growOrThrow(memory: OutputMemory, bytes: number, isComplete: boolean): 
     throw apiError('response-too-large', text);
   }
   if (memory.tryGrow(bytes)) return;
-  // Doubling makes a growing response restart only a few times. It ends at half of the limit: more may never be free.
+  // Doubling makes a growing response restart only a few times. The doubling stops at half of the limit, because more
+  // memory may never be free.
   const doubledBytes = Math.min(2 * bytes, Math.floor(bytesMax / 2));
   throw new NoRoom(isComplete ? bytes : Math.max(bytes, doubledBytes));
 }

@@ -1,8 +1,10 @@
 /**
- * Sends the requests of the API to the router, and turns its replies into promises. Both back ends use it.
+ * Sends the requests of the API to the router, and turns the router's replies into promises. Both back ends use this
+ * class.
  *
  * etcd's clients have no session, so the router numbers their writes in the proxy's session, unless a request id names
- * another. A write that is in flight when the leader dies is thus retried under the same number, and applied once.
+ * another session. A write that is in flight when the leader dies is thus retried under the same number, and applied
+ * once.
  */
 import process from 'node:process';
 import { METHODS, type Method, type Route } from '#core/api/methods.js';
@@ -26,7 +28,10 @@ import type { ReserveMemory, UnreadResponses } from './unread-responses.js';
 import type { ApiCall, Cluster } from './handler.js';
 import { timeLeftMs } from './open-call.js';
 
-/** Looks up the route in the table of methods. Throws a `MalformedMessage` if it must decode an invalid request. */
+/**
+ * Looks up the route in the table of methods. Throws a `MalformedMessage` if the route depends on a request that can't
+ * be decoded.
+ */
 export function findRoute(method: Method, request: Uint8Array): Route {
   const { route } = method;
   if (route === 'proxy') throw new TypeError(`${method.name} has no route; it needs a handler`);
@@ -39,8 +44,8 @@ export function createEnvelope(method: Method, route: Route, payload: Uint8Array
 }
 
 /**
- * Takes a part of a long response. With `isFirst`, all earlier parts must be discarded. If it returns a promise, the
- * next part waits for that.
+ * Takes a part of a long response. With `isFirst`, all earlier parts must be discarded. If the reader returns a
+ * promise, the next part waits for that promise.
  */
 export type PartReader = (part: Uint8Array, isFirst: boolean) => unknown;
 
@@ -57,7 +62,7 @@ export class Upstream {
     this.unread = unread;
   }
 
-  /** The listeners run after the router's event, because they may cause further ones. */
+  /** The listeners run after the router's event, because a listener may cause further events. */
   receive(replies: readonly Reply[]): void {
     process.nextTick(() => this.#calls.receive(replies));
   }
@@ -67,12 +72,15 @@ export class Upstream {
     this.#calls.close();
   }
 
-  /** Sends a request, and resolves with its result. The parts before that, if it has any, are ignored. */
+  /** Sends a request, and resolves with its result. Any parts that arrive before the result are ignored. */
   send(request: EncodedRequest, call: ApiCall): Promise<Reply> {
     return this.#start(request, call, ({ id }) => this.#calls.acknowledge(id));
   }
 
-  /** Sends a read of any size. `onPart` gets the parts before the last one, which is the result. Its error ends the read. */
+  /**
+   * Sends a read of any size. `onPart` gets all parts except the last part, which is the result. An error of `onPart`
+   * ends the read.
+   */
   readInParts(request: EncodedRequest, call: ApiCall, onPart: PartReader): Promise<Reply> {
     return new Promise((resolve, reject) => {
       let hasFailed = false;
@@ -96,7 +104,10 @@ export class Upstream {
     });
   }
 
-  /** Collects the parts before the last one. `reserve` gets their size so far. `keep` copies a part if needed. */
+  /**
+   * Collects all parts except the last part. `reserve` gets the size of the parts so far. `keep` copies a part if
+   * needed.
+   */
   async collect(
     request: EncodedRequest,
     call: ApiCall,
@@ -115,7 +126,10 @@ export class Upstream {
     return [isWholeResponse(last) ? [] : parts, last];
   }
 
-  /** Begins a watch. `revision`, the newest that this proxy knows, lets it begin without a leader, as in etcd. */
+  /**
+   * Begins a watch. `revision` is the newest revision that this proxy knows. With it, the watch can begin without a
+   * leader, as in etcd.
+   */
   watch(
     revision: number,
     ...[request, caller, listener, position]: Parameters<Cluster['watch']>

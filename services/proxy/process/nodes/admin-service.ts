@@ -1,4 +1,7 @@
-/** The gRPC service relevo.v1.Admin of a proxy in front of Relevo's nodes. The `relevo` command shows the cluster with it. */
+/**
+ * The gRPC service relevo.v1.Admin of a proxy in front of Relevo's nodes. The `relevo` command calls this service to
+ * show the cluster.
+ */
 import type { AdminServer } from '#proto/generated/relevo/v1/admin.js';
 import type { ClusterView } from '#runtime/rpc/admin/admin.js';
 import { forwardHashKeys } from '#runtime/rpc/admin/hash-keys.js';
@@ -35,6 +38,6 @@ export function createAdminService(
   };
 }
 
-/** Keeps the text of a node, which says more than etcd's. */
+/** Converts an error, and keeps the node's error text, which says more than etcd's text. */
 const toAdminError = (error: unknown) =>
   error instanceof RelevoError ? unaryError(error) : toGrpcError(error);

@@ -1,6 +1,6 @@
 /**
  * Derives the cluster's id, term, leader and revision from the states that the nodes report. etcd's clients expect
- * these in the header of every response, but a node sends only the revision.
+ * these values in the header of every response, but a node sends only the revision.
  */
 import { createHash } from 'node:crypto';
 import { NodeRole, type NodeState } from '#core/envelope/frames.js';
@@ -8,10 +8,10 @@ import type { ResponseHeader } from '#proto/generated/messages.js';
 import type { RouterView } from '../../types.js';
 import type { ClusterIdentity } from '../../cluster-identity.js';
 
-/** The size of the numeric cluster id. With 48 bits it fits a number, which is faster to encode than a bigint. */
+/** The size of the numeric cluster id. With 48 bits the id fits a number, which is faster to encode than a bigint. */
 const ID_BYTES = 6;
 
-/** Derives the numeric id that etcd's API requires. All proxies of a cluster compute the same one. */
+/** Derives the numeric id that etcd's API requires. All proxies of a cluster compute the same id. */
 function hashClusterId(clusterId: string): number {
   return createHash('sha256').update(clusterId, 'utf8').digest().readUIntBE(0, ID_BYTES);
 }
@@ -41,8 +41,8 @@ export class ClusterFacts {
   }
 
   /**
-   * The highest term that a node of this cluster has reported. It does not fall when that node is lost, because clients
-   * such as Patroni treat a lower term as stale data.
+   * The highest term that a node of this cluster has reported. This term does not decrease when that node is lost,
+   * because clients such as Patroni treat a lower term as stale data.
    */
   get term(): number {
     const id = this.identity.fullId;
@@ -54,7 +54,7 @@ export class ClusterFacts {
     return cache.term;
   }
 
-  /** Builds the header for a response that the proxy makes itself. It looks as if the leader had answered. */
+  /** Builds the header for a response that the proxy makes itself. The header looks as if the leader had answered. */
   ownHeader(revision = this.revision): ResponseHeader {
     return this.header(this.representative?.nodeId ?? 0, revision);
   }

@@ -1,6 +1,7 @@
 /**
- * Sends the requests of the API to Relevo's nodes, through the router. The nodes check and answer them. This class
- * completes the header of each response, and joins the parts of a large one, without decoding the key-value pairs.
+ * Sends the requests of the API to Relevo's nodes, through the router. The nodes check and answer the requests. This
+ * class completes the header of each response, and joins the parts of a large response, without decoding the key-value
+ * pairs.
  */
 import { METHODS, type Method, type Route } from '#core/api/methods.js';
 import { mayOmitPairs } from '#core/api/omitted-pairs.js';
@@ -44,7 +45,7 @@ const HEADER_TAG = 0x0a;
 const HEADER_START = 2;
 const ONE_BYTE_LENGTH_MAX = 0x7f;
 
-/** A `best-effort` read is linearizable while the cluster has a leader. Otherwise any node answers it. */
+/** A `best-effort` read is linearizable while the cluster has a leader. Otherwise any node answers the read. */
 type Freshness = 'linearizable' | 'best-effort';
 /** How long a best-effort read waits for a majority. */
 const BEST_EFFORT_TIMEOUT_MS = 1_000;
@@ -94,8 +95,8 @@ export class NodeCluster implements Cluster {
 
   /**
    * Reads a range of any size. `onPart` gets RangeResponses that have only pairs. Resolves with the last part, which is
-   * a complete response. If that part comes from a restart, `onPart` gets an empty part with `isFirst`, so that it
-   * discards earlier parts.
+   * a complete response. If that part comes from a restart, `onPart` gets an empty part with `isFirst`, so that
+   * `onPart` discards earlier parts.
    */
   async readInParts(request: Uint8Array, call: ApiCall, onPart: PartReader): Promise<Uint8Array> {
     const envelope = createEnvelope(METHODS.Range, findRoute(METHODS.Range, request), request);
@@ -107,8 +108,8 @@ export class NodeCluster implements Cluster {
   }
 
   /**
-   * Rejects unless the caller has the right for this purpose. Any node may answer if the cluster has no users or no
-   * leader, so that its status can be read in an outage.
+   * Rejects unless the caller has the right for this purpose. Any node may answer if authentication is disabled or the
+   * cluster has no healthy leader, so that the cluster's status can be read in an outage.
    */
   async checkRights(purpose: Purpose, call: ApiCall): Promise<void> {
     const { leader } = this.facts;
@@ -119,7 +120,7 @@ export class NodeCluster implements Cluster {
     await this.#upstream.send(envelope, call);
   }
 
-  /** Reads the members, the alarms and the sizes. If the cluster has users, the caller needs a login. */
+  /** Reads the members, the alarms and the sizes. If authentication is enabled, the caller needs a login. */
   async describe(freshness: Freshness, call: ApiCall): Promise<DescribeClusterResponse> {
     const read = async (route: Route, readCall: ApiCall) =>
       decode(DescribeClusterResponse, await this.#query(METHODS.DescribeCluster, route, readCall));
@@ -199,8 +200,8 @@ function findHeaderEnd(response: Uint8Array): number {
 }
 
 /**
- * Rewrites the errors about an expired login or session, for a write with a request id. They would otherwise reach the
- * client as timeouts, and it would retry forever.
+ * Rewrites the errors about an expired login or session, for a write with a request id. These errors would otherwise
+ * reach the client as timeouts, and the client would retry forever.
  */
 function rethrowExpiry(error: unknown): never {
   const code = error instanceof RelevoError ? error.code : '';

@@ -1,6 +1,6 @@
 /**
  * Collects the handlers for the methods that the proxy answers itself in front of Relevo's nodes, mostly by combining
- * other requests. The compiler demands one for each method with the route `proxy` (core/api/methods.ts).
+ * other requests. The compiler demands a handler for each method with the route `proxy` (core/api/methods.ts).
  */
 import { METHODS, type ProxyMethodName } from '#core/api/methods.js';
 import { decode, encode, type Int64 } from '#core/protobuf/index.js';

@@ -1,9 +1,10 @@
 /**
- * Completes the responses that are too large for one reply of a node. `NodeCluster` uses it for puts, deletes,
+ * Completes the responses that are too large for one reply of a node. `NodeCluster` uses this class for puts, deletes,
  * transactions and the keys of a lease.
  *
  * A node may leave the key-value pairs out of a response, and then sets `pairsOmitted`. etcd's clients expect the pairs. So
- * the proxy reads them from the history, within its memory for large responses (docs/decisions.md#large-responses).
+ * the proxy reads the pairs from the history, within its memory for large responses
+ * (docs/decisions.md#large-responses).
  */
 import { Status } from '#core/api/errors.js';
 import { METHODS } from '#core/api/methods.js';
@@ -48,7 +49,7 @@ export class LargeResponses {
     this.#addHeader = addHeader;
   }
 
-  /** Sends a put, a delete, or a writing transaction. It may repeat the reads of the pairs, but never the write. */
+  /** Sends a put, a delete, or a writing transaction. The reads of the pairs may be repeated, but never the write. */
   write(name: PairsMethod, request: EncodedRequest, call: ApiCall): Promise<EncodedMessage> {
     return this.#upstream
       .send(request, call)
@@ -71,7 +72,7 @@ export class LargeResponses {
     });
   }
 
-  /** Sends LeaseTimeToLive. If the lease has too many keys for one reply, it reads them separately. */
+  /** Sends LeaseTimeToLive. If the lease has too many keys for one reply, the keys are read separately. */
   timeToLive(request: Uint8Array, call: ApiCall): Promise<Uint8Array> {
     const send = (message: Uint8Array): Promise<Uint8Array> => {
       const envelope = createEnvelope(METHODS.LeaseTimeToLive, 'leaderRead', message);
@@ -93,7 +94,10 @@ export class LargeResponses {
     });
   }
 
-  /** Completes the response of a write. If it must wait for memory, it drops its pairs, and reads them again later. */
+  /**
+   * Completes the response of a write. If the response must wait for memory, its pairs are dropped, and read again
+   * later.
+   */
   #completeWrite(
     name: PairsMethod,
     request: EncodedRequest,
@@ -115,7 +119,7 @@ export class LargeResponses {
     return this.#upstream.unread.read(call, attempt).catch(failAfterWrite);
   }
 
-  /** Reads the pairs that the node has left out. Returns null if they are compacted. */
+  /** Reads the pairs that the node has left out. Returns null if their revision is compacted. */
   async #fillInPairs(
     name: PairsMethod,
     request: EncodedRequest,
@@ -141,7 +145,10 @@ export class LargeResponses {
     return new LongMessage([this.#addHeader({ ...done, payload }), ...rest.map(detached)]);
   }
 
-  /** Returns the function that makes the reads for one response. It reserves memory for the sum of their sizes. */
+  /**
+   * Returns the function that makes the reads for one response. The function reserves memory for the total size of
+   * these reads.
+   */
   #createReader(call: ApiCall, reserve: ReserveMemory): Read {
     let earlierBytes = 0;
     return async (request) => {
@@ -157,7 +164,9 @@ export class LargeResponses {
   }
 }
 
-/** A response without its pairs would tell the client that the keys do not exist, so it gets an error. */
+/**
+ * A response without its pairs would tell the client that the keys do not exist, so the client gets an error instead.
+ */
 const pairsUnavailableError = (): Error =>
   statusError(Status.unknown, PAIRS_UNAVAILABLE, 'unknown');
 

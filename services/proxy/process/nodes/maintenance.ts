@@ -1,7 +1,7 @@
 /**
  * The handlers of etcd's service Maintenance in front of Relevo's nodes. `etcdctl endpoint status`, `alarm`, `defrag`
- * and `move-leader` call it. Methods that have no meaning in Relevo answer in a way that keeps etcd's tools working.
- * Snapshot is in snapshot.ts.
+ * and `move-leader` call this service. Methods that have no meaning in Relevo answer in a way that keeps etcd's tools
+ * working. Snapshot is in snapshot.ts.
  */
 import { createHash } from 'node:crypto';
 import { METHODS } from '#core/api/methods.js';
@@ -46,7 +46,7 @@ export function createMaintenanceHandlers(cluster: NodeCluster) {
     }),
     MoveLeader: withDecoding(METHODS.MoveLeader, async ({ targetID: to }, call) => {
       const method = METHODS.TransferLeadership;
-      // An impossible id becomes the highest one, which no voter has. The id 0 would mean "any follower".
+      // An impossible id becomes the highest id, which no voter has. The id 0 would mean "any follower".
       await transferLeadership({ to: isNodeId(to) ? to : UINT32_MAX }, async (request) =>
         decode(method.response, await cluster.send(method, encode(method.request, request), call)),
       );
@@ -79,8 +79,8 @@ async function answerAlarm(
     const response = decode(AlarmResponse, changed);
     if (action === AlarmAction.ACTIVATE || response.alarms.length > 0) return response;
   }
-  // GET lists the active alarms. So does a DEACTIVATE that cleared nothing: an alarm that the cluster raised itself
-  // stays active until its cause is gone.
+  // GET lists the active alarms. A DEACTIVATE that cleared nothing lists the alarm too: an alarm that the cluster
+  // raised itself stays active until its cause is gone.
   const description = await cluster.describe('best-effort', call);
   const alarms = listAlarms(cluster.facts, description).filter((active) =>
     action === AlarmAction.GET
@@ -91,8 +91,8 @@ async function answerAlarm(
 }
 
 /**
- * Hashes all pairs at a revision, or at the newest one for 0. The hash shows whether data has changed, but can't be
- * compared with a hash from etcd.
+ * Hashes all pairs at a revision, or at the newest revision if `revision` is 0. The hash shows whether data has
+ * changed, but can't be compared with a hash from etcd.
  */
 async function hashKeys(
   cluster: NodeCluster,
@@ -131,7 +131,7 @@ function buildStatus(facts: ClusterFacts, description: DescribeClusterResponse):
     header: facts.ownHeader(),
     version: ETCD_VERSION,
     storageVersion: `${ETCD_CLUSTER_VERSION}.0`,
-    // The size is never 0, because `etcdctl endpoint status` divides by it.
+    // The size is never 0, because `etcdctl endpoint status` divides by the size.
     dbSize: Math.max(1, dataBytes),
     dbSizeInUse: Math.max(1, dataBytes),
     dbSizeQuota: representative.dataLimitBytes,

@@ -48,7 +48,7 @@ export function createMemberHandlers(cluster: NodeCluster, proxy: ProxyContext) 
   };
 }
 
-/** Whether a member id of etcd's API, which has 64 bits, can be the id of a node, which has 32. */
+/** Whether a member id of etcd's API, which has 64 bits, can be the id of a node, which has 32 bits. */
 export function isNodeId(id: Int64): id is number {
   return id > 0 && id <= UINT32_MAX;
 }

@@ -1,6 +1,7 @@
 /**
  * Keeps an envelope stream open to one node. `Nodes` has one dialer per node. The dialer verifies that the expected node
- * answers at the address. When the stream breaks, it reconnects: first at once, and then with exponential backoff.
+ * answers at the address. When the stream breaks, the dialer reconnects: first at once, and then with exponential
+ * backoff.
  */
 import { ConnectTimeout } from '#core/failure-detector/connect-timeout.js';
 import {
@@ -21,7 +22,10 @@ import type { Log } from '#runtime/telemetry/index.js';
 
 const BACKOFF_MS_MIN = 20;
 const BACKOFF_MS_MAX = 250;
-/** A *rejection* means that one side refuses the other. Its cause, such as a wrong setting, lasts, so wait longer. */
+/**
+ * The delay before a reconnect after a *rejection*, in which one side refuses the other. The delay is long, because the
+ * cause, such as a wrong setting, lasts.
+ */
 const REJECTED_DELAY_MS = 2_000;
 
 /** The events of the stream, from the time when the expected node has answered. */
@@ -31,12 +35,15 @@ type NodeEvents = Omit<Required<EnvelopeStreamEvents>, 'connecting' | 'lost'> & 
 
 export interface DialOptions {
   readonly config: Pick<ProxyConfig, 'name' | 'clusterName' | 'nodeList'>;
-  /** A node that is only in NODES is probably gone. It is dialled rarely, and its failures are not logged. */
+  /**
+   * False for a node that is only in NODES. Such a node is probably gone, so it is dialled rarely, and its failures are
+   * not logged.
+   */
   readonly isMember: boolean;
   /** The certificate that the proxy presents to the node, or null without TLS. */
   readonly identity: TlsIdentity | null;
   readonly names: HostNames;
-  /** Where the node may answer, as `host:port`. Attempts try them in turn. */
+  /** Where the node may answer, as `host:port`. The attempts try these addresses in turn. */
   readonly addresses: () => readonly string[];
 }
 
@@ -47,11 +54,14 @@ export class NodeDialer {
   readonly #events: NodeEvents;
   readonly #log: Log;
   readonly #timeout = new ConnectTimeout(GREETING_TIMEOUT_MS);
-  /** The current stream. It is null between two attempts. */
+  /** The current stream. Null between two attempts. */
   stream: DialedEnvelopeStream | null = null;
   #redialTimer: NodeJS.Timeout | undefined;
   #rejectionReason = '';
-  /** Set if the wrong node answers. The rejection waits for its first state, to quote its member list in the error. */
+  /**
+   * The id of the node that has answered, if that is the wrong node. The rejection waits for that node's first state,
+   * to quote the node's member list in the error.
+   */
   #unexpectedNodeId: number | null = null;
   #failure: DialFailure | null = null;
   /** The number of failed attempts and broken connections since the start. */
@@ -70,7 +80,7 @@ export class NodeDialer {
     return this.#options.isMember;
   }
 
-  /** The last failure, or null if there was none since the last successful connection. */
+  /** The last failure, or null if no attempt has failed since the last successful connection. */
   get failure(): DialFailure | null {
     return this.#failure;
   }
@@ -157,7 +167,7 @@ export class NodeDialer {
     this.#unexpectedNodeId = null;
     if (this.isUp) {
       this.isUp = false;
-      // The router's report already names the node, so the reason leaves out its address.
+      // The router's report already names the node, so the reason leaves out the node's address.
       this.#events.lost(message.replace(`${this.#address}: `, '').replace(this.#address, 'it'));
     } else if (isRejection && this.isMember && message !== this.#rejectionReason) {
       // `ConnectionWatch` logs the other failures, when it knows their cause.

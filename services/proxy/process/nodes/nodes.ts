@@ -1,7 +1,7 @@
 /**
- * The back end for Relevo's own nodes. It keeps a connection to each node, and turns their messages into events of the
- * router. It starts with the setting NODES, and then follows the list of members that the nodes report. It
- * keeps dialling the other nodes of NODES, because they may return as a second cluster.
+ * The back end for Relevo's own nodes. This class keeps a connection to each node, and turns the nodes' messages into
+ * events of the router. The proxy starts with the setting NODES, and then follows the list of members that the nodes
+ * report. The proxy keeps dialling the other nodes of NODES, because those nodes may return as a second cluster.
  */
 import {
   endpointText,
@@ -29,7 +29,7 @@ import { createNodeHandlers } from './handlers.js';
 import { NodeDialer } from './node-dialer.js';
 import type { DataSize, Log } from '#runtime/telemetry/index.js';
 
-/** This applies until a node has reported how long an idle session lives. */
+/** The assumed timeout of an idle session, until a node has reported the real timeout. */
 const DEFAULT_SESSION_TIMEOUT_MS = 60_000;
 
 export class Nodes implements Backend, BackendStatus {
@@ -44,7 +44,7 @@ export class Nodes implements Backend, BackendStatus {
   /** The names of all nodes that were ever connected. */
   readonly #nodeNames = new Map<number, string>();
   #members: readonly NodeAddress[];
-  /** The reported member lists that contradict NODES. Each is logged once. */
+  /** The reported member lists that contradict NODES. Each list is logged once. */
   readonly #loggedConflicts = new Set<string>();
   readonly #clusterIdentity: ClusterIdentity;
   sessionTimeoutMs = DEFAULT_SESSION_TIMEOUT_MS;
@@ -135,10 +135,10 @@ export class Nodes implements Backend, BackendStatus {
     return this.#clusterIdentity.id;
   }
 
-  /** Connects to the members and to the nodes of NODES, and closes the connections to all others. */
+  /** Connects to the members and to the nodes of NODES, and closes the connections to all other nodes. */
   connect(): void {
     const memberIds = this.#members.map(({ id }) => id);
-    // A new member may have the address of a removed one.
+    // A new member may have the address of a removed member.
     const others = this.#config.nodes.filter(
       (node) => !this.#members.some(({ host, port }) => host === node.host && port === node.port),
     );
@@ -184,7 +184,7 @@ export class Nodes implements Backend, BackendStatus {
     };
   }
 
-  /** Returns each `host:port` of a node: first the one that the cluster reports, then the one in NODES. */
+  /** Returns each `host:port` of a node: first the address that the cluster reports, then the address in NODES. */
   #listAddresses(node: number): string[] {
     return this.#findEntries(node).map(({ host, port }) => endpointText(host, port));
   }

@@ -1,6 +1,6 @@
 /**
  * The handler of Maintenance.Snapshot, which `etcdctl snapshot save` calls. One node sends its state in the format of
- * etcd's database. The proxy streams it to the client, and appends its SHA-256, as etcd does.
+ * etcd's database. The proxy streams that file to the client, and appends the file's SHA-256, as etcd does.
  */
 import { createHash } from 'node:crypto';
 import { Status } from '#core/api/errors.js';

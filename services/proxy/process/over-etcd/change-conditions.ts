@@ -26,7 +26,7 @@ const CONDITIONS_MAX = 64;
 /** The conditions repeat keys and comparisons of the request, so their size has a limit too. */
 const BYTES_MAX = 256 * 1024;
 const COMPARISON_OVERHEAD_BYTES = 64;
-/** A sample adds a comparison and a level of nesting. These limits keep that far from etcd's own limits. */
+/** A sample adds a comparison and a level of nesting. These limits keep the transaction far from etcd's own limits. */
 const SAMPLED_OPERATIONS_MAX = 32;
 const SAMPLE_BYTES_MAX = 1024;
 
@@ -37,9 +37,9 @@ interface Budget {
 }
 
 /**
- * Returns operations that execute `onChange` if `operations` change something. If the budget runs out, they may also
- * execute it without a change. The caller may append the result to `operations`, because etcd evaluates all comparisons
- * before the first operation.
+ * Returns operations that execute `onChange` if `operations` change something. If the budget runs out, the returned
+ * operations may also execute `onChange` when nothing changes. The caller may append the result to `operations`,
+ * because etcd evaluates all comparisons before the first operation.
  */
 export function onlyIfChanged(
   operations: readonly Operation[],
@@ -71,7 +71,10 @@ export function onlyIfChanged(
   return buildNestedTxn(emptyRangeChecks, [], [onChange]);
 }
 
-/** Returns the reads that look for a sample of this branch. There are none unless it deletes ranges, and puts nothing. */
+/**
+ * Returns the reads that look for a sample of this branch. There are no such reads unless the branch deletes ranges,
+ * and puts nothing.
+ */
 export function planSamples(txn: Txn, branch: Branch): Operation[] {
   const { compare, success, failure } = txn;
   if (Math.max(compare.length, success.length, failure.length) > SAMPLED_OPERATIONS_MAX) return [];
@@ -84,7 +87,7 @@ export function planSamples(txn: Txn, branch: Branch): Operation[] {
   });
 }
 
-/** Returns a key from the results of `planSamples`, or null if they have none that is short enough. */
+/** Returns a key from the results of `planSamples`, or null if the results have no key that is short enough. */
 export function readSample(results: readonly OperationResult[]): Uint8Array | null {
   const pairs = results.flatMap(({ responseRange }) =>
     responseRange === undefined ? [] : decodeViews(RangeResponse, responseRange).kvs,
@@ -94,7 +97,10 @@ export function readSample(results: readonly OperationResult[]): Uint8Array | nu
   return sample === undefined ? null : Uint8Array.from(sample.key);
 }
 
-/** Returns operations with the same effect as `conditions`, from `onlyIfChanged`. Those run only if the sample is gone. */
+/**
+ * Returns operations with the same effect as `conditions`, from `onlyIfChanged`. The `conditions` run only if the
+ * sample is gone.
+ */
 export function shortenBySample(
   conditions: Operation[],
   sample: Uint8Array | null,

@@ -76,13 +76,14 @@ export class EtcdCluster implements Cluster {
           .catch((error: unknown) => caller.rethrow(error));
       });
     }
-    // The request id `ONCE` sends the write without a session, so it is never retried.
+    // The request id `ONCE` sends the write without a session, so the write is never retried.
     const sendOnce = () =>
       upstream.send(envelope, { ...call, requestId: ONCE }).then(this.#recordHeader);
     if (route === 'sentOnce') return sendOnce();
     const response = upstream.send(envelope, call).then(this.#recordHeader);
     if (method.name !== 'DeleteRange' && method.name !== 'Txn') return response;
-    // Over its quota, etcd refuses the put of the deduplication key. Deletes free space, so resend them without it.
+    // Over its quota, etcd refuses the put of the deduplication key. Deletes free space, so resend them without the
+    // deduplication key.
     return response.catch((error: unknown) => {
       if (!isRefusedForSpace(error)) throw error;
       if (method.name === 'Txn' && hasPut(decodeTxn(request))) throw error;
@@ -95,7 +96,10 @@ export class EtcdCluster implements Cluster {
 
   readonly alarms: Cluster['alarms'] = (...args) => this.#members.alarms(...args);
 
-  /** Records the revision of a response, because a watch that begins afterwards must not get the events up to it. */
+  /**
+   * Records the revision of a response, because a watch that begins afterwards must not get the events up to that
+   * revision.
+   */
   readonly #recordHeader = ({ payload }: Reply): Uint8Array => {
     this.#members.recordHeader(decodeViews(AnyResponse, payload).header);
     return payload;

@@ -2,7 +2,7 @@
  * Finds out when a member of etcd has had no leader for longer than an election takes. Health tracking needs this to
  * decide that the proxy is cut off.
  *
- * etcd does not report its election timeout. But after three timeouts without a leader, it ends the streams that have
+ * etcd does not report its election timeout. But after three timeouts without a leader, etcd ends the streams that have
  * the metadata `hasleader`. So each `EtcdMember` keeps such a stream open, without any watch on it.
  */
 import { Metadata, type Client, type ClientDuplexStream } from '@grpc/grpc-js';
@@ -18,13 +18,13 @@ export class ElectionWatch {
 
   /**
    * A substitute for the real timeout. While the stream is open, the maximum keeps health tracking waiting for an
-   * election. Without the stream it is 0, so health tracking waits only for its own minimum.
+   * election. Without the stream the value is 0, so health tracking waits only for its own minimum.
    */
   get electionTimeoutMs(): number {
     return this.#stream === null ? 0 : ELECTION_TIMEOUT_MS_MAX;
   }
 
-  /** Opens the stream, unless it is open. Call this while the member has a leader, or it refuses the stream. */
+  /** Opens the stream, unless it is open. Call this while the member has a leader, or the member refuses the stream. */
   open(client: Client): void {
     if (this.#stream !== null) return;
     const metadata = new Metadata();

@@ -1,6 +1,6 @@
 /**
  * Classifies the errors of calls to etcd, and converts them for the router and for clients. Two questions matter: may
- * etcd have applied the request, and may another member succeed with it?
+ * etcd have applied the request, and may another member succeed with the request?
  */
 import { status, type ServiceError } from '@grpc/grpc-js';
 import { emptyReply, failure, Outcome, type Reply } from '#core/envelope/frames.js';
@@ -16,7 +16,7 @@ export const ONLY_ETCD =
 const SHUTDOWN_PATTERN =
   /RST_STREAM|stream terminated|context canceled|proposal dropped|raft: stopped|server stopped|GOAWAY/i;
 
-/** These statuses mean that etcd did not apply the request. With any other, the outcome is unknown. */
+/** These statuses mean that etcd did not apply the request. With any other status, the outcome is unknown. */
 const REFUSAL_STATUSES: ReadonlySet<unknown> = new Set([
   status.INVALID_ARGUMENT,
   status.FAILED_PRECONDITION,
@@ -82,7 +82,8 @@ export function toErrorReply(id: number, error: unknown, isSentOnce: boolean): R
     return failure(id, Outcome.unknown, 'leader-changed', errorText(error));
   }
   const { code, outcome, message } = toClientError(error);
-  // etcd may apply a write and still answer `no-space`. For a write that is sent once, no record tells.
+  // etcd may apply a write and still answer `no-space`. For a write that is sent once, no record shows whether the
+  // write was applied.
   const isRefused = outcome === 'refused' && !(isSentOnce && NO_SPACE_PATTERN.test(message));
   const reply = emptyReply(id, isRefused ? Outcome.refused : Outcome.unknown);
   return { ...reply, code, message };

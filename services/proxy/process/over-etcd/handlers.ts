@@ -1,6 +1,6 @@
 /**
- * The handlers for the methods that the proxy can't simply forward to etcd. They hide the proxy's leases, or
- * throttle logins. Those that concern members are in operator-handlers.ts.
+ * The handlers for the methods that the proxy can't simply forward to etcd. These handlers hide the proxy's leases, or
+ * throttle logins. The handlers that concern members are in operator-handlers.ts.
  */
 import { METHODS, type MethodName } from '#core/api/methods.js';
 import { isReservedLease } from '#core/api/reserved.js';
@@ -22,7 +22,10 @@ import { createOperatorHandlers } from './operator-handlers.js';
 import type { EtcdMembers } from './members.js';
 import type { UnreadResponses } from '../api/unread-responses.js';
 
-/** The methods of etcd that have no route in the table of methods. The compiler demands a handler for each. */
+/**
+ * The methods of etcd that have no route in the table of methods. The compiler demands a handler for each of these
+ * methods.
+ */
 type UnroutedMethodName = {
   [Name in MethodName]: (typeof METHODS)[Name] extends
     { readonly overEtcd: string } | { readonly path: `${typeof RELEVO_PACKAGE}${string}` }

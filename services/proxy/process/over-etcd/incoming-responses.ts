@@ -14,10 +14,10 @@ import { collectGarbage } from '#runtime/lifecycle/heap-growth.js';
 /** Makes a call. `tryReserve` gets the size of the arriving response, and cancels the call by returning false. */
 type LimitedCall = (tryReserve: (bytes: number) => boolean) => Promise<Uint8Array>;
 
-/** A response above this fraction of the pool may not fit beside the garbage of earlier ones. */
+/** A response above this fraction of the pool may not fit beside the garbage of earlier responses. */
 const HUGE_FRACTION = 1 / 8;
 
-/** Collects garbage before a huge response fills its buffer. That happens too fast for the periodic collection. */
+/** Collects garbage before a huge response fills its buffer. The buffer fills too fast for the periodic collection. */
 export function collectBeforeHuge(pool: ClientMemory, call: LimitedCall): LimitedCall {
   return (tryReserve) =>
     call((bytes) => {
@@ -27,7 +27,7 @@ export function collectBeforeHuge(pool: ClientMemory, call: LimitedCall): Limite
     });
 }
 
-/** The caller of a read. It carries the read's reservation through the router to the member that answers. */
+/** The caller of a read. This object carries the read's reservation through the router to the member that answers. */
 export class ReadingCaller implements KnownCaller {
   readonly address: string;
   readonly connection: string;
@@ -50,7 +50,7 @@ export class ReadingCaller implements KnownCaller {
     this.#reserve = reserve;
   }
 
-  /** Makes one attempt. The router ignores the responses to earlier attempts, so they get no more memory. */
+  /** Makes one attempt. The router ignores the responses to earlier attempts, so those responses get no more memory. */
   receive(call: LimitedCall): Promise<Uint8Array> {
     const attempt = ++this.#attemptCount;
     return call((bytes) => {
@@ -66,13 +66,16 @@ export class ReadingCaller implements KnownCaller {
     });
   }
 
-  /** Throws why the read has failed: the error of the reservation if there was one, or else `error`. */
+  /** Throws why the read has failed: the error of the reservation if the reservation has failed, or else `error`. */
   rethrow(error: unknown): never {
     throw this.#reserveError ?? error;
   }
 }
 
-/** A write cannot wait and start again, so its response may take any free memory. Rejects if that is too little. */
+/**
+ * A write cannot wait and start again, so its response may take any free memory. Rejects if the free memory is not
+ * enough.
+ */
 export async function receiveWriteResponse(
   pool: ClientMemory,
   call: LimitedCall,

@@ -1,6 +1,6 @@
 /**
  * Sets the user for each call to etcd. A client's request runs with the client's token. The proxy's own calls run as
- * BACKEND_USER, or as the name in its certificate. A client must never get the proxy's rights.
+ * BACKEND_USER, or as the name in the proxy's certificate. A client must never get the proxy's rights.
  */
 import { Metadata } from '@grpc/grpc-js';
 import type { MethodName } from '#core/api/methods.js';
@@ -10,7 +10,7 @@ import { RangeRequest } from '#proto/generated/messages.js';
 import type { Field } from '#runtime/rpc/http2/hpack.js';
 import { isTokenError, type OwnUser } from '../../over-etcd/own-user.js';
 
-/** This stands for the token of a client that has not logged in. */
+/** The placeholder for the token of a client that has not logged in. */
 export const ANONYMOUS = 'nobody';
 
 /** A cheap read, whose error shows whether a token is still valid. */
@@ -24,7 +24,7 @@ export const clientToken = (caller: Caller | undefined): string => caller?.token
 /** Makes a call of etcd's API. Rejects with the error of etcd. */
 export type Invoke = (method: MethodName, message: Uint8Array) => Promise<Uint8Array>;
 
-/** Makes a call of etcd's API with this token. With an empty one, only the proxy's certificate counts. */
+/** Makes a call of etcd's API with this token. With an empty token, only the proxy's certificate counts. */
 export type InvokeAs = (...call: [...Parameters<Invoke>, token: string]) => ReturnType<Invoke>;
 
 /** Returns the HTTP/2 headers for a token, which may be `ANONYMOUS`, or empty for the proxy itself. */
@@ -36,7 +36,7 @@ export function createAuthHeaders(token: string): readonly Field[] {
 
 /**
  * For a call without a token, etcd takes the name in the certificate as the user. This header turns that off. etcd's
- * own JSON gateway sends it for the same reason.
+ * own JSON gateway sends this header for the same reason.
  */
 const NO_CERTIFICATE: readonly Field[] = [['grpcgateway-accept', 'relevo']];
 
@@ -69,7 +69,7 @@ export async function invokeAsProxy(
   return next.value;
 }
 
-/** Returns advice to append to an error of the proxy's own call, or an empty string if there is none. */
+/** Returns advice to append to an error of the proxy's own call, or an empty string if there is no advice. */
 export function suggestRemedy(error: unknown): string {
   return isTokenError(error) ? '; set BACKEND_USER, because this cluster has users' : '';
 }

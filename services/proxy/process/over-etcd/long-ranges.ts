@@ -10,13 +10,13 @@ import { toFailure } from './library/api-client.js';
 interface RangePorts {
   /** Sends a RangeRequest, and counts the memory of the response until this call ends. */
   read(request: Uint8Array, call: ApiCall): Promise<Uint8Array>;
-  /** Sends a part to the client, and resolves when the client can take another. */
+  /** Sends a part to the client, and resolves when the client can take another part. */
   write(part: Page): Promise<void>;
 }
 
 /**
- * Writes all parts but the last, and resolves with the last. The last page counts as memory until `call` ends. Rejects with
- * the error of a port, or with `revision-compacted` if etcd was wiped or restored between two pages.
+ * Writes all parts but the last, and resolves with the last part. The last page counts as memory until `call` ends.
+ * Rejects with the error of a port, or with `revision-compacted` if etcd was wiped or restored between two pages.
  */
 export async function relayRange(
   pages: RangePages,
@@ -29,7 +29,7 @@ export async function relayRange(
   let signal = new CallSignal();
   call.signal.addEventListener('abort', () => signal.end());
 
-  // This is a function, so that no variable refers to a page while the next one waits for memory.
+  // This is a function, so that no variable refers to a page while the next page waits for memory.
   async function relayPage(): Promise<Page | null> {
     const response = await ports
       .read(pages.request, { ...call, signal, page: pages.options })

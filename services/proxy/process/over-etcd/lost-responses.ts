@@ -1,6 +1,6 @@
 /**
  * Rebuilds the response of a transaction that etcd has applied, but whose response was lost in a failover. The write
- * must not run again. So its results are read from etcd's history, at its revision and the one before.
+ * must not run again. So its results are read from etcd's history, at the write's revision and the previous revision.
  */
 import { NO_BYTES } from '#core/envelope/frames.js';
 import { decodeViews, encode, type Encodable } from '#core/protobuf/index.js';
@@ -28,7 +28,7 @@ type SimpleOperation =
   | ({ readonly kind: 'put' | 'delete'; readonly prevKv: boolean } & Keys);
 
 /**
- * The encoded RangeRequest that rebuilds the response of an operation. It is `nothing` if no read is needed, and
+ * The encoded RangeRequest that rebuilds the response of an operation. The value is `nothing` if no read is needed, and
  * `impossible` if the operation saw a state in the middle of its transaction, which the history does not have.
  */
 type HistoryRead = Uint8Array | 'nothing' | 'impossible';
@@ -97,7 +97,7 @@ function buildResponse(
 
 /**
  * Chooses the read for `operations[index]`. A range saw the state before the transaction if no earlier operation has
- * changed its keys, and the state after it if no later one has.
+ * changed its keys, and the state after the transaction if no later operation has changed them.
  */
 function planRead(
   operation: SimpleOperation,

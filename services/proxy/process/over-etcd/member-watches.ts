@@ -52,13 +52,13 @@ interface WatchedCluster extends Pick<WatchPorts, 'recordHeader'> {
 export class MemberWatches {
   readonly #member: WatchedMember;
   readonly #cluster: WatchedCluster;
-  /** Each connection to the member has a new one, from its first watch on. */
+  /** The watches of the current connection to the member. Null until that connection has its first watch. */
   #shared: SharedWatches | null = null;
   /** The grants and cancellations of the router's current event. */
   readonly #controls: Request[] = [];
   /** The running checks, by token. */
   readonly #loginChecks = new Map<string, Promise<LoginState>>();
-  /** The watches that have not started. The router sends no further frame for them before their first reply. */
+  /** The watches that have not started. The router sends no further frame for such a watch before its first reply. */
   readonly #waiting: Request[] = [];
   /** Watches have their own connections, so that they take no streams from other calls. */
   #connections: ClientConnection[] = [];
@@ -73,7 +73,10 @@ export class MemberWatches {
     if (this.#waiting.push(request) === 1) setImmediate(this.#startWaiting);
   }
 
-  /** Handles a grant or a cancellation. It is deferred, because an eviction by the state machine may have caused it. */
+  /**
+   * Handles a grant or a cancellation. The handling is deferred, because an eviction by the state machine may have
+   * caused the request.
+   */
   control(request: Request): void {
     if (this.#controls.push(request) > 1) return;
     queueMicrotask(() => {
@@ -112,8 +115,8 @@ export class MemberWatches {
     const { client } = member;
     if (client === null) return;
     try {
-      // The position names the last revision that a resumed watch has seen. A cluster without it was wiped or restored.
-      // `contains` returns null if only a read of the current revision can decide.
+      // The position names the last revision that a resumed watch has seen. A cluster without that revision was wiped
+      // or restored. `contains` returns null if only a read of the current revision can decide.
       const seen = decode(Position, request.position ?? NO_BYTES);
       const isSameHistory =
         this.#cluster.history.contains(seen) ?? seen.seenRevision <= (await member.readRevision());

@@ -1,6 +1,7 @@
 /**
- * The connection to one member of an etcd cluster. It makes the member look like a node to the router. It polls the
- * member's status, because etcd does not push it, and turns each request of the router into gRPC calls.
+ * The connection to one member of an etcd cluster. This class makes the member look like a node to the router. The
+ * class polls the member's status, because etcd does not push the status, and turns each request of the router into
+ * gRPC calls.
  */
 import process from 'node:process';
 import {
@@ -71,16 +72,21 @@ import { isPortOpen } from '#runtime/rpc/transport/port-probe.js';
 import type { Log } from '#runtime/telemetry/index.js';
 import type { ClientMemory } from '#core/memory/client-memory.js';
 
-/** The interval of status polls. It is shorter during an election, so that the new leader is found quickly. */
+/**
+ * The interval of status polls. The interval is shorter during an election, so that the new leader is found quickly.
+ */
 const POLL_MS = 150;
 const POLL_WITHOUT_LEADER_MS = 20;
 const POLL_TIMEOUT_MS = 2_000;
 /**
  * After this many polls in a row have timed out, the member gets a new connection. TCP retransmits less and less often,
- * so the old one would stay silent long after the network is back.
+ * so the old connection would stay silent long after the network is back.
  */
 const POLL_TIMEOUTS_MAX = 4;
-/** The size of the unanswered requests at one member. etcd has no such limit, but the proxy keeps a copy of each. */
+/**
+ * The size of the unanswered requests at one member. etcd has no such limit, but the proxy keeps a copy of each
+ * request.
+ */
 const WINDOW_BYTES = 32 * 1024 * 1024;
 const DIAL_TIMEOUT_MS = 1_000;
 const NO_TIMEOUT = 0;
@@ -99,7 +105,7 @@ const MEMBER_OPTIONS: ChannelOptions = {
   'grpc.max_reconnect_backoff_ms': 250,
 };
 
-/** What all members of the cluster share. `EtcdMembers` implements it. */
+/** What all members of the cluster share. `EtcdMembers` implements this interface. */
 export interface MemberContext {
   readonly hostNames: HostNames;
   readonly sessions: WriteSessions;
@@ -123,16 +129,21 @@ export interface MemberContext {
 export class EtcdMember {
   /** The router's id for this member. */
   readonly id: number;
-  /** Its client port, as `host:port`. */
+  /** The member's client port, as `host:port`. */
   readonly address: string;
   readonly watches: MemberWatches;
   readonly #cluster: MemberContext;
   readonly #log: Log;
   readonly #writeTarget: WriteTarget;
   #client: Client | null = null;
-  /** Each connection has a new one, because a wiped member has a shorter log. */
+  /**
+   * The check of clients' tokens. Each connection gets a new `TokenCheck`, because a wiped member has a shorter log.
+   */
   #tokens = new TokenCheck(() => this.#readCurrentStatus());
-  /** Our faster HTTP/2 client, for keep-alives and the KV service, which are nearly all calls. It opens lazily. */
+  /**
+   * Our faster HTTP/2 client, for keep-alives and the KV service, which are nearly all calls. The connection is opened
+   * on first use.
+   */
   #fastConnection: ClientConnection | null = null;
   /** The proxy's own login, while it runs at this member. */
   #ownLogin: Promise<Uint8Array> | null = null;
@@ -140,7 +151,10 @@ export class EtcdMember {
   #replies: Reply[] = [];
   #timer: NodeJS.Timeout | undefined;
   #isConnected = false;
-  /** The newest revision seen before this connection. It becomes null when `#checkHistory` has compared it. */
+  /**
+   * The newest revision seen before this connection. Null after `#checkHistory` has compared this revision with the
+   * member's revision.
+   */
   #seenBeforeDial: SeenRevision | null = null;
   /** The number of polls that have timed out since the member last answered anything. */
   #pollTimeouts = 0;
@@ -149,11 +163,11 @@ export class EtcdMember {
   readonly #dialTimeout = new ConnectTimeout(DIAL_TIMEOUT_MS);
   #backoffDoublings = 0;
   #isClosed = false;
-  /** The last error of a poll, so that it is logged only once. */
+  /** The last error of a poll, so that the same error is logged only once. */
   #lastPollError = '';
   /** Connections that have failed or broken since the start. */
   failuresTotal = 0;
-  /** The last status that the member has reported. It is null while it is not connected. */
+  /** The last status that the member has reported. Null while the member is not connected. */
   status: StatusResponse | null = null;
 
   constructor(id: number, address: string, cluster: MemberContext, log: Log) {
@@ -169,7 +183,7 @@ export class EtcdMember {
     );
   }
 
-  /** The current gRPC channel. Each attempt to connect has a new one. */
+  /** The current gRPC channel. Each attempt to connect has a new channel. */
   get client(): Client | null {
     return this.#client;
   }
@@ -180,7 +194,7 @@ export class EtcdMember {
     this.#client = client;
     this.#seenBeforeDial = this.#cluster.history.seen;
     const startedAt = performance.now();
-    // The poll also runs if the channel is not ready. Its error then has the reason.
+    // The poll also runs if the channel is not ready. The poll's error then has the reason.
     client.waitForReady(Date.now() + this.#dialTimeout.ms, () => {
       if (this.#client !== client) return;
       void this.#recordDial(client, performance.now() - startedAt);
@@ -193,7 +207,7 @@ export class EtcdMember {
     return openClient(Client, this.address, tlsOptions, this.#cluster.hostNames, MEMBER_OPTIONS);
   }
 
-  /** Gives a slow member more time for the next dial, but not one that refuses or has vanished. */
+  /** Gives a slow member more time for the next dial, but not a member that refuses or has vanished. */
   async #recordDial(client: Client, waitMs: number): Promise<void> {
     const state = client.getChannel().getConnectivityState(/* tryToConnect */ false);
     const isAlive =
@@ -312,7 +326,7 @@ export class EtcdMember {
     return this.#fastConnection;
   }
 
-  /** Opens another connection with our own HTTP/2. The caller must destroy it. */
+  /** Opens another connection with our own HTTP/2. The caller must destroy the connection. */
   openConnection(keepaliveMs?: number): ClientConnection {
     return new ClientConnection(this.address, {
       tls: clientTlsOptions(this.#cluster.identity, this.address),
@@ -399,7 +413,10 @@ export class EtcdMember {
     return (...request) => invokeAsProxy(this.#cluster.user, invokeAs, ...request);
   }
 
-  /** A password check may take seconds, and etcd finishes an abandoned one. So all calls share one, without a timeout. */
+  /**
+   * A password check may take seconds, and etcd finishes even an abandoned check. So all calls share one login, without
+   * a timeout.
+   */
   #logIn(request: Uint8Array): Promise<Uint8Array> {
     return (this.#ownLogin ??= this.#call('Authenticate', request, '', NO_TIMEOUT).finally(() => {
       this.#ownLogin = null;
@@ -413,7 +430,7 @@ export class EtcdMember {
     return decode(RangeResponse, response).header?.revision ?? 0;
   }
 
-  /** Gives a reply to the router, together with the others of this turn of the event loop. */
+  /** Gives a reply to the router, together with the other replies of this turn of the event loop. */
   reply(reply: Reply): void {
     if (!this.#isConnected) return;
     if (reply.outcome === Outcome.ok) this.#pollTimeouts = 0;
@@ -464,7 +481,7 @@ export class EtcdMember {
 
   /**
    * Checks whether the cluster was wiped or restored. This must happen before the router learns of a leader, because
-   * its waiting writes would raise the revision and hide that the revision went back.
+   * the router's waiting writes would raise the revision and hide that the revision went back.
    */
   async #checkHistory({ header, leader, isLearner }: StatusResponse): Promise<void> {
     const before = this.#seenBeforeDial;
@@ -509,7 +526,7 @@ export class EtcdMember {
       clusterId: String(header?.clusterId ?? ''),
       name: this.#cluster.displayName(this.id),
       nodeId: this.id,
-      // A limit of 0 means that there is none.
+      // A limit of 0 means "no limit".
       requestsMax: 0,
       bytesMax: WINDOW_BYTES,
       sessionTimeoutMs: SESSION_TTL_SECONDS * 1_000,
@@ -542,7 +559,7 @@ export class EtcdMember {
     const { header, leader, raftTerm, raftIndex, raftAppliedIndex, isLearner, version } = status;
     const isLeader = leader !== 0 && leader === header?.memberId;
     const voterRole = isLeader ? NodeRole.leader : NodeRole.follower;
-    // Each member reports all alarms. They must not set `problem`: the router would then avoid every member, even for
+    // Each member reports all alarms. Alarms must not set `problem`: the router would then avoid every member, even for
     // the request that disarms the alarm.
     const corruption = status.errors.find(
       (text) => text.includes('CORRUPT') && text.includes(`memberID:${header?.memberId ?? 0} `),
@@ -557,7 +574,7 @@ export class EtcdMember {
       commitIndex: raftIndex,
       appliedIndex: raftAppliedIndex,
       revision: header?.revision ?? 0,
-      // etcd does not report its restarts, but each one breaks the connection.
+      // etcd does not report its restarts, but each restart breaks the connection.
       incarnation: `${header?.memberId ?? 0}/${this.failuresTotal}`,
       voters: this.#cluster.voterCount,
       release: `etcd-${version}`,

@@ -1,9 +1,9 @@
 /**
- * Keeps a connection to each member of an etcd cluster, and presents the members to the router as its nodes. It starts
- * with the addresses in BACKEND, and then follows etcd's own list of members.
+ * Keeps a connection to each member of an etcd cluster, and presents the members to the router as its nodes. The proxy
+ * starts with the addresses in BACKEND, and then follows etcd's own list of members.
  *
- * Each connection has a small *node id* for the router. The member's own 64-bit *member id* is known only after it has
- * answered.
+ * Each connection has a small *node id* for the router. The member's own 64-bit *member id* is known only after the
+ * member has answered.
  */
 import { EventEmitter, once } from 'node:events';
 import type { MethodName } from '#core/api/methods.js';
@@ -66,14 +66,14 @@ export class EtcdMembers implements BackendStatus, MemberContext {
   });
   #loginTimer: NodeJS.Timeout | undefined;
   readonly viewers = new EtcdViewers(this.#byNodeId);
-  /** The member id for each node id. It stays known when the connection is lost. */
+  /** The member id for each node id. A member id stays known when the connection is lost. */
   readonly #memberIds = new Map<number, Int64>();
   /** The last list of members that etcd has sent. */
   #listedMembers: readonly Member[] = [];
-  /** This is 0 until a member has answered. */
+  /** The id of the etcd cluster, or 0 until a member has answered. */
   #clusterId: Int64 = 0;
   #refreshTimer: NodeJS.Timeout | undefined;
-  /** Emits the node id of a member each time the router learns that it leads. */
+  /** Emits the node id of a member each time the router learns that this member leads. */
   readonly #leaderReports = new EventEmitter().setMaxListeners(0);
   #leaderTerm = 0;
   leadersSeen = 0;
@@ -154,7 +154,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     return this.#listedMembers.filter(({ isLearner }) => !isLearner).length;
   }
 
-  /** Whether this member has answered the proxy, which has not yet learnt of its removal. */
+  /** Whether this member has answered the proxy, and the proxy has not yet learnt that the member was removed. */
   hasMember(memberId: Int64): boolean {
     return [...this.#memberIds.values()].includes(memberId);
   }
@@ -179,7 +179,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     await once(this.#leaderReports, String(node), { signal }).catch(() => undefined);
   }
 
-  /** Whether all connected members check all rights within transactions. It is false while none is connected. */
+  /** Whether all connected members check all rights within transactions. False while no member is connected. */
   get checksRightsWithinTransactions(): boolean {
     const versions = [...this.#byNodeId.values()].flatMap(({ status }) => status?.version ?? []);
     return versions.length > 0 && versions.every(checksRightsWithinTransactions);
@@ -242,7 +242,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     return member;
   }
 
-  /** Builds the header for a response that the proxy makes itself. It looks as if the leader had answered. */
+  /** Builds the header for a response that the proxy makes itself. The header looks as if the leader had answered. */
   header(revision: number): ResponseHeader {
     const memberId = this.connectedMembers.at(-1)?.status?.header?.memberId ?? 0;
     return { clusterId: this.#clusterId, memberId, revision, raftTerm: this.#highestTerm };
@@ -288,7 +288,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     this.#leaderTerm = raftTerm;
   }
 
-  /** A member's name comes only with the list, so the log may have used another one before. */
+  /** A member's name comes only with the list, so the log may have used another name before. */
   #setListedMembers(members: readonly Member[]): void {
     const oldNames = [...this.#memberIds.keys()].map(
       (node) => [node, this.displayName(node)] as const,
@@ -319,7 +319,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
     this.#updateConnections();
   }
 
-  /** Dials the new members of the list, and forgets those that were removed. */
+  /** Dials the new members of the list, and forgets the removed members. */
   #updateConnections(): void {
     const connections = [...this.#byNodeId].map(
       ([node, { address, status, failuresTotal }]): Connection => {
@@ -347,7 +347,7 @@ export class EtcdMembers implements BackendStatus, MemberContext {
 
 const isVoter = ({ status }: EtcdMember): boolean => status?.isLearner === false;
 
-/** Returns the `host:port` of an HTTP URL as a list of one, and an empty list for a Unix socket. */
+/** Returns the `host:port` of an HTTP URL as a list with one element, and an empty list for a Unix socket. */
 function parseAddress(url: string): string[] {
   return /^https?:\/\/([^/]+:\d+)\/?$/.exec(url)?.slice(1) ?? [];
 }

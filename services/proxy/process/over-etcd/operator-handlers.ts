@@ -83,7 +83,7 @@ export function createOperatorHandlers(
     };
   }
 
-  /** Only a caller who may list the members learns their addresses. */
+  /** Only a caller who may list the members learns the members' addresses. */
   async function listMembers(call: ApiCall): Promise<Member[]> {
     const list = await cluster.send(METHODS.MemberList, NO_BYTES, call);
     return decodeViews(MemberListResponse, list).members;
@@ -92,7 +92,10 @@ export function createOperatorHandlers(
   const findConnected = (id: Member['ID'] | undefined): EtcdMember | undefined =>
     members.connectedMembers.find(({ status }) => status?.header?.memberId === id);
 
-  /** Returns the member whose URL the caller has dialled, or null for a plain address. Rejects if it is unreachable. */
+  /**
+   * Returns the member whose URL the caller has dialled, or null for a plain address. Rejects if that member is
+   * unreachable.
+   */
   async function findAddressed(call: ApiCall): Promise<EtcdMember | null> {
     const position = findMemberPosition(call.authority);
     if (position === null) return null;
@@ -108,7 +111,10 @@ export function createOperatorHandlers(
     );
   }
 
-  /** At a plain address, it refuses the call if etcd has several members. The error suggests this `command` of etcdctl. */
+  /**
+   * At a plain address, the handler refuses the call if etcd has several members. The error suggests this `command` of
+   * etcdctl.
+   */
   function forOneMember(method: Method, command: string): UnaryHandler {
     return async (request, call) => {
       const addressed = await findAddressed(call);
@@ -125,7 +131,7 @@ export function createOperatorHandlers(
     };
   }
 
-  /** Returns the member that `Status` describes: the leader, or any member if there is none. */
+  /** Returns the member that `Status` describes: the leader, or any member if there is no leader. */
   async function findRepresentative(call: ApiCall): Promise<EtcdMember> {
     const status = await cluster.send(METHODS.Status, NO_BYTES, call);
     const { header } = decodeViews(StatusResponse, status);
@@ -134,7 +140,10 @@ export function createOperatorHandlers(
     return member;
   }
 
-  /** At a plain address, it sends the leader's snapshot, because that of a follower could lack acknowledged writes. */
+  /**
+   * At a plain address, the handler sends the leader's snapshot, because a follower's snapshot could lack acknowledged
+   * writes.
+   */
   const sendSnapshot: ServerStreamHandler = async (request, call, responses) => {
     const { caller, signal } = call;
     const member = (await findAddressed(call)) ?? (await findRepresentative(call));

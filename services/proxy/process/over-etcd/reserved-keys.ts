@@ -3,7 +3,7 @@
  * proxy deduplicates writes (services/proxy/over-etcd/exactly-once/records.ts). `EtcdCluster` passes every request through here.
  *
  * The reserved keys sort last, so the proxy can truncate any range before them. Our decoder either reads a message
- * exactly as etcd does, or refuses the message. So a client can't show one key to the proxy, and another to etcd.
+ * exactly as etcd does, or refuses the message. So a client can't show one key to the proxy, and another key to etcd.
  */
 import type { MethodName } from '#core/api/methods.js';
 import { isReservedLease, RECORDS_PREFIX } from '#core/api/reserved.js';
@@ -33,8 +33,8 @@ export function recordKey(lease: number, record: number): Uint8Array {
 }
 
 /**
- * Returns the request without the reserved keys in its ranges. Throws a `RelevoError` if it names a reserved key or
- * lease, and a `MalformedMessage` if it can't be decoded.
+ * Returns the request without the reserved keys in its ranges. Throws a `RelevoError` if the request names a reserved
+ * key or lease, and a `MalformedMessage` if the request can't be decoded.
  */
 export function hideReservedKeys(method: MethodName, request: Uint8Array): Uint8Array {
   return SANITIZERS[method]?.(request) ?? request;
@@ -107,7 +107,7 @@ function checkLeaseId(id: Int64): void {
   throw apiError('invalid', 'this lease is reserved for the proxies of Relevo');
 }
 
-/** Whether the range extends into the reserved keys. Throws if it begins there. */
+/** Whether the range extends into the reserved keys. Throws if the range begins in the reserved keys. */
 function checkNeedsTruncation({ key, rangeEnd }: Keys): boolean {
   checkKey(key);
   return isUnbounded(rangeEnd) || Buffer.compare(rangeEnd, RECORDS) > 0;

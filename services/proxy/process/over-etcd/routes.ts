@@ -1,6 +1,7 @@
 /**
  * Chooses the route of a request in front of etcd, for `EtcdCluster`. A write is normally wrapped in a transaction that
- * makes its retry safe (write-codec.ts). With the route `sentOnce`, it goes to etcd unchanged, and is never retried.
+ * makes its retry safe (write-codec.ts). With the route `sentOnce`, the write goes to etcd unchanged, and is never
+ * retried.
  */
 import type { Method, Route } from '#core/api/methods.js';
 import { decodeViews } from '#core/protobuf/index.js';
@@ -26,6 +27,7 @@ function escapesChecks({ name }: Method, request: Uint8Array): boolean {
   if (name === 'Put') return decodeViews(PutRequest, request).prevKv;
   if (name !== 'Txn') return false;
   const { compare, failure } = decodeTxn(request);
-  // Only such a transaction is nested in the wrapper. The operations of any other are copied into it.
+  // Only such a transaction is nested in the wrapper. The operations of any other transaction are copied into the
+  // wrapper.
   return compare.length + failure.length > 0;
 }

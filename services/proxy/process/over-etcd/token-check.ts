@@ -1,22 +1,24 @@
 /**
- * Holds a token back until one member of etcd can judge it. A simple token of etcd ends with a log index, as in `aBcD.17`.
- * Before the member checks it, it waits until it has applied that index (`isValidSimpleToken` in etcd's server/auth).
+ * Holds a token back until one member of etcd can validate the token. A simple token of etcd ends with a log index, as
+ * in `aBcD.17`. Before the member checks the token, the member waits until it has applied that index
+ * (`isValidSimpleToken` in etcd's server/auth).
  *
  * - That wait has no time limit, so forged tokens with a huge index would fill the proxy's streams and windows.
- * - In newer releases, it ends one entry before the login. A follower that lags would refuse a valid token.
+ * - In newer releases, the wait ends one entry before the login. A follower that lags would refuse a valid token.
  */
 import type { StatusResponse } from '#proto/generated/messages.js';
 import { waitsForLogin } from '../../over-etcd/releases.js';
 import { isMemberDown, isTimeout, notConnectedError } from './failures.js';
 
-/** etcd refuses this token at once, or ignores it if it has no users. */
+/** A token that etcd refuses at once, or ignores if authentication is disabled. */
 export const INVALID_TOKEN = 'invalid';
 
 export type LogStatus = Pick<StatusResponse, 'version' | 'raftIndex' | 'raftAppliedIndex'>;
 
 /** Returns the index for which etcd would wait, or Infinity for a token that etcd cannot have made. */
 function awaitedIndex(token: string): number {
-  // A session can carry any text, but a header only visible ASCII. Other characters would change, or break its stream.
+  // An envelope can carry any text, but an HTTP/2 header only visible ASCII. Other characters would change, or break
+  // the HTTP/2 stream.
   if (/[^!-~]/.test(token)) return Infinity;
   // Only a token with exactly one dot has an index. A JSON Web Token has two dots.
   const index = /^[^.]*\.([^.]*)$/.exec(token)?.[1] ?? '0';
@@ -32,7 +34,7 @@ export class TokenCheck {
   #appliedTokenIndex = 0;
   #waitsForLogin = false;
   #lastRead: Promise<unknown> = Promise.resolve();
-  /** The read that has not begun yet. All tokens that arrive until then share it. */
+  /** The read that has not begun yet. All tokens that arrive until then share this read. */
   #nextRead: Promise<void> | null = null;
   readonly #waiters = new Set<{ readonly token: string; readonly resolve: () => void }>();
 
@@ -55,7 +57,7 @@ export class TokenCheck {
     for (const { token, resolve } of this.#waiters) if (this.isReady(token)) resolve();
   }
 
-  /** Records a token that etcd has just issued. It then passes even if the proxy may not read the status. */
+  /** Records a token that etcd has just issued. That token then passes even if the proxy may not read the status. */
   recordLogin(token: string, issuer: 'this-member' | 'other-member'): void {
     const index = awaitedIndex(token);
     if (index === Infinity) return;
@@ -65,8 +67,9 @@ export class TokenCheck {
   }
 
   /**
-   * Resolves with the token to send in place of this one. If etcd refuses to tell its commit index, an unknown token counts
-   * as invalid, so that its client logs in again. Rejects if the member does not answer; the router then retries.
+   * Resolves with the token to send in place of `token`. If etcd refuses to tell its commit index, an unknown token
+   * counts as invalid, so that its client logs in again. Rejects if the member does not answer; the router then
+   * retries.
    */
   async check(token: string): Promise<string> {
     if (awaitedIndex(token) === Infinity) return INVALID_TOKEN;
@@ -90,7 +93,7 @@ export class TokenCheck {
     });
   }
 
-  /** Reads the status after the running read has ended, because that one may have begun before the login. */
+  /** Reads the status after the running read has ended, because the running read may have begun before the login. */
   #read(): Promise<void> {
     if (this.#nextRead !== null) return this.#nextRead;
     this.#nextRead = this.#lastRead.then(async () => {

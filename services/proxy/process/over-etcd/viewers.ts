@@ -1,6 +1,6 @@
 /**
  * Decides who may see the state of an etcd cluster on the dashboard. The proxy reads that state with its own rights. So
- * it repeats its calls with the rights of the viewer, and etcd decides.
+ * the proxy repeats these calls with the rights of the viewer, and etcd decides.
  */
 import type { Viewers } from '../backend.js';
 import { wasRefused } from './failures.js';
@@ -15,7 +15,10 @@ const NO_ANSWER =
 
 export class EtcdViewers implements Viewers {
   readonly #members: ReadonlyMap<number, EtcdMember>;
-  /** etcd's last decision about a viewer without a login, or null before the first. It applies during an outage. */
+  /**
+   * etcd's last decision about a viewer without a login, or null before the first decision. This decision applies
+   * during an outage.
+   */
   #admitsAnonymous: boolean | null = null;
 
   constructor(members: ReadonlyMap<number, EtcdMember>) {
@@ -35,7 +38,7 @@ export class EtcdViewers implements Viewers {
   }
 }
 
-/** Whether the member lets this user read its state. Rejects if the member does not answer. */
+/** Whether the member lets this user read the member's state. Rejects if the member does not answer. */
 async function isAdmittedBy(member: EtcdMember, token: string): Promise<boolean> {
   try {
     for (const method of DASHBOARD_METHODS) {

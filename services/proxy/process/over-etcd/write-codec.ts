@@ -2,9 +2,9 @@
  * Builds and reads etcd's messages for the protocol that deduplicates writes (services/proxy/over-etcd/exactly-once/records.ts).
  * `WriteCodec` describes each method.
  *
- * A client's write is wrapped in a transaction. Its condition, the *guard*, is that a key of the proxy, the *record*,
- * has not changed. If the guard holds, the transaction executes the write, and puts a *tag* into the record. If not, it
- * reads the record, which shows whether an earlier attempt was applied.
+ * A client's write is wrapped in a transaction. The transaction's condition, the *guard*, is that a key of the proxy,
+ * the *record*, has not changed. If the guard holds, the transaction executes the write, and puts a *tag* into the
+ * record. Otherwise the transaction reads the record, which shows whether an earlier attempt was applied.
  */
 import type { MethodName } from '#core/api/methods.js';
 import { decode, decodeViews, encode, type Int64 } from '#core/protobuf/index.js';
@@ -173,7 +173,7 @@ class GuardedTransaction implements Transaction {
     return {
       held: true,
       revision: result.revision,
-      // The results after those of the client's operations belong to the tag.
+      // The results after the results of the client's operations belong to the tag.
       isTagged: hasPut(responses.slice(length)),
       response: this.#buildResponse(requireHeader(outer), succeeded, responses.slice(0, length)),
     };
@@ -197,7 +197,7 @@ class GuardedTransaction implements Transaction {
       return isComplete ? encode(TxnResponse, { header, succeeded, responses }) : null;
     }
     const response = responses[0]?.responsePut ?? responses[0]?.responseDeleteRange;
-    // In protobuf, the appended header overrides the one in the response.
+    // In protobuf, the appended header overrides the header in the response.
     return response ? Buffer.concat([response, encode(AnyResponse, { header })]) : null;
   }
 }

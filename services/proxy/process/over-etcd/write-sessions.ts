@@ -1,9 +1,9 @@
 /**
- * Gives the router sessions in front of etcd, which has none, so that it can retry writes safely. This file does the
- * I/O for the protocol in proxy/over-etcd/exactly-once.
+ * Gives the router sessions in front of etcd, which has no sessions, so that the router can retry writes safely. This
+ * file does the I/O for the protocol in proxy/over-etcd/exactly-once.
  *
- * A session is a lease in etcd. Attached to it are *records*: keys that show whether a write was applied, one for each
- * write in flight. Records are reused, and disappear with the lease when the proxy is gone.
+ * A session is a lease in etcd. Attached to that lease are *records*: keys that show whether a write was applied, one
+ * for each write in flight. Records are reused, and disappear with the lease when the proxy is gone.
  */
 import { createHmac, createSecretKey, randomBytes, randomInt } from 'node:crypto';
 import type { Request } from '#core/envelope/frames.js';
@@ -29,19 +29,22 @@ import { toCallResult, isMemberDown, notConnectedError, unknownOutcomeError } fr
 import type { Invoke, InvokeAs } from './login.js';
 import { EtcdWriteCodec } from './write-codec.js';
 
-/** The lifetime of a session's lease, in seconds. It is long, so that the records outlast an outage. */
+/** The lifetime of a session's lease, in seconds. The lifetime is long, so that the records outlast an outage. */
 export const SESSION_TTL_SECONDS = 600;
 
 /** A write renews the lease after a third of its lifetime. */
 const RENEW_AFTER_MS = (SESSION_TTL_SECONDS * 1_000) / 3;
 
 const HMAC_KEY_BYTES = 32;
-/** A *tag* is the value with which a write marks its record. It has this many base64 characters (132 bits). */
+/** A *tag* is the value with which a write marks its record. A tag has this many base64 characters (132 bits). */
 const TAG_LENGTH = 22;
 
 export class SessionExpired extends Error {}
 
-/** Makes the protocol's calls at one member. Create only one per member: the protocol compares them with `===`. */
+/**
+ * Makes the protocol's calls at one member. Create only one `WriteTarget` per member: the protocol compares targets
+ * with `===`.
+ */
 export class WriteTarget implements Member {
   readonly #invokeAs: InvokeAs;
   /** Makes a call as the proxy itself. */
@@ -83,7 +86,7 @@ export class WriteSessions {
   async open(asProxy: Invoke): Promise<number> {
     const lease = FIRST_LEASE + randomInt(RESERVED_LEASE_COUNT);
     const ports = createPorts(lease);
-    // This stays 0 if etcd refuses the lease or the first record.
+    // The revision stays 0 if etcd refuses the lease or the first record.
     let firstRecordRevision = 0;
     try {
       const grant = encode(LeaseGrantRequest, { ID: lease, TTL: SESSION_TTL_SECONDS });
@@ -108,7 +111,7 @@ export class WriteSessions {
   async keepAlive(id: number, asProxy: Invoke): Promise<void> {
     const session = this.#requireSession(id);
     session.renewedAt = performance.now();
-    // A session without records ends here, so that the next session tries to create them again.
+    // A session without records ends here, so that the next session tries again to create records.
     if (!session.hasRecords) throw this.#expire(id);
     const response = await asProxy('LeaseKeepAlive', encode(LeaseKeepAliveRequest, { ID: id }));
     if (decode(LeaseKeepAliveResponse, response).TTL <= 0) throw this.#expire(id);
@@ -124,7 +127,8 @@ export class WriteSessions {
     const { session: id, sequence, lowestAwaited } = request;
     return new Promise((resolve, reject) => {
       const session = this.#requireSession(id);
-      // A busy session sends no keep-alives, and writes do not renew an etcd lease. So renew it in the background.
+      // A busy session sends no keep-alives, and writes do not renew an etcd lease. So renew the lease in the
+      // background.
       if (performance.now() - session.renewedAt > RENEW_AFTER_MS) {
         this.keepAlive(id, target.asProxy).catch(() => undefined);
       }
@@ -166,7 +170,7 @@ function toError(
     case 'lost':
       return (result.error as Error | null) ?? notConnectedError();
     case 'unknown':
-      // Hide a connection error, because the router would retry it, and this result is final.
+      // Hide a connection error, because the router would retry the write, and this result is final.
       return result.error === null || isMemberDown(result.error)
         ? unknownOutcomeError()
         : (result.error as Error);

@@ -1,6 +1,7 @@
 /**
- * Runs one call of the JSON gateway: it reads the JSON of the requests within the memory limits of the server, calls the
- * endpoint's handler, and writes the responses as JSON. HTTP requests, WebSockets and the dashboard all use it.
+ * Runs one call of the JSON gateway: reads the JSON of the requests within the memory limits of the server, calls the
+ * endpoint's handler, and writes the responses as JSON. HTTP requests, WebSockets and the dashboard all use this
+ * module.
  */
 import type { EventEmitter } from 'node:events';
 import type { IncomingMessage } from 'node:http';
@@ -29,7 +30,7 @@ import { toJson, toJsonChunks, UNSPLIT_BYTES_MAX } from './json-responses.js';
 import type { Failure, Output } from './responses.js';
 import { peerOf } from '#runtime/rpc/limits/port-memory.js';
 
-/** A larger body stays in the client and the kernel until it has its memory. */
+/** A body above this size is not read until its memory is reserved. It waits in the client and in the kernel. */
 const SMALL_BODY_BYTES_MAX = 32 * 1024;
 /** Node.js reads this much of a body before a pause takes effect. */
 const READ_AHEAD_BYTES = 64 * 1024;
@@ -42,7 +43,7 @@ export interface Exchange {
   readonly request: IncomingMessage;
   /** The JSON of the requests. */
   readonly body: Readable;
-  /** The HTTP response or the WebSocket. It is used only for its `close` event, which ends the call. */
+  /** The HTTP response or the WebSocket. Only its `close` event is used, which ends the call. */
   readonly response: EventEmitter;
   readonly output: Output;
   readonly limits: RequestLimits;
@@ -129,7 +130,7 @@ function answerStream(
   endWhenSettled(endpoint.handle(readRequests(messages, responses, call), call, responses));
 }
 
-/** Converts a response to JSON. It never throws a `MalformedMessage`, which would blame the client's request. */
+/** Converts a response to JSON. Never throws a `MalformedMessage`, which would blame the client's request. */
 function formatResponse({ method }: Endpoint, encoded: EncodedMessage): string {
   try {
     return toJson(method.response, joined(encoded));
@@ -170,10 +171,10 @@ class RequestReader {
   #waitsForMemory = false;
   /** Returns how many requests of a stream the handler has not taken. */
   #countUnread = (): number => 0;
-  /** Ends the stream of requests. It is null until the first request has arrived. */
+  /** Ends the stream of requests. Null until the first request has arrived. */
   #endRequests: (() => void) | null = null;
 
-  /** `refuse` ends the call with an error. No message follows it. */
+  /** `refuse` ends the call with an error. No message is delivered after that. */
   constructor(exchange: Exchange, refuse: (failure: Failure) => void) {
     const { endpoint, body, response, bodyBytesMax } = exchange;
     this.#endpoint = endpoint;
@@ -218,8 +219,8 @@ class RequestReader {
   }
 
   /**
-   * Reads a stream of requests. `onMessage` gets null after the last one. As in etcd, malformed JSON after the first
-   * request ends only the requests, and not the call.
+   * Reads a stream of requests. `onMessage` gets null after the last request. As in etcd, malformed JSON after the
+   * first request ends only the requests, and not the call.
    */
   readMany(onMessage: (message: Uint8Array | null) => void, countUnread: () => number): void {
     this.#countUnread = countUnread;
@@ -296,7 +297,7 @@ function identifyCaller({ request, origins }: Exchange): KnownCaller {
   const authorization = readAuthorization(request);
   const name = callerNames(socket)?.name;
   return {
-    // A token must be printable ASCII, because it may go into gRPC metadata. Every valid token is.
+    // A token must be printable ASCII, because it may go into gRPC metadata. Every valid token is printable ASCII.
     token: /^[ -~]+$/.test(authorization) ? tokenIn(authorization) : undefined,
     address: String(socket.remoteAddress),
     connection: peerOf(socket),

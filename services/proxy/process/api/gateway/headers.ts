@@ -1,6 +1,6 @@
 /**
  * Reads the HTTP headers of a request to the JSON gateway, as etcd's gateway does: gRPC metadata, the token and the
- * timeout. It also decides which web pages may call the API (CORS).
+ * timeout. This module also decides which web pages may call the API (CORS).
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { MS_PER_TIMEOUT_UNIT } from '#runtime/rpc/http2/headers.js';
@@ -23,7 +23,7 @@ export function readMetadata(
   return [headers[METADATA_PREFIX + name] ?? [], headers[name] ?? []].flat();
 }
 
-/** Returns the value of the header with the token, or an empty string if there is none. */
+/** Returns the value of the header with the token, or an empty string if there is no such header. */
 export function readAuthorization(request: Pick<IncomingMessage, 'headers'>): string {
   const token =
     request.headers[`${METADATA_PREFIX}token`] ?? readMetadata(request, 'authorization')[0];
@@ -47,8 +47,8 @@ export function readDeadline({ headers }: Pick<IncomingMessage, 'headers'>): num
 }
 
 /**
- * Returns why a web page may not call the API, or null if it may. Without this check, any page that somebody opens in
- * this network could write keys. `origins` is the setting CORS.
+ * Returns why a web page may not call the API, or null if the page is allowed. Without this check, any page that
+ * somebody opens in this network could write keys. `origins` is the setting CORS.
  */
 export function checkOrigin(
   { headers: { origin } }: IncomingMessage,
@@ -60,8 +60,8 @@ export function checkOrigin(
 }
 
 /**
- * Whether the client's certificate logs it in. A browser presents its certificate for any page, so the page's origin
- * must be listed by name. The wildcard `*` is not enough.
+ * Whether the client's certificate counts as a login. A browser presents its certificate for any page, so the page's
+ * origin must be listed by name. The wildcard `*` is not enough.
  */
 export function usesCertificate(
   { headers: { origin } }: IncomingMessage,

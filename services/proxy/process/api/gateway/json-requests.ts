@@ -2,8 +2,8 @@
  * Converts the JSON of a gateway request to Protocol Buffers, as strictly as etcd's gateway. As in etcd, unknown fields
  * and unknown names in enums are ignored, except in a comparison. Source: "ProtoJSON Format" in the documentation of Protocol Buffers.
  *
- * It has its own parser, because `JSON.parse` would round numbers above 2^53, hide repeated names, and build millions
- * of objects from a hostile text.
+ * This module has its own parser, because `JSON.parse` would round numbers above 2^53, hide repeated names, and build
+ * millions of objects from a hostile text.
  */
 import { isUtf8 } from 'node:buffer';
 import { encode, type Field, type MessageType } from '#core/protobuf/index.js';
@@ -145,7 +145,7 @@ function readMessage(type: MessageType, tokens: Tokenizer): object {
       (candidate) => candidate.protoName === name || candidate.name === name,
     );
     if (field !== undefined) rejectDuplicate(field.protoName);
-    // `null` is the only value that begins with this letter. It means that the field is not set.
+    // `null` is the only value that begins with this letter. `null` means that the field is not set.
     if (field === undefined || tokens.peek() === 'n') {
       tokens.skipValue();
       return;
@@ -232,7 +232,7 @@ function parseInteger(text: string, type: string): bigint | null {
   return truncated === value ? value : null;
 }
 
-/** Cuts a stream of JSON objects into the texts of single objects. It looks at each character once. */
+/** Cuts a stream of JSON objects into the texts of single objects. The splitter looks at each character only once. */
 export class ObjectSplitter {
   /** The beginning of the next object. */
   readonly rest = new TextBuffer();

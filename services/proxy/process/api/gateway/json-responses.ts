@@ -1,6 +1,6 @@
 /**
  * Converts an encoded response to the JSON that etcd's gateway would send, for calls.ts. A long response is converted
- * chunk by chunk, so that it neither blocks the proxy nor fills its heap. Source: "ProtoJSON Format" in the
+ * chunk by chunk, so that the conversion neither blocks the proxy nor fills the heap. Source: "ProtoJSON Format" in the
  * documentation of Protocol Buffers.
  */
 import {
@@ -22,7 +22,7 @@ export const UNSPLIT_BYTES_MAX = 256 * 1024;
 
 /**
  * Yields the same JSON in chunks, each made when it is needed. A long message is split at the elements of its first
- * repeated field, which then comes before its other fields. `message` is in parts (core/protobuf/parts.ts).
+ * repeated field, and that field then comes before the other fields. `message` is in parts (core/protobuf/parts.ts).
  */
 export function* toJsonChunks(
   type: MessageType,
@@ -37,7 +37,7 @@ export function* toJsonChunks(
     yield* splitRepeatedField(type, repeatedField, message, unsplitBytesMax);
     return;
   }
-  // Descend into a message that only wraps another one, such as the result of an operation in a transaction.
+  // Descend into a message that only wraps another message, such as the result of an operation in a transaction.
   const [firstField, secondField] = isLong ? iterateFieldsInParts(message) : [];
   const field =
     firstField && secondField === undefined ? type.byNumber[firstField.number] : undefined;

@@ -1,6 +1,7 @@
 /**
  * Serves the HTTP paths that etcd has for monitoring: /health, /livez, /readyz, /metrics, /version and /debug/vars. So
- * probes and scrapers that were set up for etcd work with the proxy. Both the client port and the HTTP port serve them.
+ * probes and scrapers that were set up for etcd work with the proxy. Both the client port and the HTTP port serve these
+ * paths.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from '#core/api/version.js';
@@ -20,7 +21,7 @@ import { OpenCall } from '../open-call.js';
 
 export interface MonitoringDependencies {
   readonly metrics: Metrics;
-  /** Whether a node knows a leader, and the proxy is not cut off from it. */
+  /** Whether a node knows a leader, and the proxy is not cut off from the cluster. */
   readonly hasLeader: () => boolean;
   readonly cluster: Pick<Cluster, 'alarms'>;
 }
@@ -35,7 +36,10 @@ interface Page {
 type RunProbe = (consistency: Consistency) => Promise<Probe>;
 
 const PROBE_TIMEOUT_MS = 5_000;
-/** The probes in progress at each proxy. Requests share them, because anybody may send any number. */
+/**
+ * The probes in progress at each proxy. Concurrent requests share a probe, because anybody may send any number of
+ * requests.
+ */
 const runningProbes = new WeakMap<MonitoringDependencies, Map<Consistency, Promise<Probe>>>();
 
 /** Answers the request and returns true, or returns false if its path is not a monitoring path. */
@@ -72,7 +76,7 @@ function findRenderer(
       const cluster = `${ETCD_CLUSTER_VERSION}.0`;
       return () => jsonPage({ etcdserver: ETCD_VERSION, etcdcluster: cluster, storage: cluster });
     }
-    // etcd also shows its command line here. We leave that out, because it may contain secrets.
+    // etcd also shows its command line here. The proxy does not, because a command line may contain secrets.
     case '/debug/vars':
       return () => jsonPage({ memstats: memoryStatistics() });
     case '/metrics':

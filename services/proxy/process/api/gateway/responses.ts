@@ -1,6 +1,6 @@
 /**
- * Writes the HTTP responses of the JSON gateway, with the statuses and the error format of etcd's gateway. It writes
- * only as fast as the client reads, and drops a stalled client when the proxy is short of memory.
+ * Writes the HTTP responses of the JSON gateway, with the statuses and the error format of etcd's gateway. The gateway
+ * writes only as fast as the client reads, and drops a stalled client when the proxy is short of memory.
  */
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { status } from '@grpc/grpc-js';
@@ -9,11 +9,11 @@ import type { ApiFailure } from '../errors.js';
 import { countUnsent, type PortMemory } from '#runtime/rpc/limits/port-memory.js';
 
 export interface Failure extends ApiFailure {
-  /** The default is the one that etcd has for the gRPC `status`. */
+  /** The HTTP status. The default is the HTTP status that etcd uses for the gRPC `status`. */
   readonly httpStatus?: number;
 }
 
-/** The HTTP status for each gRPC status, as in etcd's gateway. All others get 500. */
+/** The HTTP status for each gRPC status, as in etcd's gateway. All other gRPC statuses get 500. */
 const HTTP_STATUS: Readonly<Partial<Record<number, number>>> = {
   [status.INVALID_ARGUMENT]: 400,
   [status.FAILED_PRECONDITION]: 400,
@@ -31,7 +31,7 @@ const HTTP_STATUS: Readonly<Partial<Record<number, number>>> = {
 };
 
 const JSON_HEADERS = { 'content-type': 'application/json', 'x-content-type-options': 'nosniff' };
-/** Responses are written in chunks of this size. A client counts as stalled if it does not read one in time. */
+/** Responses are written in chunks of this size. A client counts as stalled if it does not read a chunk in time. */
 const CHUNK_BYTES = 64 * 1024;
 /** If a client still sends its request this long after the response, its connection is closed. */
 const CLOSE_DELAY_MS = 1_000;
@@ -58,7 +58,7 @@ export class GatewayResponse {
   }
 
   /**
-   * Sends a long response to a unary call. It takes each chunk when the client has room for it, and lets other calls
+   * Sends a long response to a unary call. Takes the next chunk only when the client has room, and lets other calls
    * run in between.
    */
   async sendInChunks(chunks: Iterable<string>): Promise<void> {
@@ -79,7 +79,7 @@ export class GatewayResponse {
     this.send(body, toHttpStatus(failure), createErrorHeaders(failure));
   }
 
-  /** Sends one message of a stream. The next one must wait for `onSent`. */
+  /** Sends one message of a stream. The next message must wait for `onSent`. */
   async sendResult(chunks: Iterable<string>, onSent: () => void): Promise<void> {
     const write = (text: string, done: () => void): void => {
       if (!this.#response.headersSent) this.#response.writeHead(200, JSON_HEADERS);
@@ -140,7 +140,10 @@ export class GatewayResponse {
   }
 }
 
-/** Joins small chunks into larger ones, and writes each when the last was sent. Returns the unwritten rest. */
+/**
+ * Joins small chunks into larger chunks, and writes each of these after the previous write was sent. Returns the
+ * unwritten rest.
+ */
 export async function writeChunks(
   chunks: Iterable<string>,
   write: (text: string, onSent: () => void) => void,

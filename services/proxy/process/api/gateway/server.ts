@@ -14,9 +14,9 @@ import { GatewayResponse } from './responses.js';
 import { answerWebSocket, restrictUpgrades } from './websocket.js';
 
 /**
- * Creates the HTTP server. It does not listen: the client port hands it connections with `emit('connection', socket)`,
- * and shares its limits with it. `handleOtherPath` answers the paths outside /v3/, and returns false for unknown ones.
- * `origins` lists the web pages that may call the API.
+ * Creates the HTTP server. The server does not listen: the client port passes connections to the server with
+ * `emit('connection', socket)`, and both share the port's limits. `handleOtherPath` answers the paths outside /v3/, and
+ * returns false for unknown paths. `origins` lists the web pages that may call the API.
  */
 export function createJsonGateway(
   endpoints: readonly Endpoint[],
@@ -54,7 +54,7 @@ export function createJsonGateway(
   const server = createServer(options, listener);
   // Node's parser normally reads past the socket object. After the port has put its first bytes back, a pause then has
   // no effect, and a waiting body is read without a limit. A listener for `data` makes the parser use the socket object.
-  // Node.js 24 does not need this, and would buffer twice as much.
+  // Node.js 24 does not need this listener, and would buffer twice as much.
   if (Number.parseInt(process.versions.node) < 24)
     server.on('connection', (socket) => socket.on('data', () => undefined));
   const webSockets = new WebSocketServer({

@@ -1,7 +1,7 @@
 /**
  * Collects the body of a request while it arrives in parts, for the JSON gateway. The text has one character for each
- * byte. It is kept in a growing buffer, because joined strings take 32 bytes of the heap for each part, and a hostile
- * client can send parts of one byte.
+ * byte. The text is kept in a growing buffer, because joined strings take 32 bytes of the heap for each part, and a
+ * hostile client can send parts of one byte.
  */
 
 const EMPTY = Buffer.alloc(0);

@@ -48,7 +48,7 @@ export function answerWebSocket(socket: WebSocket, handshake: Handshake): void {
     requestErrors.add('http', 'a WebSocket', error);
     socket.terminate();
   };
-  // Mark the connection as busy, so that the server does not close it as idle.
+  // Mark the connection as busy, so that the server does not close the connection as idle.
   findSlot(request.socket)?.setIdle(false);
   socket.once('close', countHttpCall(request, handshake.limits.memory));
   const body = new Readable({ read: () => socket.resume() });
@@ -74,7 +74,9 @@ export function answerWebSocket(socket: WebSocket, handshake: Handshake): void {
   answerCall({ ...handshake, body, response: socket, output: createOutput(socket, handshake) });
 }
 
-/** Counts a partly received message toward the memory limit. Call the returned function when it is complete. */
+/**
+ * Counts a partly received message toward the memory limit. Call the returned function when the message is complete.
+ */
 function trackPartialMessage(socket: WebSocket, handshake: Handshake): () => void {
   const memory = createCallMemory(handshake, () => socket.terminate());
   let bytes = 0;

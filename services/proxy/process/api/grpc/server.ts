@@ -1,7 +1,7 @@
 /**
- * Serves the endpoints of the API over gRPC. It turns each gRPC call into an `ApiCall`, and each error of a handler
- * into a status with trailers. Messages stay encoded in both directions, because the proxy forwards most of them
- * unread.
+ * Serves the endpoints of the API over gRPC. This module turns each gRPC call into an `ApiCall`, and each error of a
+ * handler into a status with trailers. Messages stay encoded in both directions, because the proxy forwards most of
+ * them unread.
  */
 import type {
   handleUnaryCall,
@@ -73,7 +73,7 @@ export function toGrpcError(error: unknown): UnaryError {
   return { ...unaryError({ ...failure, message }), code: grpcStatus(failure.status) };
 }
 
-/** Makes a gRPC handler from an asynchronous function. `toError` converts whatever that throws. */
+/** Makes a gRPC handler from an asynchronous function. `toError` converts the errors that the function throws. */
 export function adaptUnaryHandler<Request, Response>(
   handle: (request: Request, call: OpenCall) => Promise<Response>,
   toError = toGrpcError,
@@ -115,7 +115,7 @@ async function answerStream(
  * Refuses a stream at the level of HTTP/2, so that its client retries at another proxy. Returns true if that has ended
  * the stream. Only our own HTTP/2 server can do this.
  *
- * etcd's Go client uses its endpoints round-robin. With two of them, and a login before each attempt, every attempt
+ * etcd's Go client uses its endpoints round-robin. With two endpoints, and a login before each attempt, every attempt
  * would come here. So `sendAway` makes such a client use its other endpoints for some seconds.
  */
 function tryRedirect(stream: unknown, { caller, apiVersion }: OpenCall): boolean {

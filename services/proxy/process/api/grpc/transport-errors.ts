@@ -1,6 +1,6 @@
 /**
  * Rewrites the errors with which gRPC itself refuses a unary call, before any handler runs: a message over its limit,
- * or bytes that it can't decode. The client port calls this, because those errors lack our trailers and etcd's texts.
+ * or bytes that gRPC can't decode. The client port calls this, because those errors lack our trailers and etcd's texts.
  */
 import { status } from '@grpc/grpc-js';
 import { receivedBytesMax } from '#core/api/sizes.js';
@@ -21,7 +21,7 @@ export function explainRefusal(
     return unaryError({ code: 'malformed', outcome: 'refused', message });
   }
   if (code !== RESOURCE_EXHAUSTED) return null;
-  // A compressed message has no known size, so its text stays.
+  // A compressed message has no known size, so gRPC's error text stays unchanged.
   const [, bytes] = /\((\d+) vs/.exec(grpcText) ?? [];
   const message =
     bytes === undefined

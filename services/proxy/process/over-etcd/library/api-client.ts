@@ -1,6 +1,7 @@
 /**
  * Calls the proxy's own endpoints of etcd's API, as gRPC and the JSON gateway do. So the requests of Relevo's library
- * and command get the same rights, hidden records, deduplication, limits and metrics as those of any other client.
+ * and command get the same rights, hidden records, deduplication, limits and metrics as the requests of any other
+ * client.
  */
 import { Readable } from 'node:stream';
 import type { ErrorCode } from '#core/api/errors.js';
@@ -65,7 +66,7 @@ export function toFailure(error: unknown): Failure {
   return error instanceof RelevoError ? error : toApiFailure(error);
 }
 
-/** Returns a handler for `catch` that turns these errors into null, and rethrows all others. */
+/** Returns a handler for `catch` that turns these errors into null, and rethrows all other errors. */
 export function nullIf(...codes: ErrorCode[]): (error: unknown) => null {
   return (error) => {
     if (error instanceof RelevoError && codes.includes(findCode(error))) return null;

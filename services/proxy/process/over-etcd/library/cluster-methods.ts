@@ -1,6 +1,7 @@
 /**
  * Answers `relevo cluster`, `member` and `transfer` with etcd's API, and with the rights of the caller. etcd cannot
- * deduplicate a change, so each is sent once. A linearizable read before it waits for a leader.
+ * deduplicate a change, so each change is sent only once. A linearizable read comes first, to wait until etcd has a
+ * leader.
  */
 import { ERRORS } from '#core/api/errors.js';
 import type { NewResponse } from '#core/api/methods.js';
@@ -100,7 +101,7 @@ export class ClusterMethods {
     return { id };
   }
 
-  /** Waits until etcd has a leader, and the router knows it. */
+  /** Waits until etcd has a leader, and the router knows that leader. */
   async #readLeader(call: ApiCall) {
     const { members } = await this.#api.call('MemberList', { linearizable: true }, call);
     const status = await this.#api.call('Status', {}, call);

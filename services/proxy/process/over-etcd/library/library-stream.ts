@@ -1,6 +1,6 @@
 /**
  * Serves one envelope stream of Relevo's library in front of etcd. Each request becomes a call of etcd's API. Only
- * pings and watches go to the router directly, because it has their flow control and counts their memory.
+ * pings and watches go to the router directly, because the router does their flow control and counts their memory.
  */
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -48,12 +48,15 @@ import { AnyResponse } from '../transactions.js';
 import { toFailure } from './api-client.js';
 import { digestOf, isStaleRead, type LibraryMethods } from './methods.js';
 
-/** The estimated memory of a call without its request. A write is kept as it came, and within its transaction. */
+/**
+ * The estimated memory of a call without its request. A write is kept both in its original form and within its
+ * transaction.
+ */
 const CALL_BYTES = 8 * 1024;
 const REQUEST_COPIES = 3;
 /** `randomInt` supports no larger range. */
 const SESSION_ID_END = 2 ** 48;
-/** Most ranges have fewer pairs, and so take one call of etcd. */
+/** The number of pairs in the first page. Most ranges have fewer pairs, and so take one call of etcd. */
 const FIRST_PAGE_PAIRS = 100;
 const UNREAD_POLL_MS = 10;
 const TIMED_OUT = failure(0, Outcome.notDone, 'timeout', 'the request timed out; try again');
@@ -86,12 +89,12 @@ export interface StreamDependencies extends Pick<ProxyContext, 'isStopping' | 'r
 
 interface OpenWatch {
   readonly caller: Caller | undefined;
-  /** Why this stream has cancelled the watch. The client gets it instead of the router's result. */
+  /** Why this stream has cancelled the watch. The client gets this reply instead of the router's result. */
   result?: Reply;
 }
 
 class LibraryCall extends OpenCall {
-  /** A write outlives its connection, so that its retry gets the answer. */
+  /** True for a write. A write continues after its connection has closed, so that a retry gets the answer. */
   isWrite = false;
   /** How many more messages of a long range the client accepts. */
   credit = Infinity;
@@ -148,7 +151,7 @@ export class LibraryStream implements StreamFilter {
     this.#watches.delete(id);
     const result = watch.result ?? toWatchResult(reply);
     if (result.code === 'permission-denied') {
-      // Older releases of etcd also say this about an expired token, which the library would renew.
+      // Older releases of etcd also answer "permission denied" for an expired token, which the library would renew.
       const check = { ...emptyRequest(id, RequestKind.read), ...LOGIN_CHECK, caller: watch.caller };
       this.#start(check, (read) =>
         needsLogin(read) || read.outcome === Outcome.notDone ? read : result,
@@ -315,7 +318,10 @@ export class LibraryStream implements StreamFilter {
     }
   }
 
-  /** Sends all parts but the last, which is the result. They have no position, so a retry starts from the beginning. */
+  /**
+   * Sends all parts but the last, which is the result. The parts have no position, so a retry starts from the
+   * beginning.
+   */
   async #sendParts(request: Request, pages: RangePages, call: LibraryCall): Promise<Reply> {
     const { members, methods } = this.#shared;
     let number = 0;

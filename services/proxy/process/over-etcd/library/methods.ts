@@ -12,7 +12,7 @@ import type { ApiCall } from '../../api/handler.js';
 import { nullIf, type ApiClient } from './api-client.js';
 import type { ClusterMethods } from './cluster-methods.js';
 
-/** These two limit the memory of `#users`. Any other caller is identified by its token. */
+/** These two constants limit the memory of `#users`. A caller that is not in `#users` is identified by its token. */
 const LOGINS_KEPT = 10_000;
 const USER_LENGTH_MAX = 256;
 const LEASES_PER_PAGE = 1_000;
@@ -30,7 +30,7 @@ export const isStaleRead = ({ kind, method, minRevision }: Request): boolean =>
 export class LibraryMethods {
   readonly #api: ApiClient;
   readonly #cluster: ClusterMethods;
-  /** The users of the newest logins, by the hash of the token. etcd does not tell whose a token is. */
+  /** The users of the newest logins, by the hash of the token. etcd does not tell which user a token belongs to. */
   readonly #users = new Map<string, string>();
 
   constructor(api: ApiClient, cluster: ClusterMethods) {
@@ -38,7 +38,7 @@ export class LibraryMethods {
     this.#api = api;
   }
 
-  /** Returns a text that is equal for two callers only if they are the same user. It grants no rights at etcd. */
+  /** Returns a text that is equal for two callers only if they are the same user. The text grants no rights at etcd. */
   identify({ token = '', certificate }: Caller): string {
     const login = token && digestOf(token);
     return JSON.stringify([certificate, this.#users.get(login) ?? { login }]);
@@ -143,7 +143,7 @@ export class LibraryMethods {
       return role && { name, permissions: role.perm };
     });
     if (allNames === null) return { enabled: true, all: false, users, roles };
-    // etcd 3.4 has no AuthStatus. There, a call without a login shows whether one is needed.
+    // etcd 3.4 has no AuthStatus. There, a call without a login shows whether a login is needed.
     const status = await api.call('AuthStatus', {}, call).catch(nullIf('unimplemented'));
     const anonymous = { ...call, caller: { ...call.caller, token: undefined } };
     const enabled = status?.enabled ?? (await this.#listUsers(anonymous)) === null;
@@ -158,7 +158,7 @@ export class LibraryMethods {
   }
 }
 
-/** Whether the request leaves a user without a password, so that only a certificate can log it in. */
+/** Whether the request leaves a user without a password, so that only a certificate can log that user in. */
 function forbidsPasswords({ method, payload }: Request): boolean {
   const { UserAdd, UserChangePassword } = METHODS;
   if (method === UserAdd.number)

@@ -237,7 +237,7 @@ export class Replies {
   /** Answers a write that may or may not take effect, and logs the write. `reason` is the start of the message. */
   unknown(to: Origin, reason: string): void {
     const code = 'leader-changed';
-    const message = `${reason} It may or may not have happened; sent again with the same session and sequence it happens once at most.`;
+    const message = `${reason} The write may or may not have happened; a retry with the same session and sequence is applied at most once.`;
     this.events.onFailedWrite('unknown', to, code);
     this.#fail(to, Outcome.unknown, code, message);
   }

@@ -49,7 +49,7 @@ export class LibraryMethods {
     const { payload } = request;
     const method = methodWithNumber(request.method);
     if (method === undefined || method.route === 'proxy') {
-      throw apiError('unimplemented', `a session has no method with the number ${request.method}`);
+      throw apiError('unimplemented', `an envelope stream has no method number ${request.method}`);
     }
     const { name } = method;
     if (name === 'Authenticate') return this.#logIn(payload, call);

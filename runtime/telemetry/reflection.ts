@@ -11,7 +11,7 @@ export const ETCD_FILES = ['rpc', 'lock', 'election'].map((name) => `etcd/${name
 
 /** All .proto files that define a service. */
 const FILES = [
-  ...['extensions', 'session', 'peer', 'admin'].map((name) => `relevo/v1/${name}.proto`),
+  ...['extensions', 'envelope', 'peer', 'admin'].map((name) => `relevo/v1/${name}.proto`),
   ...ETCD_FILES,
 ];
 

@@ -87,7 +87,7 @@ describe('the attacker', () => {
         ] as const,
     ),
     // So the requests of a flood are valid on each transport, and reach the data.
-    ...(['session', 'grpc', 'gateway', 'websocket'] as const).map((transport) => {
+    ...(['envelope', 'grpc', 'gateway', 'websocket'] as const).map((transport) => {
       const targets = listTargets(SCHEMA).filter(
         (each) => each.transport === transport && /^KV.Range(.read)?$/.test(each.name),
       );

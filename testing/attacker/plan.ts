@@ -22,8 +22,8 @@ export interface Cell {
 }
 
 const MUTATIONS: readonly (readonly [Port['kind'], transport: string, Attack])[] = [
-  ['proxy', 'session', attackEnvelopes],
-  ['node', 'session', attackEnvelopes],
+  ['proxy', 'envelope', attackEnvelopes],
+  ['node', 'envelope', attackEnvelopes],
   ['proxy', 'grpc', attackCalls],
   ['node', 'grpc', attackCalls],
   ['proxy', 'gateway', attackHttp],
@@ -54,7 +54,7 @@ export function planCells(schema: Schema, random: Random): Cell[][] {
     method === null ? [] : inflationsOf(method.request).filter(({ kind }) => kind !== 'string');
   const weightOf = (target: Target): number =>
     listsOf(target).length *
-    (target.transport === 'session' ? 4 : 1) *
+    (target.transport === 'envelope' ? 4 : 1) *
     (target.port === 'proxy' ? 2 : 1);
   const heaviest = [...targets].sort((a, b) => weightOf(b) - weightOf(a));
   const namedListsOf = (target: Target) =>

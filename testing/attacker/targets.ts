@@ -3,7 +3,7 @@ import { ALL_METHODS } from '#core/api/methods.js';
 import { RequestKind } from '#core/envelope/frames.js';
 import type { Method, Schema } from './inputs/schema.js';
 
-export type Transport = 'session' | 'grpc' | 'gateway' | 'websocket';
+export type Transport = 'envelope' | 'grpc' | 'gateway' | 'websocket';
 
 export interface Target {
   /** Such as `KV.Put`, or `frame.cancel`. */
@@ -26,7 +26,7 @@ export function listTargets(schema: Schema): Target[] {
     const { path } = schema.method('Envelopes/Connect');
     return (['proxy', 'node'] as const).map((port) => ({
       name,
-      transport: 'session',
+      transport: 'envelope',
       port,
       path,
       method,

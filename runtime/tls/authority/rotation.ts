@@ -18,7 +18,7 @@ export class OutOfOrder extends Error {
   override readonly name = 'OutOfOrder';
 }
 
-const SNAPSHOT_FILE = join('authorities', 'rotation.json');
+const ROTATION_FILE = join('authorities', 'rotation.json');
 
 export function rotationCommand(step: RotationStep): string {
   return `\`relevo certs DIR --rotate-authority ${step}\``;
@@ -26,7 +26,7 @@ export function rotationCommand(step: RotationStep): string {
 
 /** Returns the last step; null if there is no rotation. Throws if the file is invalid. */
 export function readLastStep(directory: string): RotationStep | null {
-  const path = join(directory, SNAPSHOT_FILE);
+  const path = join(directory, ROTATION_FILE);
   if (!existsSync(path)) return null;
   const { step } = JSON.parse(readFileSync(path, 'utf8')) as { readonly step: unknown };
   const lastStep = ROTATION_STEPS.find((each) => each === step);
@@ -37,11 +37,11 @@ export function readLastStep(directory: string): RotationStep | null {
 
 /** Returns the file that records `step`. Its path is relative to the cluster's directory. */
 export function rotationFile(step: RotationStep): { readonly path: string; readonly text: string } {
-  return { path: SNAPSHOT_FILE, text: `${JSON.stringify({ step })}\n` };
+  return { path: ROTATION_FILE, text: `${JSON.stringify({ step })}\n` };
 }
 
 export function endRotation(directory: string): void {
-  rmSync(join(directory, SNAPSHOT_FILE), { force: true });
+  rmSync(join(directory, ROTATION_FILE), { force: true });
 }
 
 /** Throws OutOfOrder if the step is not allowed now. A step may be repeated until the next step is taken. */

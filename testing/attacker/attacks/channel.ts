@@ -77,7 +77,7 @@ export class Channel {
   /** Sends up to `count` copies. `payload` is JSON for the gateway and the WebSocket. Returns the calls, and the copies in each. */
   send(target: Target, payload: Buffer, count: number): { calls: number; copies: number } {
     const { transport, method, path, name } = target;
-    const isStream = transport === 'session' || method?.requestStream === true;
+    const isStream = transport === 'envelope' || method?.requestStream === true;
     const calls = isStream || transport === 'websocket' ? 1 : Math.min(count, CALLS_AT_ONCE_MAX);
     const copies = isStream ? count : 1;
     const text = `${calls * copies} x ${payload.length} bytes`;
@@ -90,7 +90,7 @@ export class Channel {
     const isCompressed = this.#manner === 'compressed';
     const framed = (bytes: Buffer): Buffer =>
       isCompressed ? frame(gzipSync(bytes, { level: 1 }), 1) : frame(bytes);
-    if (transport === 'session') {
+    if (transport === 'envelope') {
       this.#write(
         this.#streamFor(path, () => this.#call(path, GREETING)),
         framed(this.#batch(target, payload, count)),

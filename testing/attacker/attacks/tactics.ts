@@ -28,13 +28,13 @@ export const FLOODS: Readonly<Record<string, Flood>> = {
   flood: { manner: 'plain' },
   'invented-tokens': { manner: 'invented-tokens' },
   'never-read': { manner: 'never-read' },
-  'repeated-ids': { manner: 'repeated-ids', transports: ['session', 'grpc'] },
-  'future-revision': { manner: 'future-revision', transports: ['session'] },
+  'repeated-ids': { manner: 'repeated-ids', transports: ['envelope', 'grpc'] },
+  'future-revision': { manner: 'future-revision', transports: ['envelope'] },
   'hang-up': { manner: 'hang-up' },
   garbled: { manner: 'garbled' },
   large: { manner: 'plain', content: 'long-string' },
   unfinished: { manner: 'unfinished', content: 'long-string' },
-  compressed: { manner: 'compressed', content: 'long-string', transports: ['session', 'grpc'] },
+  compressed: { manner: 'compressed', content: 'long-string', transports: ['envelope', 'grpc'] },
 };
 
 /** For all connections of a flood together: 4 MB, or 1,000 calls, or 50 connections a second. */

@@ -398,7 +398,7 @@ export class RunningProxy {
     this.#eventLoop.handle({ type: 'client-opened', connection, address });
     const filter = this.#services.filterStream?.({
       address,
-      connection: `session ${connection}`,
+      connection: `stream ${connection}`,
       toRouter: (request) => {
         const requests = asAdmitted([request]);
         this.#eventLoop.handle({ type: 'client-requests', connection, requests });

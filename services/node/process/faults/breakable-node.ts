@@ -19,8 +19,8 @@ export async function runBreakableNode(
   const environment: Environment = {
     rules,
     faultInjector: faults,
-    disk: (root, deliver, lease, warn) =>
-      new BreakableDisk(new FileDisk(root, deliver, lease, warn), deliver, faults),
+    disk: (root, deliver, claim, warn) =>
+      new BreakableDisk(new FileDisk(root, deliver, claim, warn), deliver, faults),
     ports: (ports) => ({ ...ports, network: breakableNetwork(ports.network, faults) }),
   };
   await waitAtStartLine(process.env.START_LINE);
